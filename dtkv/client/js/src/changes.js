@@ -1,6 +1,7 @@
 // A watch as an async iterator.
 
-import { onAbort, until } from './abort.js';
+import { Waiters, onAbort } from './abort.js';
+import { ClosingIterator } from './iterator.js';
 import { bareNode, ends } from './operations.js';
 import { signalOfWait } from './options.js';
 import { Watch } from './watch.js';
@@ -17,27 +18,17 @@ function change({ type, path, index, initial, node: after, previous, cause }, en
   const before = previous && { previous: bareNode(previous, encoding).value };
   if (type === 'remove') return { type, path, index, ...before };
   const { value, directory, temporary } = bareNode(after, encoding);
-  const version = Number(after[2]?.[2]);
-  return {
-    type,
-    path,
-    index,
-    value,
-    directory,
-    temporary,
-    initial,
-    created: !initial && version === 1,
-    ...before,
-  };
+  const created = !initial && Number(after[2]?.[2]) === 1; // its version
+  return { type, path, index, value, directory, temporary, initial, created, ...before };
 }
 
-export class Changes {
+export class Changes extends ClosingIterator {
   #client;
   #encoding;
   #signal;
   #watch;
   #writes; // if the items are whole writes
-  /** @type {Set<() => void>} */ #waiting = new Set();
+  #waiters = new Waiters();
   /** @type {(() => void) | undefined} */ #forget = undefined;
 
   /** @param {Client} client @param {string} path @param {WatchOptions} options */
@@ -47,6 +38,7 @@ export class Changes {
     { depth, range, initial, after, previous, moves, values = true, encoding, signal },
     byWrite = false,
   ) {
+    super();
     this.#client = client;
     this.#encoding = encoding;
     this.#signal = signal;
@@ -68,28 +60,18 @@ export class Changes {
 
   /** The watch has something to take, is served now, or has ended. */
   #wake() {
-    if (this.#watch?.over) this.#release();
-    for (const wake of this.#waiting) wake();
-  }
-
-  #release() {
-    this.#forget?.();
-    this.#client.watches.delete(this);
-  }
-
-  /** @param {AbortSignal | undefined} signal */
-  #more(signal) {
-    return until(signal, (wake) => {
-      this.#waiting.add(wake);
-      return () => void this.#waiting.delete(wake);
-    });
+    if (this.#watch?.over) {
+      this.#forget?.();
+      this.#client.watches.delete(this);
+    }
+    this.#waiters.wake();
   }
 
   /** Resolves when a node serves it: later changes are told. Takes `{ signal }`. */
   async ready() {
     const signal = signalOfWait('ready', arguments);
     signal?.throwIfAborted();
-    while (!this.#watch.served && !this.#watch.over) await this.#more(signal);
+    while (!this.#watch.served && !this.#watch.over) await this.#waiters.wait(signal);
     this.#check();
   }
 
@@ -108,7 +90,7 @@ export class Changes {
       signal?.throwIfAborted();
       const value = this.#client.enter(() => this.#take());
       if (value) return { done: false, value };
-      if (!this.#watch.over) await this.#more(signal);
+      if (!this.#watch.over) await this.#waiters.wait(signal);
     }
     this.#check();
     return { done: true, value: undefined };
@@ -126,19 +108,5 @@ export class Changes {
 
   close() {
     this.#client.enter(() => this.#watch.close());
-  }
-
-  /** The loop was left. @returns {Promise<IteratorResult<any, undefined>>} */
-  async return() {
-    this.close();
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator]() {
-    return this;
-  }
-
-  async [Symbol.asyncDispose]() {
-    this.close();
   }
 }

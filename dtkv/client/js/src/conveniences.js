@@ -7,7 +7,7 @@ import { checkOptions, checkSurplus } from './options.js';
 import { toText } from './wire.js';
 
 /** @import { Options, PathLike as Path, Value } from '../index.js' */
-/** @import { Operation } from './operations.js' */
+/** @import { Operation } from './operation.js' */
 
 /** @param {Path} path @param {Options} options @returns {Operation<boolean>} */
 export function exists(path, options) {

@@ -4,13 +4,14 @@ import { Buffer } from 'node:buffer';
 import { StringDecoder } from 'node:string_decoder';
 import { inspect } from 'node:util';
 import { DongtingError, codes } from './errors.js';
+import { writing } from './operation.js';
 import { transaction } from './operations.js';
 import { checkOptions, checkSurplus, itemsOf, unlessIndex } from './options.js';
 import * as protocol from './protocol.js';
-import { operation, topicOf } from './queues.js';
+import { topicOf } from './queues.js';
 
 /** @import { Message } from '../index.js' */
-/** @import { Operation } from './operations.js' */
+/** @import { Operation } from './operation.js' */
 /** @import { Take } from './take.js' */
 
 /** Runs an operation as a method of the store does. @typedef {<T>(make: (own: any) => Operation<T>, given: ArrayLike<any>, place: number) => Promise<T>} Run */
@@ -115,7 +116,7 @@ export class Job {
     const why = reason === undefined || reason === null ? null : toReason(reason);
     const rest = [token, ACTIONS[action], jobs[0].offset, jobs.length, delay, why];
     for (const job of jobs) job.#explicit = true;
-    const settle = operation(protocol.SETTLE, [path, ...rest], (body, code, index) => {
+    const settle = writing(protocol.SETTLE, [path, ...rest], (body, code, index) => {
       for (const job of jobs) job.#settled = true;
       return { index };
     });
@@ -172,11 +173,8 @@ export function ack(given, options = {}) {
   checkOptions('ack', unlessIndex(options), []);
   const jobs = given instanceof Job ? [given] : itemsOf(given, 'jobs', 'a job or a list of jobs');
   // An empty list would leave the transaction around it unfenced.
-  if (
-    !jobs.length ||
-    !jobs.every((job) => job instanceof Job) ||
-    new Set(jobs).size < jobs.length
-  ) {
+  const areJobs = jobs.length > 0 && jobs.every((job) => job instanceof Job);
+  if (!areJobs || new Set(jobs).size < jobs.length) {
     throw new TypeError('jobs must be one or more different jobs from a worker');
   }
   const parts = Job.acks(jobs);

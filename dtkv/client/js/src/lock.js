@@ -3,7 +3,7 @@
 
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { firstOf, onAbort, pause } from './abort.js';
+import { Waiters, firstOf, onAbort, pause } from './abort.js';
 import { refusal } from './core.js';
 import { LockSessions } from './lock_sessions.js';
 import * as protocol from './protocol.js';
@@ -80,18 +80,16 @@ export class Lock {
  */
 async function turn(client, path, signal) {
   signal.throwIfAborted();
-  /** @type {() => void} */
-  let wake = () => {};
-  const watch = client.enter(
-    (core) => new Watch(core, path, { depth: 0, initial: true }, () => wake()),
-  );
+  const news = new Waiters();
+  const wake = () => news.wake();
+  const watch = client.enter((core) => new Watch(core, path, { depth: 0, initial: true }, wake));
   const stop = () => client.enter(() => watch.close());
   const forget = onAbort(signal, stop);
   try {
     for (let there = false; !watch.over;) {
       const event = client.enter(() => watch.take());
       if (watch.over) break;
-      if (!event) await new Promise((resolve) => (wake = () => resolve(undefined)));
+      if (!event) await news.wait();
       else if (event.type === 'put') {
         const { holds, token } = contender(event.node[1]);
         if (holds) return token;

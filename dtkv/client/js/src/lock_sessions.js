@@ -44,14 +44,9 @@ export class LockSessions {
     if (this.#ended) return this.#owner;
     const known = this.#sessions.get(group);
     if (known && !known.over) return known;
+    const lost = () => this.#ends(session);
     /** @type {Session} */
-    const session = new Session(
-      this.#core,
-      group,
-      this.#ttl,
-      () => this.#ends(session),
-      this.#client,
-    );
+    const session = new Session(this.#core, group, this.#ttl, lost, this.#client);
     this.#sessions.set(group, session);
     return session;
   }

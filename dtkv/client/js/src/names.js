@@ -3,14 +3,14 @@
 import { toText } from './wire.js';
 
 /** @param {unknown} given @param {string} what */
-function textOf(given, what) {
-  if (typeof given === 'string' || given instanceof Uint8Array) return toText(given);
+export function checked(given, what) {
+  if (typeof given === 'string' || given instanceof Uint8Array) return given;
   throw new TypeError(`${what} must be text or bytes, not ${given}`);
 }
 
 /** @param {unknown} name */
 const escape = (name) =>
-  textOf(name, 'a name').replaceAll('%', '%25').replaceAll('.', '%2E') || '%-';
+  toText(checked(name, 'a name')).replaceAll('%', '%25').replaceAll('.', '%2E') || '%-';
 
 /** @param {string} segment */
 export const unescape = (segment) =>
@@ -24,7 +24,7 @@ export function joinPath(names) {
 
 /** @param {string | Uint8Array} path */
 export function splitPath(path) {
-  const text = textOf(path, 'a path');
+  const text = toText(checked(path, 'a path'));
   const segments = text ? text.split('.') : [];
   if (!segments.includes('')) return segments.map(unescape);
   throw new TypeError(

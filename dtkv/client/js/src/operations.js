@@ -4,11 +4,13 @@ import { Buffer } from 'node:buffer';
 import { decode } from '@msgpack/msgpack';
 import { OF_NEW_KEY, warnOnce } from './doubtful.js';
 import { DongtingError, codes } from './errors.js';
-import { joinPath } from './names.js';
+import { checked, joinPath } from './names.js';
+import { LISTING, asking, done, writing } from './operation.js';
 import {
   checkObject,
   checkOptions,
   checkSurplus,
+  isRecord,
   isWhole,
   itemsOf,
   know,
@@ -18,6 +20,7 @@ import * as protocol from './protocol.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, PathLike as Path, Condition, Expected, Range } from '../index.js' */
+/** @import { Operation } from './operation.js' */
 
 const bits = {
   parents: protocol.PARENTS,
@@ -39,21 +42,13 @@ export const WISHED = 1n << 63n;
 
 const RESERVED = /\.@(source|(timers|producers)(\.[^.]+)?)$/; // inside a topic
 
+const OF_MKDIR = [...OF_NEW_KEY, 'parents', 'previous', 'takeOver', 'keepTtl', 'convert'];
+
 /** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
 const honoured = {
-  put: [
-    'parents',
-    'previous',
-    'ttl',
-    'owned',
-    'takeOver',
-    'keepTtl',
-    'convert',
-    'sequential',
-    'session',
-  ],
+  put: [...OF_MKDIR, 'session'],
   putMany: ['parents', 'keepTtl', 'convert', 'sequential'],
-  mkdir: ['parents', 'previous', 'ttl', 'owned', 'takeOver', 'keepTtl', 'convert', 'sequential'],
+  mkdir: OF_MKDIR,
   remove: ['parents', 'previous', 'recursive', 'absentOk'],
   removeMany: ['parents', 'recursive', 'absentOk'],
   removeRange: ['parents', 'previous', 'absentOk'],
@@ -62,37 +57,8 @@ const honoured = {
   touch: ['parents'],
   compareAndSet: ['parents', 'previous', 'keepTtl', 'convert'],
   transaction: ['parents'],
-  list: [
-    'recursive',
-    'absentOk',
-    'values',
-    'meta',
-    'count',
-    'mounts',
-    'range',
-    'reverse',
-    'at',
-    'limit',
-  ],
+  list: [...LISTING, 'count', 'mounts', 'limit'],
 };
-
-/**
- * An operation, to be carried out by itself or in a transaction.
- * @template T
- * @typedef {object} Operation
- * @property {number} number
- * @property {unknown[]} body
- * @property {string[]} paths that say where it lives
- * @property {boolean} write
- * @property {boolean} [plain] a write that no session makes happen once
- * @property {import('./job.js').Job[]} [jobs] that it may settle
- * @property {unknown[]} [guards] the values of its options `guard`, which are for the whole request
- * @property {boolean} [keepsTtl] it has a put with both `keepTtl` and a lifetime
- * @property {number} [also] a code that is no failure
- * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
- * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read
- *   applied: it is part of a transaction that writes, so an exception would deny a write that has happened
- */
 
 /** The flags among an operation's options, once all of them are checked. @param {string} operation @param {any} options */
 function flags(operation, options) {
@@ -113,12 +79,6 @@ const making = (operation, options) =>
 export function whole(value, what) {
   if (isWhole(value)) return value;
   throw new TypeError(`${what} must be a non-negative integer, not ${value}`);
-}
-
-/** @param {unknown} value @param {string} what */
-function checked(value, what) {
-  if (typeof value === 'string' || value instanceof Uint8Array) return value;
-  throw new TypeError(`${what} must be text or bytes, not ${value}`);
 }
 
 /** @param {Path} path */
@@ -191,34 +151,22 @@ function nodeWithMeta(item, encoding) {
   const result = bareNode(item, encoding);
   const meta = item[2];
   if (!meta) return result;
-  const [
-    created,
-    modified,
-    version,
-    childVersion,
-    createTime,
-    modifyTime,
-    writer,
-    owner,
-    ttl,
-    left,
-  ] = meta;
   // Not `...result`: Node.js 20 takes about a microsecond for each property that follows a spread.
   return {
     value: result.value,
     directory: result.directory,
     lock: result.lock,
     temporary: result.temporary,
-    createIndex: exact(created),
-    modifyIndex: exact(modified),
-    version: exact(version),
-    childVersion: exact(childVersion),
-    createTime: new Date(exact(createTime)),
-    modifyTime: new Date(exact(modifyTime)),
-    writer: BigInt(writer),
-    owner: BigInt(owner),
-    ttl: exact(ttl),
-    left: left === undefined ? undefined : exact(left),
+    createIndex: exact(meta[0]),
+    modifyIndex: exact(meta[1]),
+    version: exact(meta[2]),
+    childVersion: exact(meta[3]),
+    createTime: new Date(exact(meta[4])),
+    modifyTime: new Date(exact(meta[5])),
+    writer: BigInt(meta[6]),
+    owner: BigInt(meta[7]),
+    ttl: exact(meta[8]),
+    left: meta[9] === undefined ? undefined : exact(meta[9]),
   };
 }
 
@@ -253,9 +201,6 @@ function written(body, code, index, encoding) {
   const path = body instanceof Uint8Array && { path: toText(body) };
   return { ...replaced(body, index, encoding), created: code === codes.SUCCESS, ...path };
 }
-
-/** @param {unknown} body @param {number} code @param {number} index */
-const done = (body, code, index) => ({ index });
 
 /**
  * One of two operations with results of one kind, chosen atomically by a condition.
@@ -360,31 +305,20 @@ export function removeRange(path, range, options = {}) {
       );
     }
   }
-  return {
-    number: protocol.RANGE_REMOVE,
-    body: [at, ...bounds, flags('removeRange', options)],
-    paths: [at],
-    write: true,
-    /** @type {Operation<{ index: number, count: number, previous?: any[] }>['read']} */
-    read: ([items, , count], code, index, encoding) => ({
-      index,
-      count: exact(count),
-      ...(options.previous && { previous: children(at, items, encoding) }),
-    }),
-  };
+  const how = flags('removeRange', options);
+  return writing(protocol.RANGE_REMOVE, [at, ...bounds, how], (body, code, index, encoding) => ({
+    index,
+    count: exact(body[2]),
+    ...(options.previous && { previous: children(at, body[0], encoding) }),
+  }));
 }
 
 /** @param {Path} from @param {Path} to @param {Options} options */
 export function move(from, to, options = {}) {
   checkSurplus(arguments, 2);
   const paths = [text(from), text(to)];
-  return {
-    number: protocol.MOVE,
-    body: [...paths, making('move', options ?? {})],
-    paths: paths.map(parent),
-    write: true,
-    read: done,
-  };
+  const body = [...paths, making('move', options ?? {})];
+  return { number: protocol.MOVE, body, paths: paths.map(parent), write: true, read: done };
 }
 
 /** @param {Path} path @param {Options} options */
@@ -423,14 +357,8 @@ export function stat(path, options = {}) {
 export function increment(path, delta = 1, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
-  return {
-    number: protocol.INCREMENT,
-    body: [at, delta, making('increment', options ?? {})],
-    paths: [at],
-    write: true,
-    /** @type {Operation<bigint>['read']} */
-    read: (body) => BigInt(body[0]),
-  };
+  const how = making('increment', options ?? {});
+  return writing(protocol.INCREMENT, [at, delta, how], (body) => BigInt(body[0]));
 }
 
 /** @param {Path} path @param {number} ttl in ms @param {Options} options */
@@ -438,13 +366,7 @@ export function touch(path, ttl, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
   flags('touch', options);
-  return {
-    number: protocol.UPDATE_TTL,
-    body: [at, whole(ttl, 'a ttl')],
-    paths: [at],
-    write: true,
-    read: done,
-  };
+  return writing(protocol.UPDATE_TTL, [at, whole(ttl, 'a ttl')], done);
 }
 
 /** What compareAndSet compares, in the order of the protocol's numbers. */
@@ -572,9 +494,7 @@ export function getMany(paths, options = {}) {
 
 /** The paths and values that putMany was given. @param {any} entries @returns {[Path, Value][]} */
 function pairsOf(entries) {
-  const isRecord =
-    Object.prototype.toString.call(entries) === '[object Object]' && !(Symbol.iterator in entries);
-  if (isRecord && !(Symbol.asyncIterator in entries)) return Object.entries(entries);
+  if (isRecord(entries)) return Object.entries(entries);
   const pairs = itemsOf(entries, 'entries', 'an object, a Map or an array of [path, value] pairs');
   const wrong = pairs.findIndex(
     (pair) => !Array.isArray(pair) || pair.slice(2).some((more) => more !== undefined),
@@ -771,15 +691,10 @@ export function list(path, options = {}, after = undefined) {
     warnOnce('IGNORED_OPTION', 'list and count take "at: 0" to mean the current state');
   }
   const at = text(path);
-  const what = count
-    ? protocol.COUNT_ONLY
-    : mounts
-      ? protocol.MOUNTS_ONLY | protocol.KEYS_ONLY
-      : meta
-        ? protocol.META
-        : values
-          ? 0
-          : protocol.KEYS_ONLY;
+  let what = values ? 0 : protocol.KEYS_ONLY;
+  if (count) what = protocol.COUNT_ONLY;
+  else if (mounts) what = protocol.MOUNTS_ONLY | protocol.KEYS_ONLY;
+  else if (meta) what = protocol.META;
   const how = flags('list', options) | what | (reverse ? protocol.REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
@@ -813,39 +728,24 @@ const kinds = ['', 'created', 'removed', 'changed'];
 export function diff(path, from, to = 0, options = {}, after = undefined) {
   checkSurplus(arguments, 3);
   const at = text(path);
-  return {
-    number: protocol.DIFF,
-    body: [
-      at,
-      whole(from, 'an index'),
-      whole(to ?? 0, 'an index'),
-      flags('diff', options),
-      null,
-      after ?? null,
-    ],
-    paths: [at],
-    write: false,
-    /** @type {Operation<{ items: any[], next: Uint8Array | null }>['read']} */
-    read: ([items, next], code, index, encoding) => ({
-      items: items.map((/** @type {any[]} */ [kind, name, before, now]) => ({
-        type: kinds[kind],
-        path: toText(name),
-        before: node(before, encoding)?.value,
-        after: node(now, encoding)?.value,
-      })),
-      next,
-    }),
-  };
+  const indexes = [whole(from, 'an index'), whole(to ?? 0, 'an index')];
+  const rest = [...indexes, flags('diff', options), null, after ?? null];
+  return asking(protocol.DIFF, [at, ...rest], ([items, next], code, index, encoding) => ({
+    items: items.map((/** @type {any[]} */ [kind, name, before, now]) => ({
+      type: kinds[kind],
+      path: toText(name),
+      before: node(before, encoding)?.value,
+      after: node(now, encoding)?.value,
+    })),
+    next,
+  }));
 }
 
 /** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
 export function getAt(path, index, options = {}) {
   checkSurplus(arguments, 2);
-  return {
-    ...get(path),
-    number: protocol.GET_AT,
-    body: [text(path), whole(index, 'an index'), flags('getAt', options)],
-  };
+  const body = [text(path), whole(index, 'an index'), flags('getAt', options)];
+  return { ...get(path), number: protocol.GET_AT, body };
 }
 
 /** @param {number} index @param {Options} options */
@@ -853,13 +753,8 @@ export function forget(index, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('forget', options);
-  return {
-    number: protocol.FORGET,
-    body: [whole(index, 'an index')],
-    paths: [],
-    write: true,
-    read: done,
-  };
+  const body = [whole(index, 'an index')];
+  return { number: protocol.FORGET, body, paths: [], write: true, read: done };
 }
 
 /** @param {number | bigint} number @param {number} ttl in ms @param {Options} options */
@@ -868,14 +763,8 @@ export function openSession(number, ttl, options = {}) {
   flags('openSession', options);
   /** @type {Operation<bigint>['read']} */
   const read = ([id]) => BigInt(id);
-  return {
-    number: protocol.SESSION_OPEN_AS,
-    body: [WISHED | BigInt(number), whole(ttl, 'a ttl')],
-    paths: [],
-    write: true,
-    plain: true,
-    read,
-  };
+  const body = [WISHED | BigInt(number), whole(ttl, 'a ttl')];
+  return { number: protocol.SESSION_OPEN_AS, body, paths: [], write: true, plain: true, read };
 }
 
 /** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
@@ -883,9 +772,10 @@ export function keepSession(id, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('keepSession', options);
+  const body = [whole(id, 'a session id')];
   return {
     number: protocol.SESSION_KEEPALIVE,
-    body: [whole(id, 'a session id')],
+    body,
     paths: [],
     write: false,
     read: () => undefined,
@@ -897,14 +787,8 @@ export function closeSession(id, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('closeSession', options);
-  return {
-    number: protocol.SESSION_CLOSE,
-    body: [whole(id, 'a session id')],
-    paths: [],
-    write: true,
-    plain: true,
-    read: done,
-  };
+  const body = [whole(id, 'a session id')];
+  return { number: protocol.SESSION_CLOSE, body, paths: [], write: true, plain: true, read: done };
 }
 
 /** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */

@@ -18,6 +18,12 @@ const isFlag = (value) =>
 /** @param {unknown} value */
 const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Array;
 
+/** An object that maps names to values, and is no collection. @param {any} value */
+export const isRecord = (value) =>
+  Object.prototype.toString.call(value) === '[object Object]' &&
+  !(Symbol.iterator in value) &&
+  !(Symbol.asyncIterator in value);
+
 /** @type {Kind} */ const FLAG = ['true or false', isFlag];
 /** @type {Kind} */ const WHOLE = ['a non-negative integer', isWhole];
 /** @type {Kind} */ const TIME = [
@@ -35,6 +41,9 @@ const between = (low, high) => [
   `an integer from ${low} to ${high}`,
   (value) => isWhole(value) && value >= low && value <= high,
 ];
+
+/** @param {Kind} kind @param {string[]} names */
+const allOf = (kind, names) => Object.fromEntries(names.map((name) => [name, kind]));
 
 /** Flags that are off unless they are given. Switching one off asks for nothing, so any call accepts that. */
 const SWITCHES = [
@@ -55,15 +64,16 @@ const SWITCHES = [
 /** Every option of the package. @type {Map<string, Kind>} */
 const KINDS = new Map(
   Object.entries({
-    ...Object.fromEntries(
-      [...SWITCHES, 'parents', 'values', 'count', 'mounts', 'moves'].map((name) => [name, FLAG]),
-    ),
-    ...Object.fromEntries(
-      ['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group'].map((name) => [
-        name,
-        WHOLE,
-      ]),
-    ),
+    ...allOf(FLAG, [...SWITCHES, 'parents', 'values', 'count', 'mounts', 'moves']),
+    ...allOf(FLAG, ['untilConsumed', 'refuseWhenFull', 'existOk', 'follow', 'keepExisting']),
+    ...allOf(FLAG, ['paused', 'orderByKey', 'drain']),
+    ...allOf(WHOLE, ['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group']),
+    ...allOf(WHOLE, ['keep', 'maxBytes', 'maxMessages', 'topicId']),
+    ...allOf(WHOLE, ['queueId', 'maxAttempts', 'maxOpen']),
+    ...allOf(between(0, WEEK_MS), ['backoff', 'maxBackoff', 'delay']),
+    ...allOf(BYTES, ['value', 'consumer']),
+    ...allOf(CALLBACK, ['onChange', 'onStale']),
+    ...allOf(CHECKED_WHERE_USED, ['checkpoint', 'reason', 'headers', 'range', 'guard']),
     limit: [WHOLE[0], (value) => isWhole(value) || value === Infinity],
     depth: ['0, 1 or 2', (value) => [0, 1, 2].includes(value)],
     timeout: TIME,
@@ -73,15 +83,8 @@ const KINDS = new Map(
       (value) => value === null || typeof value.throwIfAborted === 'function',
     ],
     encoding: ['the name of an encoding', (value) => value === null || Buffer.isEncoding(value)],
-    value: BYTES,
     key: [BYTES[0], (value) => value === null || isBytes(value)],
     keyFile: ['a path', (value) => value === null || isBytes(value) || value instanceof URL],
-    ...Object.fromEntries(
-      ['keep', 'maxBytes', 'maxMessages', 'topicId'].map((name) => [name, WHOLE]),
-    ),
-    ...Object.fromEntries(
-      ['untilConsumed', 'refuseWhenFull', 'existOk', 'follow'].map((name) => [name, FLAG]),
-    ),
     start: [
       "'first', 'last', 'end', an offset or a Date",
       (value) =>
@@ -89,31 +92,13 @@ const KINDS = new Map(
         isWhole(value) ||
         (value instanceof Date && !Number.isNaN(value.getTime())),
     ],
-    consumer: BYTES,
-    queueId: WHOLE,
-    maxAttempts: WHOLE,
-    maxOpen: WHOLE,
     lease: between(100, WEEK_MS),
-    backoff: between(0, WEEK_MS),
-    maxBackoff: between(0, WEEK_MS),
-    delay: between(0, WEEK_MS),
     batch: between(1, 1000),
     jobTimeout: ['a number of milliseconds above 0', (value) => TIME[1](value) && value > 0],
-    paused: FLAG,
-    orderByKey: FLAG,
-    keepExisting: FLAG,
-    checkpoint: CHECKED_WHERE_USED,
-    drain: FLAG,
     state: [
       "'held', 'delayed', 'ready' or 'dead'",
       (value) => ['held', 'delayed', 'ready', 'dead'].includes(value),
     ],
-    onChange: CALLBACK,
-    onStale: CALLBACK,
-    reason: CHECKED_WHERE_USED,
-    headers: CHECKED_WHERE_USED,
-    range: CHECKED_WHERE_USED,
-    guard: CHECKED_WHERE_USED,
   }),
 );
 
@@ -182,12 +167,8 @@ export function checkOptions(call, options, names) {
     count++;
     checkValue(name, options[name]);
     if (names.includes(name)) continue;
-    if (
-      name !== 'guard' &&
-      (options[name] === undefined || (SWITCHES.includes(name) && !options[name]))
-    ) {
-      continue;
-    }
+    const asksNothing = options[name] === undefined || (SWITCHES.includes(name) && !options[name]);
+    if (asksNothing && name !== 'guard') continue;
     if (mayIgnore(call, name)) {
       warnOnce('IGNORED_OPTION', `${call} ignores the option "${name}"`);
       continue;
@@ -216,14 +197,8 @@ export function checkOptions(call, options, names) {
 export function checkSurplus(given, place) {
   for (let i = place + 1; i < given.length; i++) {
     const surplus = given[i];
-    if (
-      typeof surplus !== 'object' ||
-      surplus === null ||
-      Array.isArray(surplus) ||
-      ArrayBuffer.isView(surplus)
-    ) {
-      continue;
-    }
+    if (typeof surplus !== 'object' || surplus === null) continue;
+    if (Array.isArray(surplus) || ArrayBuffer.isView(surplus)) continue;
     throw new TypeError(
       `argument ${i + 1} would be ignored: put all options in one object, as argument ${place + 1}`,
     );
@@ -277,13 +252,9 @@ export const unlessIndex = (options) =>
  * @param {string} call @param {IArguments} given all arguments of the call @returns {AbortSignal | undefined}
  */
 export function signalOfWait(call, given) {
-  if (
-    ![...given].some((each) =>
-      ['signal', 'timeout', 'aborted'].some((name) => name in Object(each)),
-    )
-  ) {
-    return undefined;
-  }
+  const limits = (/** @type {unknown} */ each) =>
+    ['signal', 'timeout', 'aborted'].some((name) => name in Object(each));
+  if (![...given].some(limits)) return undefined;
   const options = optionsAt(given, 0);
   checkOptions(call, options, ['signal']);
   return options.signal;

@@ -35,19 +35,6 @@ import {
  * @property {(paths: readonly string[], consumer: Path, options: any) => Worker<any>} work
  */
 
-/** 0: the key is missing. @param {Run} run @param {string} path @param {Options} options */
-async function readCount(run, path, options) {
-  const key = `${path}.partitions`;
-  const found = await run(
-    () => stat(key),
-    [Object.create(options, { encoding: { value: 'latin1' } })],
-    0,
-  );
-  if (!found) return 0;
-  if (found.topic && found.value) return Number(found.value);
-  throw new DongtingError(codes.INVALID_VALUE, `${path} is not a partitioned topic`);
-}
-
 /** @param {Run} run @param {string} path @param {number} count @param {Options} options */
 export async function partitionedAdd(run, path, count, options) {
   checkOptions('partitionedAdd', ownOptions(options), SETTINGS);
@@ -74,7 +61,12 @@ export class Partitioned {
   /** @param {Services} store @param {string} path @param {Options} options */
   static async open(store, path, options) {
     checkOptions('partitioned', options, ['timeout', 'signal', 'stale', 'minIndex']);
-    const count = await readCount(store.run, path, options);
+    const asText = Object.create(options, { encoding: { value: 'latin1' } });
+    const found = await store.run(() => stat(`${path}.partitions`), [asText], 0);
+    if (found && !(found.topic && found.value)) {
+      throw new DongtingError(codes.INVALID_VALUE, `${path} is not a partitioned topic`);
+    }
+    const count = Number(found?.value);
     if (!count) {
       throw new DongtingError(
         codes.NOT_FOUND,

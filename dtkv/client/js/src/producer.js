@@ -13,10 +13,11 @@ import {
   naming,
 } from './errors.js';
 import { partitionOf } from './murmur.js';
+import { done, writing } from './operation.js';
 import { nameOf, text, value } from './operations.js';
 import { checkOptions, optionsAt } from './options.js';
 import * as protocol from './protocol.js';
-import { done, field, operation, toBatch } from './topics.js';
+import { field, toBatch } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { NewMessage, Options, PathLike as Path, ProducerInfo } from '../index.js' */
@@ -78,7 +79,7 @@ export const toProducer = ([name, epoch, sequence, checkpoint, time], encoding) 
 /** @param {Path} path @param {Path} name @param {object} options */
 export function producerRemove(path, name, options) {
   checkOptions('producerRemove', options, []);
-  return operation(protocol.PRODUCER_REMOVE, [text(path), nameOf(name, 'a producer')], done);
+  return writing(protocol.PRODUCER_REMOVE, [text(path), nameOf(name, 'a producer')], done);
 }
 
 export class Producer {
@@ -101,16 +102,11 @@ export class Producer {
       digest: body[5] && Buffer.from(body[5]),
     });
     const calls = paths.map((path) =>
-      run(() => operation(protocol.PRODUCER_OPEN, [path, named], read), [options], 0),
+      run(() => writing(protocol.PRODUCER_OPEN, [path, named], read), [options], 0),
     );
     await Promise.allSettled(calls); // a call that is left running could fence the next producer
-    return new Producer(
-      run,
-      paths,
-      await Promise.all(calls),
-      { ...options, signal: undefined },
-      limits,
-    );
+    const opened = await Promise.all(calls);
+    return new Producer(run, paths, opened, { ...options, signal: undefined }, limits);
   }
 
   /** @param {Run} run @param {readonly string[]} paths @param {Opened[]} opened @param {Defaults} defaults @param {Limits} limits */
@@ -147,10 +143,8 @@ export class Producer {
     const given = optionsAt(arguments, 1);
     checkOptions('publish', given, ['checkpoint', 'timeout', 'signal']);
     const { timeout = this.#defaults.timeout, signal } = given;
-    const [batch, checkpoint] = [
-      toBatch(messages),
-      field(given.checkpoint ?? null, 'a checkpoint'),
-    ];
+    const batch = toBatch(messages);
+    const checkpoint = field(given.checkpoint ?? null, 'a checkpoint');
     this.#check(checkpoint);
     const options = { ...this.#defaults, timeout, signal };
     const several = this.#paths.length > 1;
@@ -272,7 +266,7 @@ export class Producer {
     const deadline = performance.now() + options.timeout;
     const left = () => Math.max(deadline - performance.now(), 0);
     const trial = body[2][1] === TRIAL_EPOCH;
-    const publish = operation(protocol.PUBLISH, body, trial ? () => 0 : exact);
+    const publish = writing(protocol.PUBLISH, body, trial ? () => 0 : exact);
     for (let maybeSent = false; ; maybeSent = true) {
       const also = trial ? codes.FENCED : maybeSent ? codes.DUPLICATE : undefined;
       try {

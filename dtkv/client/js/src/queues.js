@@ -1,15 +1,16 @@
-// The operations that create, inspect and change work queues, in the form of operations.js.
+// The operations that create, inspect and change work queues, in the form of operation.js.
 
 import { DongtingError, codes } from './errors.js';
+import { asking, done, writing } from './operation.js';
 import { consumerName, text, whole } from './operations.js';
 import { checkOptions } from './options.js';
 import * as protocol from './protocol.js';
 import { toStart } from './reader.js';
-import { added, adding, done, settings, toMessage, topicGet } from './topics.js';
+import { added, adding, consumerPath, settings, toMessage, topicGet } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { JobInfo, JobState, PathLike as Path, Queue, QueueSettings, Start } from '../index.js' */
-/** @import { Operation } from './operations.js' */
+/** @import { Operation } from './operation.js' */
 
 // In the order of the protocol's numbers.
 const SETTINGS = [
@@ -24,25 +25,12 @@ const SETTINGS = [
 /** @type {JobState[]} */ const STATES = ['held', 'delayed', 'ready', 'dead'];
 /** @type {JobInfo['cause'][]} */ const CAUSES = [null, 'failed', 'rejected', 'lease', 'session'];
 
-/** @param {Path} path @param {Path} consumer */
-export const queuePath = (path, consumer) => `${text(path)}.${consumerName(consumer)}`;
-
 /** @param {string} queue its path */
 export const topicOf = (queue) => queue.slice(0, queue.lastIndexOf('.'));
 
-/**
- * @template T
- * @param {number} number @param {[string, ...unknown[]]} body @param {Operation<T>['read']} read
- * @returns {Operation<T>}
- */
-export function operation(number, body, read) {
-  const write = ![protocol.TOPIC_READ, protocol.TAKE_READ, protocol.JOB_LIST].includes(number);
-  return { number, body, paths: [body[0]], write, read };
-}
-
 /** The offset that a start stands for. @param {Path} path @param {Start} start */
 export const offsetOf = (path, start) =>
-  operation(protocol.TOPIC_READ, [text(path), ...toStart(start), 1], (body) => exact(body[3]));
+  asking(protocol.TOPIC_READ, [text(path), ...toStart(start), 1], (body) => exact(body[3]));
 
 /**
  * Checks the arguments, and returns the operation for an offset that may have to be looked up first.
@@ -50,35 +38,31 @@ export const offsetOf = (path, start) =>
  */
 export function queueAdd(path, consumer, options) {
   checkOptions('queueAdd', options, [...SETTINGS, 'start', 'existOk']);
-  const at = queuePath(path, consumer);
+  const at = consumerPath(path, consumer);
   return (/** @type {unknown} */ offset) =>
-    operation(
-      protocol.QUEUE_SET,
-      [at, adding(options), settings(options, SETTINGS), offset],
-      added,
-    );
+    writing(protocol.QUEUE_SET, [at, adding(options), settings(options, SETTINGS), offset], added);
 }
 
 /** The same for a seek. @param {Path} path @param {Path} consumer @param {Start} start @param {object} options */
 export function queueSeek(path, consumer, start, options) {
   checkOptions('queueSeek', options, []);
   checkOptions('queueSeek', { start: start ?? null }, ['start']);
-  const at = queuePath(path, consumer);
+  const at = consumerPath(path, consumer);
   return (/** @type {unknown} */ offset) =>
-    operation(protocol.QUEUE_SET, [at, protocol.CHANGE, [], offset], () => Number(offset));
+    writing(protocol.QUEUE_SET, [at, protocol.CHANGE, [], offset], () => Number(offset));
 }
 
 /** @param {Path} path @param {Path} consumer @param {QueueSettings} options */
 export function queueSet(path, consumer, options) {
   checkOptions('queueSet', options, SETTINGS);
-  const at = queuePath(path, consumer);
-  return operation(protocol.QUEUE_SET, [at, protocol.CHANGE, settings(options, SETTINGS)], done);
+  const at = consumerPath(path, consumer);
+  return writing(protocol.QUEUE_SET, [at, protocol.CHANGE, settings(options, SETTINGS)], done);
 }
 
 /** @param {Path} path @param {Path} consumer @param {object} options @returns {Operation<Queue>} */
 export function queueGet(path, consumer, options) {
   checkOptions('queueGet', options, []);
-  const [lookup, at] = [topicGet(path), queuePath(path, consumer)];
+  const [lookup, at] = [topicGet(path), consumerPath(path, consumer)];
   return {
     ...lookup,
     read(...reply) {
@@ -92,7 +76,7 @@ export function queueGet(path, consumer, options) {
 /** @param {Path} path @param {Path} consumer @param {{ queueId?: number }} options */
 export function queueRemove(path, consumer, options) {
   checkOptions('queueRemove', options, ['queueId']);
-  return operation(protocol.QUEUE_REMOVE, [queuePath(path, consumer), options.queueId], done);
+  return writing(protocol.QUEUE_REMOVE, [consumerPath(path, consumer), options.queueId], done);
 }
 
 /** @param {any[]} job @returns {JobInfo} */
@@ -117,22 +101,19 @@ function toInfo([offset, state, attempts, token, session, left, time, cause, rea
 export function jobPage(path, consumer, offset, options) {
   checkOptions('jobList', options, ['state']);
   const states = options.state ? 1 << STATES.indexOf(options.state) : 0;
-  return operation(
-    protocol.JOB_LIST,
-    [queuePath(path, consumer), states, offset],
-    ([jobs, more]) => ({
-      jobs: jobs.map(toInfo),
-      more,
-    }),
-  );
+  const at = consumerPath(path, consumer);
+  return asking(protocol.JOB_LIST, [at, states, offset], ([jobs, more]) => ({
+    jobs: jobs.map(toInfo),
+    more,
+  }));
 }
 
 /** @param {Path} path @param {Path} consumer @param {number} offset @param {object} options */
 export function jobRead(path, consumer, offset, options) {
   checkOptions('jobRead', options, []);
-  return operation(
+  return asking(
     protocol.TAKE_READ,
-    [queuePath(path, consumer), 0, whole(offset, 'an offset')],
+    [consumerPath(path, consumer), 0, whole(offset, 'an offset')],
     (body, code, index, encoding) => toMessage(body[4][0], exact(body[3]), encoding),
   );
 }
@@ -143,7 +124,7 @@ export function jobRead(path, consumer, offset, options) {
  */
 export function deadSettle(action, path, consumer, offset, options) {
   checkOptions(action, options, []);
-  const at = queuePath(path, consumer);
+  const at = consumerPath(path, consumer);
   const which = offset === 'all' ? [] : [whole(offset, "an offset other than 'all'"), 1];
-  return operation(protocol.DEAD_SETTLE, [at, Number(action === 'redrive'), ...which], exact);
+  return writing(protocol.DEAD_SETTLE, [at, Number(action === 'redrive'), ...which], exact);
 }

@@ -5,6 +5,7 @@
 
 import { Waiters, onAbort, pause } from './abort.js';
 import { DongtingError, TrimmedError, codes } from './errors.js';
+import { ClosingIterator } from './iterator.js';
 import { consumerName } from './operations.js';
 import { reading, signalOfWait } from './options.js';
 import * as protocol from './protocol.js';
@@ -29,7 +30,7 @@ export function toStart(start = 'first') {
   return typeof start === 'string' ? STARTS[start] : [protocol.START_OFFSET, start];
 }
 
-export class Reader {
+export class Reader extends ClosingIterator {
   #client;
   #path;
   #options;
@@ -48,6 +49,7 @@ export class Reader {
 
   /** @param {Client} client @param {string} path @param {ReaderOptions & { timeout: number }} options */
   constructor(client, path, options) {
+    super();
     this.#client = client;
     this.#path = path;
     this.#options = options;
@@ -94,20 +96,6 @@ export class Reader {
     this.#closed.abort();
   }
 
-  /** The loop was left. @returns {Promise<IteratorResult<Message<any>, undefined>>} */
-  async return() {
-    this.close();
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator]() {
-    return this;
-  }
-
-  async [Symbol.asyncDispose]() {
-    this.close();
-  }
-
   /** Throws if the reader or this wait has been aborted. @param {AbortSignal | undefined} signal */
   #isOpen(signal) {
     this.#options.signal?.throwIfAborted();
@@ -152,26 +140,16 @@ export class Reader {
       if (consumer) start = [protocol.START_OFFSET, consumer.position];
       topicId ||= topic.id;
     }
-    return this.#request(
-      protocol.TOPIC_READ,
-      [this.#path, ...start, null, null, wait, topicId],
-      wait,
-    );
+    const body = [this.#path, ...start, null, null, wait, topicId];
+    return this.#request(protocol.TOPIC_READ, body, wait);
   }
 
   /** @param {number} operation @param {unknown[]} body @param {number} wait in ms */
   async #request(operation, body, wait) {
     const timeout = this.#options.timeout + wait;
-    const reply = await this.#client.request(
-      {
-        operation,
-        body: encode(body),
-        paths: [this.#path],
-        timeout,
-        options: reading(this.#options),
-      },
-      this.#closed.signal,
-    );
+    const options = reading(this.#options);
+    const request = { operation, body: encode(body), paths: [this.#path], timeout, options };
+    const reply = await this.#client.request(request, this.#closed.signal);
     if (reply.code !== codes.SUCCESS && reply.code !== codes.TRIMMED) {
       const { code, reason = 0 } = reply;
       throw Object.assign(new DongtingError(code, this.#details(reply)), { reason });

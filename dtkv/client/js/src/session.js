@@ -183,21 +183,17 @@ export class Session {
         else if (reply?.code === codes.UNKNOWN_GROUP && !this.alive) this.expired();
         if (!this.over) this.#live(reply?.code === codes.SUCCESS ? sentAt : this.core.alarms.now);
       };
-      const { renewal, group } = this;
-      const timeout = this.ttl;
+      const { renewal, ttl: timeout } = this;
       const session = renewal?.sessions ? undefined : this;
       if (renewal) this.core.submit({ ...renewal, write: true, session, timeout, done });
-      else {
-        this.core.submit({
-          operation: protocol.SESSION_KEEPALIVE,
-          body: encode([this.id]),
-          client: this.client,
-          group,
-          timeout,
-          done,
-        });
-      }
+      else this.#ask(protocol.SESSION_KEEPALIVE, done);
     });
+  }
+
+  /** The request is repeated until the session would expire anyway. @param {number} operation @param {Request['done']} done */
+  #ask(operation, done) {
+    const { client, group, ttl } = this;
+    this.core.submit({ operation, body: encode([this.id]), client, group, timeout: ttl, done });
   }
 
   #finish() {
@@ -254,17 +250,9 @@ export class Session {
     for (const closer of closers) closer();
   }
 
-  /** Tell the cluster. The request is repeated until the session would expire anyway. */
+  /** Tell the cluster of its end. */
   #say() {
     this.#linger();
-    const done = () => this.#closed();
-    this.core.submit({
-      operation: protocol.SESSION_CLOSE,
-      body: encode([this.id]),
-      client: this.client,
-      group: this.group,
-      timeout: this.ttl,
-      done,
-    });
+    this.#ask(protocol.SESSION_CLOSE, () => this.#closed());
   }
 }

@@ -12,6 +12,7 @@ import { KeepTtl } from './keep_ttl.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import { Mirror } from './mirror.js';
+import { LISTING, asking } from './operation.js';
 import * as op from './operations.js';
 import { checkOptions, guardsAmong, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
@@ -26,22 +27,14 @@ import { encode, toText } from './wire.js';
 import { Worker } from './worker.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, PathLike as Path, Store as Interface } from '../index.js' */
-/** @import { Operation } from './operations.js' */
+/** @import { Operation } from './operation.js' */
 
 const SEMAPHORE = 2;
-const LISTING = ['recursive', 'absentOk', 'values', 'meta', 'range', 'reverse', 'at'];
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
-const READING = [
-  'start',
-  'consumer',
-  'follow',
-  'topicId',
-  'stale',
-  'minIndex',
-  'timeout',
-  'encoding',
-  'signal',
-];
+const READING = ['start', 'consumer', 'follow', 'topicId', 'stale', 'minIndex'];
+const WATCHING = ['depth', 'range', 'initial', 'after', 'previous', 'values', 'moves'];
+const LOCKING = ['value', 'shared', 'permits', 'ttl', 'timeout', 'signal'];
+const CONNECTING = ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal'];
 
 /** @template T @param {T[]} items @param {AbortSignal | undefined} signal */
 function* unlessAborted(items, signal) {
@@ -54,8 +47,77 @@ function* unlessAborted(items, signal) {
 /** Whether a name is `top` or below it. @param {string} name @param {string} top */
 const within = (name, top) => name === top || name.startsWith(`${top}.`);
 
+/**
+ * The methods that run one operation. A row gets the operation's own options, and the arguments before the options.
+ * @satisfies {{ [Name in keyof Interface<any>]?: (own: any, ...given: Parameters<Interface<any>[Name]>) =>
+ *   Operation<Awaited<ReturnType<Interface<any>[Name]>>> }}
+ */
+const METHODS = {
+  get: (own, path) => op.get(path, own),
+  getText: (own, path) => getAs(path, 'UTF-8', own),
+  getJson: (own, path) => getAs(path, 'JSON', own),
+  getAt: (own, path, index) => op.getAt(path, index, own),
+  getMany: (own, paths) => op.getMany(paths, own),
+  exists: (own, path) => exists(path, own),
+  stat: (own, path) => op.stat(path, own),
+
+  put: (own, path, value) => op.put(path, value, own),
+  putJson: (own, path, value) => putJson(path, value, own),
+  putIfAbsent: (own, path, value) => putIfAbsent(path, value, own),
+  putMany: (own, entries) => op.putMany(entries, own),
+  mkdir: (own, path) => op.mkdir(path, own),
+  remove: (own, path) => op.remove(path, own),
+  delete: (own, path) => op.remove(path, own),
+  removeMany: (own, paths) => op.removeMany(paths, own),
+  removeRange: (own, path, range) => op.removeRange(path, range, own),
+  move: (own, from, to) => op.move(from, to, own),
+  compareAndSet: (own, path, expected, value) => op.compareAndSet(path, expected, value, own),
+  increment: (own, path, delta) => op.increment(path, delta, own),
+  touch: (own, path, ttl) => op.touch(path, ttl, own),
+  transaction: (own, branches) => op.transaction(/** @type {any} */ (branches), own),
+  forget: (own, index) => op.forget(index, own),
+
+  openSession: (own, number, ttl) => op.openSession(number, ttl, own),
+  keepSession: (own, id) => op.keepSession(id, own),
+  closeSession: (own, id) => op.closeSession(id, own),
+  command: (own, number, bytes) => op.command(number, bytes, true, own),
+  query: (own, number, bytes) => op.command(number, bytes, false, own),
+  status: (own) => op.status(own),
+
+  topicAdd: (own, path) => topics.topicAdd(path, own),
+  topicSet: (own, path) => topics.topicSet(path, own),
+  topicGet: (own, path) => topics.topicGet(path, own),
+  topicTrim: (own, path, offset) => topics.topicTrim(path, offset, own),
+  topicRemove: (own, path) => topics.topicRemove(path, own),
+  topicSource: (own, path, source) => topics.topicSource(path, source, own),
+  publish: (own, path, value) => topics.publish(path, value, own),
+  publishMany: (own, path, messages) => topics.publishMany(path, messages, own),
+  positionSet: (own, path, consumer, offset) => topics.positionSet(path, consumer, offset, own),
+  positionRemove: (own, path, consumer) => topics.positionRemove(path, consumer, own),
+  producerRemove: (own, path, name) => producerRemove(path, name, own),
+
+  publishLater: (own, path, value) => timers.publishLater(path, value, own),
+  timerSet: (own, path, name, messages) => timers.timerSet(path, name, messages, own),
+  timerMove: (own, path, name) => timers.timerMove(path, name, own),
+  timerCancel: (own, path, name) => timers.timerCancel(path, name, own),
+  timerGet: (own, path, name) => timers.timerGet(path, name, own),
+
+  queueSet: (own, path, consumer) => queues.queueSet(path, consumer, own),
+  queueGet: (own, path, consumer) => queues.queueGet(path, consumer, own),
+  queueRemove: (own, path, consumer) => queues.queueRemove(path, consumer, own),
+  jobRead: (own, path, consumer, offset) => queues.jobRead(path, consumer, offset, own),
+  redrive: (own, path, consumer, offset) =>
+    queues.deadSettle('redrive', path, consumer, offset, own),
+  discard: (own, path, consumer, offset) =>
+    queues.deadSettle('discard', path, consumer, offset, own),
+  ack: (own, jobs) => ack(jobs, own),
+};
+
+/** Tells the type checker of these methods. @type {new () => EventEmitter & Pick<Interface<any>, keyof typeof METHODS>} */
+const WithMethods = /** @type {any} */ (EventEmitter);
+
 /** @implements {Interface<any>} */
-export class Store extends EventEmitter {
+export class Store extends WithMethods {
   #client;
   #encoding;
   #timeout;
@@ -66,6 +128,18 @@ export class Store extends EventEmitter {
   #publishers = { unsettled: new Set(), closing: false };
   /** @type {import('./take.js').Workplace} */
   #workplace;
+
+  static {
+    for (const [name, row] of Object.entries(METHODS)) {
+      const [make, place] = [/** @type {Function} */ (row), row.length - 1];
+      /** @type {(this: Store, ...given: unknown[]) => Promise<unknown>} */
+      const value = function (first, second, third) {
+        return this.#run((own) => make(own, first, second, third), arguments, place);
+      };
+      Object.defineProperties(value, { name: { value: name }, length: { value: place } });
+      Object.defineProperty(this.prototype, name, { value, writable: true, configurable: true });
+    }
+  }
 
   /**
    * @param {string[]} addresses
@@ -152,82 +226,31 @@ export class Store extends EventEmitter {
     }
   }
 
-  /** @type {Interface<any>['get']} */
-  get(path) {
-    return this.#run((own) => op.get(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['getText']} */
-  getText(path) {
-    return this.#run((own) => getAs(path, 'UTF-8', own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['getJson']} */
-  getJson(path) {
-    return this.#run((own) => getAs(path, 'JSON', own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['exists']} */
-  exists(path) {
-    return this.#run((own) => exists(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['putJson']} */
-  putJson(path, value) {
-    return this.#run((own) => putJson(path, value, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['putIfAbsent']} */
-  putIfAbsent(path, value) {
-    return this.#run((own) => putIfAbsent(path, value, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['delete']} */
-  delete(path) {
-    return this.#run((own) => op.remove(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['getAt']} */
-  getAt(path, index) {
-    return this.#run((own) => op.getAt(path, index, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['getMany']} */
-  getMany(paths) {
-    return this.#run((own) => op.getMany(paths, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['stat']} */
-  stat(path) {
-    return this.#run((own) => op.stat(path, own), arguments, 1);
-  }
-
-  /** What the group that has a directory says of it, page by page. @param {Path} path @param {Parameters<typeof op.list>[1] & {}} options */
-  async *#items(path, options) {
-    /** @type {{ items: any[], next?: Uint8Array | null }} */
-    let page = { items: [] };
-    while (page.next !== null) {
-      const after = page.next;
-      page = await this.#run((own) => op.list(path, own, after), [options], 0);
+  /**
+   * The items of all pages.
+   * @param {(own: any, after?: Uint8Array) => Operation<{ items: any[], next: Uint8Array | null }>} make @param {Options} options
+   */
+  async *#items(make, options) {
+    for (let /** @type {Uint8Array | null | undefined} */ next; next !== null;) {
+      const after = next;
+      const page = await this.#run((own) => make(own, after), [options], 0);
       yield* unlessAborted(page.items, options.signal);
+      next = page.next;
     }
   }
 
   /** One page of a listing, with its index. @param {Path} path @param {ListOptions & { mounts?: boolean }} options @param {Uint8Array} [after] */
   #page(path, options, after) {
-    return this.#run(
-      (own) => {
-        const operation = op.list(path, own, after);
-        /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number }>['read']} */
-        const read = (body, code, index, encoding) => ({
-          ...operation.read(body, code, index, encoding),
-          index,
-        });
-        return { ...operation, read };
-      },
-      [options],
-      0,
-    );
+    const make = (/** @type {any} */ own) => {
+      const { read, ...operation } = op.list(path, own, after);
+      /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number }>['read']} */
+      const withIndex = (body, code, index, encoding) => ({
+        ...read(body, code, index, encoding),
+        index,
+      });
+      return { ...operation, read: withIndex };
+    };
+    return this.#run(make, [options], 0);
   }
 
   /**
@@ -285,13 +308,8 @@ export class Store extends EventEmitter {
    */
   async *#mounted(path, name, options, start, entered) {
     const mount = [op.text(path), name].filter(Boolean).join('.');
-    // An index of this group means nothing in that one.
-    for await (const item of this.#subtree(
-      mount,
-      { ...options, minIndex: undefined },
-      start,
-      entered,
-    )) {
+    const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+    for await (const item of this.#subtree(mount, there, start, entered)) {
       yield { ...item, name: `${name}.${item.name}` };
     }
   }
@@ -304,7 +322,7 @@ export class Store extends EventEmitter {
     if (left === 0) return;
     for await (const item of options.recursive
       ? this.#subtree(path, options)
-      : this.#items(path, options)) {
+      : this.#items((own, after) => op.list(path, own, after), options)) {
       yield item;
       if (--left === 0) return;
     }
@@ -319,89 +337,10 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
-    const options = optionsAt(arguments, 3);
-    /** @type {{ items: any[], next?: Uint8Array | null }} */
-    let page = { items: [] };
-    while (page.next !== null) {
-      const after = page.next;
-      page = await this.#run((own) => op.diff(path, from, to, own, after), [options], 0);
-      yield* unlessAborted(page.items, options.signal);
-    }
-  }
-
-  /** @type {Interface<any>['put']} */
-  put(path, value) {
-    return this.#run((own) => op.put(path, value, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['putMany']} */
-  putMany(entries) {
-    return this.#run((own) => op.putMany(entries, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['mkdir']} */
-  mkdir(path) {
-    return this.#run((own) => op.mkdir(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['remove']} */
-  remove(path) {
-    return this.#run((own) => op.remove(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['removeMany']} */
-  removeMany(paths) {
-    return this.#run((own) => op.removeMany(paths, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['removeRange']} */
-  removeRange(path, range) {
-    return this.#run((own) => op.removeRange(path, range, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['move']} */
-  move(from, to) {
-    return this.#run((own) => op.move(from, to, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['compareAndSet']} */
-  compareAndSet(path, expected, value) {
-    return this.#run((own) => op.compareAndSet(path, expected, value, own), arguments, 3);
-  }
-
-  /** @type {Interface<any>['increment']} */
-  increment(path, delta) {
-    return this.#run((own) => op.increment(path, delta, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['touch']} */
-  touch(path, ttl) {
-    return this.#run((own) => op.touch(path, ttl, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['transaction']} */
-  transaction(branches) {
-    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['forget']} */
-  forget(index) {
-    return this.#run((own) => op.forget(index, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['openSession']} */
-  openSession(number, ttl) {
-    return this.#run((own) => op.openSession(number, ttl, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['keepSession']} */
-  keepSession(id) {
-    return this.#run((own) => op.keepSession(id, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['closeSession']} */
-  closeSession(id) {
-    return this.#run((own) => op.closeSession(id, own), arguments, 1);
+    yield* this.#items(
+      (own, after) => op.diff(path, from, to, own, after),
+      optionsAt(arguments, 3),
+    );
   }
 
   /** @type {Interface<any>['sessionInfo']} */
@@ -415,66 +354,6 @@ export class Store extends EventEmitter {
       paths.push(...page.paths);
     }
     return { ttl, left, paths };
-  }
-
-  /** @type {Interface<any>['command']} */
-  command(number, bytes) {
-    return this.#run((own) => op.command(number, bytes, true, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['query']} */
-  query(number, bytes) {
-    return this.#run((own) => op.command(number, bytes, false, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['status']} */
-  status() {
-    return this.#run((own) => op.status(own), arguments, 0);
-  }
-
-  /** @type {Interface<any>['topicAdd']} */
-  topicAdd(path) {
-    return this.#run((own) => topics.topicAdd(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['topicSet']} */
-  topicSet(path) {
-    return this.#run((own) => topics.topicSet(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['topicGet']} */
-  topicGet(path) {
-    return this.#run((own) => topics.topicGet(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['topicTrim']} */
-  topicTrim(path, offset) {
-    return this.#run((own) => topics.topicTrim(path, offset, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['topicRemove']} */
-  topicRemove(path) {
-    return this.#run((own) => topics.topicRemove(path, own), arguments, 1);
-  }
-
-  /** @type {Interface<any>['publish']} */
-  publish(path, value) {
-    return this.#run((own) => topics.publish(path, value, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['publishMany']} */
-  publishMany(path, messages) {
-    return this.#run((own) => topics.publishMany(path, messages, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['positionSet']} */
-  positionSet(path, consumer, offset) {
-    return this.#run((own) => topics.positionSet(path, consumer, offset, own), arguments, 3);
-  }
-
-  /** @type {Interface<any>['positionRemove']} */
-  positionRemove(path, consumer) {
-    return this.#run((own) => topics.positionRemove(path, consumer, own), arguments, 2);
   }
 
   /** @type {Interface<any>['topicList']} */
@@ -501,7 +380,7 @@ export class Store extends EventEmitter {
   /** @type {Interface<any>['read']} */
   read(path) {
     const options = optionsAt(arguments, 1);
-    checkOptions('read', options, READING);
+    checkOptions('read', options, [...READING, 'timeout', 'encoding', 'signal']);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
     return new Reader(this.#client, op.text(path), { ...options, timeout, encoding });
   }
@@ -543,62 +422,16 @@ export class Store extends EventEmitter {
     return this.#run(() => seekTo(offset), [options], 0);
   }
 
-  /** @type {Interface<any>['queueSet']} */
-  queueSet(path, consumer) {
-    return this.#run((own) => queues.queueSet(path, consumer, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['queueGet']} */
-  queueGet(path, consumer) {
-    return this.#run((own) => queues.queueGet(path, consumer, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['queueRemove']} */
-  queueRemove(path, consumer) {
-    return this.#run((own) => queues.queueRemove(path, consumer, own), arguments, 2);
-  }
-
   /** @type {Interface<any>['jobList']} */
   async jobList(path, consumer) {
     /** @type {import('../index.js').JobInfo[]} */ const found = [];
     for (;;) {
       const from = (found.at(-1)?.offset ?? -1) + 1;
-      const page = await this.#run(
-        (own) => queues.jobPage(path, consumer, from, own),
-        arguments,
-        2,
-      );
+      const make = (/** @type {object} */ own) => queues.jobPage(path, consumer, from, own);
+      const page = await this.#run(make, arguments, 2);
       for (const job of page.jobs) found.push(job);
       if (!page.more) return found;
     }
-  }
-
-  /** @type {Interface<any>['jobRead']} */
-  jobRead(path, consumer, offset) {
-    return this.#run((own) => queues.jobRead(path, consumer, offset, own), arguments, 3);
-  }
-
-  /** @type {Interface<any>['redrive']} */
-  redrive(path, consumer, offset) {
-    return this.#run(
-      (own) => queues.deadSettle('redrive', path, consumer, offset, own),
-      arguments,
-      3,
-    );
-  }
-
-  /** @type {Interface<any>['discard']} */
-  discard(path, consumer, offset) {
-    return this.#run(
-      (own) => queues.deadSettle('discard', path, consumer, offset, own),
-      arguments,
-      3,
-    );
-  }
-
-  /** @type {Interface<any>['ack']} */
-  ack(jobs) {
-    return this.#run((own) => ack(jobs, own), arguments, 1);
   }
 
   /** @type {Interface<any>['work']} */
@@ -610,38 +443,8 @@ export class Store extends EventEmitter {
   #work(paths, consumer, options) {
     checkOptions('work', options, WORKING);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
-    const at = paths.map((path) => queues.queuePath(path, consumer));
+    const at = paths.map((path) => topics.consumerPath(path, consumer));
     return new Worker(this.#workplace, at, { ...options, timeout, encoding });
-  }
-
-  /** @type {Interface<any>['topicSource']} */
-  topicSource(path, source) {
-    return this.#run((own) => topics.topicSource(path, source, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['publishLater']} */
-  publishLater(path, value) {
-    return this.#run((own) => timers.publishLater(path, value, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['timerSet']} */
-  timerSet(path, name, messages) {
-    return this.#run((own) => timers.timerSet(path, name, messages, own), arguments, 3);
-  }
-
-  /** @type {Interface<any>['timerMove']} */
-  timerMove(path, name) {
-    return this.#run((own) => timers.timerMove(path, name, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['timerCancel']} */
-  timerCancel(path, name) {
-    return this.#run((own) => timers.timerCancel(path, name, own), arguments, 2);
-  }
-
-  /** @type {Interface<any>['timerGet']} */
-  timerGet(path, name) {
-    return this.#run((own) => timers.timerGet(path, name, own), arguments, 2);
   }
 
   /** @type {Interface<any>['timerList']} */
@@ -670,14 +473,9 @@ export class Store extends EventEmitter {
     const page = (/** @type {object} */ own) => {
       checkOptions(call, own, []);
       const after = found.at(-1)?.name ?? null;
-      return { ...topics.operation(number, [op.text(path), null, after], read), write: false };
+      return asking(number, [op.text(path), null, after], read);
     };
     for (;;) if (!(await this.#run(page, given, 1))) return found;
-  }
-
-  /** @type {Interface<any>['producerRemove']} */
-  producerRemove(path, name) {
-    return this.#run((own) => producerRemove(path, name, own), arguments, 2);
   }
 
   /** @type {Interface<any>['producer']} */
@@ -730,52 +528,23 @@ export class Store extends EventEmitter {
 
   /** @param {string} call @param {Path} path @param {import('../index.js').WatchOptions} options */
   #watch(call, path, options) {
-    checkOptions(call, options, [
-      'depth',
-      'range',
-      'initial',
-      'after',
-      'previous',
-      'values',
-      'moves',
-      'encoding',
-      'signal',
-    ]);
+    checkOptions(call, options, [...WATCHING, 'encoding', 'signal']);
     const { encoding = this.#encoding } = options;
     return new Changes(this.#client, op.text(path), { ...options, encoding }, call !== 'watch');
   }
 
   /** @param {Path} path @param {boolean} wait @param {LockOptions} options */
   async #lock(path, wait, options) {
-    checkOptions(wait ? 'lock' : 'tryLock', options, [
-      'value',
-      'shared',
-      'permits',
-      'ttl',
-      'timeout',
-      'signal',
-    ]);
-    const {
-      value = '',
-      shared = false,
-      permits = 0,
-      ttl = this.#ttl,
-      timeout = wait ? Infinity : 0,
-      signal,
-    } = options;
+    checkOptions(wait ? 'lock' : 'tryLock', options, LOCKING);
+    const { value = '', shared = false, permits = 0, ttl = this.#ttl } = options;
+    const { timeout = wait ? Infinity : 0, signal } = options;
     const mode = permits ? SEMAPHORE : Number(shared);
     const at = op.text(path);
     // For tryLock, a timeout of 0 says only that it must not wait for the holder.
     const limit = this.#client.limit(wait || timeout > 0 ? timeout : this.#timeout, signal, [at]);
     try {
-      return await acquire(this.#client, at, {
-        ttl,
-        wait,
-        mode,
-        permits: permits || 1,
-        value,
-        signal: limit.signal,
-      });
+      const how = { ttl, wait, mode, permits: permits || 1, value, signal: limit.signal };
+      return await acquire(this.#client, at, how);
     } finally {
       limit.forget();
     }
@@ -842,15 +611,7 @@ export function address(endpoint) {
 /** @param {string | string[] | undefined} endpoints @param {ConnectOptions} options */
 export async function connect(endpoints, options = {}) {
   options = optionsAt(arguments, 1);
-  checkOptions('connect', options, [
-    'key',
-    'keyFile',
-    'encoding',
-    'group',
-    'timeout',
-    'ttl',
-    'signal',
-  ]);
+  checkOptions('connect', options, CONNECTING);
   const { timeout = 10000, ttl = 10000, signal } = options;
   signal?.throwIfAborted();
   if (!(ttl >= 1000)) throw new RangeError(`option "ttl" must be at least 1000 ms, not ${ttl}`);
@@ -866,9 +627,6 @@ export async function connect(endpoints, options = {}) {
       'no endpoint was given: pass HOST:PORT, or a key file that names endpoints',
     );
   }
-  return new Store(
-    list.map((each) => address(each.trim())),
-    { ...options, timeout, ttl },
-    keys,
-  ).connect(signal);
+  const addresses = list.map((each) => address(each.trim()));
+  return new Store(addresses, { ...options, timeout, ttl }, keys).connect(signal);
 }

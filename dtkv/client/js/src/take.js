@@ -163,14 +163,8 @@ export class Take {
    */
   async #request(operation, rest, { wait = 0, signal, persists } = {}) {
     const [body, timeout] = [encode([this.path, ...rest]), this.#options.timeout + wait];
-    const request = {
-      operation,
-      body,
-      paths: [this.path],
-      write: operation !== protocol.TAKE_READ,
-      timeout,
-      persists,
-    };
+    const write = operation !== protocol.TAKE_READ;
+    const request = { operation, body, paths: [this.path], write, timeout, persists };
     const reply = await this.#client.request(request, signal);
     if (reply.code) throw refusal(reply, this.path);
     return reply.body;

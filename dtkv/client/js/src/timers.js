@@ -1,9 +1,10 @@
-// The operations on timers, in the form of operations.js.
+// The operations on timers, in the form of operation.js.
 
+import { asking, done, writing } from './operation.js';
 import { nameOf, text } from './operations.js';
 import { checkObject, checkOptions, checkSurplus, isWhole } from './options.js';
 import * as protocol from './protocol.js';
-import { done, operation, toBatch, toFields, toMessage } from './topics.js';
+import { toBatch, toFields, toMessage } from './topics.js';
 import { exact, toText } from './wire.js';
 
 /** @import { Due, MessageOptions, NewMessage, PathLike as Path, Timer, Value } from '../index.js' */
@@ -43,15 +44,10 @@ export function timerSet(path, name, messages, options) {
   checkSurplus(arguments, 3);
   const due = dueOf('timerSet', options, ['keepExisting']);
   const named = name === null ? null : nameOf(name, 'a timer');
-  return operation(
+  const mode = options.keepExisting ? protocol.ENSURE : protocol.EITHER;
+  return writing(
     protocol.TIMER_SET,
-    [
-      text(path),
-      named,
-      toBatch(messages),
-      ...due,
-      options.keepExisting ? protocol.ENSURE : protocol.EITHER,
-    ],
+    [text(path), named, toBatch(messages), ...due, mode],
     (body, code, index) => ({ index, name: toText(body), created: code === 0 }),
   );
 }
@@ -61,33 +57,28 @@ export function publishLater(path, bytes, options) {
   checkSurplus(arguments, 2);
   const due = dueOf('publishLater', options, ['key', 'headers']);
   const fields = toFields(bytes, { key: options.key, headers: options.headers });
-  return operation(protocol.TIMER_SET, [text(path), null, [fields], ...due], (body) =>
-    toText(body),
-  );
+  return writing(protocol.TIMER_SET, [text(path), null, [fields], ...due], (body) => toText(body));
 }
 
 /** @param {Path} path @param {Path} name @param {Due} options */
 export function timerMove(path, name, options) {
   checkSurplus(arguments, 2);
   const due = dueOf('timerMove', options, []);
-  return operation(
-    protocol.TIMER_SET,
-    [text(path), nameOf(name, 'a timer'), null, ...due, protocol.CHANGE],
-    done,
-  );
+  const [at, timer] = [text(path), nameOf(name, 'a timer')];
+  return writing(protocol.TIMER_SET, [at, timer, null, ...due, protocol.CHANGE], done);
 }
 
 /** @param {Path} path @param {Path} name */
 export function timerCancel(path, name, options = {}) {
   checkSurplus(arguments, 2);
   checkOptions('timerCancel', options, []);
-  return operation(protocol.TIMER_CANCEL, [text(path), nameOf(name, 'a timer')], Boolean);
+  return writing(protocol.TIMER_CANCEL, [text(path), nameOf(name, 'a timer')], Boolean);
 }
 
 /** @param {Path} path @param {Path} name @param {object} options */
 export function timerGet(path, name, options) {
   checkOptions('timerGet', options, []);
-  const lookup = operation(
+  return asking(
     protocol.TIMER_GET,
     [text(path), nameOf(name, 'a timer')],
     ([timer, batch], code, index, encoding) => ({
@@ -98,5 +89,4 @@ export function timerGet(path, name, options) {
       }),
     }),
   );
-  return { ...lookup, write: false };
 }

@@ -1,13 +1,14 @@
-// The operations on topics, in the form of operations.js.
+// The operations on topics, in the form of operation.js.
 
 import { Buffer } from 'node:buffer';
+import { asking, done, writing } from './operation.js';
 import { consumerName, text, value, whole } from './operations.js';
-import { checkOptions, checkSurplus, itemsOf, know, unlessIndex } from './options.js';
+import { checkOptions, checkSurplus, isRecord, itemsOf, know, unlessIndex } from './options.js';
 import * as protocol from './protocol.js';
 import { exact, toBytes, toText } from './wire.js';
 
 /** @import { Message, MessageOptions, NewMessage, PathLike as Path, Queue, SameTopic, Topic, TopicSettings, Value } from '../index.js' */
-/** @import { Operation } from './operations.js' */
+/** @import { Operation } from './operation.js' */
 
 /** A message as it is sent: value, key, and the names and values of headers. @typedef {(Buffer | null)[]} Fields */
 
@@ -16,30 +17,14 @@ export const SETTINGS = ['keep', 'maxBytes', 'maxMessages', 'untilConsumed', 're
 /** In the order of the protocol's numbers. @type {Queue['blocked'][]} */
 export const BLOCKS = [null, 'paused', 'maxOpen', 'deadLetters', 'groupLimit'];
 
-/**
- * @template T
- * @param {number} number @param {[string, ...unknown[]]} body @param {Operation<T>['read']} read
- * @returns {Operation<T>}
- */
-export function operation(number, body, read) {
-  const write = number !== protocol.TOPIC_GET && number !== protocol.TOPIC_LIST;
-  return { number, body, paths: [body[0]], write, read };
-}
-
-/** @type {Operation<{ index: number }>['read']} */
-export const done = (body, code, index) => ({ index });
-
 /** @type {Operation<{ index: number, created: boolean }>['read']} */
 export const added = (body, code, index) => ({ index, created: code === 0 });
 
+/** @param {Path} path @param {Path} consumer */
+export const consumerPath = (path, consumer) => `${text(path)}.${consumerName(consumer)}`;
+
 /** @param {{ existOk?: boolean }} options */
 export const adding = ({ existOk }) => (existOk ? protocol.ENSURE : protocol.ADD);
-
-/** @param {any} given */
-const isRecord = (given) =>
-  Object.prototype.toString.call(given) === '[object Object]' &&
-  !(Symbol.iterator in given) &&
-  !(Symbol.asyncIterator in given);
 
 /** A copy, because a publisher sends it later. @param {unknown} given @param {string} what */
 export function field(given, what) {
@@ -84,9 +69,6 @@ export function toMessage([time, fields], offset, encoding) {
 /** @param {any[]} queue @param {number} end of its topic @returns {Queue} */
 function toQueue(queue, end) {
   const [id, next, held, delayed, ready, dead] = queue.slice(0, 6).map(exact);
-  const [acknowledged, failures, missed, waiting, block, copiedBytes] = queue
-    .slice(6, 12)
-    .map(exact);
   const [lease, maxAttempts, backoff, maxBackoff, maxOpen, paused, byKey] = queue[12].map(Number);
   return {
     id,
@@ -95,12 +77,12 @@ function toQueue(queue, end) {
     delayed,
     ready,
     dead,
-    acknowledged,
-    failures,
-    missed,
-    waiting,
-    blocked: BLOCKS[block],
-    copiedBytes,
+    acknowledged: exact(queue[6]),
+    failures: exact(queue[7]),
+    missed: exact(queue[8]),
+    waiting: exact(queue[9]),
+    blocked: BLOCKS[exact(queue[10])],
+    copiedBytes: exact(queue[11]),
     unfinished: held + delayed + ready + end - next,
     lease,
     maxAttempts,
@@ -158,22 +140,19 @@ function idOf(call, options) {
 export function topicAdd(path, options) {
   checkOptions('topicAdd', options, [...SETTINGS, 'existOk', 'parents']);
   const { parents = true } = options;
-  return operation(
-    protocol.TOPIC_SET,
-    [text(path), adding(options), settings(options), parents ? protocol.PARENTS : 0],
-    added,
-  );
+  const rest = [adding(options), settings(options), parents ? protocol.PARENTS : 0];
+  return writing(protocol.TOPIC_SET, [text(path), ...rest], added);
 }
 
 /** @param {string} path @param {number} count */
 export function partitionsSet(path, count) {
-  return operation(protocol.PARTITIONS_SET, [text(path), count], added);
+  return writing(protocol.PARTITIONS_SET, [text(path), count], added);
 }
 
 /** @param {Path} path @param {TopicSettings} options */
 export function topicSet(path, options) {
   checkOptions('topicSet', options, SETTINGS);
-  return operation(protocol.TOPIC_SET, [text(path), protocol.CHANGE, settings(options)], done);
+  return writing(protocol.TOPIC_SET, [text(path), protocol.CHANGE, settings(options)], done);
 }
 
 /** @param {Path} path */
@@ -181,7 +160,7 @@ export function topicGet(path, options = {}) {
   checkSurplus(arguments, 1);
   checkOptions('topicGet', unlessIndex(options), []);
   const at = text(path);
-  return operation(protocol.TOPIC_GET, [at], (body) => toTopic(at, body));
+  return asking(protocol.TOPIC_GET, [at], (body) => toTopic(at, body));
 }
 
 /**
@@ -191,7 +170,7 @@ export function topicGet(path, options = {}) {
  */
 export function topicPage(path, after, options) {
   checkOptions('topicList', options, []);
-  return operation(protocol.TOPIC_LIST, [path, null, after || null], ([items, more]) => ({
+  return asking(protocol.TOPIC_LIST, [path, null, after || null], ([items, more]) => ({
     topics: items.map((/** @type {any[]} */ [name, topic]) => toTopic(toText(name), topic)),
     more,
   }));
@@ -200,16 +179,16 @@ export function topicPage(path, after, options) {
 /** @param {Path} path @param {number} offset @param {SameTopic} options */
 export function topicTrim(path, offset, options) {
   const id = idOf('topicTrim', options);
-  return operation(protocol.TOPIC_TRIM, [text(path), whole(offset, 'an offset'), id], exact);
+  return writing(protocol.TOPIC_TRIM, [text(path), whole(offset, 'an offset'), id], exact);
 }
 
 /** @param {Path} path @param {SameTopic} options */
 export function topicRemove(path, options) {
-  return operation(protocol.TOPIC_REMOVE, [text(path), idOf('topicRemove', options)], done);
+  return writing(protocol.TOPIC_REMOVE, [text(path), idOf('topicRemove', options)], done);
 }
 
 /** @param {Path} path @param {Fields[]} batch */
-export const publishing = (path, batch) => operation(protocol.PUBLISH, [text(path), batch], exact);
+export const publishing = (path, batch) => writing(protocol.PUBLISH, [text(path), batch], exact);
 
 /** @param {Path} path @param {Value | null} bytes @param {MessageOptions} options */
 export function publish(path, bytes, options = {}) {
@@ -239,23 +218,20 @@ export function toBatch(messages) {
 export function topicSource(path, source, options) {
   checkOptions('topicSource', options, []);
   const paths = source === null ? [text(path)] : [text(path), text(source)];
-  return { ...operation(protocol.TOPIC_SOURCE, [paths[0], paths[1] ?? null], exact), paths };
+  return { ...writing(protocol.TOPIC_SOURCE, [paths[0], paths[1] ?? null], exact), paths };
 }
 
 /** @param {Path} path @param {Path} consumer @param {number} offset @param {SameTopic} options */
 export function positionSet(path, consumer, offset, options = {}) {
   checkSurplus(arguments, 3);
-  const at = `${text(path)}.${consumerName(consumer)}`;
-  return operation(
-    protocol.POSITION_SET,
-    [at, whole(offset, 'an offset'), idOf('positionSet', options)],
-    done,
-  );
+  const at = consumerPath(path, consumer);
+  const rest = [whole(offset, 'an offset'), idOf('positionSet', options)];
+  return writing(protocol.POSITION_SET, [at, ...rest], done);
 }
 
 /** @param {Path} path @param {Path} consumer @param {SameTopic} options */
 export function positionRemove(path, consumer, options = {}) {
   checkSurplus(arguments, 2);
-  const at = `${text(path)}.${consumerName(consumer)}`;
-  return operation(protocol.POSITION_SET, [at, null, idOf('positionRemove', options)], done);
+  const at = consumerPath(path, consumer);
+  return writing(protocol.POSITION_SET, [at, null, idOf('positionRemove', options)], done);
 }

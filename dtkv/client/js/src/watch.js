@@ -29,6 +29,7 @@ const STATE_HELD_BYTES = 4 << 20; // of a state that is held back until it is co
 const EVENT_BYTES = 400; // of memory for an event, without its path and values
 const MUTE_BEATS = 3; // answered without a push, although the node was free to send one
 const FINAL = [codes.CLIENT_REQ_ERROR, codes.MALFORMED, codes.DENIED]; // of watch_add: asking again changes nothing
+const WITH_EVENTS = [protocol.CHANGES, protocol.CHANGES_MORE, protocol.STATE]; // kinds of pushes
 const STALE = new Map([[5, 2]]);
 
 /**
@@ -165,15 +166,8 @@ export class Watch {
   /** @param {number} operation @param {unknown} body @param {Link} link @param {Request['done']} done */
   #ask(operation, body, link, done) {
     const options = operation === protocol.WATCH_ACK ? STALE : undefined;
-    this.core.submit({
-      operation,
-      body: encode(body),
-      group: this.#group,
-      link,
-      options,
-      timeout: OPEN_MS,
-      done,
-    });
+    const [group, timeout] = [this.#group, OPEN_MS];
+    this.core.submit({ operation, body: encode(body), group, link, options, timeout, done });
   }
 
   #open() {
@@ -279,35 +273,33 @@ export class Watch {
     if (this.moves) options.push([8, true]);
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
-    this.#ask(
-      protocol.WATCH_ADD,
-      [this.#id, [[1, this.path, new Map(options), ...this.bounds]]],
-      link,
-      (error, reply) => {
-        if (this.#stream !== stream || this.over) return;
-        if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
-        else if (!reply || reply.code) this.#leave(stream);
-        else {
-          const [, code, , mount, group] = reply.body[0];
-          if (code === codes.TOO_MANY_WATCHES) {
-            this.#fail(new DongtingError(code, reply.message || this.path));
-          } else if (code) this.#refuse(stream, code, { mount, group });
-          else if (!this.#state && reply.index < (this.#after ?? 0)) {
-            // The store has not come so far: it was restored, or that is another one's index.
-            this.#miss('future');
-            this.#leave(stream);
-          } else {
-            if (!this.#state) this.#index ??= this.#after ??= reply.index;
-            this.#origin = this.#group;
-            this.#arriving = false;
-            this.#hops = this.#limited = 0;
-            this.#warned = false;
-            this.served = this.#accepted = true;
-            this.wake();
-          }
-        }
-      },
-    );
+    const watch = [1, this.path, new Map(options), ...this.bounds];
+    this.#ask(protocol.WATCH_ADD, [this.#id, [watch]], link, (error, reply) => {
+      if (this.#stream !== stream || this.over) return;
+      if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
+      else if (!reply || reply.code) this.#leave(stream);
+      else this.#added(stream, reply);
+    });
+  }
+
+  /** @param {Call} stream @param {Reply} reply */
+  #added(stream, { body, index, message }) {
+    const [, code, , mount, group] = body[0];
+    if (code === codes.TOO_MANY_WATCHES) this.#fail(new DongtingError(code, message || this.path));
+    else if (code) this.#refuse(stream, code, { mount, group });
+    else if (!this.#state && index < (this.#after ?? 0)) {
+      // The store has not come so far: it was restored, or that is another one's index.
+      this.#miss('future');
+      this.#leave(stream);
+    } else {
+      if (!this.#state) this.#index ??= this.#after ??= index;
+      this.#origin = this.#group;
+      this.#arriving = false;
+      this.#hops = this.#limited = 0;
+      this.#warned = false;
+      this.served = this.#accepted = true;
+      this.wake();
+    }
   }
 
   /**
@@ -411,11 +403,8 @@ export class Watch {
     }
     if (kind === protocol.ENDED) {
       const [, code, index, mount, group, complete] = items[0];
-      this.#refuse(stream, code, {
-        mount,
-        group,
-        resume: complete === 1 ? exact(index) : undefined,
-      });
+      const resume = complete === 1 ? exact(index) : undefined;
+      this.#refuse(stream, code, { mount, group, resume });
       return;
     }
     this.#read(kind, items, reply.index);
@@ -425,11 +414,7 @@ export class Watch {
   /** @param {number} kind @param {any[]} items @param {number} index */
   #read(kind, items, index) {
     if (kind === protocol.ANEW) this.#miss(items[0][2] === codes.MOVED ? 'moved' : 'history');
-    else if (
-      kind === protocol.CHANGES ||
-      kind === protocol.CHANGES_MORE ||
-      kind === protocol.STATE
-    ) {
+    else if (WITH_EVENTS.includes(kind)) {
       for (const [, at, operation, path, node, previous] of items) {
         const type = operation === 1 ? 'put' : 'remove';
         const initial = kind === protocol.STATE;

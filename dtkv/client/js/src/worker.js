@@ -4,6 +4,7 @@
 
 import { firstOf, pause, unlessAborted } from './abort.js';
 import { codes } from './errors.js';
+import { ClosingIterator } from './iterator.js';
 import { Job, NO_ROOM, toReason } from './job.js';
 import { signalOfWait } from './options.js';
 import { topicOf } from './queues.js';
@@ -14,7 +15,7 @@ import { warn } from './take.js';
 /** @import { Take, Workplace } from './take.js' */
 /** @import { WorkOptions } from '../index.js' */
 
-export class Worker {
+export class Worker extends ClosingIterator {
   #place;
   #options;
   #sources;
@@ -25,6 +26,7 @@ export class Worker {
 
   /** @param {Workplace} place @param {string[]} paths of its queues @param {WorkOptions & { timeout: number }} options */
   constructor(place, paths, options) {
+    super();
     const { signal } = this.#stopped;
     const working = () => !signal.aborted && !options.signal?.aborted && !place.closing;
     this.#place = place;
@@ -83,21 +85,6 @@ export class Worker {
   async close() {
     this.stop();
     await this.#endTakes();
-  }
-
-  /** The loop was left. @returns {Promise<IteratorResult<Job, undefined>>} */
-  async return() {
-    await this.close();
-    return { done: true, value: undefined };
-  }
-
-  [Symbol.asyncIterator]() {
-    return this;
-  }
-
-  /** @returns {Promise<void>} */
-  [Symbol.asyncDispose]() {
-    return this.close();
   }
 
   /**
