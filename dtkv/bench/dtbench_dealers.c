@@ -179,29 +179,22 @@ static int s_drain (const dtbench_dealers_t *self, uint32_t dealer, dtbench_repl
     return malformed;
 }
 
-// The descriptors tell of what comes after somebody looked and found nothing.
-static int s_begin (dtbench_dealers_t *self, dtbench_reply_fn *fn, void *argument)
-{
-    int malformed = 0;
-    self->begun = true;
-    for (uint32_t i = 0; i < self->count; i++) {
-        malformed += s_drain (self, i, fn, argument);
-    }
-    return malformed;
-}
-
 int dtbench_dealers_take (dtbench_dealers_t *self, int timeout_ms, dtbench_reply_fn *fn,
                           void *argument)
 {
+    int malformed = 0;
+    if (!self->begun) { // The descriptors tell of what comes after somebody looked and found nothing.
+        self->begun = true;
+        for (uint32_t i = 0; i < self->count; i++) {
+            malformed += s_drain (self, i, fn, argument);
+        }
+        return malformed;
+    }
     struct epoll_event events[ROUND];
     int ready;
-    if (!self->begun) {
-        return s_begin (self, fn, argument);
-    }
     do {
         ready = epoll_wait (self->epoll, events, ROUND, timeout_ms);
     } while (ready < 0 && errno == EINTR);
-    int malformed = 0;
     for (int i = 0; i < ready; i++) {
         malformed += s_drain (self, events[i].data.u32, fn, argument);
     }

@@ -1,7 +1,7 @@
 #include "dtkv/client/calls/client_named.h"
 
+#include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
-#include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
@@ -12,12 +12,8 @@ int client_named_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t p
     if (!name.data || !client_name_is_encodable (name)) {
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
-    dt_buffer_t body = {0};
-    client_write_value (&body, name);
-    const int rc = client_topic_send (self, operation, path, dt_bytes (body.data, body.bytes), 1,
-                                      options, callback, user);
-    dt_buffer_deinit (&body);
-    return rc;
+    const client_element_t body[] = {client_as_path (path), client_as_bytes (name)};
+    return client_send (self, operation, body, 2, options, callback, user);
 }
 
 int client_named_page (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
@@ -27,15 +23,9 @@ int client_named_page (dt_client_t *self, dt_operation_t operation, dt_bytes_t p
     if (!client_name_is_encodable (after)) {
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
-    dt_buffer_t body = {0};
-    msgpack_write_uint (&body, items_max);
-    if (after.bytes) {
-        client_write_value (&body, after);
-    }
-    const int rc = client_topic_send (self, operation, path, dt_bytes (body.data, body.bytes),
-                                      after.bytes ? 2 : 1, options, callback, user);
-    dt_buffer_deinit (&body);
-    return rc;
+    const client_element_t body[] = {client_as_path (path), client_as_number (items_max),
+                                     client_as_bytes (after)};
+    return client_send (self, operation, body, after.bytes ? 3 : 2, options, callback, user);
 }
 
 static int s_page (dt_client_t *self, dt_operation_t operation, dt_bytes_t path, dt_bytes_t after,

@@ -1,4 +1,4 @@
-// client_named - the requests that a topic's timers and producers have in common.
+// client_named - the requests that topics, timers and producers have in common.
 
 #ifndef CLIENT_NAMED_H
 #define CLIENT_NAMED_H

@@ -5,8 +5,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
-#include "dtkv/client/wire/client_body.h"
-#include "transport/protocol/msgpack_cursor.h"
+#include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/protocol_patch.h"
 
 _Static_assert((int) DT_PATCH_ITEMS_MAX == (int) PROTOCOL_PATCH_ITEMS_MAX, "one limit");
@@ -97,8 +96,7 @@ bool dt_result_patch_failed (const dt_result_t *result, size_t *item)
         result->body.bytes == 0) {
         return false;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     const uint64_t number = msgpack_cursor_uint_max (&cursor, DT_PATCH_ITEMS_MAX);
     if (!msgpack_cursor_finished (&cursor)) {
         return false;

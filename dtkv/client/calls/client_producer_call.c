@@ -99,8 +99,7 @@ static void s_read_producer (msgpack_cursor_t *cursor, dt_producer_info_t *produ
 
 bool dt_result_producer (const dt_result_t *result, dt_producer_info_t *producer)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     s_read_producer (&cursor, producer);
     return cursor.rc == 0 && producer->checkpoint.bytes <= DT_CHECKPOINT_BYTES_MAX;
 }

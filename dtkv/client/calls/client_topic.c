@@ -2,6 +2,7 @@
 
 #include "dtkv/client/calls/client_topic.h"
 
+#include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_partition.h"
 #include "dtkv/client/request/client_refuse.h"
@@ -10,86 +11,12 @@
 #include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
-// A request that is being written. The caller of s_begin sets the first three fields.
-typedef struct {
-    client_call_t call;
-    uint32_t elements; // Of the body, with the path.
-    size_t room;       // What the body needs beyond its path and one number for each element.
-    client_request_t request;
-    uint8_t *place; // Where the next element goes.
-} s_body_t;
-
-static client_call_t s_call (dt_operation_t operation, const dt_call_options_t *options,
-                             dt_callback_t *callback, void *user)
-{
-    const uint8_t flags = protocol_is (operation, PROTOCOL_KIND_WRITE) ? SLOT_WRITE : SLOT_SAFE;
-    return (client_call_t){(uint8_t) operation, flags, options, callback, user, {0}};
-}
-
-// Begin a body with its path. After 0, write the other elements and call s_end.
-static int s_begin (s_body_t *body, dt_client_t *client, dt_bytes_t path)
-{
-    if (!client_bytes_valid (path)) {
-        return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
-    }
-    if (client_flags (body->call.options) && body->call.operation != DT_OPERATION_TOPIC_SET) {
-        return client_refuse (DT_INVALID, CLIENT_NO_FLAGS);
-    }
-    client_route_call (client, &body->call, path);
-    const size_t room =
-        client_room (path) + (size_t) body->elements * MSGPACK_HEADER_BYTES_MAX + body->room;
-    const int rc = client_request_begin (&body->request, client, &body->call, room, &body->place);
-    if (rc == 0) {
-        body->place = client_put_bytes (msgpack_put_array (body->place, body->elements), path);
-    }
-    return rc;
-}
-
-static void s_number (s_body_t *body, uint64_t number)
-{
-    body->place = msgpack_put_uint (body->place, number);
-}
-
-static void s_number_or_nil (s_body_t *body, uint64_t number, bool is_nil)
-{
-    body->place = is_nil ? msgpack_put_nil (body->place) : msgpack_put_uint (body->place, number);
-}
-
-static int s_end (s_body_t *body)
-{
-    client_request_end (&body->request, &body->call, body->place);
-    return 0;
-}
-
-// [ path, number ... ]
-static int s_send_numbers (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
-                           const uint64_t *numbers, uint32_t count,
-                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
-{
-    s_body_t body = {.call = s_call (operation, options, callback, user), .elements = 1 + count};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        s_number (&body, numbers[i]);
-    }
-    return s_end (&body);
-}
-
 int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
                        dt_bytes_t elements, uint32_t count, const dt_call_options_t *options,
                        dt_callback_t *callback, void *user)
 {
-    s_body_t body = {.call = s_call (operation, options, callback, user),
-                     .elements = 1 + count,
-                     .room = elements.bytes};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    body.place = mempcpy (body.place, elements.data, elements.bytes);
-    return s_end (&body);
+    const client_element_t body[] = {client_as_path (path), {CLIENT_AS_ENCODED, count, elements}};
+    return client_send (self, operation, body, 2, options, callback, user);
 }
 
 static int s_topic_set (dt_client_t *self, dt_bytes_t path, protocol_topic_mode_t mode,
@@ -100,21 +27,12 @@ static int s_topic_set (dt_client_t *self, dt_bytes_t path, protocol_topic_mode_
         settings ? *settings : (dt_topic_settings_t) DT_TOPIC_UNCHANGED;
     const uint64_t numbers[] = {given.keep_ms, given.max_bytes, given.max_messages,
                                 given.until_consumed, given.refuse_when_full};
-    const uint32_t count = sizeof numbers / sizeof *numbers;
-    s_body_t body = {.call = s_call (DT_OPERATION_TOPIC_SET, options, callback, user),
-                     .elements = 4,
-                     .room = (size_t) count * MSGPACK_HEADER_BYTES_MAX};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    s_number (&body, mode);
-    body.place = msgpack_put_array (body.place, count);
-    for (uint32_t i = 0; i < count; i++) {
-        s_number_or_nil (&body, numbers[i], numbers[i] == DT_UNCHANGED);
-    }
-    s_number (&body, client_flags (options));
-    return s_end (&body);
+    enum { SETTINGS = sizeof numbers / sizeof *numbers };
+    uint8_t body[(3 + SETTINGS) * MSGPACK_HEADER_BYTES_MAX];
+    uint8_t *end = msgpack_put_array (msgpack_put_uint (body, mode), SETTINGS);
+    end = msgpack_put_uint (client_put_changes (end, numbers, SETTINGS), client_flags (options));
+    return client_topic_send (self, DT_OPERATION_TOPIC_SET, path,
+                              dt_bytes (body, (size_t) (end - body)), 3, options, callback, user);
 }
 
 int dt_client_topic_add (dt_client_t *self, dt_bytes_t path, const dt_topic_settings_t *settings,
@@ -139,21 +57,10 @@ int dt_client_topic_source_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t
                                   const dt_call_options_t *options, dt_callback_t *callback,
                                   void *user)
 {
-    if (!client_bytes_valid (source)) {
-        return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
-    }
-    s_body_t body = {.call = s_call (DT_OPERATION_TOPIC_SOURCE, options, callback, user),
-                     .elements = 2,
-                     .room = client_room (source)};
-    if (source.data) {
-        client_route_call (self, &body.call, source);
-    }
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    body.place = source.data ? client_put_bytes (body.place, source) : msgpack_put_nil (body.place);
-    return s_end (&body);
+    const bool ends = !source.data && source.bytes == 0;
+    const client_element_t body[] = {client_as_path (path),
+                                     client_nil_if (ends, client_as_path (source))};
+    return client_send (self, DT_OPERATION_TOPIC_SOURCE, body, 2, options, callback, user);
 }
 
 int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,
@@ -162,29 +69,19 @@ int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t sourc
     WAIT_FOR (self, result_p, dt_client_topic_source_async, path, source, options);
 }
 
-static int s_send_partitions (dt_client_t *self, dt_bytes_t path, uint32_t count,
-                              const dt_call_options_t *options, dt_callback_t *callback, void *user)
-{
-    s_body_t body = {.call = s_call (DT_OPERATION_PARTITIONS_SET, options, callback, user),
-                     .elements = 2};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    s_number_or_nil (&body, count, count == 0);
-    return s_end (&body);
-}
-
 int dt_client_partitions_set (dt_client_t *self, dt_bytes_t path, uint32_t count,
                               const dt_call_options_t *options, dt_result_t **result_p)
 {
-    WAIT_FOR (self, result_p, s_send_partitions, path, count, options);
+    const client_element_t body[] = {client_as_path (path),
+                                     client_nil_if (count == 0, client_as_number (count))};
+    WAIT_FOR (self, result_p, client_send, DT_OPERATION_PARTITIONS_SET, body, 2, options);
 }
 
 int dt_client_topic_get_async (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
                                dt_callback_t *callback, void *user)
 {
-    return s_send_numbers (self, DT_OPERATION_TOPIC_GET, path, NULL, 0, options, callback, user);
+    const client_element_t body = client_as_path (path);
+    return client_send (self, DT_OPERATION_TOPIC_GET, &body, 1, options, callback, user);
 }
 
 int dt_client_topic_get (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
@@ -193,55 +90,51 @@ int dt_client_topic_get (dt_client_t *self, dt_bytes_t path, const dt_call_optio
     WAIT_FOR (self, result_p, dt_client_topic_get_async, path, options);
 }
 
-static int s_topic_list (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
-                         const dt_call_options_t *options, dt_callback_t *callback, void *user)
-{
-    s_body_t body = {.call = s_call (DT_OPERATION_TOPIC_LIST, options, callback, user),
-                     .elements = after.bytes ? 3 : 1,
-                     .room = after.bytes};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
-    }
-    if (after.bytes) {
-        s_number (&body, 0);
-        body.place = client_put_bytes (body.place, after);
-    }
-    return s_end (&body);
-}
-
-int client_topic_list_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
-                            const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, s_topic_list, path, after, options);
-}
-
 int dt_client_topic_trim (dt_client_t *self, dt_bytes_t path, uint64_t offset, uint64_t topic_id,
                           const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const uint64_t numbers[] = {offset, topic_id};
-    WAIT_FOR (self, result_p, s_send_numbers, DT_OPERATION_TOPIC_TRIM, path, numbers, 2, options);
+    const client_element_t body[] = {client_as_path (path), client_as_number (offset),
+                                     client_as_number (topic_id)};
+    WAIT_FOR (self, result_p, client_send, DT_OPERATION_TOPIC_TRIM, body, 3, options);
 }
 
 int dt_client_topic_remove (dt_client_t *self, dt_bytes_t path, uint64_t topic_id,
                             const dt_call_options_t *options, dt_result_t **result_p)
 {
-    WAIT_FOR (self, result_p, s_send_numbers, DT_OPERATION_TOPIC_REMOVE, path, &topic_id, 1,
-              options);
+    const client_element_t body[] = {client_as_path (path), client_as_number (topic_id)};
+    WAIT_FOR (self, result_p, client_send, DT_OPERATION_TOPIC_REMOVE, body, 2, options);
+}
+
+// Begin a publish of `count` messages that take at most `room` bytes. After 0, write them at *place.
+static int s_begin_publish (client_request_t *request, dt_client_t *self, client_call_t *call,
+                            dt_bytes_t path, uint32_t count, size_t room, uint8_t **place)
+{
+    if (!client_bytes_valid (path)) {
+        return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
+    }
+    if (client_flags (call->options)) {
+        return client_refuse (DT_INVALID, CLIENT_NO_FLAGS);
+    }
+    client_route_call (self, call, path);
+    room += client_room (path) + 2 * (size_t) MSGPACK_HEADER_BYTES_MAX;
+    const int rc = client_request_begin (request, self, call, room, place);
+    if (rc == 0) {
+        *place = msgpack_put_array (client_put_bytes (msgpack_put_array (*place, 2), path), count);
+    }
+    return rc;
 }
 
 int client_publish_encoded (dt_client_t *self, dt_bytes_t path, dt_bytes_t messages, uint32_t count,
                             const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
-    s_body_t body = {.call = s_call (DT_OPERATION_PUBLISH, options, callback, user),
-                     .elements = 2,
-                     .room = messages.bytes};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
+    client_call_t call = {DT_OPERATION_PUBLISH, SLOT_WRITE, options, callback, user, {0}};
+    client_request_t request;
+    uint8_t *place;
+    const int rc = s_begin_publish (&request, self, &call, path, count, messages.bytes, &place);
+    if (rc == 0) {
+        client_request_end (&request, &call, mempcpy (place, messages.data, messages.bytes));
     }
-    body.place = mempcpy (msgpack_put_array (body.place, count), messages.data, messages.bytes);
-    return s_end (&body);
+    return rc;
 }
 
 int dt_client_publish_many_async (dt_client_t *self, dt_bytes_t path, const dt_message_t *messages,
@@ -252,16 +145,14 @@ int dt_client_publish_many_async (dt_client_t *self, dt_bytes_t path, const dt_m
     if (room == 0) {
         return client_refuse (DT_INVALID, CLIENT_BAD_MESSAGES);
     }
-    s_body_t body = {.call = s_call (DT_OPERATION_PUBLISH, options, callback, user),
-                     .elements = 2,
-                     .room = room};
-    const int rc = s_begin (&body, self, path);
-    if (rc) {
-        return rc;
+    client_call_t call = {DT_OPERATION_PUBLISH, SLOT_WRITE, options, callback, user, {0}};
+    client_request_t request;
+    uint8_t *place;
+    const int rc = s_begin_publish (&request, self, &call, path, (uint32_t) count, room, &place);
+    if (rc == 0) {
+        client_request_end (&request, &call, client_put_messages (place, messages, count));
     }
-    body.place =
-        client_put_messages (msgpack_put_array (body.place, (uint32_t) count), messages, count);
-    return s_end (&body);
+    return rc;
 }
 
 int dt_client_publish_async (dt_client_t *self, dt_bytes_t path, const dt_message_t *message,
@@ -319,11 +210,16 @@ int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path, const dt_top
     if ((unsigned) read->from > DT_FROM_TIME) {
         return client_refuse (DT_INVALID, CLIENT_NO_BYTES);
     }
-    const uint64_t wait_ms = client_topic_wait_ms (self, read->wait_ms);
-    const uint64_t numbers[] = {starts[read->from], read->number, read->items_max,
-                                read->bytes_max,    wait_ms,      read->topic_id};
-    return s_send_numbers (self, DT_OPERATION_TOPIC_READ, path, numbers, 6, options, callback,
-                           user);
+    const client_element_t body[] = {
+        client_as_path (path),
+        client_as_number (starts[read->from]),
+        client_as_number (read->number),
+        client_as_number (read->items_max),
+        client_as_number (read->bytes_max),
+        client_as_number (client_topic_wait_ms (self, read->wait_ms)),
+        client_as_number (read->topic_id),
+    };
+    return client_send (self, DT_OPERATION_TOPIC_READ, body, 7, options, callback, user);
 }
 
 int dt_client_topic_read (dt_client_t *self, dt_bytes_t path, const dt_topic_read_t *read,
@@ -339,16 +235,12 @@ static int s_position (dt_client_t *self, const dt_position_t *position, bool re
     if (!position || !client_consumer_path (&path, position->topic, position->consumer)) {
         return client_refuse (DT_INVALID, CLIENT_BAD_CONSUMER);
     }
-    s_body_t body = {.call = s_call (DT_OPERATION_POSITION_SET, options, callback, user),
-                     .elements = 3};
-    const int rc = s_begin (&body, self, dt_bytes (path.data, path.bytes));
+    const client_element_t body[] = {client_as_path (dt_bytes (path.data, path.bytes)),
+                                     client_nil_if (removes, client_as_number (position->offset)),
+                                     client_as_number (position->topic_id)};
+    const int rc = client_send (self, DT_OPERATION_POSITION_SET, body, 3, options, callback, user);
     dt_buffer_deinit (&path);
-    if (rc) {
-        return rc;
-    }
-    s_number_or_nil (&body, position->offset, removes);
-    s_number (&body, position->topic_id);
-    return s_end (&body);
+    return rc;
 }
 
 int dt_client_position_set_async (dt_client_t *self, const dt_position_t *position,

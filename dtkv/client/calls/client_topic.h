@@ -9,10 +9,6 @@
 int client_publish_encoded (dt_client_t *self, dt_bytes_t path, dt_bytes_t messages, uint32_t count,
                             const dt_call_options_t *options, dt_callback_t *callback, void *user);
 
-// Get one page of topic_list from one group.
-int client_topic_list_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
-                            const dt_call_options_t *options, dt_result_t **result_p);
-
 // Told of a mounted subtree whose topics are missing from a listing, or some of them.
 typedef void (client_left_out_t) (void *user, dt_bytes_t path, uint32_t group, int code);
 

@@ -1,10 +1,12 @@
 // Lists the topics of one group after another, as the mount points lead to them.
 
+#include "dtkv/client/calls/client_named.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/wire/client_cursor.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
 enum { MOUNTED_MS = 3000 };
@@ -19,49 +21,35 @@ typedef struct {
     dt_call_options_t options;
     dt_topic_visit_t *visit;
     void *user;
-    bool is_stopped;     // `visit` has asked for that.
+    bool is_stopped;     // `visit` has asked for that, or a reply was malformed.
     dt_buffer_t outages; // An s_outage_t for each group that is down.
-    dt_result_t *result; // The last reply.
+    dt_result_t *result; // The last failure.
 } s_listing_t;
 
-// Sets *after to where the next page begins, or to no bytes if there is none.
-static int s_visit_page (s_listing_t *self, dt_bytes_t *after)
+static bool s_visit (void *user, dt_iterator_t *items, dt_bytes_t *path)
 {
+    s_listing_t *self = user;
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->result->body.data, self->result->body.bytes);
-    (void) msgpack_cursor_array (&cursor);
-    msgpack_slice_t path = {0};
-    *after = dt_bytes (NULL, 0);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
-        dt_topic_t topic;
-        const uint32_t elements = msgpack_cursor_array (&cursor);
-        path = msgpack_cursor_bytes (&cursor);
-        if (elements != 2 || !client_read_topic (&cursor, &topic)) {
-            return DT_MALFORMED;
-        }
-        if (!self->visit (self->user, dt_bytes (path.data, path.bytes), &topic)) {
-            self->is_stopped = true;
-            return DT_SUCCESS;
-        }
+    if (!client_cursor_resume (items, &cursor)) {
+        return false;
     }
-    if (msgpack_cursor_bool (&cursor)) {
-        *after = dt_bytes (path.data, path.bytes);
+    if (msgpack_cursor_array (&cursor) != 2) {
+        msgpack_cursor_fail (&cursor);
     }
-    return cursor.rc ? DT_MALFORMED : DT_SUCCESS;
+    *path = client_cursor_bytes (&cursor);
+    dt_topic_t topic;
+    (void) client_read_topic (&cursor, &topic); // The cursor keeps a failure.
+    const bool continues =
+        client_cursor_suspend (items, &cursor) && self->visit (self->user, *path, &topic);
+    self->is_stopped |= !continues;
+    return continues;
 }
 
 static int s_list_group (s_listing_t *self, dt_bytes_t path)
 {
-    dt_bytes_t after = {0};
-    int code;
-    do {
-        dt_result_t *page;
-        code = client_topic_list_page (self->client, path, after, &self->options, &page);
-        dt_result_free (&self->result); // `after` pointed into it.
-        self->result = page;
-        code = code ? code : s_visit_page (self, &after);
-    } while (code == DT_SUCCESS && after.bytes > 0);
-    return code;
+    dt_result_free (&self->result);
+    return client_named_list (self->client, DT_OPERATION_TOPIC_LIST, path, s_visit, self,
+                              &self->options, &self->result);
 }
 
 // One group can have many partitions. If it is down, only the first of them waits for the timeout.
@@ -121,14 +109,8 @@ int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *vis
     if (code == DT_SUCCESS && (left_out || group == 0 || group == self->options.group)) {
         code = s_list_below (&listing, path, left_out);
     }
-    if (code == DT_SUCCESS || !result_p) {
-        dt_result_free (&listing.result);
-    }
-    if (result_p) {
-        *result_p = listing.result;
-    }
     dt_buffer_deinit (&listing.outages);
-    return code;
+    return client_return_failure (code, &listing.result, result_p);
 }
 
 int dt_client_topic_list (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit, void *user,

@@ -1,88 +1,66 @@
 // The requests about kept versions, and their replies.
 
+#include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
-#include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/wire/client_cursor.h"
-#include "dtkv/client/wire/client_topic_body.h"
 
-// [ path, number ..., after ? ]
-typedef struct {
-    dt_operation_t operation;
-    dt_bytes_t path;
-    uint32_t count;
-    uint64_t numbers[2];
-    dt_bytes_t after;
-} s_request_t;
-
-static int s_send (dt_client_t *self, const s_request_t *request, const dt_call_options_t *options,
-                   dt_callback_t *callback, void *user)
+// The last element says where the page begins. It is left out if it is empty.
+static int s_send_page (dt_client_t *self, dt_operation_t operation, const client_element_t *body,
+                        uint32_t count, const dt_call_options_t *options, dt_callback_t *callback,
+                        void *user)
 {
-    if (!client_bytes_valid (request->after) || request->after.bytes > UINT16_MAX) {
+    const dt_bytes_t after = body[count - 1].bytes;
+    if (!client_bytes_valid (after) || after.bytes > UINT16_MAX) {
         return client_refuse (DT_INVALID, "the cursor is not from an earlier result");
     }
-    dt_buffer_t body = {0};
-    for (uint32_t i = 0; i < request->count; i++) {
-        msgpack_write_uint (&body, request->numbers[i]);
-    }
-    if (request->after.bytes > 0) {
-        client_write_value (&body, request->after);
-    }
-    const int rc =
-        client_topic_send (self, request->operation, request->path,
-                           body.bytes > 0 ? dt_bytes (body.data, body.bytes) : dt_text (""),
-                           request->count + (request->after.bytes > 0), options, callback, user);
-    dt_buffer_deinit (&body);
-    return rc;
+    return client_send (self, operation, body, count - (after.bytes == 0), options, callback, user);
 }
 
 int dt_client_versions_set (dt_client_t *self, dt_bytes_t path, dt_versions_limits_t limits,
                             const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {
-        DT_OPERATION_VERSIONS_SET, path, 2, {limits.count, limits.keep_ms}, {0}};
-    WAIT_FOR (self, result_p, s_send, &request, options);
+    const client_element_t body[] = {client_as_path (path), client_as_number (limits.count),
+                                     client_as_number (limits.keep_ms)};
+    WAIT_FOR (self, result_p, client_send, DT_OPERATION_VERSIONS_SET, body, 3, options);
 }
 
 int dt_client_versions_list (dt_client_t *self, dt_bytes_t path, const dt_call_options_t *options,
                              dt_result_t **result_p)
 {
-    const s_request_t request = {.operation = DT_OPERATION_VERSIONS_LIST, .path = path};
-    WAIT_FOR (self, result_p, s_send, &request, options);
+    const client_element_t body = client_as_path (path);
+    WAIT_FOR (self, result_p, client_send, DT_OPERATION_VERSIONS_LIST, &body, 1, options);
 }
 
 int dt_client_versions_log (dt_client_t *self, dt_bytes_t path, dt_versions_cursor_t cursor,
                             const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {DT_OPERATION_VERSIONS_LOG, path, 1, {cursor.index}, cursor.path};
-    WAIT_FOR (self, result_p, s_send, &request, options);
+    const client_element_t body[] = {client_as_path (path), client_as_number (cursor.index),
+                                     client_as_bytes (cursor.path)};
+    WAIT_FOR (self, result_p, s_send_page, DT_OPERATION_VERSIONS_LOG, body, 3, options);
 }
 
 int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_diff_t diff,
                              const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {
-        DT_OPERATION_VERSIONS_DIFF,
-        path,
-        2,
-        {diff.index, (diff.is_undo ? 1u + diff.merges_types : 0) + (diff.reports_lost ? 4 : 0)},
-        diff.after};
-    WAIT_FOR (self, result_p, s_send, &request, options);
+    const uint32_t how = (diff.is_undo ? 1u + diff.merges_types : 0) + (diff.reports_lost ? 4 : 0);
+    const client_element_t body[] = {client_as_path (path), client_as_number (diff.index),
+                                     client_as_number (how), client_as_bytes (diff.after)};
+    WAIT_FOR (self, result_p, s_send_page, DT_OPERATION_VERSIONS_DIFF, body, 4, options);
 }
 
 int dt_client_versions_forget (dt_client_t *self, dt_bytes_t path, dt_versions_cursor_t cursor,
                                const dt_call_options_t *options, dt_result_t **result_p)
 {
-    const s_request_t request = {
-        DT_OPERATION_VERSIONS_FORGET, path, 1, {cursor.index}, cursor.path};
-    WAIT_FOR (self, result_p, s_send, &request, options);
+    const client_element_t body[] = {client_as_path (path), client_as_number (cursor.index),
+                                     client_as_bytes (cursor.path)};
+    WAIT_FOR (self, result_p, s_send_page, DT_OPERATION_VERSIONS_FORGET, body, 3, options);
 }
 
 static msgpack_cursor_t s_open (const dt_result_t *result, uint32_t elements)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, elements);
     return cursor;
 }

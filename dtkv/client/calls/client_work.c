@@ -37,11 +37,6 @@ static int s_send_numbers (dt_client_t *self, dt_operation_t operation,
                    callback, user);
 }
 
-static uint8_t *s_put_change (uint8_t *place, uint64_t number)
-{
-    return number == DT_UNCHANGED ? msgpack_put_nil (place) : msgpack_put_uint (place, number);
-}
-
 int dt_client_queue_set_async (dt_client_t *self, const dt_queue_name_t *queue,
                                dt_queue_mode_t mode, const dt_queue_settings_t *settings,
                                uint64_t offset, const dt_call_options_t *options,
@@ -54,10 +49,8 @@ int dt_client_queue_set_async (dt_client_t *self, const dt_queue_name_t *queue,
         given.max_open, given.paused,       given.order_by_key};
     uint8_t body[(3 + PROTOCOL_QUEUE_SETTINGS) * MSGPACK_HEADER_BYTES_MAX];
     uint8_t *end = msgpack_put_array (msgpack_put_uint (body, mode), PROTOCOL_QUEUE_SETTINGS);
-    for (size_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
-        end = s_put_change (end, numbers[i]);
-    }
-    end = s_put_change (end, offset);
+    end = client_put_changes (end, numbers, PROTOCOL_QUEUE_SETTINGS);
+    end = client_put_changes (end, &offset, 1);
     return s_send (self, DT_OPERATION_QUEUE_SET, queue, dt_bytes (body, (size_t) (end - body)), 3,
                    options, callback, user);
 }

@@ -5,6 +5,13 @@
 
 #include "dtkv/client/wire/client_body.h"
 
+static inline msgpack_cursor_t client_cursor_of (const dt_result_t *result)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    return cursor;
+}
+
 // Enter an array of at least `known` elements. Returns how many more it has, to be skipped.
 static inline uint32_t client_cursor_enter (msgpack_cursor_t *cursor, uint32_t known)
 {

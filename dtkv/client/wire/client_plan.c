@@ -19,6 +19,11 @@ typedef struct {
     size_t place;
 } s_field_t;
 
+// clang-format off
+#define OF_NODE(name, read)  {#name, read, offsetof (dt_group_node_t, name)}
+#define OF_GROUP(name, read) {#name, read, offsetof (dt_group_t, name)}
+// clang-format on
+
 static void s_read_map (msgpack_cursor_t *cursor, const s_field_t *fields, size_t count, void *into)
 {
     uint32_t pairs = msgpack_cursor_map (cursor);
@@ -84,18 +89,13 @@ static void s_ids (msgpack_cursor_t *cursor, void *value)
 
 static void s_members (msgpack_cursor_t *cursor, void *value)
 {
-#define FIELD(name, read)                                                                          \
-    {                                                                                              \
-#name, read, offsetof(dt_group_node_t, name)                                               \
-    }
     static const s_field_t fields[] = {
-        FIELD (id, s_id),          FIELD (peer, s_endpoint),    FIELD (service, s_endpoint),
-        FIELD (state, s_state),    FIELD (active, s_switch),    FIELD (repairing, s_switch),
-        FIELD (match, s_number),   FIELD (next, s_number),      FIELD (last, s_number),
-        FIELD (applied, s_number), FIELD (in_flight, s_number), FIELD (directory, s_number),
-        FIELD (succeeds, s_id),
+        OF_NODE (id, s_id),          OF_NODE (peer, s_endpoint),    OF_NODE (service, s_endpoint),
+        OF_NODE (state, s_state),    OF_NODE (active, s_switch),    OF_NODE (repairing, s_switch),
+        OF_NODE (match, s_number),   OF_NODE (next, s_number),      OF_NODE (last, s_number),
+        OF_NODE (applied, s_number), OF_NODE (in_flight, s_number), OF_NODE (directory, s_number),
+        OF_NODE (succeeds, s_id),
     };
-#undef FIELD
     dt_group_t *group = value;
     group->members_count = s_count (cursor);
     for (uint32_t i = 0; i < group->members_count && cursor->rc == 0; i++) {
@@ -136,19 +136,14 @@ typedef struct {
 
 bool client_plan_read (msgpack_slice_t body, dt_group_t *group)
 {
-#define FIELD(name, read)                                                                          \
-    {                                                                                              \
-#name, read, offsetof(dt_group_t, name)                                                    \
-    }
     static const s_field_t fields[] = {
-        FIELD (index, s_number),       FIELD (term, s_number),
-        FIELD (leader, s_id),          FIELD (joint, s_switch),
-        FIELD (auto_commit, s_switch), FIELD (voters, s_ids),
-        FIELD (observers, s_ids),      FIELD (next_voters, s_ids),
-        FIELD (next_observers, s_ids), {"members", s_members, 0},
-        {"settings", s_settings, 0},   {"readers", s_ids, offsetof (s_reply_t, readers)},
+        OF_GROUP (index, s_number),       OF_GROUP (term, s_number),
+        OF_GROUP (leader, s_id),          OF_GROUP (joint, s_switch),
+        OF_GROUP (auto_commit, s_switch), OF_GROUP (voters, s_ids),
+        OF_GROUP (observers, s_ids),      OF_GROUP (next_voters, s_ids),
+        OF_GROUP (next_observers, s_ids), {"members", s_members, 0},
+        {"settings", s_settings, 0},      {"readers", s_ids, offsetof (s_reply_t, readers)},
     };
-#undef FIELD
     s_reply_t reply = {0};
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);

@@ -24,16 +24,14 @@ const char *client_write_timer (dt_buffer_t *body, const dt_timer_set_t *timer, 
 
 bool dt_result_timer_name (const dt_result_t *result, dt_bytes_t *name)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     *name = client_cursor_bytes (&cursor);
     return cursor.rc == 0;
 }
 
 bool dt_result_timer_existed (const dt_result_t *result, bool *existed)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     *existed = msgpack_cursor_bool (&cursor);
     return cursor.rc == 0;
 }
@@ -59,8 +57,7 @@ bool dt_result_timer (const dt_result_t *result, dt_timer_t *timer, dt_timer_pag
 bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, uint64_t *at_ms,
                           dt_timer_page_t *page)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, 2);
     s_read_timer (&cursor, timer, at_ms);
     if (page) {

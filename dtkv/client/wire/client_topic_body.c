@@ -65,6 +65,15 @@ bool client_write_messages (dt_buffer_t *body, const dt_message_t *messages, siz
     return true;
 }
 
+uint8_t *client_put_changes (uint8_t *place, const uint64_t *numbers, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        place = numbers[i] == DT_UNCHANGED ? msgpack_put_nil (place)
+                                           : msgpack_put_uint (place, numbers[i]);
+    }
+    return place;
+}
+
 void client_write_value (dt_buffer_t *body, dt_bytes_t value)
 {
     if (value.data) {
@@ -117,8 +126,7 @@ bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic)
 
 bool dt_result_topic (const dt_result_t *result, dt_topic_t *topic)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     return client_read_topic (&cursor, topic);
 }
 
@@ -181,8 +189,7 @@ int client_find_consumer (dt_iterator_t consumers, dt_bytes_t name, dt_consumer_
 
 bool dt_result_offset (const dt_result_t *result, uint64_t *offset)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     const uint64_t number = msgpack_cursor_uint (&cursor);
     if (cursor.rc == 0) {
         *offset = number;
@@ -192,8 +199,7 @@ bool dt_result_offset (const dt_result_t *result, uint64_t *offset)
 
 bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, 5);
     page->topic_id = msgpack_cursor_uint (&cursor);
     page->first = msgpack_cursor_uint (&cursor);
@@ -205,8 +211,7 @@ bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page)
 
 bool client_read_listing (const dt_result_t *result, dt_iterator_t *iterator, bool *more)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, 2);
     *iterator = client_cursor_items (&cursor);
     client_cursor_skip (&cursor, iterator->left);

@@ -26,6 +26,9 @@ static inline bool client_name_is_encodable (dt_bytes_t name)
     return client_bytes_valid (name) && name.bytes <= UINT32_MAX;
 }
 
+// Write numbers, with nil for each that is DT_UNCHANGED. Returns their end.
+uint8_t *client_put_changes (uint8_t *place, const uint64_t *numbers, size_t count);
+
 // Append bytes, or nil if their data is NULL.
 void client_write_value (dt_buffer_t *body, dt_bytes_t value);
 

@@ -42,8 +42,7 @@ bool dt_result_count (const dt_result_t *result, uint64_t *count)
 
 bool dt_result_taken (const dt_result_t *result, dt_taken_t *taken)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, 7);
     taken->queue_id = msgpack_cursor_uint (&cursor);
     taken->token = msgpack_cursor_uint (&cursor);
