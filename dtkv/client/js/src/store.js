@@ -49,11 +49,11 @@ const within = (name, top) => name === top || name.startsWith(`${top}.`);
 
 /**
  * The methods that run one operation. A row gets the operation's own options, and the arguments before the options.
+ * The four most frequent ones are written out in the class, where they are a little faster.
  * @satisfies {{ [Name in keyof Interface<any>]?: (own: any, ...given: Parameters<Interface<any>[Name]>) =>
  *   Operation<Awaited<ReturnType<Interface<any>[Name]>>> }}
  */
 const METHODS = {
-  get: (own, path) => op.get(path, own),
   getText: (own, path) => getAs(path, 'UTF-8', own),
   getJson: (own, path) => getAs(path, 'JSON', own),
   getAt: (own, path, index) => op.getAt(path, index, own),
@@ -61,7 +61,6 @@ const METHODS = {
   exists: (own, path) => exists(path, own),
   stat: (own, path) => op.stat(path, own),
 
-  put: (own, path, value) => op.put(path, value, own),
   putJson: (own, path, value) => putJson(path, value, own),
   putIfAbsent: (own, path, value) => putIfAbsent(path, value, own),
   putMany: (own, entries) => op.putMany(entries, own),
@@ -90,7 +89,6 @@ const METHODS = {
   topicTrim: (own, path, offset) => topics.topicTrim(path, offset, own),
   topicRemove: (own, path) => topics.topicRemove(path, own),
   topicSource: (own, path, source) => topics.topicSource(path, source, own),
-  publish: (own, path, value) => topics.publish(path, value, own),
   publishMany: (own, path, messages) => topics.publishMany(path, messages, own),
   positionSet: (own, path, consumer, offset) => topics.positionSet(path, consumer, offset, own),
   positionRemove: (own, path, consumer) => topics.positionRemove(path, consumer, own),
@@ -110,7 +108,6 @@ const METHODS = {
     queues.deadSettle('redrive', path, consumer, offset, own),
   discard: (own, path, consumer, offset) =>
     queues.deadSettle('discard', path, consumer, offset, own),
-  ack: (own, jobs) => ack(jobs, own),
 };
 
 /** Tells the type checker of these methods. @type {new () => EventEmitter & Pick<Interface<any>, keyof typeof METHODS>} */
@@ -224,6 +221,26 @@ export class Store extends WithMethods {
       if (error instanceof DongtingError) Error.captureStackTrace(error); // with who asked
       throw jobs ? Job.explain(jobs, error) : error;
     }
+  }
+
+  /** @type {Interface<any>['get']} */
+  get(path) {
+    return this.#run((own) => op.get(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['put']} */
+  put(path, value) {
+    return this.#run((own) => op.put(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['publish']} */
+  publish(path, value) {
+    return this.#run((own) => topics.publish(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['ack']} */
+  ack(jobs) {
+    return this.#run((own) => ack(jobs, own), arguments, 1);
   }
 
   /**
