@@ -273,10 +273,7 @@ int dtctl_watch_list (dtctl_t *self);
 dtctl_run_fn dtctl_diff_file, dtctl_export_document;
 
 // Show what becomes of a node: "+", "create".
-void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
-                        bool directory);
-
-// The same, with the group whose own tree holds the node. 0: no group is shown.
+// `group` is the one whose own tree holds the node. 0: no group is shown.
 void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                            bool directory, uint32_t group);
 

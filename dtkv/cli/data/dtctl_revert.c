@@ -22,12 +22,6 @@ static void s_begin_record (dtctl_output_t *out, const char *action, dt_bytes_t 
     dtctl_output_bool (out, "directory", directory);
 }
 
-void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
-                        bool directory)
-{
-    dtctl_show_change_in (self, mark, action, path, directory, 0);
-}
-
 void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                            bool directory, uint32_t group)
 {

@@ -22,8 +22,8 @@ static bool s_print (void *user, const dt_producer_info_t *producer)
     dtctl_text_time (&time, producer->time_ms);
     dtctl_partitions_label (self->dtctl, self->path, "\t");
     dtctl_output_simple_bytes (out, producer->name.data, producer->name.bytes);
-    dtctl_output_simple (out, "\t%" PRIu64 " message%s\t%.*s\t", producer->sequence,
-                         producer->sequence == 1 ? "" : "s", (int) time.bytes, (char *) time.data);
+    dtctl_output_simple (out, "\t%" PRIu64 " messages\t%.*s\t", producer->sequence,
+                         (int) time.bytes, (char *) time.data);
     dtctl_output_simple_bytes (out, producer->checkpoint.data, producer->checkpoint.bytes);
     dtctl_output_simple (out, "\n");
     dt_buffer_deinit (&time);

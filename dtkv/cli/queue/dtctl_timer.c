@@ -137,8 +137,8 @@ static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64
 {
     dt_buffer_t line = {0};
     dtctl_text_duration (&line, timer->left_ms);
-    dt_buffer_printf (&line, " left\t%" PRIu64 " message%s\t%" PRIu64 " bytes", timer->count,
-                      timer->count == 1 ? "" : "s", timer->bytes);
+    dt_buffer_printf (&line, " left\t%" PRIu64 " messages\t%" PRIu64 " bytes", timer->count,
+                      timer->bytes);
     if (isatty (STDOUT_FILENO)) { // Scripts rely on the released columns.
         dt_buffer_printf (&line, at_ms ? "\ttime of day " : "\tdelay until about ");
         dtctl_text_time (&line, s_due_ms (timer, at_ms));

@@ -155,9 +155,8 @@ static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
     dtctl_t *self = user;
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
     dtctl_output_simple (self->out,
-                         "\t%" PRIu64 " message%s\t%" PRIu64 " bytes\t%" PRIu32 " consumers",
-                         topic->end - topic->first, topic->end - topic->first == 1 ? "" : "s",
-                         topic->bytes, topic->consumers.left);
+                         "\t%" PRIu64 " messages\t%" PRIu64 " bytes\t%" PRIu32 " consumers",
+                         topic->end - topic->first, topic->bytes, topic->consumers.left);
     dtctl_output_simple (self->out, "\t%" PRIu64 " timers\t%" PRIu64 " producers", topic->timers,
                          topic->producers);
     if (topic->source.data) {
