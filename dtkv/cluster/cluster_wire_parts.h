@@ -19,41 +19,27 @@
 // The observed fields are nil in the stored form. A set of nodes is an array of ascending ids, and
 // `healthy` is nil if it equals `voters`. A key is empty if the node has none. Kinds, states and
 // flags are not checked here, so that a catalog with one that is new stays readable.
-//
-// Readers report failure in the cursor.
 
 #ifndef CLUSTER_WIRE_PARTS_H
 #define CLUSTER_WIRE_PARTS_H
 
 #include "dtkv/cluster/cluster_wire.h"
+#include "transport/protocol/msgpack_codec.h"
 
-// Enter an array of at least `known` elements. Returns how many more it has, to pass to `leave`.
-uint32_t cluster_wire_enter (msgpack_cursor_t *cursor, uint32_t known);
-void cluster_wire_leave (msgpack_cursor_t *cursor, uint32_t unknown);
+// Write a part in a form, or read it in whichever form it has. A reader keeps the observed fields if
+// the record has none. The path of a mount and the content of the rules then point into the input.
+typedef void (cluster_wire_part_fn) (msgpack_codec_t codec, void *item, cluster_wire_form_t form);
 
-// The head is every replicated field but the arrays and the rules. Its reader touches no other
-// field. Like the readers of nodes and groups, it keeps the observed fields if the record has none.
-void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
-                              dt_buffer_t *out);
-void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor);
+cluster_wire_part_fn cluster_wire_head; // A catalog's replicated fields but the arrays and rules.
+cluster_wire_part_fn cluster_wire_rules;
+cluster_wire_part_fn cluster_wire_node;
+cluster_wire_part_fn cluster_wire_group;
+cluster_wire_part_fn cluster_wire_mount;
+cluster_wire_part_fn cluster_wire_plan;
 
-void cluster_wire_write_node (const cluster_node_t *self, cluster_wire_form_t form,
-                              dt_buffer_t *out);
-void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor);
+void cluster_wire_key (msgpack_codec_t codec, uint8_t key[CLUSTER_KEY_BYTES]);
 
-void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t form,
-                               dt_buffer_t *out);
-void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor);
-
-// The path that is read points into the cursor's input, and no NUL follows it.
-void cluster_wire_write_mount (const cluster_mount_t *self, dt_buffer_t *out);
-void cluster_wire_read_mount (cluster_mount_t *self, msgpack_cursor_t *cursor);
-
-// The content that is read points into the cursor's input, and must not be freed.
-void cluster_wire_write_rules (const cluster_access_t *self, bool with_content, dt_buffer_t *out);
-void cluster_wire_read_rules (cluster_access_t *self, msgpack_cursor_t *cursor);
-
-// Read the number of a format. Returns 0, DT_ERR_MALFORMED or DT_ERR_NEWER_FORMAT.
-int cluster_wire_read_format (msgpack_cursor_t *cursor);
+// A set of nodes whose reader takes the ids in any order, and adds them to the set.
+void cluster_wire_unordered_ids (msgpack_codec_t codec, cluster_ids_t *ids);
 
 #endif // CLUSTER_WIRE_PARTS_H

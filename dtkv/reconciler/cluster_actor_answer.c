@@ -35,7 +35,7 @@ static void s_on_introduce (cluster_actor_t *self, const raft_call_asked_t *aske
                             raft_call_reply_t *reply)
 {
     cluster_introduce_t introduce;
-    reply->code = cluster_introduce_read (&introduce, asked->body, asked->bytes);
+    reply->code = cluster_introduce_codec (MSGPACK_READING (asked->body, asked->bytes), &introduce);
     if (reply->code == 0 && self->reconciler) {
         reconciler_meet (self->reconciler, &introduce);
     }
@@ -62,7 +62,7 @@ static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
                           raft_call_reply_t *reply)
 {
     cluster_forward_t forward;
-    reply->code = cluster_forward_read (&forward, asked->body, asked->bytes);
+    reply->code = cluster_forward_codec (MSGPACK_READING (asked->body, asked->bytes), &forward);
     if (reply->code != 0) {
         return;
     }
@@ -100,12 +100,11 @@ void cluster_actor_on_message (void *argument, const raft_call_asked_t *asked,
     }
 }
 
-static int s_send_forward (cluster_actor_t *self, uint32_t reconciler,
-                           const cluster_forward_t *forward, int64_t deadline_ns,
-                           raft_call_reply_t *reply)
+static int s_send_forward (cluster_actor_t *self, uint32_t reconciler, cluster_forward_t *forward,
+                           int64_t deadline_ns, raft_call_reply_t *reply)
 {
     dt_buffer_t body = {0};
-    cluster_forward_write (forward, &body);
+    cluster_forward_codec (msgpack_writing (&body), forward);
     const raft_call_t call = {.node_id = reconciler,
                               .operation = CLUSTER_FORWARD,
                               .body = body.data,
@@ -130,8 +129,7 @@ static uint32_t s_seek (cluster_actor_t *self, int64_t deadline_ns)
     for (int rc = 0; rc != DT_ERR_CANCELLED && fiber_now_ns () < end_ns;) {
         uint32_t reconciler = cluster_actor_poller (self, CLUSTER_SILENT_NS);
         raft_call_reply_t reply = {0};
-        const cluster_forward_t ping = {.operation = PROTOCOL_PING,
-                                        .created_ms = self->copy.created_ms};
+        cluster_forward_t ping = {.operation = PROTOCOL_PING, .created_ms = self->copy.created_ms};
         bool is_alive = reconciler &&
                         s_send_forward (self, reconciler, &ping, end_ns, &reply) == 0 &&
                         reply.code == 0;

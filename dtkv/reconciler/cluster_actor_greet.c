@@ -94,14 +94,15 @@ static bool s_greet (cluster_actor_t *self, const cluster_node_t *node, cluster_
 {
     dt_buffer_t body = {0};
     greeting.stamp = cluster_stamp_of (&self->copy);
-    cluster_greeting_write (&greeting, &body);
+    cluster_greeting_codec (msgpack_writing (&body), &greeting);
     const raft_call_t call = {.node_id = node->id,
                               .operation = CLUSTER_GREET,
                               .deadline_ns = fiber_now_ns () +
                                              (greeting.wants_copy ? FETCH_NS : CLUSTER_CALL_NS)};
     int rc = cluster_actor_send (self, &call, &body, reply);
     dt_buffer_deinit (&body);
-    if (rc != 0 || cluster_welcome_read (welcome, reply->body.data, reply->body.bytes) != 0) {
+    if (rc != 0 || cluster_welcome_codec (MSGPACK_READING (reply->body.data, reply->body.bytes),
+                                          welcome) != 0) {
         return false;
     }
     const cluster_stamp_t own = cluster_stamp_of (&self->copy);
@@ -287,7 +288,8 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
         report.node.id == sender->node_id && report.node.directory_id == sender->directory_id) {
         dt_buffer_t body = {0};
         raft_call_reply_t reply = {0};
-        cluster_introduce_write (&(cluster_introduce_t){sender->is_trusted, introduction}, &body);
+        cluster_introduce_codec (msgpack_writing (&body),
+                                 &(cluster_introduce_t){sender->is_trusted, introduction});
         // The node greets again if this is lost.
         (void) cluster_actor_send (self,
                                    &(raft_call_t){.node_id = reconciler,
@@ -325,7 +327,7 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
                              raft_call_reply_t *reply)
 {
     cluster_greeting_t greeting;
-    reply->code = cluster_greeting_read (&greeting, asked->body, asked->bytes);
+    reply->code = cluster_greeting_codec (MSGPACK_READING (asked->body, asked->bytes), &greeting);
     if (reply->code != 0) {
         return;
     }
@@ -354,7 +356,7 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
             welcome.copy = (msgpack_slice_t){copy.data, copy.bytes};
         }
     }
-    cluster_welcome_write (&welcome, &reply->body);
+    cluster_welcome_codec (msgpack_writing (&reply->body), &welcome);
     dt_buffer_deinit (&copy);
 }
 
@@ -417,7 +419,7 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
                             raft_call_reply_t *reply)
 {
     cluster_poll_t poll;
-    reply->code = cluster_poll_read (&poll, asked->body, asked->bytes);
+    reply->code = cluster_poll_codec (MSGPACK_READING (asked->body, asked->bytes), &poll);
     if (reply->code != 0) {
         return;
     }
@@ -437,12 +439,12 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
         cluster_report_write (&self->report, follows ? poll.since : 0, &report);
         confirms_rules = cluster_actor_report_rules (self, poll.are_rules_current, &rules);
     }
-    cluster_polled_write (&(cluster_polled_t){cluster_stamp_of (&self->copy),
-                                              {report.data, report.bytes},
-                                              self->token,
-                                              {rules.data, rules.bytes},
-                                              confirms_rules},
-                          &reply->body);
+    cluster_polled_t polled = {.stamp = cluster_stamp_of (&self->copy),
+                               .report = {report.data, report.bytes},
+                               .token = self->token,
+                               .rules = {rules.data, rules.bytes},
+                               .confirms_rules = confirms_rules};
+    cluster_polled_codec (msgpack_writing (&reply->body), &polled);
     dt_buffer_deinit (&rules);
     dt_buffer_deinit (&report);
 }

@@ -105,7 +105,8 @@ void cluster_actor_dismiss (cluster_actor_t *self, uint32_t node_id)
     cluster_actor_relink (self);
     dt_buffer_t body = {0};
     raft_call_reply_t reply = {0};
-    cluster_greeting_write (&(cluster_greeting_t){.stamp = cluster_stamp_of (&self->copy)}, &body);
+    cluster_greeting_codec (msgpack_writing (&body),
+                            &(cluster_greeting_t){.stamp = cluster_stamp_of (&self->copy)});
     const raft_call_t call = {.node_id = node_id,
                               .operation = CLUSTER_DISMISS,
                               .deadline_ns = fiber_now_ns () + DISMISS_NS};
@@ -120,7 +121,7 @@ void cluster_actor_on_dismiss (cluster_actor_t *self, const raft_call_asked_t *a
 {
     cluster_greeting_t greeting;
     const cluster_stamp_t own = cluster_stamp_of (&self->copy);
-    reply->code = cluster_greeting_read (&greeting, asked->body, asked->bytes);
+    reply->code = cluster_greeting_codec (MSGPACK_READING (asked->body, asked->bytes), &greeting);
     self->is_told_removed |= reply->code == 0 && own.generation != 0 &&
                              greeting.stamp.created_ms == own.created_ms &&
                              cluster_stamp_supersedes (&greeting.stamp, &own);

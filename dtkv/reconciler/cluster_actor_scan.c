@@ -9,7 +9,6 @@
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "raft/node/raft_node_inspect.h"
-#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 
@@ -212,9 +211,8 @@ static void s_read_mounts (cluster_replica_t *replica, const dtkv_mounts_t *moun
     for (uint32_t i = 0; i < mounts->count; i++) {
         const dtkv_mount_t *mount = &mounts->items[i];
         if (mount->group != 0) {
-            msgpack_write_array (&written, 2);
-            msgpack_write_bin (&written, mount->path, mount->path_bytes);
-            msgpack_write_uint (&written, mount->group);
+            msgpack_slice_t path = {mount->path, mount->path_bytes};
+            cluster_report_mount (msgpack_writing (&written), &path, &(uint32_t){mount->group});
         }
     }
     replica->is_dirty |=

@@ -9,7 +9,6 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/cluster/cluster_lineage.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
 #include "dtkv/reconciler/cluster_trust.h"
 
 // One node's word on a group.
@@ -435,20 +434,19 @@ static void s_fold_mounts (cluster_catalog_t *catalog, const cluster_replica_t *
         if (!mounters[i] || mounters[i]->mounts.bytes == 0) {
             continue;
         }
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, mounters[i]->mounts.data, mounters[i]->mounts.bytes);
-        for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
-            uint32_t unknown = cluster_wire_enter (&cursor, 2);
-            msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-            uint32_t target = (uint32_t) msgpack_cursor_uint (&cursor);
-            cluster_wire_leave (&cursor, unknown);
+        const msgpack_codec_t codec =
+            MSGPACK_READING (mounters[i]->mounts.data, mounters[i]->mounts.bytes);
+        for (uint32_t left = msgpack_cursor_array (codec.in); left > 0; left--) {
+            msgpack_slice_t path = {0};
+            uint32_t target = 0;
+            cluster_report_mount (codec, &path, &target);
             cluster_mount_t *mount =
                 cluster_catalog_put_mount (catalog, catalog->groups[i].id, path.data, path.bytes);
             if (mount) {
                 mount->group = target;
             }
         }
-        dt_assert (cursor.rc == 0); // The reader of reports has checked them.
+        dt_assert (codec.in->rc == 0); // The reader of reports has checked them.
     }
 }
 

@@ -6,183 +6,83 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cluster/cluster_lineage.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
-#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 
-static uint32_t s_read_u32 (msgpack_cursor_t *cursor)
+static void s_stamp (msgpack_codec_t codec, cluster_stamp_t *self)
 {
-    return (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    msgpack_codec_u32 (codec, &self->generation);
+    msgpack_codec_u64 (codec, &self->founding_id);
+    msgpack_codec_u64 (codec, &self->created_ms);
+    msgpack_codec_u64 (codec, &self->version);
+    msgpack_codec_leave (codec, rest);
 }
 
-static void s_write_bin (msgpack_slice_t slice, dt_buffer_t *out)
+int cluster_greeting_codec (msgpack_codec_t codec, cluster_greeting_t *self)
 {
-    msgpack_write_bin (out, slice.data, (uint32_t) slice.bytes);
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    s_stamp (codec, &self->stamp);
+    msgpack_codec_bool (codec, &self->wants_copy);
+    msgpack_codec_bin (codec, &self->introduction);
+    msgpack_codec_bool (codec, &self->wants_offer);
+    return msgpack_codec_finish (codec, rest);
 }
 
-static void s_write_stamp (const cluster_stamp_t *stamp, dt_buffer_t *out)
+int cluster_welcome_codec (msgpack_codec_t codec, cluster_welcome_t *self)
 {
-    msgpack_write_array (out, 4);
-    msgpack_write_uint (out, stamp->generation);
-    msgpack_write_uint (out, stamp->founding_id);
-    msgpack_write_uint (out, stamp->created_ms);
-    msgpack_write_uint (out, stamp->version);
+    const uint32_t rest = msgpack_codec_enter (codec, 7, 0);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    msgpack_codec_bool (codec, &self->takes_requests);
+    s_stamp (codec, &self->stamp);
+    msgpack_codec_u32 (codec, &self->reconciler);
+    msgpack_codec_u32 (codec, &self->hosted_generation);
+    msgpack_codec_bin (codec, &self->copy);
+    msgpack_codec_bool (codec, &self->is_offer_lost);
+    return msgpack_codec_finish (codec, rest);
 }
 
-static void s_read_stamp (cluster_stamp_t *stamp, msgpack_cursor_t *cursor)
+int cluster_poll_codec (msgpack_codec_t codec, cluster_poll_t *self)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 4);
-    stamp->generation = s_read_u32 (cursor);
-    stamp->founding_id = msgpack_cursor_uint (cursor);
-    stamp->created_ms = msgpack_cursor_uint (cursor);
-    stamp->version = msgpack_cursor_uint (cursor);
-    cluster_wire_leave (cursor, unknown);
+    const uint32_t rest = msgpack_codec_enter (codec, 9, 0);
+    s_stamp (codec, &self->stamp);
+    msgpack_codec_u64 (codec, &self->term);
+    msgpack_codec_u64 (codec, &self->boot_id);
+    msgpack_codec_u64 (codec, &self->since);
+    msgpack_codec_bool (codec, &self->is_fresh);
+    msgpack_codec_u64 (codec, &self->base);
+    msgpack_codec_bin (codec, &self->news);
+    msgpack_codec_bool (codec, &self->wants_proof);
+    msgpack_codec_bool (codec, &self->are_rules_current);
+    return msgpack_codec_finish (codec, rest);
 }
 
-static int s_finish (msgpack_cursor_t *cursor, uint32_t unknown)
+int cluster_polled_codec (msgpack_codec_t codec, cluster_polled_t *self)
 {
-    cluster_wire_leave (cursor, unknown);
-    return msgpack_cursor_finished (cursor) ? 0 : DT_ERR_MALFORMED;
+    const uint32_t rest = msgpack_codec_enter (codec, 5, 0);
+    s_stamp (codec, &self->stamp);
+    msgpack_codec_bin (codec, &self->report);
+    msgpack_codec_u64 (codec, &self->token);
+    msgpack_codec_bin (codec, &self->rules);
+    msgpack_codec_bool (codec, &self->confirms_rules);
+    return msgpack_codec_finish (codec, rest);
 }
 
-void cluster_greeting_write (const cluster_greeting_t *self, dt_buffer_t *out)
+int cluster_introduce_codec (msgpack_codec_t codec, cluster_introduce_t *self)
 {
-    msgpack_write_array (out, 4);
-    s_write_stamp (&self->stamp, out);
-    msgpack_write_bool (out, self->wants_copy);
-    s_write_bin (self->introduction, out);
-    msgpack_write_bool (out, self->wants_offer);
+    const uint32_t rest = msgpack_codec_enter (codec, 2, 0);
+    msgpack_codec_bool (codec, &self->is_trusted);
+    msgpack_codec_bin (codec, &self->introduction);
+    return msgpack_codec_finish (codec, rest);
 }
 
-int cluster_greeting_read (cluster_greeting_t *self, const void *data, size_t bytes)
+int cluster_forward_codec (msgpack_codec_t codec, cluster_forward_t *self)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 4);
-    s_read_stamp (&self->stamp, &cursor);
-    self->wants_copy = msgpack_cursor_bool (&cursor);
-    self->introduction = msgpack_cursor_bytes (&cursor);
-    self->wants_offer = msgpack_cursor_bool (&cursor);
-    return s_finish (&cursor, unknown);
-}
-
-void cluster_welcome_write (const cluster_welcome_t *self, dt_buffer_t *out)
-{
-    msgpack_write_array (out, 7);
-    msgpack_write_uint (out, self->directory_id);
-    msgpack_write_bool (out, self->takes_requests);
-    s_write_stamp (&self->stamp, out);
-    msgpack_write_uint (out, self->reconciler);
-    msgpack_write_uint (out, self->hosted_generation);
-    s_write_bin (self->copy, out);
-    msgpack_write_bool (out, self->is_offer_lost);
-}
-
-int cluster_welcome_read (cluster_welcome_t *self, const void *data, size_t bytes)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 7);
-    self->directory_id = msgpack_cursor_uint (&cursor);
-    self->takes_requests = msgpack_cursor_bool (&cursor);
-    s_read_stamp (&self->stamp, &cursor);
-    self->reconciler = s_read_u32 (&cursor);
-    self->hosted_generation = s_read_u32 (&cursor);
-    self->copy = msgpack_cursor_bytes (&cursor);
-    self->is_offer_lost = msgpack_cursor_bool (&cursor);
-    return s_finish (&cursor, unknown);
-}
-
-void cluster_poll_write (const cluster_poll_t *self, dt_buffer_t *out)
-{
-    msgpack_write_array (out, 9);
-    s_write_stamp (&self->stamp, out);
-    msgpack_write_uint (out, self->term);
-    msgpack_write_uint (out, self->boot_id);
-    msgpack_write_uint (out, self->since);
-    msgpack_write_bool (out, self->is_fresh);
-    msgpack_write_uint (out, self->base);
-    s_write_bin (self->news, out);
-    msgpack_write_bool (out, self->wants_proof);
-    msgpack_write_bool (out, self->are_rules_current);
-}
-
-int cluster_poll_read (cluster_poll_t *self, const void *data, size_t bytes)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 9);
-    s_read_stamp (&self->stamp, &cursor);
-    self->term = msgpack_cursor_uint (&cursor);
-    self->boot_id = msgpack_cursor_uint (&cursor);
-    self->since = msgpack_cursor_uint (&cursor);
-    self->is_fresh = msgpack_cursor_bool (&cursor);
-    self->base = msgpack_cursor_uint (&cursor);
-    self->news = msgpack_cursor_bytes (&cursor);
-    self->wants_proof = msgpack_cursor_bool (&cursor);
-    self->are_rules_current = msgpack_cursor_bool (&cursor);
-    return s_finish (&cursor, unknown);
-}
-
-void cluster_polled_write (const cluster_polled_t *self, dt_buffer_t *out)
-{
-    msgpack_write_array (out, 5);
-    s_write_stamp (&self->stamp, out);
-    s_write_bin (self->report, out);
-    msgpack_write_uint (out, self->token);
-    s_write_bin (self->rules, out);
-    msgpack_write_bool (out, self->confirms_rules);
-}
-
-int cluster_polled_read (cluster_polled_t *self, const void *data, size_t bytes)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 5);
-    s_read_stamp (&self->stamp, &cursor);
-    self->report = msgpack_cursor_bytes (&cursor);
-    self->token = msgpack_cursor_uint (&cursor);
-    self->rules = msgpack_cursor_bytes (&cursor);
-    self->confirms_rules = msgpack_cursor_bool (&cursor);
-    return s_finish (&cursor, unknown);
-}
-
-void cluster_introduce_write (const cluster_introduce_t *self, dt_buffer_t *out)
-{
-    msgpack_write_array (out, 2);
-    msgpack_write_bool (out, self->is_trusted);
-    s_write_bin (self->introduction, out);
-}
-
-int cluster_introduce_read (cluster_introduce_t *self, const void *data, size_t bytes)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 2);
-    self->is_trusted = msgpack_cursor_bool (&cursor);
-    self->introduction = msgpack_cursor_bytes (&cursor);
-    return s_finish (&cursor, unknown);
-}
-
-void cluster_forward_write (const cluster_forward_t *self, dt_buffer_t *out)
-{
-    msgpack_write_array (out, 4);
-    msgpack_write_text (out, self->asked_by);
-    msgpack_write_uint (out, self->operation);
-    s_write_bin (self->body, out);
-    msgpack_write_uint (out, self->created_ms);
-}
-
-int cluster_forward_read (cluster_forward_t *self, const void *data, size_t bytes)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 4);
-    protocol_text_read (&cursor, self->asked_by, sizeof self->asked_by);
-    self->operation = s_read_u32 (&cursor);
-    self->body = msgpack_cursor_bytes (&cursor);
-    self->created_ms = msgpack_cursor_uint (&cursor);
-    return s_finish (&cursor, unknown);
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    msgpack_codec_text (codec, self->asked_by, sizeof self->asked_by);
+    msgpack_codec_u32 (codec, &self->operation);
+    msgpack_codec_bin (codec, &self->body);
+    msgpack_codec_u64 (codec, &self->created_ms);
+    return msgpack_codec_finish (codec, rest);
 }
 
 void cluster_news_add (void *news, const char *name, const void *value, size_t bytes)
@@ -250,18 +150,17 @@ int cluster_settings_apply (cluster_settings_t *self, msgpack_slice_t body,
                             char why[CLUSTER_TEXT_BYTES])
 {
     cluster_settings_t draft = *self;
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+    const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
+    for (uint32_t left = msgpack_cursor_array (codec.in); left > 0; left--) {
         char name[CLUSTER_NAME_BYTES], value[CLUSTER_TEXT_BYTES];
-        uint32_t unknown = cluster_wire_enter (&cursor, 2);
-        protocol_text_read (&cursor, name, sizeof name);
-        bool is_default = msgpack_cursor_take_nil (&cursor);
+        const uint32_t rest = msgpack_codec_enter (codec, 2, 0);
+        msgpack_codec_text (codec, name, sizeof name);
+        bool is_default = msgpack_cursor_take_nil (codec.in);
         if (!is_default) {
-            protocol_text_read (&cursor, value, sizeof value);
+            msgpack_codec_text (codec, value, sizeof value);
         }
-        cluster_wire_leave (&cursor, unknown);
-        if (cursor.rc != 0) {
+        msgpack_codec_leave (codec, rest);
+        if (codec.in->rc != 0) {
             break;
         }
         const char *wrong = s_set (&draft, name, is_default ? NULL : value);
@@ -270,7 +169,7 @@ int cluster_settings_apply (cluster_settings_t *self, msgpack_slice_t body,
             return DT_ERR_BAD_CHANGE;
         }
     }
-    if (!msgpack_cursor_finished (&cursor)) {
+    if (!msgpack_cursor_finished (codec.in)) {
         snprintf (why, CLUSTER_TEXT_BYTES, "cluster_set takes [ [ name, text or nil ] ... ]");
         return DT_ERR_MALFORMED;
     }

@@ -17,14 +17,14 @@
 //                    is-offer-lost ]
 //
 // `introduction` and `report` (cluster_report.h), `copy` (cluster_wire.h), `news`, `rules` and
-// `body` are bins, which may be empty. Later versions may append elements to any array. Readers
-// return 0 or DT_ERR_MALFORMED, and the slices that they fill in point into their input.
+// `body` are bins, which may be empty. Later versions may append elements to any array.
 
 #ifndef CLUSTER_MESSAGES_H
 #define CLUSTER_MESSAGES_H
 
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/reconciler/cluster_trust.h"
+#include "transport/protocol/msgpack_codec.h"
 
 typedef enum {
     CLUSTER_GREET = 1,     // From any node to any other, to find the catalog and the reconciler.
@@ -98,18 +98,13 @@ typedef struct {
     uint64_t created_ms; // Of the sender's copy. All generations of one catalog have the same.
 } cluster_forward_t;
 
-void cluster_greeting_write (const cluster_greeting_t *self, dt_buffer_t *out);
-int cluster_greeting_read (cluster_greeting_t *self, const void *data, size_t bytes);
-void cluster_welcome_write (const cluster_welcome_t *self, dt_buffer_t *out);
-int cluster_welcome_read (cluster_welcome_t *self, const void *data, size_t bytes);
-void cluster_poll_write (const cluster_poll_t *self, dt_buffer_t *out);
-int cluster_poll_read (cluster_poll_t *self, const void *data, size_t bytes);
-void cluster_polled_write (const cluster_polled_t *self, dt_buffer_t *out);
-int cluster_polled_read (cluster_polled_t *self, const void *data, size_t bytes);
-void cluster_introduce_write (const cluster_introduce_t *self, dt_buffer_t *out);
-int cluster_introduce_read (cluster_introduce_t *self, const void *data, size_t bytes);
-void cluster_forward_write (const cluster_forward_t *self, dt_buffer_t *out);
-int cluster_forward_read (cluster_forward_t *self, const void *data, size_t bytes);
+// Write or read a whole message. They return 0, or DT_ERR_MALFORMED from a reader.
+int cluster_greeting_codec (msgpack_codec_t codec, cluster_greeting_t *self);
+int cluster_welcome_codec (msgpack_codec_t codec, cluster_welcome_t *self);
+int cluster_poll_codec (msgpack_codec_t codec, cluster_poll_t *self);
+int cluster_polled_codec (msgpack_codec_t codec, cluster_polled_t *self);
+int cluster_introduce_codec (msgpack_codec_t codec, cluster_introduce_t *self);
+int cluster_forward_codec (msgpack_codec_t codec, cluster_forward_t *self);
 
 // A record of cluster_wire_diff. `value.data` is NULL if the record was removed.
 typedef struct {

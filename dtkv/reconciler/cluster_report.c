@@ -6,8 +6,6 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_wire_parts.h"
-#include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_admin.h"
 
 enum { INTRODUCED_REPLICAS_MAX = 64 };
 
@@ -82,55 +80,94 @@ const cluster_member_t *cluster_config_member (const cluster_config_t *self, uin
     return NULL;
 }
 
-static void s_write_config (const cluster_config_t *config, dt_buffer_t *out)
+static void s_id (msgpack_codec_t codec, uint32_t *id)
 {
-    static const uint8_t no_key[CLUSTER_KEY_BYTES];
-    msgpack_write_array (out, config->revival > 0 ? 6 : 5);
-    msgpack_write_uint (out, config->index);
-    protocol_ids_write (out, config->voters.ids, config->voters.count);
-    protocol_ids_write (out, config->observers.ids, config->observers.count);
-    protocol_ids_write (out, config->next_voters.ids, config->next_voters.count);
-    msgpack_write_array (out, config->count);
-    for (uint32_t i = 0; i < config->count; i++) {
-        const cluster_member_t *member = &config->members[i];
-        bool has_key = memcmp (member->key, no_key, sizeof no_key) != 0;
-        msgpack_write_array (out, 5);
-        msgpack_write_uint (out, member->id);
-        msgpack_write_uint (out, member->directory_id);
-        msgpack_write_bin (out, member->key, has_key ? sizeof member->key : 0);
-        msgpack_write_text (out, member->peer);
-        msgpack_write_text (out, member->service);
+    msgpack_codec_u32 (codec, id);
+    msgpack_codec_require (codec, *id != 0);
+}
+
+static void s_member (msgpack_codec_t codec, cluster_member_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, 5, 0);
+    s_id (codec, &self->id);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    cluster_wire_key (codec, self->key);
+    msgpack_codec_text (codec, self->peer, sizeof self->peer);
+    msgpack_codec_text (codec, self->service, sizeof self->service);
+    msgpack_codec_leave (codec, rest);
+}
+
+// A reader allocates the configuration once it knows the number of members.
+static void s_config (msgpack_codec_t codec, cluster_config_t **self_p)
+{
+    cluster_config_t head = {0};
+    cluster_config_t *self = codec.in ? &head : *self_p;
+    uint32_t rest = msgpack_codec_enter (codec, 5, self->revival > 0);
+    msgpack_codec_u64 (codec, &self->index);
+    cluster_wire_unordered_ids (codec, &self->voters);
+    cluster_wire_unordered_ids (codec, &self->observers);
+    cluster_wire_unordered_ids (codec, &self->next_voters);
+    msgpack_codec_require (codec, self->voters.count > 0);
+    msgpack_codec_count (codec, &self->count, CLUSTER_MEMBERS_MAX);
+    if (codec.in) {
+        self = *self_p = cluster_config_new (head.count);
+        *self = head;
     }
-    if (config->revival > 0) {
-        msgpack_write_uint (out, config->revival);
+    for (uint32_t i = 0; i < self->count; i++) {
+        s_member (codec, &self->members[i]);
+    }
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_u64 (codec, &self->revival);
+    }
+    msgpack_codec_leave (codec, rest);
+}
+
+void cluster_report_mount (msgpack_codec_t codec, msgpack_slice_t *path, uint32_t *group)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, 2, 0);
+    msgpack_codec_bin (codec, path);
+    s_id (codec, group);
+    msgpack_codec_leave (codec, rest);
+}
+
+// A reader checks the mount points, and keeps them as they came.
+static void s_mounts (msgpack_codec_t codec, dt_buffer_t *mounts)
+{
+    if (codec.out) {
+        dt_buffer_append (codec.out, mounts->data, mounts->bytes);
+        return;
+    }
+    const uint8_t *start = codec.in->place;
+    for (uint32_t left = msgpack_cursor_array (codec.in); left > 0 && codec.in->rc == 0; left--) {
+        cluster_report_mount (codec, &(msgpack_slice_t){0}, &(uint32_t){0});
+    }
+    if (codec.in->rc == 0) {
+        dt_buffer_append (mounts, start, (size_t) (codec.in->place - start));
     }
 }
 
-static void s_write_replica (const cluster_replica_t *replica, bool with_mounts, dt_buffer_t *out)
+static void s_replica (msgpack_codec_t codec, cluster_replica_t *self)
 {
-    msgpack_write_array (out, 14);
-    msgpack_write_uint (out, replica->group);
-    msgpack_write_uint (out, replica->state);
-    msgpack_write_uint (out, replica->term);
-    msgpack_write_uint (out, replica->leader);
-    msgpack_write_bool (out, replica->is_changing);
-    msgpack_write_bool (out, replica->is_current && with_mounts);
-    msgpack_write_bool (out, replica->is_tree);
-    protocol_ids_write (out, replica->healthy.ids, replica->healthy.count);
-    msgpack_write_uint (out, replica->bytes);
-    msgpack_write_uint (out, replica->load);
-    if (replica->config) {
-        s_write_config (replica->config, out);
-    } else {
-        msgpack_write_nil (out);
+    const uint32_t rest = msgpack_codec_enter (codec, 14, 0);
+    s_id (codec, &self->group);
+    msgpack_codec_u32 (codec, &self->state);
+    msgpack_codec_u64 (codec, &self->term);
+    msgpack_codec_u32 (codec, &self->leader);
+    msgpack_codec_bool (codec, &self->is_changing);
+    msgpack_codec_bool (codec, &self->is_current);
+    msgpack_codec_bool (codec, &self->is_tree);
+    cluster_wire_unordered_ids (codec, &self->healthy);
+    msgpack_codec_u64 (codec, &self->bytes);
+    msgpack_codec_u64 (codec, &self->load);
+    if (!msgpack_codec_nil (codec, !self->config)) {
+        s_config (codec, &self->config);
     }
-    if (with_mounts && replica->mounts.bytes > 0) {
-        dt_buffer_append (out, replica->mounts.data, replica->mounts.bytes);
-    } else {
-        msgpack_write_nil (out);
+    if (!msgpack_codec_nil (codec, self->mounts.bytes == 0)) {
+        s_mounts (codec, &self->mounts);
     }
-    msgpack_write_bool (out, replica->is_hidden);
-    msgpack_write_uint (out, replica->founders);
+    msgpack_codec_bool (codec, &self->is_hidden);
+    msgpack_codec_u64 (codec, &self->founders);
+    msgpack_codec_leave (codec, rest);
 }
 
 static void s_write (const cluster_report_t *self, uint64_t since, bool is_introduction,
@@ -144,7 +181,12 @@ static void s_write (const cluster_report_t *self, uint64_t since, bool is_intro
                                                count < INTRODUCED_REPLICAS_MAX
                                          : since == 0 || replica->changed > since;
         if (is_wanted) {
-            s_write_replica (replica, !is_introduction, &replicas);
+            cluster_replica_t sent = *replica;
+            if (is_introduction) {
+                sent.mounts.bytes = 0;
+                sent.is_current = false; // Its mount points would count.
+            }
+            s_replica (msgpack_writing (&replicas), &sent);
             count++;
         }
     }
@@ -153,7 +195,7 @@ static void s_write (const cluster_report_t *self, uint64_t since, bool is_intro
     msgpack_write_uint (out, is_introduction ? 0 : self->boot_id);
     msgpack_write_uint (out, since);
     msgpack_write_uint (out, self->sequence);
-    cluster_wire_write_node (&self->node, CLUSTER_WIRE_OBSERVED, out);
+    cluster_wire_node (msgpack_writing (out), (void *) &self->node, CLUSTER_WIRE_OBSERVED);
     msgpack_write_array (out, count);
     dt_buffer_append (out, replicas.data, replicas.bytes);
     dt_buffer_deinit (&replicas);
@@ -169,128 +211,37 @@ void cluster_report_write_introduction (const cluster_report_t *self, dt_buffer_
     s_write (self, 0, true, out);
 }
 
-static uint32_t s_read_id (msgpack_cursor_t *cursor)
+static void s_read_replica (cluster_report_t *report, msgpack_codec_t codec)
 {
-    uint32_t id = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    if (id == 0) {
-        msgpack_cursor_fail (cursor);
+    cluster_replica_t replica = {.is_dirty = true};
+    s_replica (codec, &replica);
+    if (report->count == 0 || replica.group > report->replicas[report->count - 1].group) {
+        *cluster_report_put (report, replica.group) = replica;
+    } else {
+        s_free_replica (&replica);
+        msgpack_cursor_fail (codec.in);
     }
-    return id;
-}
-
-static void s_read_ids (cluster_ids_t *ids, msgpack_cursor_t *cursor)
-{
-    for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
-        if (!cluster_ids_add (ids, s_read_id (cursor))) {
-            msgpack_cursor_fail (cursor);
-        }
-    }
-}
-
-static void s_read_member (cluster_member_t *member, msgpack_cursor_t *cursor)
-{
-    uint32_t unknown = cluster_wire_enter (cursor, 5);
-    member->id = s_read_id (cursor);
-    member->directory_id = msgpack_cursor_uint (cursor);
-    msgpack_slice_t key = msgpack_cursor_bytes (cursor);
-    if (key.bytes == sizeof member->key) {
-        memcpy (member->key, key.data, key.bytes);
-    } else if (key.bytes != 0) {
-        msgpack_cursor_fail (cursor);
-    }
-    protocol_text_read (cursor, member->peer, sizeof member->peer);
-    protocol_text_read (cursor, member->service, sizeof member->service);
-    cluster_wire_leave (cursor, unknown);
-}
-
-static cluster_config_t *s_read_config (msgpack_cursor_t *cursor)
-{
-    uint32_t unknown = cluster_wire_enter (cursor, 5);
-    cluster_config_t head = {.index = msgpack_cursor_uint (cursor)};
-    s_read_ids (&head.voters, cursor);
-    s_read_ids (&head.observers, cursor);
-    s_read_ids (&head.next_voters, cursor);
-    head.count = msgpack_cursor_array (cursor);
-    if (head.count > CLUSTER_MEMBERS_MAX || head.voters.count == 0) {
-        msgpack_cursor_fail (cursor);
-        return NULL;
-    }
-    cluster_config_t *config = cluster_config_new (head.count);
-    *config = head;
-    for (uint32_t i = 0; i < config->count; i++) {
-        s_read_member (&config->members[i], cursor);
-    }
-    if (unknown > 0) {
-        unknown--;
-        config->revival = msgpack_cursor_uint (cursor);
-    }
-    cluster_wire_leave (cursor, unknown);
-    return config;
-}
-
-// The mount points are checked here and kept as they came.
-static void s_read_mounts (dt_buffer_t *mounts, msgpack_cursor_t *cursor)
-{
-    const uint8_t *start = cursor->place;
-    for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
-        uint32_t unknown = cluster_wire_enter (cursor, 2);
-        (void) msgpack_cursor_bytes (cursor);
-        (void) s_read_id (cursor);
-        cluster_wire_leave (cursor, unknown);
-    }
-    if (cursor->rc == 0) {
-        dt_buffer_append (mounts, start, (size_t) (cursor->place - start));
-    }
-}
-
-static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
-{
-    uint32_t unknown = cluster_wire_enter (cursor, 14);
-    uint32_t group = s_read_id (cursor);
-    if (report->count > 0 && group <= report->replicas[report->count - 1].group) {
-        msgpack_cursor_fail (cursor);
-        return;
-    }
-    cluster_replica_t *replica = cluster_report_put (report, group);
-    replica->state = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    replica->term = msgpack_cursor_uint (cursor);
-    replica->leader = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    replica->is_changing = msgpack_cursor_bool (cursor);
-    replica->is_current = msgpack_cursor_bool (cursor);
-    replica->is_tree = msgpack_cursor_bool (cursor);
-    s_read_ids (&replica->healthy, cursor);
-    replica->bytes = msgpack_cursor_uint (cursor);
-    replica->load = msgpack_cursor_uint (cursor);
-    replica->config = msgpack_cursor_take_nil (cursor) ? NULL : s_read_config (cursor);
-    if (!msgpack_cursor_take_nil (cursor)) {
-        s_read_mounts (&replica->mounts, cursor);
-    }
-    replica->is_hidden = msgpack_cursor_bool (cursor);
-    replica->founders = msgpack_cursor_uint (cursor);
-    cluster_wire_leave (cursor, unknown);
 }
 
 static int s_read (cluster_report_t *self, const void *data, size_t bytes, bool is_introduction)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 5);
-    cluster_report_t news = {.boot_id = msgpack_cursor_uint (&cursor)};
-    uint64_t since = msgpack_cursor_uint (&cursor);
-    news.sequence = msgpack_cursor_uint (&cursor);
-    cluster_wire_read_node (&news.node, &cursor);
-    uint32_t count = msgpack_cursor_array (&cursor);
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
+    const uint32_t rest = msgpack_codec_enter (codec, 5, 0);
+    cluster_report_t news = {.boot_id = msgpack_cursor_uint (codec.in)};
+    uint64_t since = msgpack_cursor_uint (codec.in);
+    news.sequence = msgpack_cursor_uint (codec.in);
+    cluster_wire_node (codec, &news.node, CLUSTER_WIRE_OBSERVED);
+    uint32_t count = msgpack_cursor_array (codec.in);
     // With the boot id of a trusted node, a stranger's replicas would become the base for that
     // node's next changes, and would then count as its own.
     if (is_introduction && (count > INTRODUCED_REPLICAS_MAX || news.boot_id != 0)) {
         return DT_ERR_MALFORMED;
     }
-    for (uint32_t left = count; left > 0 && cursor.rc == 0; left--) {
-        s_read_replica (&news, &cursor);
+    for (uint32_t left = count; left > 0 && codec.in->rc == 0; left--) {
+        s_read_replica (&news, codec);
     }
-    cluster_wire_leave (&cursor, unknown);
     bool follows = since == 0 || (news.boot_id == self->boot_id && since == self->sequence);
-    if (!msgpack_cursor_finished (&cursor) || !follows || news.node.id == 0) {
+    if (msgpack_codec_finish (codec, rest) != 0 || !follows || news.node.id == 0) {
         cluster_report_deinit (&news);
         return DT_ERR_MALFORMED;
     }

@@ -15,6 +15,7 @@
 #define CLUSTER_REPORT_H
 
 #include "dtkv/cluster/cluster_wire.h"
+#include "transport/protocol/msgpack_codec.h"
 
 // What a group's configuration has recorded about a member.
 typedef struct {
@@ -92,6 +93,9 @@ cluster_config_t *cluster_config_new (uint32_t count);
 
 // NULL if the configuration does not describe the node. Accepts a NULL configuration.
 const cluster_member_t *cluster_config_member (const cluster_config_t *self, uint32_t node_id);
+
+// One item of a replica's `mounts`.
+void cluster_report_mount (msgpack_codec_t codec, msgpack_slice_t *path, uint32_t *group);
 
 // Write the node, and the replicas that changed after `since`. With 0, write all of them.
 void cluster_report_write (const cluster_report_t *self, uint64_t since, dt_buffer_t *out);

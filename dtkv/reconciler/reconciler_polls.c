@@ -113,7 +113,7 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
         cluster_wire_write (&self->view, CLUSTER_WIRE_PRIVATE, &news);
     }
     poll.news = (msgpack_slice_t){news.data, news.bytes};
-    cluster_poll_write (&poll, body);
+    cluster_poll_codec (msgpack_writing (body), &poll);
     dt_buffer_deinit (&news);
 }
 
@@ -179,7 +179,8 @@ static int s_poll (reconciler_node_t *node)
     raft_call_reply_t reply = {0};
     cluster_polled_t polled = {0};
     int rc = cluster_actor_send (self->actor, &call, &body, &reply);
-    rc = rc ? rc : cluster_polled_read (&polled, reply.body.data, reply.body.bytes);
+    rc = rc ? rc
+            : cluster_polled_codec (MSGPACK_READING (reply.body.data, reply.body.bytes), &polled);
     node->has_stamp = node->has_stamp && node->failures < FAILURES_DOWN; // Send no copy in vain.
     if (rc == 0 && polled.report.bytes > 0 && s_needs_proof (node) &&
         (node->token == 0 || polled.token != node->token)) {

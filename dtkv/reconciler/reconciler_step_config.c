@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "dtkv/cluster/cluster_wire_parts.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum { SKIP_DEPTH = 6 };
@@ -16,16 +16,6 @@ static bool s_is (msgpack_slice_t text, const char *name)
 static uint32_t s_read_id (msgpack_cursor_t *cursor)
 {
     return (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-}
-
-static void s_read_ids (cluster_ids_t *ids, msgpack_cursor_t *cursor)
-{
-    for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
-        uint32_t id = s_read_id (cursor);
-        if (id == 0 || !cluster_ids_add (ids, id)) {
-            msgpack_cursor_fail (cursor);
-        }
-    }
 }
 
 static void s_read_member (reconciler_member_t *member, msgpack_cursor_t *cursor)
@@ -83,9 +73,7 @@ static void s_read_settings (reconciler_config_t *self, msgpack_cursor_t *cursor
             }
             elements -= 3;
         }
-        for (; elements > 0 && cursor->rc == 0; elements--) {
-            msgpack_cursor_skip (cursor, SKIP_DEPTH);
-        }
+        msgpack_codec_skip ((msgpack_codec_t){.in = cursor}, elements, SKIP_DEPTH);
     }
 }
 
@@ -106,7 +94,7 @@ int reconciler_config_read (reconciler_config_t *self, const void *data, size_t 
 {
     memset (self, 0, sizeof *self);
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
+    const msgpack_codec_t codec = msgpack_reading (&cursor, data, bytes);
     for (uint32_t left = msgpack_cursor_map (&cursor); left > 0 && cursor.rc == 0; left--) {
         msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
         if (s_is (name, "index")) {
@@ -120,9 +108,9 @@ int reconciler_config_read (reconciler_config_t *self, const void *data, size_t 
         } else if (s_is (name, "auto_commit")) {
             self->commits_itself = msgpack_cursor_bool (&cursor);
         } else if (s_is (name, "voters")) {
-            s_read_ids (&self->voters, &cursor);
+            cluster_wire_unordered_ids (codec, &self->voters);
         } else if (s_is (name, "observers")) {
-            s_read_ids (&self->observers, &cursor);
+            cluster_wire_unordered_ids (codec, &self->observers);
         } else if (s_is (name, "members")) {
             s_read_members (self, &cursor);
         } else if (s_is (name, "settings")) {

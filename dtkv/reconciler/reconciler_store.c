@@ -5,10 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
 #include "dtkv/reconciler/reconciler.h"
-#include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -46,19 +43,19 @@ static int s_request (reconciler_t *self, raft_call_t call, const dt_buffer_t *b
     return rc == 0 && self->is_over ? DT_ERR_NOT_LEADER : rc;
 }
 
-static int s_take_item (reconciler_t *self, msgpack_cursor_t *cursor)
+static int s_take_item (reconciler_t *self, msgpack_codec_t codec)
 {
     char name[CLUSTER_NAME_BYTES];
-    uint32_t unknown = cluster_wire_enter (cursor, 2);
-    protocol_text_read (cursor, name, sizeof name);
-    uint32_t unknown_of_key = cluster_wire_enter (cursor, 2);
-    (void) msgpack_cursor_uint (cursor);
-    bool is_directory = msgpack_cursor_take_nil (cursor);
-    msgpack_slice_t value = is_directory ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
-    cluster_wire_leave (cursor, unknown_of_key);
-    cluster_wire_leave (cursor, unknown);
-    if (cursor->rc != 0 || is_directory) {
-        return cursor->rc;
+    const uint32_t rest = msgpack_codec_enter (codec, 2, 0);
+    msgpack_codec_text (codec, name, sizeof name);
+    const uint32_t rest_of_key = msgpack_codec_enter (codec, 2, 0);
+    (void) msgpack_cursor_uint (codec.in);
+    bool is_directory = msgpack_cursor_take_nil (codec.in);
+    msgpack_slice_t value = is_directory ? (msgpack_slice_t){0} : msgpack_cursor_bytes (codec.in);
+    msgpack_codec_leave (codec, rest_of_key);
+    msgpack_codec_leave (codec, rest);
+    if (codec.in->rc != 0 || is_directory) {
+        return codec.in->rc;
     }
     if (strcmp (name, HEAD) == 0) {
         dt_buffer_append (&self->head, value.data, value.bytes);
@@ -81,10 +78,10 @@ static int s_load_page (reconciler_t *self, dt_buffer_t *after)
     raft_call_reply_t reply = {0};
     int rc = s_request (self, (raft_call_t){.operation = PROTOCOL_LIST}, &body, &reply);
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply.body.data, reply.body.bytes);
-    (void) cluster_wire_enter (&cursor, 2);
+    const msgpack_codec_t codec = msgpack_reading (&cursor, reply.body.data, reply.body.bytes);
+    (void) msgpack_codec_enter (codec, 2, 0);
     for (uint32_t left = msgpack_cursor_array (&cursor); rc == 0 && left > 0; left--) {
-        rc = s_take_item (self, &cursor);
+        rc = s_take_item (self, codec);
     }
     dt_buffer_clear (after);
     if (!msgpack_cursor_take_nil (&cursor)) {
@@ -144,8 +141,8 @@ static int s_write_some (reconciler_t *self, msgpack_cursor_t *news)
     raft_call_reply_t reply = {0};
     int rc = s_request (self, (raft_call_t){.operation = PROTOCOL_TRANSACTION}, &body, &reply);
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply.body.data, reply.body.bytes);
-    (void) cluster_wire_enter (&cursor, 2);
+    const msgpack_codec_t codec = msgpack_reading (&cursor, reply.body.data, reply.body.bytes);
+    (void) msgpack_codec_enter (codec, 2, 0);
     if (rc == 0 && !msgpack_cursor_bool (&cursor)) {
         rc = DT_ERR_NOT_LEADER;
     }

@@ -40,12 +40,12 @@ static void s_check_report (cluster_source_t *source)
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
-    (void) cluster_greeting_read (&(cluster_greeting_t){0}, data, bytes);
-    (void) cluster_welcome_read (&(cluster_welcome_t){0}, data, bytes);
-    (void) cluster_poll_read (&(cluster_poll_t){0}, data, bytes);
-    (void) cluster_polled_read (&(cluster_polled_t){0}, data, bytes);
-    (void) cluster_introduce_read (&(cluster_introduce_t){0}, data, bytes);
-    (void) cluster_forward_read (&(cluster_forward_t){0}, data, bytes);
+    (void) cluster_greeting_codec (MSGPACK_READING (data, bytes), &(cluster_greeting_t){0});
+    (void) cluster_welcome_codec (MSGPACK_READING (data, bytes), &(cluster_welcome_t){0});
+    (void) cluster_poll_codec (MSGPACK_READING (data, bytes), &(cluster_poll_t){0});
+    (void) cluster_polled_codec (MSGPACK_READING (data, bytes), &(cluster_polled_t){0});
+    (void) cluster_introduce_codec (MSGPACK_READING (data, bytes), &(cluster_introduce_t){0});
+    (void) cluster_forward_codec (MSGPACK_READING (data, bytes), &(cluster_forward_t){0});
 
     char why[CLUSTER_TEXT_BYTES];
     cluster_catalog_t catalog = {0};

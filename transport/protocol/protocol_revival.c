@@ -1,8 +1,8 @@
 #include "transport/protocol/protocol_revival.h"
 
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
-enum { REVIVE_ELEMENTS = 4, REVIVED_ELEMENTS = 8 };
+enum { REVIVE_ELEMENTS = 4 };
 
 void protocol_revive_write (const protocol_revive_t *self, dt_buffer_t *out)
 {
@@ -31,43 +31,29 @@ bool protocol_revive_read (protocol_revive_t *self, msgpack_slice_t body)
     return msgpack_cursor_finished (&cursor) && self->group != 0;
 }
 
-void protocol_revived_write (const protocol_revived_t *self, dt_buffer_t *out)
+// What follows the known elements is not looked at.
+static void s_revived (msgpack_codec_t codec, protocol_revived_t *self)
 {
-    msgpack_write_array (out, REVIVED_ELEMENTS);
-    msgpack_write_uint (out, self->revival);
-    msgpack_write_uint (out, self->source);
-    msgpack_write_uint (out, self->last_index);
-    msgpack_write_uint (out, self->last_wall_ms);
-    msgpack_write_uint (out, self->commit_index);
-    msgpack_write_bool (out, self->drops_commits);
-    protocol_ids_write (out, self->invited.ids, self->invited.count);
-    protocol_ids_write (out, self->left_out.ids, self->left_out.count);
+    (void) msgpack_codec_enter (codec, 8, 0);
+    msgpack_codec_u64 (codec, &self->revival);
+    msgpack_codec_u32 (codec, &self->source);
+    msgpack_codec_u64 (codec, &self->last_index);
+    msgpack_codec_u64 (codec, &self->last_wall_ms);
+    msgpack_codec_u64 (codec, &self->commit_index);
+    msgpack_codec_bool (codec, &self->drops_commits);
+    msgpack_codec_u32s (codec, self->invited.ids, &self->invited.count, PROTOCOL_MEMBERS_MAX);
+    msgpack_codec_u32s (codec, self->left_out.ids, &self->left_out.count, PROTOCOL_MEMBERS_MAX);
 }
 
-static void s_read_nodes (protocol_revived_nodes_t *nodes, msgpack_cursor_t *cursor)
+void protocol_revived_write (const protocol_revived_t *self, dt_buffer_t *out)
 {
-    const uint32_t count = msgpack_cursor_array (cursor);
-    if (count > PROTOCOL_MEMBERS_MAX) {
-        msgpack_cursor_fail (cursor);
-        return;
-    }
-    for (nodes->count = 0; nodes->count < count; nodes->count++) {
-        nodes->ids[nodes->count] = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    }
+    s_revived (msgpack_writing (out), (protocol_revived_t *) self);
 }
 
 bool protocol_revived_read (protocol_revived_t *self, msgpack_slice_t body)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    *self = (protocol_revived_t){.revival = msgpack_cursor_uint (&cursor)};
-    self->source = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-    self->last_index = msgpack_cursor_uint (&cursor);
-    self->last_wall_ms = msgpack_cursor_uint (&cursor);
-    self->commit_index = msgpack_cursor_uint (&cursor);
-    self->drops_commits = msgpack_cursor_bool (&cursor);
-    s_read_nodes (&self->invited, &cursor);
-    s_read_nodes (&self->left_out, &cursor);
-    return elements >= REVIVED_ELEMENTS && cursor.rc == 0;
+    const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
+    *self = (protocol_revived_t){0};
+    s_revived (codec, self);
+    return codec.in->rc == 0;
 }

@@ -2,76 +2,41 @@
 
 #include <string.h>
 
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { STAGES_MIN = 5, STAGES = 8, SLOW = 8, DEPTH = 4 };
+enum { DEPTH = 4 }; // Of what a later version adds.
+
+static void s_stages (msgpack_codec_t codec, protocol_stages_t *self)
+{
+    uint32_t rest = msgpack_codec_enter (codec, 5, 3);
+    msgpack_codec_u64 (codec, &self->taken_us);
+    msgpack_codec_u64 (codec, &self->durable_us);
+    msgpack_codec_u64 (codec, &self->agreed_us);
+    msgpack_codec_u32 (codec, &self->agreed_by);
+    msgpack_codec_u64 (codec, &self->answered_us);
+    if (msgpack_codec_take (&rest, 3)) {
+        msgpack_codec_u64 (codec, &self->leaderless_us);
+        msgpack_codec_u64 (codec, &self->abandoned_us);
+        msgpack_codec_bool (codec, &self->is_unwritten);
+    } else {
+        // Version 0.2.0 does not say why a request waited. One that was never agreed on was not
+        // being applied, though.
+        self->leaderless_us = 0;
+        self->abandoned_us = self->agreed_us == 0 ? self->answered_us : 0;
+        self->is_unwritten = false;
+    }
+    msgpack_codec_skip (codec, rest, DEPTH);
+}
 
 void protocol_stages_write (dt_buffer_t *buffer, const protocol_stages_t *stages)
 {
-    msgpack_write_array (buffer, STAGES);
-    msgpack_write_uint (buffer, stages->taken_us);
-    msgpack_write_uint (buffer, stages->durable_us);
-    msgpack_write_uint (buffer, stages->agreed_us);
-    msgpack_write_uint (buffer, stages->agreed_by);
-    msgpack_write_uint (buffer, stages->answered_us);
-    msgpack_write_uint (buffer, stages->leaderless_us);
-    msgpack_write_uint (buffer, stages->abandoned_us);
-    msgpack_write_bool (buffer, stages->is_unwritten);
-}
-
-void protocol_slow_write (dt_buffer_t *buffer, const protocol_slow_t *slow)
-{
-    msgpack_write_array (buffer, SLOW);
-    msgpack_write_uint (buffer, slow->time_ms);
-    msgpack_write_uint (buffer, slow->operation);
-    msgpack_write_uint (buffer, slow->group);
-    msgpack_write_uint (buffer, slow->code);
-    msgpack_write_uint (buffer, slow->requests);
-    msgpack_write_uint (buffer, slow->principal);
-    msgpack_write_bin (buffer, slow->path, slow->path_bytes);
-    protocol_stages_write (buffer, &slow->stages);
-}
-
-// Open an array of so many elements at least; returns how many later versions have added.
-static uint32_t s_open (msgpack_cursor_t *cursor, uint32_t expected)
-{
-    uint32_t elements = msgpack_cursor_array (cursor);
-    if (elements < expected) {
-        msgpack_cursor_fail (cursor);
-        return 0;
-    }
-    return elements - expected;
-}
-
-static void s_close (msgpack_cursor_t *cursor, uint32_t added)
-{
-    for (; added > 0 && cursor->rc == 0; added--) {
-        msgpack_cursor_skip (cursor, DEPTH);
-    }
+    s_stages (msgpack_writing (buffer), (protocol_stages_t *) stages);
 }
 
 void protocol_stages_read (msgpack_cursor_t *cursor, protocol_stages_t *stages)
 {
-    uint32_t added = s_open (cursor, STAGES_MIN);
-    stages->taken_us = msgpack_cursor_uint (cursor);
-    stages->durable_us = msgpack_cursor_uint (cursor);
-    stages->agreed_us = msgpack_cursor_uint (cursor);
-    stages->agreed_by = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    stages->answered_us = msgpack_cursor_uint (cursor);
-    if (added >= STAGES - STAGES_MIN) {
-        added -= STAGES - STAGES_MIN;
-        stages->leaderless_us = msgpack_cursor_uint (cursor);
-        stages->abandoned_us = msgpack_cursor_uint (cursor);
-        stages->is_unwritten = msgpack_cursor_bool (cursor);
-    } else {
-        // Version 0.2.0 does not say why a request waited. One that was never agreed on was not
-        // being applied, though.
-        stages->leaderless_us = 0;
-        stages->abandoned_us = stages->agreed_us == 0 ? stages->answered_us : 0;
-        stages->is_unwritten = false;
-    }
-    s_close (cursor, added);
+    s_stages ((msgpack_codec_t){.in = cursor}, stages);
 }
 
 static void s_set_path (protocol_slow_t *slow, msgpack_slice_t path)
@@ -83,18 +48,32 @@ static void s_set_path (protocol_slow_t *slow, msgpack_slice_t path)
     }
 }
 
+static void s_slow (msgpack_codec_t codec, protocol_slow_t *self)
+{
+    msgpack_slice_t path = {self->path, codec.out ? self->path_bytes : 0};
+    const uint32_t rest = msgpack_codec_enter (codec, 8, 0);
+    msgpack_codec_u64 (codec, &self->time_ms);
+    msgpack_codec_u32 (codec, &self->operation);
+    msgpack_codec_u32 (codec, &self->group);
+    msgpack_codec_u32 (codec, &self->code);
+    msgpack_codec_u32 (codec, &self->requests);
+    msgpack_codec_u64 (codec, &self->principal);
+    msgpack_codec_bin (codec, &path);
+    s_stages (codec, &self->stages);
+    msgpack_codec_skip (codec, rest, DEPTH);
+    if (codec.in) {
+        s_set_path (self, path);
+    }
+}
+
+void protocol_slow_write (dt_buffer_t *buffer, const protocol_slow_t *slow)
+{
+    s_slow (msgpack_writing (buffer), (protocol_slow_t *) slow);
+}
+
 void protocol_slow_read (msgpack_cursor_t *cursor, protocol_slow_t *slow)
 {
-    uint32_t added = s_open (cursor, SLOW);
-    slow->time_ms = msgpack_cursor_uint (cursor);
-    slow->operation = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    slow->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    slow->code = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    slow->requests = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    slow->principal = msgpack_cursor_uint (cursor);
-    s_set_path (slow, msgpack_cursor_bytes (cursor));
-    protocol_stages_read (cursor, &slow->stages);
-    s_close (cursor, added);
+    s_slow ((msgpack_codec_t){.in = cursor}, slow);
 }
 
 // In how many arrays the first path of a body stands, as the operation's form says it; 0: what
