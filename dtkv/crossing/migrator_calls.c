@@ -119,7 +119,7 @@ static bool s_is_of_node (int code)
     }
 }
 
-static int s_call (migrator_job_t *job, group_route_t *route, uint32_t operation,
+int migrator_call (migrator_job_t *job, group_route_t *route, uint32_t operation,
                    const dt_buffer_t *body)
 {
     const group_service_t *service = &job->migrator->service;
@@ -154,24 +154,13 @@ static int s_call (migrator_job_t *job, group_route_t *route, uint32_t operation
     }
 }
 
-int migrator_send (migrator_job_t *job, group_route_t *route, const dt_buffer_t *step)
-{
-    return s_call (job, route, DTKV_STEP, step);
-}
-
 int migrator_step (migrator_job_t *job, group_route_t *route, const dtkv_step_t *step)
 {
     dt_buffer_t payload = {0};
     dtkv_step_write (step, &payload);
-    const int code = migrator_send (job, route, &payload);
+    const int code = migrator_call (job, route, DTKV_STEP, &payload);
     dt_buffer_deinit (&payload);
     return code;
-}
-
-int migrator_read (migrator_job_t *job, group_route_t *route, uint32_t operation,
-                   const dt_buffer_t *body)
-{
-    return s_call (job, route, operation, body);
 }
 
 void migrator_answer (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)

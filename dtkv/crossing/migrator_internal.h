@@ -49,8 +49,7 @@ void migrator_pause (const migrator_job_t *job, int64_t duration_ns);
 // this node. The result is a code of the protocol, and job->reply has the rest. A step whose result is
 // 64 or more may still be applied. Messages never change, so they are read without asking a quorum.
 int migrator_step (migrator_job_t *job, group_route_t *route, const dtkv_step_t *step);
-int migrator_send (migrator_job_t *job, group_route_t *route, const dt_buffer_t *step);
-int migrator_read (migrator_job_t *job, group_route_t *route, uint32_t operation,
+int migrator_call (migrator_job_t *job, group_route_t *route, uint32_t operation,
                    const dt_buffer_t *body);
 
 // Whether an operator has given a group up, with its data.

@@ -235,7 +235,7 @@ static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation,
                    const dt_buffer_t *body)
 {
     int code;
-    while ((code = migrator_read (self->job, route, operation, body)) != 0) {
+    while ((code = migrator_call (self->job, route, operation, body)) != 0) {
         if (!s_may_retry (self, route, code)) {
             return false;
         }
@@ -404,7 +404,7 @@ static bool s_make_page (s_move_t *self)
         if (!self->progress.needs_read) {
             return true;
         }
-        const int code = migrator_read (self->job, NULL, PROTOCOL_TOPIC_READ, &self->page);
+        const int code = migrator_call (self->job, NULL, PROTOCOL_TOPIC_READ, &self->page);
         self->has_messages = code == 0;
         // The export skips messages that have just been deleted.
         if (code != 0 && code != DTKV_TRIMMED) {
@@ -427,7 +427,7 @@ static bool s_send_page (s_move_t *self)
         return true;
     }
     int code;
-    while ((code = migrator_send (self->job, &self->target, &self->page)) != 0) {
+    while ((code = migrator_call (self->job, &self->target, DTKV_STEP, &self->page)) != 0) {
         if (code == -DT_ERR_TOO_BIG) {
             s_shrink_pages (self);
             return false;

@@ -74,7 +74,7 @@ static bool s_ask_status (s_target_t *self, group_route_t *route, s_guests_t gue
         msgpack_write_uint (&body, guests.items[i].identity.home_id);
         msgpack_write_uint (&body, guests.items[i].identity.home_opened);
     }
-    const int code = migrator_read (self->job, route, PROTOCOL_SUBTREE_STATUS, &body);
+    const int code = migrator_call (self->job, route, PROTOCOL_SUBTREE_STATUS, &body);
     const dt_buffer_t *answer = &self->job->reply.body;
     dt_buffer_deinit (&body);
     return code == 0 &&

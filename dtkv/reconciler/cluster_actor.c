@@ -7,8 +7,10 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/reconciler/reconciler.h"
+#include "transport/protocol/protocol_operation.h"
 
-#define ROUND_NS CLUSTER_MS (500)
+#define ROUND_NS  CLUSTER_MS (500)
+#define REMOVE_NS CLUSTER_MS (5000)
 
 fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument)
 {
@@ -33,27 +35,59 @@ uint32_t cluster_actor_first_group (const cluster_actor_t *self)
     return group;
 }
 
-int cluster_actor_send (cluster_actor_t *self, const raft_call_t *call, const dt_buffer_t *body,
-                        raft_call_reply_t *reply)
+static int s_call (cluster_actor_t *self, bool is_message, raft_call_t call,
+                   const dt_buffer_t *body, raft_call_reply_t *reply)
 {
-    raft_call_t whole = *call;
-    whole.body = body->data;
-    whole.bytes = body->bytes;
-    int rc = raft_calls_message (self->calls, &whole, reply);
+    raft_call_reply_t unwanted = {0};
+    reply = reply ? reply : &unwanted;
+    call.body = body ? body->data : NULL;
+    call.bytes = body ? body->bytes : 0;
+    const int rc = is_message ? raft_calls_message (self->calls, &call, reply)
+                              : raft_calls_request (self->calls, &call, reply);
+    dt_buffer_deinit (&unwanted.body);
     return rc ? rc : reply->code;
+}
+
+int cluster_actor_send (cluster_actor_t *self, uint32_t node_id, cluster_message_t message,
+                        const dt_buffer_t *body, int64_t deadline_ns, raft_call_reply_t *reply)
+{
+    const raft_call_t call = {.node_id = node_id, .operation = message, .deadline_ns = deadline_ns};
+    return s_call (self, true, call, body, reply);
+}
+
+int cluster_actor_request (cluster_actor_t *self, raft_call_t call, const dt_buffer_t *body,
+                           raft_call_reply_t *reply)
+{
+    return s_call (self, false, call, body, reply);
+}
+
+int cluster_actor_remove_replica (cluster_actor_t *self, uint32_t group_id)
+{
+    const raft_call_t call = {.node_id = self->facts.id,
+                              .group_id = group_id,
+                              .operation = PROTOCOL_GROUP_REMOVE,
+                              .deadline_ns = fiber_now_ns () + REMOVE_NS};
+    return cluster_actor_request (self, call, NULL, NULL);
+}
+
+int cluster_actor_await_load (cluster_actor_t *self, int64_t deadline_ns)
+{
+    int rc = 0;
+    while (rc == 0 && !self->is_loaded) {
+        rc = fiber_condition_wait (self->changed, deadline_ns);
+    }
+    return rc;
 }
 
 // Look for the reconciler, or for a newer copy that names it. If there is none, found the catalog.
 static void s_search (cluster_actor_t *self)
 {
     cluster_catalog_t known = {0};
-    cluster_survey_t survey = {0};
     int rc = cluster_actor_known (self, &known);
-    rc = rc ? rc : cluster_actor_survey (self, &known, false, &survey);
+    rc = rc ? rc : cluster_actor_survey (self, &known, false, NULL);
     if (rc == 0 && self->copy.generation == 0) {
         cluster_actor_found (self, &known);
     }
-    free (survey.sightings);
     cluster_catalog_deinit (&known);
 }
 
@@ -83,10 +117,7 @@ static void s_run (void *argument, raft_calls_t *calls)
     if (!cluster_actor_spawn ("catalog-file", cluster_actor_run_saver, self)) {
         fiber_fatal (DT_ERR_BUSY, "cannot start the fibers of the cluster actor");
     }
-    int rc = 0;
-    while (rc == 0 && !self->is_loaded) {
-        rc = fiber_condition_wait (self->changed, FIBER_FOREVER);
-    }
+    int rc = cluster_actor_await_load (self, FIBER_FOREVER);
     while (rc != DT_ERR_CANCELLED) {
         int64_t next_ns = fiber_now_ns () + ROUND_NS;
         s_round (self);
@@ -99,11 +130,6 @@ static void s_run (void *argument, raft_calls_t *calls)
     fiber_condition_signal_all (self->changed);
     fiber_condition_signal_all (self->scan_wanted);
     fiber_condition_signal_all (self->save_wanted);
-}
-
-static void s_set_text (char *text, size_t bytes, const char *value)
-{
-    snprintf (text, bytes, "%s", value ? value : "");
 }
 
 cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
@@ -122,8 +148,9 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     facts->id = node->node_id;
     facts->directory_id = node->directory_id;
     facts->is_embedded = options->is_embedded;
-    s_set_text (facts->zone, sizeof facts->zone, options->zone);
-    s_set_text (facts->version, sizeof facts->version, node->server_version);
+    snprintf (facts->zone, sizeof facts->zone, "%s", options->zone ? options->zone : "");
+    snprintf (facts->version, sizeof facts->version, "%s",
+              node->server_version ? node->server_version : "");
     self->report.boot_id = node->boot_id;
     self->changed = fiber_condition_new ("news of the cluster");
     self->scan_wanted = fiber_condition_new ("request for a scan");

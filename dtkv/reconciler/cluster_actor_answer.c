@@ -22,15 +22,6 @@ void cluster_actor_refuse (raft_call_reply_t *reply, int code, const char *forma
     dt_buffer_clear (&reply->body);
 }
 
-static int s_await_load (cluster_actor_t *self, int64_t deadline_ns)
-{
-    int rc = 0;
-    while (rc == 0 && !self->is_loaded) {
-        rc = fiber_condition_wait (self->changed, deadline_ns);
-    }
-    return rc ? DT_ERR_NOT_READY : 0;
-}
-
 static void s_on_introduce (cluster_actor_t *self, const raft_call_asked_t *asked,
                             raft_call_reply_t *reply)
 {
@@ -235,28 +226,22 @@ void cluster_actor_on_client (void *argument, const raft_call_asked_t *asked,
                               raft_call_reply_t *reply)
 {
     cluster_actor_t *self = argument;
-    reply->code = s_await_load (self, asked->deadline_ns);
-    if (reply->code != 0) {
-        return;
-    }
-    if (asked->operation == PROTOCOL_CLUSTER_GET) {
+    if (cluster_actor_await_load (self, asked->deadline_ns) != 0) {
+        reply->code = DT_ERR_NOT_READY;
+    } else if (asked->operation == PROTOCOL_CLUSTER_GET) {
         s_on_get (self, asked, reply);
-        return;
-    }
-    if (asked->operation == PROTOCOL_CATALOG_REBUILD) {
+    } else if (asked->operation == PROTOCOL_CATALOG_REBUILD) {
         cluster_actor_on_rebuild (self, asked, reply);
-        return;
-    }
-    if (asked->operation == PROTOCOL_GROUP_REVIVE) {
+    } else if (asked->operation == PROTOCOL_GROUP_REVIVE) {
         cluster_actor_on_revive (self, asked, reply);
-        return;
-    }
-    int rc = s_forward (self, asked, reply);
-    if (rc == DT_ERR_NOT_LEADER) {
-        s_refuse_without_reconciler (self, reply);
-    } else if (rc != 0) {
-        cluster_actor_refuse (reply, rc,
-                              "the reconciler did not finish the request in time; it is "
-                              "safe to repeat");
+    } else {
+        int rc = s_forward (self, asked, reply);
+        if (rc == DT_ERR_NOT_LEADER) {
+            s_refuse_without_reconciler (self, reply);
+        } else if (rc != 0) {
+            cluster_actor_refuse (reply, rc,
+                                  "the reconciler did not finish the request in time; it is "
+                                  "safe to repeat");
+        }
     }
 }

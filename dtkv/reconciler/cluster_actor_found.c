@@ -10,7 +10,7 @@
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define CHANGE_NS     CLUSTER_MS (5000)  // For a node to add or remove a replica.
+#define CHANGE_NS     CLUSTER_MS (5000)  // For a node to add a replica.
 #define LATECOMERS_NS CLUSTER_MS (2000)  // For the remaining voters of the first group to answer.
 #define ATTEMPT_NS    CLUSTER_MS (5000)  // For an earlier attempt to elect a leader.
 #define ORPHAN_NS     CLUSTER_MS (60000) // Until a replica of a failed attempt is removed.
@@ -19,17 +19,6 @@ enum {
     SKIPPED_GENERATIONS_MAX = 8,
     BACKOFF_DOUBLINGS_MAX = 8,
 };
-
-static int s_request (cluster_actor_t *self, raft_call_t call, const dt_buffer_t *body)
-{
-    raft_call_reply_t reply = {0};
-    call.body = body->data;
-    call.bytes = body->bytes;
-    call.deadline_ns = fiber_now_ns () + CHANGE_NS;
-    int rc = raft_calls_request (self->calls, &call, &reply);
-    dt_buffer_deinit (&reply.body);
-    return rc ? rc : reply.code;
-}
 
 // Send group_add to all voters, and stop at the first failure.
 static int s_add_all (cluster_actor_t *self, const cluster_catalog_t *known,
@@ -48,11 +37,11 @@ static int s_add_all (cluster_actor_t *self, const cluster_catalog_t *known,
     msgpack_write_uint (&body, flags);
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < voters->count; i++) {
-        rc = s_request (self,
-                        (raft_call_t){.node_id = voters->ids[i],
-                                      .group_id = protocol_catalog_group (founding->generation),
-                                      .operation = PROTOCOL_GROUP_ADD},
-                        &body);
+        const raft_call_t call = {.node_id = voters->ids[i],
+                                  .group_id = protocol_catalog_group (founding->generation),
+                                  .operation = PROTOCOL_GROUP_ADD,
+                                  .deadline_ns = fiber_now_ns () + CHANGE_NS};
+        rc = cluster_actor_request (self, call, &body, NULL);
     }
     dt_buffer_deinit (&body);
     return rc;
@@ -285,11 +274,9 @@ void cluster_actor_remove_outdated (cluster_actor_t *self)
         uint32_t generation = protocol_catalog_generation (hidden[i]);
         bool is_orphan = has_orphan && generation > self->copy.generation &&
                          now_ns - self->orphan_since_ns > ORPHAN_NS;
-        const raft_call_t call = {
-            .node_id = self->facts.id, .group_id = hidden[i], .operation = PROTOCOL_GROUP_REMOVE};
         if ((generation < self->copy.generation || is_orphan) &&
-            s_request (self, call, &(dt_buffer_t){0}) != 0) {
-            self->next_removal_ns = now_ns + ORPHAN_NS; // The keeper has logged the reason.
+            cluster_actor_remove_replica (self, hidden[i]) != 0) {
+            self->next_removal_ns = now_ns + ORPHAN_NS;
         }
     }
     free (hidden);

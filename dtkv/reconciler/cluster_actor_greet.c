@@ -95,11 +95,8 @@ static bool s_greet (cluster_actor_t *self, const cluster_node_t *node, cluster_
     dt_buffer_t body = {0};
     greeting.stamp = cluster_stamp_of (&self->copy);
     cluster_greeting_codec (msgpack_writing (&body), &greeting);
-    const raft_call_t call = {.node_id = node->id,
-                              .operation = CLUSTER_GREET,
-                              .deadline_ns = fiber_now_ns () +
-                                             (greeting.wants_copy ? FETCH_NS : CLUSTER_CALL_NS)};
-    int rc = cluster_actor_send (self, &call, &body, reply);
+    const int64_t until_ns = fiber_now_ns () + (greeting.wants_copy ? FETCH_NS : CLUSTER_CALL_NS);
+    int rc = cluster_actor_send (self, node->id, CLUSTER_GREET, &body, until_ns, reply);
     dt_buffer_deinit (&body);
     if (rc != 0 || cluster_welcome_codec (MSGPACK_READING (reply->body.data, reply->body.bytes),
                                           welcome) != 0) {
@@ -269,6 +266,8 @@ int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known,
     }
     if (rc != DT_ERR_CANCELLED) {
         s_learn (round, is_complete);
+    }
+    if (rc != DT_ERR_CANCELLED && survey) {
         *survey = round->survey;
         round->survey.sightings = NULL;
     }
@@ -287,16 +286,11 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
         cluster_report_read_introduction (&report, introduction.data, introduction.bytes) == 0 &&
         report.node.id == sender->node_id && report.node.directory_id == sender->directory_id) {
         dt_buffer_t body = {0};
-        raft_call_reply_t reply = {0};
         cluster_introduce_codec (msgpack_writing (&body),
                                  &(cluster_introduce_t){sender->is_trusted, introduction});
         // The node greets again if this is lost.
-        (void) cluster_actor_send (self,
-                                   &(raft_call_t){.node_id = reconciler,
-                                                  .operation = CLUSTER_INTRODUCE,
-                                                  .deadline_ns = fiber_now_ns () + INTRODUCE_NS},
-                                   &body, &reply);
-        dt_buffer_deinit (&reply.body);
+        (void) cluster_actor_send (self, reconciler, CLUSTER_INTRODUCE, &body,
+                                   fiber_now_ns () + INTRODUCE_NS, NULL);
         dt_buffer_deinit (&body);
     }
     cluster_report_deinit (&report);
@@ -307,19 +301,16 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
 static bool s_send_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
                           const dt_buffer_t *copy)
 {
-    raft_call_t call = {.node_id = asked->sender.node_id,
-                        .operation = CLUSTER_OFFER,
-                        .deadline_ns = fiber_now_ns () + CLUSTER_CALL_NS};
-    raft_call_reply_t reply = {0};
+    const uint32_t node_id = asked->sender.node_id;
+    const int64_t first_ns = fiber_now_ns () + CLUSTER_CALL_NS;
     self->surveys++;
     cluster_actor_relink (self);
-    int rc = cluster_actor_send (self, &call, copy, &reply);
+    int rc = cluster_actor_send (self, node_id, CLUSTER_OFFER, copy, first_ns, NULL);
     if (rc == DT_ERR_TIMEOUT) {
-        call.deadline_ns = asked->deadline_ns - CLUSTER_CALL_NS;
-        rc = cluster_actor_send (self, &call, copy, &reply);
+        rc = cluster_actor_send (self, node_id, CLUSTER_OFFER, copy,
+                                 asked->deadline_ns - CLUSTER_CALL_NS, NULL);
     }
     self->surveys--;
-    dt_buffer_deinit (&reply.body);
     return rc == 0 || rc == DT_ERR_DENIED;
 }
 
@@ -405,13 +396,9 @@ static void s_prove (cluster_actor_t *self, uint32_t reconciler)
 {
     self->token = self->token ? self->token : self->env->entropy (self->env) | 1;
     dt_buffer_t body = {0};
-    raft_call_reply_t reply = {0};
     protocol_number_write (&body, self->token);
-    const raft_call_t call = {.node_id = reconciler,
-                              .operation = CLUSTER_PROVE,
-                              .deadline_ns = fiber_now_ns () + PROVE_NS};
-    self->is_unproven = cluster_actor_send (self, &call, &body, &reply) != 0;
-    dt_buffer_deinit (&reply.body);
+    self->is_unproven = cluster_actor_send (self, reconciler, CLUSTER_PROVE, &body,
+                                            fiber_now_ns () + PROVE_NS, NULL) != 0;
     dt_buffer_deinit (&body);
 }
 

@@ -109,9 +109,16 @@ struct cluster_actor {
 fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument);
 // The first group as far as this node knows; 0 if it does not.
 uint32_t cluster_actor_first_group (const cluster_actor_t *self);
-// Send a message whose body is in a buffer. Returns the reply's code if there is a reply.
-int cluster_actor_send (cluster_actor_t *self, const raft_call_t *call, const dt_buffer_t *body,
-                        raft_call_reply_t *reply);
+// Send a message or a request. The result is the reply's code, or the error of raft_calls.h if there is
+// no reply. `reply` may be NULL, and so may the body of a request.
+int cluster_actor_send (cluster_actor_t *self, uint32_t node_id, cluster_message_t message,
+                        const dt_buffer_t *body, int64_t deadline_ns, raft_call_reply_t *reply);
+int cluster_actor_request (cluster_actor_t *self, raft_call_t call, const dt_buffer_t *body,
+                           raft_call_reply_t *reply);
+// Remove this node's replica of a group. After a failure, the keeper has logged the reason.
+int cluster_actor_remove_replica (cluster_actor_t *self, uint32_t group_id);
+// Wait until the file of the copy has been read. Errors as in fiber.h.
+int cluster_actor_await_load (cluster_actor_t *self, int64_t deadline_ns);
 
 // cluster_actor_addresses.c
 peer_book_t *cluster_actor_new_book (const cluster_actor_t *self,
@@ -169,7 +176,8 @@ int cluster_actor_scan (cluster_actor_t *self, bool is_fresh);
 // only from its settings have the state 0. Errors as for cluster_actor_scan.
 int cluster_actor_known (cluster_actor_t *self, cluster_catalog_t *known);
 // Greet known nodes at the same time, and adopt the newest copy among them. If `is_complete`, greet
-// all of them; otherwise greet a few, and introduce this node. The caller frees the sightings.
+// all of them; otherwise greet a few, and introduce this node. The caller frees the sightings,
+// unless `survey` is NULL.
 int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known, bool is_complete,
                           cluster_survey_t *survey);
 // Ask a node for its copy, and adopt it if it supersedes this node's.

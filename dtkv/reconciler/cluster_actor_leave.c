@@ -2,9 +2,7 @@
 // kept, as after group_remove, because they may be the only copy of a group.
 
 #include "dtkv/reconciler/reconciler.h"
-#include "transport/protocol/protocol_operation.h"
 
-#define REMOVE_NS  CLUSTER_MS (5000)
 #define DISMISS_NS CLUSTER_MS (200)
 #define RETRY_NS   CLUSTER_MS (10000)
 
@@ -13,16 +11,10 @@ static bool s_is_hosted (const group_entry_t *entry)
     return entry && entry->state != GROUP_REMOVED;
 }
 
-// Returns false if the replica is still there. The keeper has then logged the reason.
+// Returns false if the replica is still there.
 static bool s_stop (cluster_actor_t *self, uint32_t group, const char *why)
 {
-    raft_call_reply_t reply = {0};
-    const raft_call_t call = {.node_id = self->facts.id,
-                              .group_id = group,
-                              .operation = PROTOCOL_GROUP_REMOVE,
-                              .deadline_ns = fiber_now_ns () + REMOVE_NS};
-    bool is_stopped = raft_calls_request (self->calls, &call, &reply) == 0 && reply.code == 0;
-    dt_buffer_deinit (&reply.body);
+    const bool is_stopped = cluster_actor_remove_replica (self, group) == 0;
     if (is_stopped) {
         dt_log_warn (self->env, CLUSTER_LOG_PART,
                      "stopped group %u, because %s; its files are kept in groups/removed-%u", group,
@@ -104,15 +96,11 @@ void cluster_actor_dismiss (cluster_actor_t *self, uint32_t node_id)
     self->dismissed_ns = fiber_now_ns ();
     cluster_actor_relink (self);
     dt_buffer_t body = {0};
-    raft_call_reply_t reply = {0};
     cluster_greeting_codec (msgpack_writing (&body),
                             &(cluster_greeting_t){.stamp = cluster_stamp_of (&self->copy)});
-    const raft_call_t call = {.node_id = node_id,
-                              .operation = CLUSTER_DISMISS,
-                              .deadline_ns = fiber_now_ns () + DISMISS_NS};
-    (void) cluster_actor_send (self, &call, &body,
-                               &reply); // The node greets again if this is lost.
-    dt_buffer_deinit (&reply.body);
+    // The node greets again if this is lost.
+    (void) cluster_actor_send (self, node_id, CLUSTER_DISMISS, &body, fiber_now_ns () + DISMISS_NS,
+                               NULL);
     dt_buffer_deinit (&body);
 }
 

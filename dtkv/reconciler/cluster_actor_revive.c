@@ -47,13 +47,11 @@ static int s_ask (cluster_actor_t *self, raft_call_t call, const raft_revival_st
     dt_buffer_t body = {0};
     raft_revival_step_write (step, &body);
     call.operation = PROTOCOL_REPLICA_REVIVE;
-    call.body = body.data;
-    call.bytes = body.bytes;
     call.deadline_ns =
         fiber_now_ns () + (step->kind == RAFT_REVIVAL_LOOK ? CLUSTER_CALL_NS : STEP_NS);
-    const int rc = raft_calls_request (self->calls, &call, reply);
+    const int rc = cluster_actor_request (self, call, &body, reply);
     dt_buffer_deinit (&body);
-    return rc ? rc : reply->code;
+    return rc;
 }
 
 static int s_look_at (cluster_actor_t *self, uint32_t node_id, uint32_t group,
@@ -362,13 +360,11 @@ void cluster_actor_supersede (cluster_actor_t *self)
         if (raft_node_group_state (self->node, group->id, &failure) != RAFT_NODE_GROUP_CLOSED &&
             failure == 0 &&
             raft_node_group_revival (self->node, group->id, &is_superseded) < group->revival) {
-            raft_call_reply_t reply = {0};
             // After a failure, the next round tries again.
             (void) s_ask (
                 self, (raft_call_t){.node_id = self->facts.id, .group_id = group->id},
                 &(raft_revival_step_t){.kind = RAFT_REVIVAL_SUPERSEDE, .revival = group->revival},
-                &reply);
-            dt_buffer_deinit (&reply.body);
+                NULL);
         }
     }
 }

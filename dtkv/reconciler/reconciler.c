@@ -287,10 +287,8 @@ static int s_seed (reconciler_t *self, cluster_catalog_t *draft)
 {
     cluster_actor_t *actor = self->actor;
     cluster_catalog_t known = {0};
-    cluster_survey_t survey = {0};
     int rc = cluster_actor_known (actor, &known);
-    rc = rc ? rc : cluster_actor_survey (actor, &known, true, &survey);
-    free (survey.sightings);
+    rc = rc ? rc : cluster_actor_survey (actor, &known, true, NULL);
     cluster_catalog_deinit (&known);
     if (rc != 0 || self->is_over) {
         return rc ? rc : DT_ERR_NOT_LEADER;

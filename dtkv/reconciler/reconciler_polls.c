@@ -172,13 +172,11 @@ static int s_poll (reconciler_node_t *node)
     dt_buffer_t body = {0};
     s_write_poll (node, round > node->round, &body);
     bool is_long = node->failures % LONG_CALL_EVERY == LONG_CALL_EVERY - 1;
-    const raft_call_t call = {.node_id = node->source.node_id,
-                              .operation = CLUSTER_POLL,
-                              .deadline_ns =
-                                  fiber_now_ns () + (is_long ? LONG_CALL_NS : CLUSTER_CALL_NS)};
+    const int64_t until_ns = fiber_now_ns () + (is_long ? LONG_CALL_NS : CLUSTER_CALL_NS);
     raft_call_reply_t reply = {0};
     cluster_polled_t polled = {0};
-    int rc = cluster_actor_send (self->actor, &call, &body, &reply);
+    int rc = cluster_actor_send (self->actor, node->source.node_id, CLUSTER_POLL, &body, until_ns,
+                                 &reply);
     rc = rc ? rc
             : cluster_polled_codec (MSGPACK_READING (reply.body.data, reply.body.bytes), &polled);
     node->has_stamp = node->has_stamp && node->failures < FAILURES_DOWN; // Send no copy in vain.

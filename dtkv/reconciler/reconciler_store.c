@@ -35,11 +35,9 @@ static int s_request (reconciler_t *self, raft_call_t call, const dt_buffer_t *b
     }
     call.node_id = self->actor->facts.id;
     call.group_id = protocol_catalog_group (self->generation);
-    call.body = body->data;
-    call.bytes = body->bytes;
     call.deadline_ns = call.deadline_ns ? call.deadline_ns : fiber_now_ns () + REQUEST_NS;
-    int rc = raft_calls_request (self->actor->calls, &call, reply);
-    rc = rc ? rc : reply->code > 0 ? DT_ERR_CORRUPT : reply->code;
+    int rc = cluster_actor_request (self->actor, call, body, reply);
+    rc = rc > 0 ? DT_ERR_CORRUPT : rc;
     return rc == 0 && self->is_over ? DT_ERR_NOT_LEADER : rc;
 }
 
@@ -244,10 +242,8 @@ int reconciler_confirm (reconciler_t *self, int64_t deadline_ns)
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 1);
     msgpack_write_text (&body, HEAD);
-    raft_call_reply_t reply = {0};
     int rc = s_request (self, (raft_call_t){.operation = PROTOCOL_GET, .deadline_ns = deadline_ns},
-                        &body, &reply);
-    dt_buffer_deinit (&reply.body);
+                        &body, NULL);
     dt_buffer_deinit (&body);
     return rc;
 }
