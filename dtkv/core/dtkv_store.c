@@ -31,15 +31,6 @@ enum {
     EVENT_BYTES = 300, // what a change takes beside its values
 };
 
-// What the heap gives for each, beside names, values and replies, where tables are as full as they
-// are on average. test_dtkv_memory compares it with the heap.
-enum {
-    NODE_MEMORY = 128,      // the node, its place in the table and among its siblings
-    DIRECTORY_MEMORY = 208, // more than that, with few children
-    TEMPORARY_MEMORY = 128, // the same
-    SESSION_MEMORY = 208,
-};
-
 static uint64_t s_wake_history (void *store);
 
 static void s_check_limits (const dtkv_limits_t *limits)
@@ -783,16 +774,6 @@ uint64_t dtkv_store_bytes (const dtkv_store_t *self)
 uint32_t dtkv_store_sessions (const dtkv_store_t *self)
 {
     return self->sessions.count;
-}
-
-uint64_t dtkv_store_memory (const dtkv_store_t *self)
-{
-    const dtkv_tree_t *tree = &self->tree;
-    return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
-           dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
-           tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
-           (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
-           (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
 }
 
 const dtkv_limits_t *dtkv_store_limits (const dtkv_store_t *self)

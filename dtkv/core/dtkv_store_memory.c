@@ -1,0 +1,23 @@
+// dtkv_store_memory - estimates how much memory a store takes.
+
+#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/tree/dtkv_versions.h"
+
+// What the heap gives for each, beside names, values and replies, where tables are as full as they
+// are on average. test_dtkv_memory compares it with the heap.
+enum {
+    NODE_MEMORY = 128,      // the node, its place in the table and among its siblings
+    DIRECTORY_MEMORY = 208, // more than that, with few children
+    TEMPORARY_MEMORY = 128, // the same
+    SESSION_MEMORY = 208,
+};
+
+uint64_t dtkv_store_memory (const dtkv_store_t *self)
+{
+    const dtkv_tree_t *tree = &self->tree;
+    return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
+           dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
+           tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
+           (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
+           (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
+}
