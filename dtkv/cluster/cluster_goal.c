@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "dtkv/cluster/cluster_health.h"
 #include "dtkv/cluster/cluster_lineage.h"
 
 static const struct {
@@ -93,16 +94,6 @@ static bool s_check_arriving (const cluster_catalog_t *catalog, uint32_t id, cha
     return true;
 }
 
-static bool s_has_replicas (const cluster_catalog_t *catalog, uint32_t id)
-{
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        if (cluster_group_has (&catalog->groups[i], id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool s_check_leaving (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                              char *why)
 {
@@ -113,16 +104,16 @@ static bool s_check_leaving (const cluster_catalog_t *catalog, const cluster_goa
                          "the nodes",
                          goal->node);
     }
+    const bool is_empty = cluster_health_share (catalog, node->id).replicas == 0;
     // A leader that has not heard of the removal can add the node. It must be possible to undo that.
-    if (node->state == CLUSTER_NODE_REMOVED && !s_has_replicas (catalog, node->id)) {
+    if (node->state == CLUSTER_NODE_REMOVED && is_empty) {
         return s_refuse (why,
                          "node %" PRIu32 " was already removed; `dtctl node ls` lists the "
                          "nodes",
                          node->id);
     }
     // A drained node is trusted, so draining a stranger would admit it.
-    if (node->state == CLUSTER_NODE_NEW && goal->kind == CLUSTER_PLAN_DRAIN &&
-        !s_has_replicas (catalog, node->id)) {
+    if (node->state == CLUSTER_NODE_NEW && goal->kind == CLUSTER_PLAN_DRAIN && is_empty) {
         return s_refuse (why,
                          "node %" PRIu32 " has not been added and has nothing to drain; stop "
                          "it, or use `dtctl node remove`",

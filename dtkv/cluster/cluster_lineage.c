@@ -29,6 +29,16 @@ bool cluster_lineage_has_rivals (const cluster_catalog_t *catalog, char why[CLUS
     return false;
 }
 
+bool cluster_lineage_is_mounted (const cluster_catalog_t *catalog, uint32_t group_id)
+{
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        if (catalog->mounts[i].group == group_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // Why the group must not be abandoned; NULL if it may be.
 static const char *s_objection (const cluster_catalog_t *catalog, uint32_t group_id)
 {
@@ -47,11 +57,9 @@ static const char *s_objection (const cluster_catalog_t *catalog, uint32_t group
     if (group->rivals.count > 0) {
         return "another group has the same id; see `dtctl cluster`, and remove that one first";
     }
-    for (size_t i = 0; i < catalog->mounts_count; i++) {
-        if (catalog->mounts[i].group == group_id) {
-            return "it is mounted. If a replica survives, run `dtctl group revive` to keep the "
-                   "data; otherwise run `dtctl unmount --force` first";
-        }
+    if (cluster_lineage_is_mounted (catalog, group_id)) {
+        return "it is mounted. If a replica survives, run `dtctl group revive` to keep the "
+               "data; otherwise run `dtctl unmount --force` first";
     }
     return catalog->abandoned.count == CLUSTER_ABANDONED_MAX
                ? "the catalog cannot remember any more abandoned groups"

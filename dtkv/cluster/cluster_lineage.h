@@ -24,6 +24,9 @@ void cluster_lineage_describe (const cluster_group_t *group, char why[CLUSTER_TE
 // Whether any group has rivals. If so, `why` describes the first one.
 bool cluster_lineage_has_rivals (const cluster_catalog_t *catalog, char why[CLUSTER_TEXT_BYTES]);
 
+// Whether a mount point leads to the group.
+bool cluster_lineage_is_mounted (const cluster_catalog_t *catalog, uint32_t group_id);
+
 // Abandon a group, judging by the catalog's observed fields. Succeeds if that was done before. On
 // false, the catalog is unchanged and `why` has the reason.
 bool cluster_lineage_abandon (cluster_catalog_t *catalog, uint32_t group_id,

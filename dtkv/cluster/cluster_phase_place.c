@@ -41,29 +41,6 @@ static void s_grow (cluster_model_t *model, cluster_model_group_t *group)
     }
 }
 
-void cluster_phase_grow (cluster_model_t *model)
-{
-    const uint32_t wanted = model->goal.replicas;
-    cluster_score_rescale (model);
-    for (size_t i = 0; wanted > 0 && i < model->groups_count; i++) {
-        cluster_model_group_t *group = &model->groups[i];
-        if (group->voters_count >= wanted || !cluster_model_is_settled (group)) {
-            continue;
-        }
-        if (!group->is_tree) {
-            cluster_model_report (model, CLUSTER_VERDICT_OK,
-                                  "group %" PRIu32 " runs an application's state machine and keeps "
-                                  "its voters; use `dtctl --group %" PRIu32 " member add` for it",
-                                  group->id, group->id);
-        } else if (model->steps->more == 0) {
-            s_grow (model, group);
-        } else {
-            const bool is_free = model->newcomer == CLUSTER_NOBODY;
-            model->steps->more += is_free ? wanted - group->voters_count : 1;
-        }
-    }
-}
-
 // The voter to drop: one of the zone with the most voters, on the fullest node. The leader stays, since
 // it is certain to have every entry.
 static uint16_t s_surplus_voter (const cluster_model_t *model, const cluster_model_group_t *group)
@@ -97,29 +74,28 @@ static void s_shrink (cluster_model_t *model, cluster_model_group_t *group)
     }
 }
 
-void cluster_phase_shrink (cluster_model_t *model)
+void cluster_phase_resize (cluster_model_t *model, bool grows)
 {
     const uint32_t wanted = model->goal.replicas;
-    if (!(model->goal.flags & CLUSTER_PLAN_SHRINK)) {
-        return;
-    }
     cluster_score_rescale (model);
-    for (size_t i = 0; i < model->groups_count; i++) {
+    for (size_t i = 0; wanted > 0 && i < model->groups_count; i++) {
         cluster_model_group_t *group = &model->groups[i];
-        // Only if all members are healthy are the remaining ones certain to be.
-        if (group->voters_count <= wanted || !cluster_model_is_settled (group)) {
+        const uint32_t voters = group->voters_count;
+        // Only if all members are healthy are those that remain certain to be.
+        if ((grows ? voters >= wanted : voters <= wanted) || !cluster_model_is_settled (group)) {
             continue;
         }
         if (!group->is_tree) {
             cluster_model_report (model, CLUSTER_VERDICT_OK,
                                   "group %" PRIu32 " runs an application's state machine and keeps "
-                                  "its voters; use `dtctl --group %" PRIu32
-                                  " member remove` for it",
-                                  group->id, group->id);
+                                  "its voters; use `dtctl --group %" PRIu32 " member %s` for it",
+                                  group->id, group->id, grows ? "add" : "remove");
         } else if (model->steps->more == 0) {
-            s_shrink (model, group);
+            (grows ? s_grow : s_shrink) (model, group);
+        } else if (grows) {
+            model->steps->more += model->newcomer == CLUSTER_NOBODY ? wanted - voters : 1;
         } else {
-            model->steps->more += group->voters_count - wanted;
+            model->steps->more += voters - wanted;
         }
     }
 }

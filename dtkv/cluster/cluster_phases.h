@@ -15,11 +15,8 @@ bool cluster_goal_check (const cluster_catalog_t *catalog, const cluster_goal_t 
 // Take all replicas off the goal's node.
 void cluster_phase_evacuate (cluster_model_t *model);
 
-// Add voters to groups that have fewer than the goal asks for.
-void cluster_phase_grow (cluster_model_t *model);
-
-// Remove voters from groups that have more than the goal asks for, if it has CLUSTER_PLAN_SHRINK.
-void cluster_phase_shrink (cluster_model_t *model);
+// Add voters to groups that have fewer than the goal asks for, or else remove those beyond that.
+void cluster_phase_resize (cluster_model_t *model, bool grows);
 
 // Move voters out of a zone that holds a majority of their group, if the nodes can avoid that.
 void cluster_phase_separate_zones (cluster_model_t *model);

@@ -62,8 +62,10 @@ static void s_arrange (cluster_model_t *model)
         steps->why[0] = 0;
         model->reports = 0;
         s_report_unsettled (model, evens_out);
-        cluster_phase_shrink (model);
-        cluster_phase_grow (model);
+        if (model->goal.flags & CLUSTER_PLAN_SHRINK) {
+            cluster_phase_resize (model, false);
+        }
+        cluster_phase_resize (model, true);
         if (evens_out && moves_replicas) {
             cluster_phase_separate_zones (model);
             cluster_phase_spread_replicas (model);
@@ -131,10 +133,4 @@ void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluste
     }
     s_check_steps (steps, &model.goal);
     cluster_model_deinit (&model);
-}
-
-void cluster_planner_plan (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
-                           cluster_steps_t *steps)
-{
-    cluster_planner_plan_within (catalog, goal, &(cluster_planner_bounds_t){0}, steps);
 }

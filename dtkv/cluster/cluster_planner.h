@@ -29,11 +29,6 @@ typedef struct {
 
 void cluster_steps_deinit (cluster_steps_t *self);
 
-// Replace the contents of `steps` by those for the data groups. `catalog` has its observed fields.
-// A node that the goal admits may still be NEW, and a node that it drains may still be ACTIVE.
-void cluster_planner_plan (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
-                           cluster_steps_t *steps);
-
 // A whole plan for thousands of groups takes too long for one turn of a serving thread. These are
 // two ways to bound the work. All zero sets no bounds.
 typedef struct {
@@ -44,8 +39,10 @@ typedef struct {
     void *context;
 } cluster_planner_bounds_t;
 
-// As cluster_planner_plan. The steps are the first ones of the whole plan. A goal is refused
-// whatever the bounds, but a reason to wait may not be found until its step is among the first.
+// Replace the contents of `steps` by those for the data groups. `catalog` has its observed fields.
+// A node that the goal admits may still be NEW, and a node that it drains may still be ACTIVE.
+// The steps are the first ones of the whole plan. A goal is refused whatever the bounds, but a reason
+// to wait may not be found until its step is among the first.
 void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                                   const cluster_planner_bounds_t *bounds, cluster_steps_t *steps);
 

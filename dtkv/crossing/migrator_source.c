@@ -144,10 +144,7 @@ static void s_thaw (s_move_t *self)
 }
 
 // Pause before another try. Clients are not kept waiting meanwhile.
-static void s_wait (s_move_t *self, const char *format, ...)
-    __attribute__ ((format (printf, 2, 3)));
-
-static void s_wait (s_move_t *self, const char *format, ...)
+__attribute__ ((format (printf, 2, 3))) static void s_wait (s_move_t *self, const char *format, ...)
 {
     char text[NOTE_BYTES];
     va_list arguments;
@@ -179,10 +176,7 @@ static void s_wait_for_group (s_move_t *self, const group_route_t *route, int co
     }
 }
 
-static void s_fail (s_move_t *self, const char *format, ...)
-    __attribute__ ((format (printf, 2, 3)));
-
-static void s_fail (s_move_t *self, const char *format, ...)
+__attribute__ ((format (printf, 2, 3))) static void s_fail (s_move_t *self, const char *format, ...)
 {
     char text[NOTE_BYTES];
     va_list arguments;

@@ -68,16 +68,6 @@ static bool s_merge_next (s_merge_t *merge)
     return true;
 }
 
-static bool s_is_mounted (const cluster_catalog_t *catalog, uint32_t group)
-{
-    for (size_t i = 0; i < catalog->mounts_count; i++) {
-        if (catalog->mounts[i].group == group) {
-            return true;
-        }
-    }
-    return false;
-}
-
 // A node is still polled for a moment after the catalog has stopped trusting it. If its word on the
 // members of a group counted then, a removed node could make itself a member again.
 static bool s_is_stranger (const cluster_catalog_t *catalog, const cluster_source_t *source)
@@ -126,6 +116,19 @@ static bool s_looks_foreign (const cluster_group_t *group, s_word_t word)
                : s_shares (&group->rivals, config);
 }
 
+// Drop the nodes that have left the cluster, or have become members of the group.
+static void s_keep_outsiders (const cluster_catalog_t *catalog, const cluster_group_t *group,
+                              cluster_ids_t *ids)
+{
+    for (uint32_t i = ids->count; i-- > 0;) {
+        const uint32_t id = ids->ids[i];
+        const cluster_node_t *node = cluster_catalog_node (catalog, id);
+        if (!node || node->state == CLUSTER_NODE_REMOVED || cluster_group_has (group, id)) {
+            cluster_ids_remove (ids, id);
+        }
+    }
+}
+
 // A rival stays one until its replica is gone, also while it is down or has no leader.
 static void s_fold_rivals (const cluster_catalog_t *catalog, cluster_group_t *group, s_words_t said)
 {
@@ -142,13 +145,7 @@ static void s_fold_rivals (const cluster_catalog_t *catalog, cluster_group_t *gr
             (void) cluster_ids_add (&group->rivals, word.source->node_id);
         }
     }
-    for (uint32_t i = group->rivals.count; i-- > 0;) {
-        const uint32_t id = group->rivals.ids[i];
-        const cluster_node_t *node = cluster_catalog_node (catalog, id);
-        if (!node || node->state == CLUSTER_NODE_REMOVED || cluster_group_has (group, id)) {
-            cluster_ids_remove (&group->rivals, id);
-        }
-    }
+    s_keep_outsiders (catalog, group, &group->rivals);
 }
 
 static bool s_is_recorded (const cluster_group_t *group, const cluster_config_t *config)
@@ -189,7 +186,7 @@ static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catal
         // Without a leader, it may be the last replica of a group that was removed long ago.
         const cluster_node_t *node = cluster_catalog_node (catalog, node_id);
         return !stored && replica->leader != 0 && node && node->state == CLUSTER_NODE_NEW &&
-               (!fold->is_guarded || s_is_mounted (catalog, replica->group));
+               (!fold->is_guarded || cluster_lineage_is_mounted (catalog, replica->group));
     }
     // A retired replica may be left from an earlier group with the same id.
     return replica->state != CLUSTER_REPLICA_RETIRED ||
@@ -261,13 +258,7 @@ static void s_forget_superseded (const cluster_catalog_t *catalog, cluster_group
             cluster_ids_remove (&group->superseded, said.words[i].source->node_id);
         }
     }
-    for (uint32_t i = group->superseded.count; i-- > 0;) {
-        const uint32_t id = group->superseded.ids[i];
-        const cluster_node_t *node = cluster_catalog_node (catalog, id);
-        if (!node || node->state == CLUSTER_NODE_REMOVED || cluster_group_has (group, id)) {
-            cluster_ids_remove (&group->superseded, id);
-        }
-    }
+    s_keep_outsiders (catalog, group, &group->superseded);
 }
 
 static void s_take_config (cluster_group_t *group, const cluster_replica_t *replica)
@@ -354,13 +345,6 @@ static void s_clear_observed (cluster_group_t *group)
     group->healthy = (cluster_ids_t){0};
     group->load = 0;
 }
-
-// What a fold has found. The arrays have one item for each of the catalog's groups.
-typedef struct {
-    const cluster_config_t **configs;   // See cluster_fold_nodes.
-    const cluster_replica_t **mounters; // The replica whose mount points count; NULL: keep them.
-    const cluster_config_t *own;        // The configuration of the catalog's own group.
-} s_found_t;
 
 // Enter and drop groups. Returns whether a group looks removed but was kept.
 static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catalog)
@@ -453,10 +437,10 @@ static void s_fold_mounts (cluster_catalog_t *catalog, const cluster_replica_t *
 bool cluster_fold (const cluster_fold_t *self, cluster_catalog_t *catalog)
 {
     bool needs_fresh = s_fold_members (self, catalog);
-    s_found_t found = {
-        .configs = dt_zalloc (catalog->groups_count + 1, sizeof *found.configs),
-        .mounters = dt_zalloc (catalog->groups_count + 1, sizeof *found.mounters),
-    };
+    // For each group: see cluster_fold_nodes; and the replica whose mount points count, or NULL.
+    const cluster_config_t **configs = dt_zalloc (catalog->groups_count + 1, sizeof *configs);
+    const cluster_replica_t **mounters = dt_zalloc (catalog->groups_count + 1, sizeof *mounters);
+    const cluster_config_t *own = NULL;
     s_clear_observed (&catalog->group);
     for (size_t i = 0; i < catalog->groups_count; i++) {
         s_clear_observed (&catalog->groups[i]);
@@ -465,15 +449,15 @@ bool cluster_fold (const cluster_fold_t *self, cluster_catalog_t *catalog)
         cluster_group_t *group = cluster_catalog_group (catalog, merge.group);
         if (merge.group == catalog->group.id) {
             (void) s_observe (&catalog->group, merge.said);
-            found.own = s_config_of (catalog, &catalog->group, merge.said);
+            own = s_config_of (catalog, &catalog->group, merge.said);
         } else if (group) {
-            found.mounters[group - catalog->groups] = s_observe (group, merge.said);
-            found.configs[group - catalog->groups] = s_config_of (catalog, group, merge.said);
+            mounters[group - catalog->groups] = s_observe (group, merge.said);
+            configs[group - catalog->groups] = s_config_of (catalog, group, merge.said);
         }
     }
-    s_fold_mounts (catalog, found.mounters);
-    cluster_fold_nodes (self, catalog, found.configs, found.own);
-    free (found.configs);
-    free (found.mounters);
+    s_fold_mounts (catalog, mounters);
+    cluster_fold_nodes (self, catalog, configs, own);
+    free (configs);
+    free (mounters);
     return needs_fresh;
 }

@@ -9,6 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_planted.h"
+#include "dtkv/cluster/cluster_health.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
 
 // Most waits are over sooner than this, and are not worth a write to the catalog.
@@ -64,22 +65,15 @@ static int s_edit (reconciler_plans_t *self, reconciler_edit_fn *fn, s_edit_t *e
     return self->port->edit (self->port->self, fn, edit);
 }
 
-static void s_log_state (const reconciler_plans_t *self, uint64_t plan_id)
+static int s_change_state (reconciler_plans_t *self, reconciler_edit_fn *fn, s_edit_t edit)
 {
-    const cluster_plan_t *plan = cluster_catalog_plan (reconciler_plans_view (self), plan_id);
-    if (plan) {
+    int rc = s_edit (self, fn, &edit);
+    const cluster_plan_t *plan = cluster_catalog_plan (reconciler_plans_view (self), edit.plan_id);
+    if (rc == 0 && edit.is_made && plan) {
         dt_log (self->port->env, plan->has_failed ? DT_LOG_WARN : DT_LOG_INFO, "plans",
                 "plan %" PRIu64 ", asked by %s: %s (steps done: %u)%s%s", plan->id, plan->asked_by,
                 cluster_plan_state_name (plan->state), plan->steps_done,
                 plan->message[0] ? ": " : "", plan->message);
-    }
-}
-
-static int s_change_state (reconciler_plans_t *self, reconciler_edit_fn *fn, s_edit_t edit)
-{
-    int rc = s_edit (self, fn, &edit);
-    if (rc == 0 && edit.is_made) {
-        s_log_state (self, edit.plan_id);
     }
     return rc;
 }
@@ -146,12 +140,7 @@ static int s_cause_bytes (const char *message)
 
 static bool s_has_replicas (const cluster_catalog_t *catalog, uint32_t node_id)
 {
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        if (cluster_group_has (&catalog->groups[i], node_id)) {
-            return true;
-        }
-    }
-    return false;
+    return cluster_health_share (catalog, node_id).replicas > 0;
 }
 
 // The plan has been stopped, so its node takes replicas again, unless another plan empties it.

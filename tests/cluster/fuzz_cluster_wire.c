@@ -18,7 +18,7 @@ static void s_apply (void *context, const char *name, const void *value, size_t 
 static void s_plan (cluster_catalog_t *catalog, const cluster_goal_t *goal)
 {
     cluster_steps_t steps = {0};
-    cluster_planner_plan (catalog, goal, &steps);
+    made_plan (catalog, goal, &steps);
     for (size_t i = 0; i < steps.count; i++) {
         cluster_planner_assume (catalog, &steps.steps[i]);
     }

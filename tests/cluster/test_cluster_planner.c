@@ -16,7 +16,7 @@ static cluster_steps_t s_steps;
 // The reason must contain `words`, and be empty if they are.
 #define EXPECT(goal, result, text, words)                                                          \
     do {                                                                                           \
-        cluster_planner_plan (&s_catalog, &(goal), &s_steps);                                      \
+        made_plan (&s_catalog, &(goal), &s_steps);                                                 \
         ck_assert_msg (*(words) ? strstr (s_steps.why, words) != NULL : !s_steps.why[0],           \
                        "the reason is \"%s\"", s_steps.why);                                       \
         ck_assert_int_eq (s_steps.verdict, CLUSTER_VERDICT_##result);                              \
@@ -329,7 +329,7 @@ START_TEST (huge_and_hot_group_is_not_passed_around)
     for (uint32_t id = 2; id <= 20; id++) {
         made_group (&s_catalog, id, "123")->bytes = 10 * MIB;
     }
-    cluster_planner_plan (&s_catalog, &BALANCE, &s_steps);
+    made_plan (&s_catalog, &BALANCE, &s_steps);
     ck_assert_uint_ge (s_steps.count, 27);
     for (size_t i = 0; i < s_steps.count; i++) {
         ck_assert (s_steps.steps[i].group != 1 || s_steps.steps[i].kind == CLUSTER_STEP_LEAD);
@@ -399,7 +399,7 @@ START_TEST (large_plan_pauses_and_then_needs_no_catalog)
     made_node (&s_catalog, 11, "zone-2");
     made_node (&s_catalog, 12, "zone-0");
     cluster_steps_t other = {0};
-    cluster_planner_plan (&s_catalog, &BALANCE, &s_steps);
+    made_plan (&s_catalog, &BALANCE, &s_steps);
     cluster_planner_plan_within (&s_catalog, &BALANCE, &(cluster_planner_bounds_t){.steps_max = 8},
                                  &other);
     ck_assert_uint_gt (other.more, s_steps.count / 2);

@@ -193,7 +193,7 @@ static void s_take (const cluster_goal_t *goal, const cluster_step_t *step)
 // Carry out a whole plan. Returns the number of replicas that moved.
 static size_t s_carry_out (const cluster_goal_t *goal)
 {
-    cluster_planner_plan (&s_catalog, goal, &s_steps);
+    made_plan (&s_catalog, goal, &s_steps);
     size_t moves = 0;
     for (size_t i = 0; i < s_steps.count; i++) {
         s_take (goal, &s_steps.steps[i]);
@@ -230,7 +230,7 @@ START_TEST (plans_are_safe_and_reach_their_goals)
         if (verdict == CLUSTER_VERDICT_OK) {
             s_check_reached (&goal);
         }
-        cluster_planner_plan (&s_catalog, &goal, &s_steps);
+        made_plan (&s_catalog, &goal, &s_steps);
         EXPECT (s_steps.count == 0 && s_steps.verdict == verdict);
     }
     EXPECT (verdicts[0] > 50 && verdicts[1] > 10 && verdicts[2] > 10);
@@ -265,7 +265,7 @@ START_TEST (planning_again_after_any_steps_ends)
         s_begin (seed);
         s_make_random (seed % 3 != 0);
         const cluster_goal_t goal = s_random_goal ();
-        cluster_planner_plan (&s_catalog, &goal, &s_steps);
+        made_plan (&s_catalog, &goal, &s_steps);
         const bool is_refused = s_steps.verdict == CLUSTER_VERDICT_REFUSED;
         const size_t rounds_max = 2 * s_steps.count + s_catalog.groups_count;
         for (size_t round = 0; round == 0 || s_steps.count > 0; round++) {
@@ -290,7 +290,7 @@ START_TEST (bounded_plan_is_the_start_of_the_whole_plan)
         const cluster_goal_t goal = s_random_goal ();
         const cluster_planner_bounds_t bounds = {.steps_max = s_between (1, 20)};
         cluster_steps_t first = {0};
-        cluster_planner_plan (&s_catalog, &goal, &s_steps);
+        made_plan (&s_catalog, &goal, &s_steps);
         cluster_planner_plan_within (&s_catalog, &goal, &bounds, &first);
         EXPECT (first.count ==
                 (s_steps.count < bounds.steps_max ? s_steps.count : bounds.steps_max));
