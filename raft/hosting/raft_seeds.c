@@ -1,87 +1,48 @@
 #include "raft/hosting/raft_seeds.h"
 
-#include <string.h>
-
 #include "base/dt_assert.h"
-#include "transport/protocol/msgpack_cursor.h"
-#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/msgpack_codec.h"
 
-enum { SEEDS_ELEMENTS = 4, NODE_ELEMENTS = 4, UNKNOWN_DEPTH_MAX = 2 };
+enum { UNKNOWN_DEPTH_MAX = 2 }; // Of what a later version appends.
+
+static void s_node (msgpack_codec_t codec, raft_node_info_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    msgpack_codec_u32 (codec, &self->id);
+    msgpack_codec_text (codec, self->peer, sizeof self->peer);
+    msgpack_codec_text (codec, self->service, sizeof self->service);
+    msgpack_codec_u64 (codec, &self->directory_id);
+    msgpack_codec_skip (codec, rest, UNKNOWN_DEPTH_MAX);
+}
+
+static void s_seeds (msgpack_codec_t codec, raft_seeds_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    msgpack_codec_u32 (codec, &self->group_id);
+    msgpack_codec_u64 (codec, &self->index);
+    msgpack_codec_bool (codec, &self->is_from_leader);
+    msgpack_codec_count (codec, &self->count, RAFT_CONFIG_NODES_MAX);
+    for (uint32_t i = 0; i < self->count; i++) {
+        s_node (codec, &self->nodes[i]);
+        msgpack_codec_require (codec, self->nodes[i].id != 0);
+        for (uint32_t before = 0; before < i; before++) {
+            msgpack_codec_require (codec, self->nodes[before].id != self->nodes[i].id);
+        }
+    }
+    msgpack_codec_skip (codec, rest, UNKNOWN_DEPTH_MAX);
+}
 
 void raft_seeds_write (const raft_seeds_t *self, dt_buffer_t *out)
 {
-    dt_assert (self->count <= RAFT_CONFIG_NODES_MAX);
-    msgpack_write_array (out, SEEDS_ELEMENTS);
-    msgpack_write_uint (out, self->group_id);
-    msgpack_write_uint (out, self->index);
-    msgpack_write_bool (out, self->is_from_leader);
-    msgpack_write_array (out, self->count);
-    for (uint32_t i = 0; i < self->count; i++) {
-        msgpack_write_array (out, NODE_ELEMENTS);
-        msgpack_write_uint (out, self->nodes[i].id);
-        msgpack_write_text (out, self->nodes[i].peer);
-        msgpack_write_text (out, self->nodes[i].service);
-        msgpack_write_uint (out, self->nodes[i].directory_id);
-    }
-}
-
-// A later version may append elements.
-static void s_skip_rest (msgpack_cursor_t *cursor, uint32_t known, uint32_t elements)
-{
-    if (elements < known) {
-        msgpack_cursor_fail (cursor);
-    }
-    for (uint32_t i = known; i < elements && cursor->rc == 0; i++) {
-        msgpack_cursor_skip (cursor, UNKNOWN_DEPTH_MAX);
-    }
-}
-
-static void s_read_endpoint (msgpack_cursor_t *cursor, char *endpoint)
-{
-    msgpack_slice_t text = msgpack_cursor_bytes (cursor);
-    if (text.bytes == 0) {
-        return;
-    }
-    if (text.bytes > RAFT_ENDPOINT_BYTES_MAX || memchr (text.data, 0, text.bytes)) {
-        msgpack_cursor_fail (cursor);
-        return;
-    }
-    memcpy (endpoint, text.data, text.bytes);
-}
-
-static void s_read_node (raft_seeds_t *self, msgpack_cursor_t *cursor)
-{
-    raft_node_info_t *node = &self->nodes[self->count];
-    uint32_t elements = msgpack_cursor_array (cursor);
-    node->id = (raft_node_id_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    s_read_endpoint (cursor, node->peer);
-    s_read_endpoint (cursor, node->service);
-    node->directory_id = msgpack_cursor_uint (cursor);
-    s_skip_rest (cursor, NODE_ELEMENTS, elements);
-    if (node->id == 0 || raft_seeds_have (self, node->id)) {
-        msgpack_cursor_fail (cursor);
-    }
-    self->count++;
+    s_seeds (msgpack_writing (out), (raft_seeds_t *) self);
 }
 
 bool raft_seeds_read (raft_seeds_t *self, const uint8_t *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
+    const msgpack_codec_t codec = MSGPACK_READING (data, bytes);
     *self = (raft_seeds_t){0};
-    uint32_t elements = msgpack_cursor_array (&cursor);
-    self->group_id = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-    self->index = msgpack_cursor_uint (&cursor);
-    self->is_from_leader = msgpack_cursor_bool (&cursor);
-    uint32_t count = msgpack_cursor_array (&cursor);
-    if (count > RAFT_CONFIG_NODES_MAX) {
-        return false;
-    }
-    while (self->count < count && cursor.rc == 0) {
-        s_read_node (self, &cursor);
-    }
-    s_skip_rest (&cursor, SEEDS_ELEMENTS, elements);
-    return msgpack_cursor_finished (&cursor);
+    s_seeds (codec, self);
+    return msgpack_cursor_finished (codec.in);
 }
 
 bool raft_seeds_take (raft_seeds_t *self, const raft_seeds_t *offered)
