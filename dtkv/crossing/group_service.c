@@ -81,6 +81,12 @@ static void s_on_client_alone (void *argument, const raft_call_asked_t *asked,
     self->inner.on_client_alone (self->inner.argument, asked, reply);
 }
 
+static void s_on_request (void *argument, uint32_t node_id)
+{
+    const group_service_t *self = argument;
+    self->inner.on_request (self->inner.argument, node_id);
+}
+
 void group_service_serve (group_service_t *self, cluster_actor_t *cluster,
                           raft_node_options_t *node)
 {
@@ -97,6 +103,7 @@ void group_service_serve (group_service_t *self, cluster_actor_t *cluster,
         .on_client = self->inner.on_client ? s_on_client : NULL,
         .on_client_alone = self->inner.on_client_alone ? s_on_client_alone : NULL,
         .greeting_operation = self->inner.greeting_operation,
+        .on_request = self->inner.on_request ? s_on_request : NULL,
     };
 }
 

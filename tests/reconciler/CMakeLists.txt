@@ -4,3 +4,4 @@ dt_fuzz (fuzz_reconciler_step SOURCES fuzz_reconciler_step.c LINK dt_reconciler_
 dt_test (test_cluster_fold SOURCES test_cluster_fold.c LINK dt_reconciler_rules)
 dt_test (test_cluster_founding SOURCES test_cluster_founding.c LINK dt_reconciler_rules)
 dt_fuzz (fuzz_cluster_messages SOURCES fuzz_cluster_messages.c LINK dt_reconciler_rules)
+dt_test (test_group_service SOURCES test_group_service.c LINK dt_crossing)
