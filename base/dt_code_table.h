@@ -209,6 +209,8 @@
        "a feed's source, kept versions or a logged revert must be in one group", SAME, "")         \
     X (VERSION_LOST, 276, COMPACTED, "a revert needs a version that is no longer kept", SAME,      \
        NULL)                                                                                       \
-    X (MOVED_HERE, 277, BAD_CHANGE, "an undo cannot move a key back", SAME, NULL)
+    X (MOVED_HERE, 277, BAD_CHANGE, "an undo cannot move a key back", SAME, NULL)                  \
+    X (NODE_REMOVED, 278, BAD_CHANGE, "the node was removed from the cluster", SAME, NULL)         \
+    X (GROUP_GIVEN_UP, 279, BAD_CHANGE, "the group with this id was given up", SAME, NULL)
 
 #endif // DT_CODE_TABLE_H

@@ -80,7 +80,6 @@ struct dtctl {
     uint32_t max_age_ms;                 // of stale reads; 0: any
     dt_guard_t guards[DTCTL_GUARDS_MAX]; // of writes; the paths belong to args
     size_t guard_count;
-    char unknown[DTCTL_ERROR_BYTES]; // why the node asked last cannot be; empty: nobody knows
     bool names_writers;              // records have the names of writers
     struct json_t *writers;          // owned: from access_writers; NULL until one is needed
     bool hex;

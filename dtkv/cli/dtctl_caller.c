@@ -5,6 +5,7 @@
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/tree/document_entries.h"
+#include "transport/protocol/protocol_code.h"
 
 static dtctl_t *s_dtctl (service_caller_t *base)
 {
@@ -36,18 +37,6 @@ static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_r
     return dtctl_fail (s_begin_message (base), path, code, result);
 }
 
-int dtctl_caller_exit (service_fault_t fault)
-{
-    static const int exit_codes[] = {
-        [SERVICE_INVALID] = DTCTL_EXIT_USAGE,        [SERVICE_IN_THE_WAY] = DTCTL_EXIT_PRECONDITION,
-        [SERVICE_CHANGED] = DTCTL_EXIT_PRECONDITION, [SERVICE_TOO_BIG] = DTCTL_EXIT_LIMIT,
-        [SERVICE_UNSTEADY] = DTCTL_EXIT_UNAVAILABLE, [SERVICE_BAD_TYPES] = DTCTL_EXIT_ERROR,
-        [SERVICE_NOT_FOUND] = DTCTL_EXIT_NOT_FOUND,  [SERVICE_MOVED_HERE] = DTCTL_EXIT_PRECONDITION,
-        [SERVICE_DENIED] = DTCTL_EXIT_DENIED,        [SERVICE_UNFINISHED] = DTCTL_EXIT_ERROR,
-    };
-    return exit_codes[fault];
-}
-
 static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
 {
     const dtctl_caller_t *self = (dtctl_caller_t *) base;
@@ -60,22 +49,18 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
     case SERVICE_BAD_CONFIRMATION:
         return dtctl_fail_written (action);
     default:
-        dtctl_complain ("%s%s%s: %s", action, self->subject ? " " : "",
-                        self->subject ? self->subject : "", why);
-        return dtctl_caller_exit (fault);
+        dtctl_complain ("%s%s%s%s%s", action, self->subject ? " " : "",
+                        self->subject ? self->subject : "", *action ? ": " : "", why);
+        (void) protocol_take_reason (&fault);
+        return fault == SERVICE_BAD_TYPES ? DTCTL_EXIT_ERROR
+                                          : dtctl_exit_of (fault, DT_OUTCOME_NOT_DONE);
     }
 }
 
 static void s_note (service_caller_t *base, const char *text)
 {
-    dtctl_complain ("%s: %s", s_begin_message (base), text);
-}
-
-static int s_complain (service_caller_t *base, int code, const char *text)
-{
-    (void) base;
-    dtctl_complain ("%s", text);
-    return dtctl_exit_of (code, DT_OUTCOME_NOT_DONE);
+    const char *action = s_begin_message (base);
+    dtctl_complain ("%s%s%s", action, *action ? ": " : "", text);
 }
 
 static void s_remark (service_caller_t *base, const char *text)
@@ -85,17 +70,6 @@ static void s_remark (service_caller_t *base, const char *text)
     dtctl_text_controls (&line, text, strlen (text));
     fprintf (stderr, "%.*s\n", (int) line.bytes, (const char *) line.data);
     dt_buffer_deinit (&line);
-}
-
-static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
-{
-    return dtctl_peers_open (s_dtctl (base), endpoint);
-}
-
-static void s_close (service_caller_t *base, dt_client_t *client)
-{
-    (void) base;
-    dt_client_close (&client);
 }
 
 dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
@@ -109,11 +83,9 @@ dtctl_caller_t dtctl_caller (dtctl_t *dtctl)
                                      .fail = s_fail,
                                      .refuse = s_refuse,
                                      .note = s_note,
-                                     .open = s_open,
-                                     .close = s_close,
+                                     .cluster = dtctl_view_source (dtctl, 0),
                                      .group = dtctl->group,
                                      .timeout_ms = dtctl->timeout_ms,
-                                     .complain = s_complain,
                                      .remark = s_remark},
                             .dtctl = dtctl};
 }

@@ -20,7 +20,4 @@ dtctl_caller_t dtctl_caller (dtctl_t *dtctl);
 // The same as a pointer, which is valid until the end of the enclosing block.
 #define DTCTL_CALLER(dtctl) (&(dtctl_caller_t[]) { dtctl_caller (dtctl) } -> base)
 
-// The exit code for a fault that is reported with its own text.
-int dtctl_caller_exit (service_fault_t fault);
-
 #endif // DTCTL_CALLER_H

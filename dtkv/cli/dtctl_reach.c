@@ -3,10 +3,9 @@
 #include "base/dt_level.h"
 #include "dtkv/service/cluster/admin_level.h"
 
-enum { S_CONNECT_MS = 1000 };
-
-int dtctl_reach (void *context, dt_client_t **client_p, const dt_client_options_t *options,
-                 char why[ADMIN_WHY_BYTES])
+// The only way to a further node.
+static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options,
+                   char why[ADMIN_WHY_BYTES])
 {
     const dtctl_t *self = context;
     dtctl_secret_t secret; // dtctl_open changes it, and several threads may be here.
@@ -25,22 +24,10 @@ admin_cluster_source_t dtctl_view_source (const dtctl_t *self, uint32_t flags)
 {
     return (admin_cluster_source_t){.client = self->client,
                                     .endpoints = self->endpoints,
-                                    .open = dtctl_reach,
+                                    .open = s_open,
                                     .context = (void *) self,
                                     .flags = flags,
                                     .timeout_ms = self->timeout_ms};
-}
-
-dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints)
-{
-    const admin_cluster_source_t source = dtctl_view_source (ctl, 0);
-    const admin_address_t address = {
-        .endpoint = endpoints, .name = "dtctl plan", .connect_ms = S_CONNECT_MS};
-    admin_link_t link;
-    if (admin_link_open (&link, &source, address) != DT_SUCCESS) {
-        admin_link_close (&link);
-    }
-    return link.client;
 }
 
 uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)

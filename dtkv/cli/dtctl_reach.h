@@ -7,17 +7,9 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 
-// The only way to a further node: `open` of admin_cluster_source_t, whose context is a dtctl_t.
-int dtctl_reach (void *context, dt_client_t **client_p, const dt_client_options_t *options,
-                 char why[ADMIN_WHY_BYTES]);
-
 // The source of a view, with the command's client, endpoints, key and timeout. `flags` are those of
 // admin_cluster_source_t.
 admin_cluster_source_t dtctl_view_source (const dtctl_t *self, uint32_t flags);
-
-// Connect to these endpoints with the command's key, and wait at most a second. Returns a client,
-// which the caller closes, or NULL if no node of the command's cluster answers.
-dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints);
 
 // The level of a group, wherever it is. 0: no node reported it.
 uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group);

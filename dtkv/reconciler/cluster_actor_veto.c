@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/reconciler/cluster_actor_internal.h"
+#include "transport/protocol/protocol_code.h"
 
 // Groups must be able to change while the catalog has no quorum. So a node that has looked for a
 // newer copy for this many rounds goes by the one that it has.
@@ -19,21 +20,20 @@ void cluster_actor_rely_on_copy (cluster_actor_t *self, bool is_confirmed)
     }
 }
 
-static bool s_is_forbidden_for_good (const cluster_catalog_t *copy, raft_veto_act_t act,
-                                     uint32_t group_id, uint32_t node_id, char *why)
+// The reason for which it is forbidden for good, or 0.
+static int s_lasting_reason (const cluster_catalog_t *copy, raft_veto_act_t act, uint32_t group_id,
+                             uint32_t node_id, char *why)
 {
-    switch (act) {
-    case RAFT_VETO_DROP:
-        return false;
-    case RAFT_VETO_NAME: // A founder may get its replica after another founder has been removed.
-        return !cluster_catalog_group (copy, group_id) && cluster_guard_node (copy, node_id, why);
-    case RAFT_VETO_HOST:
-    case RAFT_VETO_FOUND:
-        return cluster_guard_node (copy, node_id, why) || cluster_guard_group (copy, group_id, why);
-    default:
-        return !dt_planted (DT_PLANTED_REMOVED_NODE_JOINS) &&
-               cluster_guard_node (copy, node_id, why);
+    const bool hosts = act == RAFT_VETO_HOST || act == RAFT_VETO_FOUND;
+    // A founder may get its replica after another founder has been removed.
+    const bool checks_node =
+        act == RAFT_VETO_NAME
+            ? !cluster_catalog_group (copy, group_id)
+            : hosts || (act != RAFT_VETO_DROP && !dt_planted (DT_PLANTED_REMOVED_NODE_JOINS));
+    if (checks_node && cluster_guard_node (copy, node_id, why)) {
+        return PROTOCOL_REASON_NODE_REMOVED;
     }
+    return hosts && cluster_guard_group (copy, group_id, why) ? PROTOCOL_REASON_GROUP_GIVEN_UP : 0;
 }
 
 // A copy that no reconciler keeps up to date may list a group or a mount point for ever.
@@ -61,15 +61,13 @@ int cluster_actor_veto (void *argument, raft_veto_act_t act, uint32_t group_id, 
     const bool is_unsure = act == RAFT_VETO_JOIN
                                ? self->env->now_ns (self->env) >= self->relies_until_ns
                                : act != RAFT_VETO_USE && !self->is_loaded;
-    int rc = 0;
     pthread_mutex_lock (&self->lock);
-    if (s_is_forbidden_for_good (&self->copy, act, group_id, node_id, why)) {
-        rc = DT_ERR_BAD_CHANGE;
-    } else if (is_unsure) {
+    int rc = s_lasting_reason (&self->copy, act, group_id, node_id, why);
+    if (rc == 0 && is_unsure) {
         snprintf (why, RAFT_VETO_TEXT_BYTES,
                   "this node is bringing its copy of the cluster's catalog up to date; try again");
         rc = DT_ERR_NOT_READY;
-    } else if (s_is_forbidden_now (&self->copy, is_kept, act, group_id, node_id, why)) {
+    } else if (rc == 0 && s_is_forbidden_now (&self->copy, is_kept, act, group_id, node_id, why)) {
         rc = DT_ERR_CHANGE_BUSY;
     }
     pthread_mutex_unlock (&self->lock);

@@ -17,9 +17,11 @@ int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_res
 int service_fail_as (service_caller_t *self, const char *action, dt_bytes_t path, int code,
                      const dt_result_t *result)
 {
+    const char *before = self->action;
     self->action = action;
-    const int rc = self->fail (self, path, code, result);
-    self->action = NULL;
+    const int rc = code == DT_MALFORMED && !result ? service_refuse_reply (self)
+                                                   : self->fail (self, path, code, result);
+    self->action = before;
     return rc;
 }
 
@@ -33,13 +35,27 @@ int service_fail_as (service_caller_t *self, const char *action, dt_bytes_t path
         dt_assert (bytes >= 0);                                                                    \
     } while (0)
 
-int service_complain (service_caller_t *self, int code, const char *format, ...)
+int service_complain (service_caller_t *self, service_fault_t fault, const char *format, ...)
 {
+    const char *before = self->action;
+    char *why;
+    FORMAT (why);
+    self->action = "";
+    const int rc = self->refuse (self, fault, why);
+    self->action = before;
+    free (why);
+    return rc;
+}
+
+void service_warn (service_caller_t *self, const char *format, ...)
+{
+    const char *before = self->action;
     char *text;
     FORMAT (text);
-    const int rc = self->complain (self, code, text);
+    self->action = "";
+    self->note (self, text);
+    self->action = before;
     free (text);
-    return rc;
 }
 
 void service_remark (service_caller_t *self, const char *format, ...)
@@ -62,11 +78,7 @@ int service_refuse (service_caller_t *self, service_fault_t fault, const char *f
 void service_note (service_caller_t *self, const char *format, ...)
 {
     char *text;
-    va_list arguments;
-    va_start (arguments, format);
-    const int bytes = vasprintf (&text, format, arguments);
-    va_end (arguments);
-    dt_assert (bytes >= 0);
+    FORMAT (text);
     self->note (self, text);
     free (text);
 }

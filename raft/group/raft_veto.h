@@ -22,8 +22,8 @@ typedef enum {
 // All zero allows everything.
 typedef struct {
     void *argument;
-    // Any thread; it does not wait. Returns 0, or an error with its reason in `why`:
-    // DT_ERR_BAD_CHANGE: it is forbidden for good.
+    // Any thread; it does not wait. Returns 0, or a refusal with its text in `why`:
+    // A PROTOCOL_REASON_*, which is positive: it is forbidden for good.
     // DT_ERR_CHANGE_BUSY: it is forbidden by a fact that may have changed in the last seconds.
     // DT_ERR_NOT_READY: the facts will be known within seconds.
     int (*ask) (void *argument, raft_veto_act_t act, uint32_t group_id, uint32_t node_id,

@@ -27,7 +27,7 @@ static int s_ask (const raft_keeper_t *self, const raft_keeper_request_t *reques
     int rc;
     do {
         rc = veto->ask (veto->argument, act, asked->group_id, node_id, why);
-    } while (rc != 0 && rc != DT_ERR_BAD_CHANGE && self->env->now_ns (self->env) < end_ns &&
+    } while (rc < 0 && self->env->now_ns (self->env) < end_ns &&
              fiber_sleep_until (fiber_now_ns () + PAUSE_NS) == 0);
     return rc == DT_ERR_CHANGE_BUSY ? DT_ERR_BAD_CHANGE : rc;
 }

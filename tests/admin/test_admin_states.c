@@ -2,7 +2,7 @@
 
 #include <check.h>
 
-#include "dtkv/service/cluster/admin_states.h"
+#include "dtkv/service/cluster/admin_node.h"
 #include "tests/run_suite.h"
 
 START_TEST (odd_one_out_differs)

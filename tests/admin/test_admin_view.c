@@ -1,9 +1,10 @@
 // The view of a cluster, over node calls that three pretended nodes answer.
 
 #include <check.h>
+#include <stdio.h>
 
 #include "dtkv/cluster/cluster_wire.h"
-#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/cluster/admin_alarms.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -80,11 +81,37 @@ START_TEST (a_group_is_gone_only_if_most_voters_say_so)
 }
 END_TEST
 
+static char s_advice[512];
+
+static void s_note (service_caller_t *caller, const char *text)
+{
+    (void) caller;
+    snprintf (s_advice, sizeof s_advice, "%s", text);
+}
+
+START_TEST (a_removed_node_is_not_to_be_added_again)
+{
+    s_nodes_t nodes = {.states = (const char *[]){"follows", "follows", ""}};
+    const admin_cluster_source_t source = {.send = s_send, .node_id = 1, .context = &nodes};
+    admin_cluster_t view = {0};
+    ck_assert_int_eq (admin_cluster_view (&view, &source), DT_SUCCESS);
+    service_caller_t caller = {.note = s_note};
+    (void) admin_alarms_tell_absent (&caller, &view);
+    ck_assert_ptr_nonnull (strstr (s_advice, "dtctl --group 7 member add 3"));
+    cluster_catalog_node (&view.catalog, 3)->state = CLUSTER_NODE_REMOVED;
+    (void) admin_alarms_tell_absent (&caller, &view);
+    ck_assert_ptr_nonnull (strstr (s_advice, "dtctl --group 7 member remove 3"));
+    admin_cluster_deinit (&view);
+    dt_buffer_deinit (&nodes.reply);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("admin_view");
     tcase_add_loop_test (tcase, a_group_is_gone_only_if_most_voters_say_so, 0,
                          sizeof s_cases / sizeof *s_cases);
+    tcase_add_test (tcase, a_removed_node_is_not_to_be_added_again);
     Suite *suite = suite_create ("admin_view");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

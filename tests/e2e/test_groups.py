@@ -262,6 +262,7 @@ def test_a_group_is_taken_from_one_node_only_when_that_has_no_part_in_it(workspa
     cluster.ctl("group", "add", "5")
     ran = cluster.ctl("group", "rm", "5", "--on", "3", code=4)
     check("member remove 3" in ran.err, ran.err)
+    cluster.ctl("group", "rm", "5", "--on", "3", "--snapshot", code=4)
     for words in (("--on", ""), ("--on", "1,"), ("--node", "")):  # a script's variable that is not set
         ran = cluster.ctl("group", "rm", "5", *words, code=2)
         check(f"{words[0]} '{words[1]}'" in ran.err, ran.err)

@@ -14,16 +14,20 @@ CONFIG_PREPARE, GROUP_ADD, GROUP_REMOVE, NODE_SET = 47, 52, 53, 120
 DISCARD, RETURN = 1, 2
 AUTO_COMMIT, FORCE, PATIENT = 1, 2, 4
 CHANGE_BUSY, BAD_CHANGE = 81, 84
+NODE_REMOVED, GROUP_GIVEN_UP = 278, 279  # Reasons for BAD_CHANGE.
 
 
 def ask(world, number, operation, group, body, timeout_ms=20000):
-    """The code of a request that goes straight to a node, as those of dtctl 0.2.0 do."""
+    """Send a request straight to a node, as dtctl 0.2.0 does. Returns its reason, or its code."""
     with zmq.Context.instance().socket(zmq.DEALER) as socket:
         socket.linger = 0
         socket.connect(f"ipc://{world.nodes[number].data_dir}/admin.sock")
         socket.send(msgpack.packb([1, operation, group, timeout_ms, body]))
         check(socket.poll(30000), "the node answers")
-        return msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)[1]
+        _, code, *rest = msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)
+        reason = rest[2].get(8) if len(rest) > 2 else None
+        check(not reason or code == BAD_CHANGE, f"the reason {reason} has the code {code}")
+        return reason or code
 
 
 def lists(world, voters, observers=()):
@@ -129,11 +133,11 @@ def test_a_lost_group_is_given_up_and_its_node_removed(workspace):
         [*lists(world, [1, 2, 3, 4]), AUTO_COMMIT | PATIENT],
         [*lists(world, [1, 2, 4]), AUTO_COMMIT | FORCE],
     ):
-        check_equal(ask(world, leader, CONFIG_PREPARE, 1, body), BAD_CHANGE, str(body))
-    check_equal(ask(world, 4, GROUP_ADD, 9, sole_voter(world, 4)), BAD_CHANGE)
-    check_equal(ask(world, 4, GROUP_ADD, 1, [*lists(world, [1, 2, 3]), RETURN]), BAD_CHANGE)
-    check_equal(ask(world, 1, GROUP_ADD, 9, lists(world, [1, 4])), BAD_CHANGE)
-    check_equal(ask(world, 1, GROUP_ADD, 7, sole_voter(world, 1)), BAD_CHANGE)
+        check_equal(ask(world, leader, CONFIG_PREPARE, 1, body), NODE_REMOVED, str(body))
+    check_equal(ask(world, 4, GROUP_ADD, 9, sole_voter(world, 4)), NODE_REMOVED)
+    check_equal(ask(world, 4, GROUP_ADD, 1, [*lists(world, [1, 2, 3]), RETURN]), NODE_REMOVED)
+    check_equal(ask(world, 1, GROUP_ADD, 9, lists(world, [1, 4])), NODE_REMOVED)
+    check_equal(ask(world, 1, GROUP_ADD, 7, sole_voter(world, 1)), GROUP_GIVEN_UP)
     check_equal((world.state(4), set(world.roles(1))), ("removed", {1, 2, 3}))
 
 

@@ -6,6 +6,7 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 
 uint64_t net_client_owner (const net_client_t *client)
@@ -331,6 +332,7 @@ void net_replies_refuse (net_replies_t *self, const net_requests_t *requests, ui
                          uint32_t to, int rc, const char *text, const net_hint_t *hint)
 {
     net_answer_t answer = {.code = rc, .text = text ? text : dt_error_text (rc)};
+    answer.reason = protocol_take_reason (&answer.code);
     if (hint) {
         answer.passed = hint->passed;
         answer.now_ns = hint->now_ns;

@@ -5,7 +5,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_survey.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_usage.h"
 

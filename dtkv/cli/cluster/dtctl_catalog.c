@@ -4,13 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
-#include "dtkv/service/cluster/admin_moved.h"
 
 enum { S_SETTINGS = 3, S_MOVES_DEFAULT = 2 };
 
@@ -165,12 +163,6 @@ static int s_take_changes (dtctl_t *self, s_changes_t *changes)
     return rc;
 }
 
-static int s_send_changes (admin_cluster_call_t *call, void *context)
-{
-    const s_changes_t *changes = context;
-    return admin_cluster_set (call, changes->items, changes->count);
-}
-
 // A zone may be set before its nodes exist, but more often its name is misspelt.
 static void s_check_zone (const cluster_catalog_t *catalog)
 {
@@ -191,14 +183,12 @@ static int s_set (dtctl_t *self)
     s_changes_t changes = {0};
     dtctl_caller_t caller;
     admin_reconciler_t reconciler = {0};
-    const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
     int rc = s_take_changes (self, &changes);
     rc = rc ? rc : dtctl_plan_connect (self, &caller, &reconciler);
-    int code = rc == 0 ? admin_reconciler_read (&reconciler, 0) : DT_SUCCESS;
-    if (rc == 0 && code == DT_SUCCESS && !is_dry_run) {
-        code = admin_reconciler_ask (&reconciler, s_send_changes, &changes);
+    rc = rc ? rc : admin_reconciler_fail (&reconciler, admin_reconciler_read (&reconciler, 0));
+    if (rc == 0 && !reconciler.is_dry_run) {
+        rc = admin_reconciler_set (&reconciler, changes.items, changes.count);
     }
-    rc = rc ? rc : admin_reconciler_fail (&reconciler, code);
     for (size_t i = 0; rc == 0 && i < changes.count; i++) {
         rc = s_apply (self, &changes.items[i], &reconciler.catalog.settings);
     }
@@ -208,69 +198,11 @@ static int s_set (dtctl_t *self)
         dtctl_output_end (self->out);
         s_check_zone (&reconciler.catalog);
     }
-    if (rc == 0 && is_dry_run) {
+    if (rc == 0 && reconciler.is_dry_run) {
         dtctl_view_remark ("dry run: nothing was changed");
     }
     admin_reconciler_deinit (&reconciler);
     return rc;
-}
-
-// A node that is cut off from its peers cannot tell that the catalog is well, but dtctl may reach them.
-static int s_refuse_if_cut_off (dtctl_t *ctl, admin_reconciler_t *self)
-{
-    if (admin_cluster_get (&self->call, ADMIN_CLUSTER_LOCAL, &self->catalog) != DT_SUCCESS) {
-        return 0;
-    }
-    dt_client_t *other = dtctl_peers_find_catalog (ctl, &self->catalog, true);
-    if (!other) {
-        return 0;
-    }
-    dt_client_close (&other);
-    dtctl_complain (
-        "catalog rebuild: the catalog does not need to be rebuilt: it has a quorum and a "
-        "reconciler. If node %" PRIu32 " reports otherwise, check its connections to "
-        "the other nodes",
-        ctl->limits.node_id);
-    return DTCTL_EXIT_PRECONDITION;
-}
-
-// `voters` are those of a dry run. Clients cannot ask the catalog's own group, so the other groups show
-// whether the nodes that would be left out are running.
-static int s_refuse_if_running (dtctl_t *ctl, const cluster_ids_t *voters)
-{
-    service_caller_t *caller = DTCTL_CALLER (ctl);
-    admin_cluster_t view = {0};
-    int rc = dtctl_view_get (ctl, ADMIN_CLUSTER_SURVEY, &view);
-    cluster_ids_t left_out = view.catalog.group.voters;
-    for (uint32_t i = 0; i < voters->count; i++) {
-        cluster_ids_remove (&left_out, voters->ids[i]);
-    }
-    const cluster_ids_t moved = admin_moved_tell (caller, &view.catalog);
-    service_ids_t missed = admin_moved_find_missed (caller, &view.catalog, &moved, NULL, &left_out);
-    if (missed.count > 0) {
-        dtctl_complain ("catalog rebuild: the catalog was not rebuilt: it would lose %s, which "
-                        "answered dtctl. Check the network, and `members` or `seed` if addresses "
-                        "have changed; or stop each node that you want to leave out",
-                        dtctl_ids_text (&missed, "node"));
-        rc = DTCTL_EXIT_PRECONDITION;
-    }
-    admin_cluster_deinit (&view);
-    return rc;
-}
-
-// It is sent once and only to the node that the user has named, because each request that takes
-// effect starts another generation.
-static int s_ask_rebuild (admin_reconciler_t *self, bool is_dry_run, uint32_t *generation,
-                          cluster_ids_t *voters)
-{
-    self->call.is_dry_run = is_dry_run;
-    const int code = admin_cluster_rebuild (&self->call, generation, voters);
-    if (code == DT_NO_QUORUM) {
-        dtctl_complain ("catalog rebuild: %s",
-                        self->call.why[0] ? self->call.why : dt_code_text (code));
-        return DTCTL_EXIT_UNAVAILABLE;
-    }
-    return admin_reconciler_fail (self, code);
 }
 
 static int s_rebuild (dtctl_t *self)
@@ -280,18 +212,13 @@ static int s_rebuild (dtctl_t *self)
     uint32_t generation = 0;
     cluster_ids_t voters = {0};
     int rc = dtctl_plan_connect (self, &caller, &reconciler);
-    rc = rc ? rc : s_refuse_if_cut_off (self, &reconciler);
-    rc = rc ? rc : s_ask_rebuild (&reconciler, true, &generation, &voters);
-    rc = rc ? rc : s_refuse_if_running (self, &voters);
-    if (rc == 0 && !dtctl_args_has (&self->args, "dry-run")) {
-        rc = s_ask_rebuild (&reconciler, false, &generation, &voters);
-    }
+    rc = rc ? rc : admin_reconciler_rebuild (&reconciler, &generation, &voters);
     if (rc == 0) {
         dtctl_output_begin (self->out);
         s_number (self, "generation", generation);
         s_voters (self, &voters);
         dtctl_output_end (self->out);
-        dtctl_view_remark (reconciler.call.is_dry_run
+        dtctl_view_remark (reconciler.is_dry_run
                                ? "dry run: nothing was changed"
                                : "the catalog was rebuilt. Check dtctl catalog show and dtctl plan "
                                  "ls, and remove or replace the lost nodes with dtctl node");

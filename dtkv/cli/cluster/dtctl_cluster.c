@@ -8,12 +8,12 @@
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_dispute.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_moved.h"
 #include "dtkv/service/cluster/admin_node.h"
-#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 
@@ -35,7 +35,7 @@ static void s_take_probe (const admin_probe_t *probe, uint32_t id, uint32_t grou
     } else if (probe->node.id != 0 && probe->node.id != id) {
         snprintf (program->why, sizeof program->why, "node %" PRIu32 " is there", probe->node.id);
         state->why = program->why;
-    } else if (dtctl_absent_judge (probe, group) != DTCTL_ABSENT_NO) {
+    } else if (admin_probe_absence (probe, group) != ADMIN_ABSENT_NO) {
         state->why = "has no replica";
     }
 }
@@ -114,179 +114,6 @@ static void s_complain (const dt_group_t *config, const dt_node_ids_t *well, boo
                     config->members_count - well->count, config->members_count, outlook);
 }
 
-static bool s_complain_of_topics (const dt_group_t *config, const admin_node_t *states)
-{
-    bool has_fault = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        const uint32_t id = config->members[i].id;
-        if (states[i].damaged_files > 0) {
-            dtctl_complain ("node %" PRIu32 " has damaged message files; its log names them", id);
-            has_fault = true;
-        }
-        if (states[i].low_disk_node != 0 && states[i].leader == id) {
-            dtctl_complain ("publishes are refused: the disk of node %" PRIu64 " is nearly full",
-                            states[i].low_disk_node);
-            has_fault = true;
-        }
-    }
-    return has_fault;
-}
-
-// The nodes that accept connections without a key, as lists of ids.
-typedef struct {
-    dt_buffer_t keyless; // They have no cluster key.
-    dt_buffer_t plain;   // They have one, and allow-plain is not none.
-} s_insecure_t;
-
-static void s_add_insecure (s_insecure_t *self, uint32_t id, const admin_node_t *state)
-{
-    dt_buffer_t *list = state->started_plain ? &self->plain : &self->keyless;
-    if (state->insecure) {
-        dt_buffer_printf (list, "%s%" PRIu32, list->bytes ? ", " : "", id);
-    }
-}
-
-// The status of a node of the view that is admitted and is not a member of the group; else NULL.
-static const admin_node_t *s_other (const admin_cluster_t *view, size_t at, const dt_group_t *config)
-{
-    const cluster_node_t *node = &view->catalog.nodes[at];
-    bool is_other = admin_cluster_is_admitted (&view->catalog, node);
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        is_other &= config->members[i].id != node->id;
-    }
-    return is_other ? &admin_probes_find (&view->probes, node->id)->status : NULL;
-}
-
-// It works, so it is no failure: scripts go on.
-static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *states,
-                                const admin_cluster_t *view)
-{
-    s_insecure_t lists = {0};
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        s_add_insecure (&lists, config->members[i].id, &states[i]);
-    }
-    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
-        const admin_node_t *other = s_other (view, i, config);
-        if (other) {
-            s_add_insecure (&lists, view->catalog.nodes[i].id, other);
-        }
-    }
-    if (lists.keyless.bytes > 0) {
-        dtctl_complain (
-            "anyone who can connect to the following nodes may read and change "
-            "everything: %.*s (see the settings cluster-key and insecure in dtd --help)",
-            (int) lists.keyless.bytes, (const char *) lists.keyless.data);
-    }
-    if (lists.plain.bytes > 0) {
-        dtctl_complain ("the following nodes still accept unencrypted connections without a key, "
-                        "because their setting allow-plain is not none: %.*s",
-                        (int) lists.plain.bytes, (const char *) lists.plain.data);
-    }
-    dt_buffer_deinit (&lists.keyless);
-    dt_buffer_deinit (&lists.plain);
-}
-
-// Returns whether any node has stale rules.
-static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_node_t *states)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].rules_stale) {
-            dtctl_complain ("unhealthy: the access rules of node %" PRIu32
-                            " may be outdated, because none of the nodes listed in its `members` "
-                            "setting answers. Start those nodes, or add a running node to that "
-                            "setting and restart the unhealthy node",
-                            config->members[i].id);
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool s_complain_of_snapshots (const dt_group_t *config, const admin_node_t *states)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].snapshot_alarms > 0) {
-            dtctl_complain ("unhealthy: node %" PRIu32 " has rejected the last snapshot of %" PRIu64
-                            " of its groups because it cannot be loaded (group %s); the node's log "
-                            "says more",
-                            config->members[i].id, states[i].snapshot_alarms,
-                            states[i].alarm_groups[0] ? states[i].alarm_groups : "unknown");
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool s_complain_of_clocks (const dt_group_t *config, const admin_node_t *states)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].clock_ahead_node == config->members[i].id) {
-            dtctl_complain ("unhealthy: the wall clock of node %" PRIu32 " was %.1f s ahead of most "
-                            "others in the last ten minutes; check its time synchronization",
-                            config->members[i].id, (double) states[i].clock_jump_ms / 1000);
-            any = true;
-        } else if (states[i].clock_ahead_node != 0) {
-            dtctl_complain ("unhealthy: the wall clock of node %" PRIu64 " was %.1f s ahead of that "
-                            "of node %" PRIu32 " in the last ten minutes, so timers for a time of "
-                            "day may fire early or late; check time synchronization",
-                            states[i].clock_ahead_node, (double) states[i].clock_jump_ms / 1000,
-                            config->members[i].id);
-            any = true;
-        } else if (states[i].clock_jump_ms > 0) {
-            dtctl_complain ("unhealthy: the wall clock of node %" PRIu32
-                            " has jumped by %.1f s in the last ten minutes, so timers for a time of "
-                            "day may fire early or late; check time synchronization",
-                            config->members[i].id, (double) states[i].clock_jump_ms / 1000);
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool s_complain_of_origins (const dt_group_t *config, const admin_node_t *states)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].origin_conflict != 0) {
-            dtctl_complain ("unhealthy: node %" PRIu32 " refuses node %" PRIu64
-                            ", because their logs have different origins: only one of them was "
-                            "restored from a backup, or they began with different backups or old "
-                            "copies. The log of node %" PRIu32 " says what to do",
-                            config->members[i].id, states[i].origin_conflict,
-                            config->members[i].id);
-            any = true;
-        }
-    }
-    return any;
-}
-
-static bool s_complain_of_settings_at (uint32_t id, const admin_node_t *state)
-{
-    if (state->setting_alarms[0]) {
-        dtctl_complain ("alarm: node %" PRIu32 " serves, but cannot use these settings: %s. Its "
-                        "log says why, and it recovers by itself once the cause is gone",
-                        id, state->setting_alarms);
-    }
-    return state->setting_alarms[0];
-}
-
-static bool s_complain_of_settings (const dt_group_t *config, const admin_node_t *states,
-                                    const admin_cluster_t *view)
-{
-    bool any = false;
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        any |= s_complain_of_settings_at (config->members[i].id, &states[i]);
-    }
-    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
-        const admin_node_t *other = s_other (view, i, config);
-        any |= other && s_complain_of_settings_at (view->catalog.nodes[i].id, other);
-    }
-    return any;
-}
-
 // Only a note, and only once the upgrade is complete: a low level keeps the way back open.
 static void s_note_level (const dt_group_t *config, const s_program_t *programs,
                           const cluster_catalog_t *catalog)
@@ -331,6 +158,7 @@ static int dtctl_cluster (dtctl_t *self)
     for (uint32_t i = 0; i < config->members_count; i++) {
         s_take_probe (admin_probes_at (probes, &config->members[i]), config->members[i].id, group,
                       &states[i], &programs[i]);
+        others.is_explained |= states[i].origin_conflict != 0;
         full = full || (states[i].answers && states[i].disk_full);
         s_show (self, config, &config->members[i], &states[i], &programs[i], reach, &others);
         if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
@@ -338,26 +166,10 @@ static int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
-    others.is_explained = admin_moved_tell (DTCTL_CALLER (self), &others.view.catalog).count > 0;
-    s_warn_of_insecure (config, states, &others.view);
+    others.is_explained |= admin_moved_tell (DTCTL_CALLER (self), &others.view.catalog).count > 0;
+    admin_alarms_tell_insecure (DTCTL_CALLER (self), config, states, &others.view);
     s_note_level (config, programs, &others.view.catalog);
-    if (s_complain_of_stale_rules (config, states)) {
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (s_complain_of_snapshots (config, states)) {
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (s_complain_of_clocks (config, states)) {
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (s_complain_of_topics (config, states)) {
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (s_complain_of_origins (config, states)) {
-        others.is_explained = true;
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    if (s_complain_of_settings (config, states, &others.view)) {
+    if (admin_alarms_tell (DTCTL_CALLER (self), config, states, &others.view)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (well.count < config->members_count) {

@@ -27,8 +27,8 @@ enum {
 };
 
 typedef struct {
-    dtctl_nodes_t *work;
-    dt_client_t *clients[CLUSTER_NODES_MAX]; // owned; NULL: the node does not answer
+    dtctl_nodes_t nodes;
+    admin_link_t *links; // Owned; one for each node. It is closed if the node does not answer.
     dt_buffer_t text;
 } s_bundle_t;
 
@@ -145,8 +145,8 @@ static void s_add_groups (s_bundle_t *self, const dt_group_node_t *node, dt_clie
     dt_iterator_t groups;
     dt_hosted_t hosted;
     uint32_t count = 0;
-    dt_call_options_t options = dtctl_call_options (self->work->ctl, 0);
-    options.timeout_ms = DTCTL_NODES_ASK_MS;
+    dt_call_options_t options = dtctl_call_options (self->nodes.ctl, 0);
+    options.timeout_ms = ADMIN_ASK_MS;
     s_section (self, node, "groups");
     bool good = s_is_good (self, dt_client_group_list (client, &options, &result), result) &&
                 dt_result_hosted (result, &groups);
@@ -264,17 +264,16 @@ static void s_add_report (s_bundle_t *self, const dt_group_node_t *node, dt_clie
 // All reports are begun before the first is waited for.
 static uint32_t s_connect_all (s_bundle_t *self)
 {
+    admin_roster_t *roster = &self->nodes.roster;
     uint32_t answer = 0;
-    for (uint32_t i = 0; i < self->work->count; i++) {
-        const dt_group_node_t *node = &self->work->nodes[i];
-        if (dtctl_nodes_open (self->work, node, DTCTL_NODES_ASK_MS, &self->clients[i])) {
-            dt_result_t *result = NULL;
-            (void) s_ask_report (self->clients[i], &result);
-            dt_result_free (&result);
+    self->links = dt_zalloc (roster->count + 1, sizeof *self->links);
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const dt_group_node_t *node = &roster->nodes[i];
+        if (admin_work_link (&roster->work, node, &self->links[i])) {
+            (void) s_ask_report (self->links[i].client, NULL);
             answer++;
         } else {
-            const char *why = self->work->ctl->unknown;
-            self->clients[i] = NULL;
+            const char *why = roster->work.unreached;
             s_section (self, node, "identity");
             dt_buffer_printf (&self->text, "the node does not answer at %s%s%s\n", node->service,
                               *why ? ": " : "", why);
@@ -285,15 +284,15 @@ static uint32_t s_connect_all (s_bundle_t *self)
 
 static void s_add_all (s_bundle_t *self)
 {
-    for (uint32_t i = 0; i < self->work->count; i++) {
-        const dt_group_node_t *node = &self->work->nodes[i];
-        dt_client_t *client = self->clients[i];
+    for (uint32_t i = 0; i < self->nodes.roster.count; i++) {
+        const dt_group_node_t *node = &self->nodes.roster.nodes[i];
+        dt_client_t *client = self->links[i].client;
         if (client) {
             s_add_limits (self, node, client);
             s_add_groups (self, node, client);
             s_add_slow (self, node, client);
             s_add_report (self, node, client);
-            dt_client_close (&client);
+            admin_link_close (&self->links[i]);
         }
     }
 }
@@ -315,32 +314,32 @@ static int s_write (const s_bundle_t *self, const char *name)
 
 static int s_bundle (dtctl_t *self, const char *name)
 {
-    s_bundle_t *bundle = dt_zalloc (1, sizeof *bundle);
-    bundle->work = dt_zalloc (1, sizeof *bundle->work);
-    int rc = dtctl_nodes_begin_all (bundle->work, self);
+    s_bundle_t bundle = {0};
+    int rc = dtctl_nodes_begin_all (&bundle.nodes, self);
+    const uint32_t count = bundle.nodes.roster.count;
     if (rc == 0) {
-        dt_buffer_printf (&bundle->text,
+        dt_buffer_printf (&bundle.text,
                           "Diagnostics collected by dtctl " DT_VERSION " from %" PRIu32 " nodes, ",
-                          bundle->work->count);
-        dtctl_text_time (&bundle->text, (uint64_t) time (NULL) * 1000);
-        dt_buffer_printf (&bundle->text, "\n");
-        uint32_t answer = s_connect_all (bundle);
-        s_add_all (bundle);
-        rc = s_write (bundle, name);
+                          count);
+        dtctl_text_time (&bundle.text, (uint64_t) time (NULL) * 1000);
+        dt_buffer_printf (&bundle.text, "\n");
+        uint32_t answer = s_connect_all (&bundle);
+        s_add_all (&bundle);
+        rc = s_write (&bundle, name);
         if (rc == 0 && strcmp (name, "-") != 0) {
             dtctl_output_simple (
                 self->out, "%s: %zu bytes of diagnostics about %" PRIu32 " of %" PRIu32 " nodes\n",
-                name, bundle->text.bytes, answer, bundle->work->count);
+                name, bundle.text.bytes, answer, count);
             dtctl_output_begin (self->out);
             dtctl_output_text (self->out, "file", name);
-            dtctl_output_number (self->out, "nodes", bundle->work->count);
+            dtctl_output_number (self->out, "nodes", count);
             dtctl_output_number (self->out, "answered", answer);
             dtctl_output_end (self->out);
         }
     }
-    dt_buffer_deinit (&bundle->text);
-    free (bundle->work);
-    free (bundle);
+    dt_buffer_deinit (&bundle.text);
+    admin_roster_deinit (&bundle.nodes.roster);
+    free (bundle.links);
     return rc;
 }
 

@@ -4,34 +4,14 @@
 #define DTCTL_GROUP_H
 
 #include "dtkv/cli/cluster/dtctl_nodes.h"
-#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_replicas.h"
-
-// Lets dtkv/service work on a group for a command. It must not be copied, and owns nothing.
-typedef struct {
-    dtctl_caller_t caller;
-    admin_work_t work;
-} dtctl_work_t;
-
-// Set it up after dtctl_connect, and return its `work`.
-admin_work_t *dtctl_work (dtctl_work_t *self, dtctl_t *ctl, uint32_t group);
-
-// The same for a command that has the flag --dry-run.
-admin_work_t *dtctl_work_or_dry_run (dtctl_work_t *self, dtctl_t *ctl, uint32_t group);
-
-// The nodes in the service's form, which borrows them.
-admin_replicas_t dtctl_group_replicas (const dtctl_nodes_t *nodes);
 
 // The configuration, from the leader if one answers, who alone knows how far the others are.
 // Connects if that was not done yet. *rc is 0 or an exit code, after complaining. The caller frees
 // the result in any case.
 dt_group_t *dtctl_group_config (dtctl_t *self, int *rc);
-
-// The configuration from whichever node answers: who is in the group and where, without waiting for a
-// leader.
-dt_group_t *dtctl_group_members (dtctl_t *self, int *rc);
 
 // The id of the command's group, also if --group was not given. 0: it is not known.
 uint32_t dtctl_group_id (dtctl_t *self);
@@ -43,6 +23,9 @@ int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted
 // group set ID KEY=VALUE..., group show ID: the group's settings. self->group is the group.
 int dtctl_group_set (dtctl_t *self);
 int dtctl_group_show (dtctl_t *self);
+
+// group rm ID: have the nodes let the group go.
+int dtctl_group_remove (dtctl_nodes_t *nodes);
 
 // group revive ID, or with the id 0, group revive --all.
 int dtctl_revive (dtctl_t *self, uint32_t group_id);

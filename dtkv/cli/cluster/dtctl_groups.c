@@ -3,136 +3,68 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "transport/protocol/protocol_settings.h"
-#include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 
-// The group may be on other nodes than the one of --group.
-static void s_know_all (dtctl_nodes_t *work)
-{
-    const dt_node_ids_t nobody = {0};
-    if (work->group) {
-        dtctl_nodes_learn (work, &nobody);
-    }
-    if (work->group && work->voters.count == 0) { // It may have failed on all its nodes.
-        dtctl_nodes_know_cluster (work);
-    }
-}
-
-static int s_tell_absent (const dtctl_nodes_t *work)
-{
-    dtctl_complain ("group %" PRIu32 " is on none of the %" PRIu32 " nodes that dtctl contacted",
-                    work->group, work->count);
-    return DTCTL_EXIT_NOT_FOUND;
-}
-
-static int s_list (dtctl_nodes_t *work, const dt_group_t *config)
+static int s_list (dtctl_nodes_t *nodes, const dt_group_t *config)
 {
     (void) config;
-    uint32_t silent = 0;
-    bool here = work->group == 0;
-    s_know_all (work);
-    dtctl_hosted_t found;
-    for (uint32_t i = 0; i < work->count; i++) {
-        silent += !dtctl_nodes_list (work, &work->nodes[i], true, &found);
-        here = here || found.state[0];
+    int rc;
+    if (nodes->roster.work.group != 0) {
+        admin_roster_add_hosts (&nodes->roster);
+    } else if (nodes->ctl->group == 0) { // With --group, `group ls` keeps to its nodes.
+        admin_roster_add_involved (&nodes->roster);
     }
-    if (silent > 0) {
-        return DTCTL_EXIT_UNAVAILABLE;
-    }
-    return here ? 0 : s_tell_absent (work);
+    return admin_replicas_list (&nodes->roster, &rc) ? rc : DTCTL_EXIT_UNAVAILABLE;
 }
 
-// --- changing ------------------------------------------------------------------------------------
-
-// What the group is to begin with. 0, or an exit code after complaining.
-static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_plan_t *plan)
+static int s_add (dtctl_nodes_t *nodes, const dt_group_t *config)
 {
-    int rc = dtctl_nodes_take_ids (work, "voters", &work->voters);
-    rc = rc ? rc : dtctl_nodes_take_ids (work, "observers", &work->observers);
-    rc = rc ? rc : dtctl_nodes_take_ids (work, "waiting", &work->waiting);
-    rc = rc ? rc : dtctl_group_settings (work->ctl, 2, plan->settings, &plan->settings_count);
-    if (work->voters.count == 0) {
-        work->voters = config->voters;
-        work->observers = work->observers.count ? work->observers : config->observers;
+    admin_roster_t *roster = &nodes->roster;
+    dt_group_plan_t plan = {0};
+    int rc = dtctl_nodes_take_ids (nodes, "voters", &roster->voters);
+    rc = rc ? rc : dtctl_nodes_take_ids (nodes, "observers", &roster->observers);
+    rc = rc ? rc : dtctl_nodes_take_ids (nodes, "waiting", &roster->waiting);
+    rc = rc ? rc : dtctl_group_settings (nodes->ctl, 2, plan.settings, &plan.settings_count);
+    if (roster->voters.count == 0) {
+        roster->voters = config->voters;
+        roster->observers = roster->observers.count ? roster->observers : config->observers;
     }
-    if (rc == 0 && work->voters.count == 0) {
-        rc = dtctl_usage (work->ctl, "the new group needs voters: name them with --voters 1,2,3");
+    if (rc == 0 && roster->voters.count == 0) {
+        rc = dtctl_usage (nodes->ctl, "the new group needs voters: name them with --voters 1,2,3");
     }
-    return rc;
+    return rc ? rc : admin_replicas_create (roster, &plan);
 }
 
-int dtctl_group_create (dtctl_nodes_t *work, dt_group_plan_t *plan)
+static int s_remove (dtctl_nodes_t *nodes, const dt_group_t *config)
 {
-    dtctl_work_t job;
-    const admin_replicas_t replicas = dtctl_group_replicas (work);
-    return admin_replicas_create (dtctl_work_or_dry_run (&job, work->ctl, work->group), &replicas,
-                                  plan);
-}
-
-bool dtctl_group_was_removed (const dtctl_nodes_t *work, const dt_group_plan_t *plan)
-{
-    dtctl_work_t job;
-    const admin_replicas_t replicas = dtctl_group_replicas (work);
-    return admin_replicas_were_removed (dtctl_work (&job, work->ctl, work->group), &replicas, plan);
-}
-
-static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
-{
-    dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
-    int rc = s_take_plan (work, config, plan);
-    rc = rc ? rc : dtctl_group_create (work, plan);
-    free (plan);
-    return rc;
+    (void) config;
+    admin_roster_add_involved (&nodes->roster);
+    return dtctl_group_remove (nodes);
 }
 
 // On the nodes that are named, else on those where it has failed.
-static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
+static int s_restart (dtctl_nodes_t *nodes, const dt_group_t *config)
 {
     (void) config;
-    s_know_all (work);
+    admin_roster_add_hosts (&nodes->roster);
     dt_node_ids_t ids = {0};
-    int rc = dtctl_nodes_take_ids (work, "on", &ids);
-    dtctl_work_t job;
-    dtctl_work (&job, work->ctl, work->group);
     uint32_t done = 0;
-    bool here = ids.count > 0;
-    for (uint32_t i = 0; rc == 0 && i < work->count; i++) {
-        const dt_group_node_t *node = &work->nodes[i];
-        admin_found_t found = {0};
-        bool wanted = ids.count ? admin_change_has (&ids, node->id)
-                                : admin_work_probe (&job.work, node, &found) &&
-                                      strcmp (found.state, "has failed") == 0;
-        here = here || found.state[0];
-        if (found.is_absent && (admin_change_has (&work->voters, node->id) ||
-                                admin_change_has (&work->observers, node->id))) {
-            dtctl_complain ("note: node %" PRIu32 " is a member of the group, but has no replica "
-                            "to restart; dtctl cluster says what to do",
-                            node->id);
-        }
-        if (wanted) {
-            done++;
-            admin_replicas_restart (&job.work, node);
-        }
-    }
-    if (rc == 0 && !here) {
-        return s_tell_absent (work);
-    }
+    int rc = dtctl_nodes_take_ids (nodes, "on", &ids);
+    rc = rc ? rc : admin_replicas_restart (&nodes->roster, &ids, &done);
     if (rc == 0 && done == 0) {
-        dtctl_output_simple (work->ctl->out,
+        dtctl_output_simple (nodes->ctl->out,
                              "group %" PRIu32
                              " has not failed on any node, so nothing was restarted\n",
-                             work->group);
+                             nodes->roster.work.group);
     }
-    return rc ? rc : admin_work_conclude (&job.work);
+    return rc;
 }
 
 // --- the command ---------------------------------------------------------------------------------
@@ -149,7 +81,7 @@ static const s_verb_t s_verbs[] = {
     {"ls", false, false, s_list, {"node"}},
     {"status", true, false, s_list, {"node"}},
     {"add", true, true, s_add, {"node", "voters", "observers", "waiting", "dry-run"}},
-    {"rm", true, false, dtctl_group_remove, {"node", "on", "snapshot", "dry-run", "force", "yes"}},
+    {"rm", true, false, s_remove, {"node", "on", "snapshot", "dry-run", "force", "yes"}},
     {"restart", true, false, s_restart, {"node", "on"}},
     {"revive", true, false, NULL, {"all", "dry-run", "yes"}},
     {"set", true, true, NULL, {NULL}},
@@ -185,7 +117,7 @@ static const s_verb_t *s_find_verb (dtctl_t *self, uint64_t *id)
                            "ids start at 1");
         return NULL;
     }
-    for (const dtctl_flag_t *flag = dtctl_group_flags; flag->name; flag++) {
+    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
         if (dtctl_args_has (&self->args, flag->name) && !s_takes_flag (verb, flag->name)) {
             dtctl_usage (self, "group %s takes no --%s", verb->name, flag->name);
             return NULL;
@@ -208,20 +140,14 @@ static int dtctl_groups (dtctl_t *self)
         self->group = (uint32_t) id;
         return verb->takes_settings ? dtctl_group_set (self) : dtctl_group_show (self);
     }
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
-    work->group = (uint32_t) id;
-    dt_group_t *config = NULL;
+    dtctl_nodes_t nodes = {0};
+    dt_group_t config = {0};
     bool alone = verb->run == s_list || verb->run == s_restart;
-    int rc = alone ? dtctl_nodes_begin_alone (work, self) : dtctl_nodes_begin (work, self, &config);
-    // The other verbs look further only if they must. With --group, `group ls` keeps to its nodes.
-    if (rc == 0 && (verb->run == dtctl_group_remove || (id == 0 && self->group == 0))) {
-        dtctl_nodes_know_cluster (work);
-    }
-    if (rc == 0) {
-        rc = verb->run (work, config);
-    }
-    free (config);
-    free (work);
+    int rc = alone ? dtctl_nodes_begin (&nodes, self, (uint32_t) id)
+                   : dtctl_nodes_begin_with (&nodes, self, (uint32_t) id, &config);
+    nodes.roster.work.is_dry_run = dtctl_args_has (&self->args, "dry-run");
+    rc = rc ? rc : verb->run (&nodes, &config);
+    admin_roster_deinit (&nodes.roster);
     return rc;
 }
 
@@ -229,7 +155,7 @@ static int dtctl_groups (dtctl_t *self)
 #define SETTING_LINE(id, name, kind, low, high, preset, reader, level, rule)                       \
     "  " name ": " rule "\n"
 
-const dtctl_flag_t dtctl_group_flags[] = {
+static const dtctl_flag_t s_group_flags[] = {
     {"voters", 0, "IDS",
      "add: ids of the voting nodes, such as 1,2,3 (default: the same as in --group)", false},
     {"observers", 0, "IDS",
@@ -283,5 +209,5 @@ const dtctl_command_t dtctl_command_group = {
     "  dtctl group set 103 sleep-after=0s history-bytes-max=default\n"
     "  dtctl group revive --all --dry-run\n"
     "  dtctl group rm 103 --dry-run\n",
-    dtctl_group_flags, 1, 2 + GROUP_SETTINGS, dtctl_groups};
+    s_group_flags, 1, 2 + GROUP_SETTINGS, dtctl_groups};
 // clang-format on

@@ -2,10 +2,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -38,7 +36,7 @@ static const admin_probe_t *s_find_host (const admin_cluster_t *view, const clus
 }
 
 // Name the nodes that may host further groups. Returns whether there are any.
-static bool s_tell_silent (dtctl_nodes_t *named, const admin_cluster_t *view)
+static bool s_tell_silent (const admin_roster_t *named, const admin_cluster_t *view)
 {
     static const char format[] =
         "node %" PRIu32 " does not answer at %s: groups that only this node hosts are left out";
@@ -52,7 +50,7 @@ static bool s_tell_silent (dtctl_nodes_t *named, const admin_cluster_t *view)
     }
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
-        if (!node->is_up && !dtctl_nodes_find (named, node->id) &&
+        if (!node->is_up && !admin_roster_find (named, node->id) &&
             (node->groups_unlisted > 0 || cluster_health_share (catalog, node->id).replicas > 0)) {
             dtctl_complain (format, node->id,
                             node->service[0] ? node->service : "any known address");
@@ -138,19 +136,21 @@ static int s_visit (dtctl_t *self, const admin_probe_t *host, uint32_t group, bo
 // Returns the exit code.
 static int s_visit_all (dtctl_nodes_t *named, const admin_cluster_t *view, bool raises)
 {
-    bool is_incomplete = s_tell_silent (named, view);
+    bool is_incomplete = s_tell_silent (&named->roster, view);
     is_incomplete |= s_tell_mounts (view);
     if (view->probes.asked < view->probes.count) {
         dtctl_complain ("some nodes were not asked in time: raise --timeout");
         is_incomplete = true;
     }
-    dtctl_left_t left = {0};
-    size_t count = 0;
+    size_t count = 0, failed = 0;
+    bool is_denied = false;
     for (size_t i = 0; i < view->catalog.groups_count; i++) {
         const cluster_group_t *group = &view->catalog.groups[i];
         const admin_probe_t *host = s_find_host (view, group);
         if (host) {
-            dtctl_left_add (&left, s_visit (named->ctl, host, group->id, raises));
+            const int code = s_visit (named->ctl, host, group->id, raises);
+            failed += code != 0;
+            is_denied |= code == DT_DENIED;
             count++;
         }
     }
@@ -158,12 +158,11 @@ static int s_visit_all (dtctl_nodes_t *named, const admin_cluster_t *view, bool 
         dtctl_complain ("no group was found: name a node of the cluster with --endpoint");
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    if (left.count > 0) {
+    if (failed > 0) {
         dtctl_complain (
-            "in %" PRIu32
-            " of %zu groups, the feature level %s: fix the cause, then run the command again",
-            left.count, count, raises ? "was not raised" : "is unknown");
-        return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;
+            "in %zu of %zu groups, the feature level %s: fix the cause, then run the command again",
+            failed, count, raises ? "was not raised" : "is unknown");
+        return is_denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;
     }
     return is_incomplete ? DTCTL_EXIT_UNAVAILABLE : 0;
 }
@@ -176,19 +175,19 @@ static int dtctl_level (dtctl_t *self)
         return dtctl_usage (self, "level %s: unknown subcommand; use level show or level raise",
                             verb);
     }
-    dtctl_nodes_t *named = dt_zalloc (1, sizeof *named);
+    dtctl_nodes_t named = {0};
     admin_cluster_t view = {0};
-    int rc = dtctl_nodes_begin_alone (named, self);
+    int rc = dtctl_nodes_begin (&named, self, 0);
     if (rc == 0) {
         admin_cluster_source_t source =
-            dtctl_view_source (self, DTCTL_SURVEY_MOUNTS | ADMIN_CLUSTER_STATES);
-        source.nodes = named->nodes;
-        source.nodes_count = named->count;
+            dtctl_view_source (self, ADMIN_CLUSTER_ALL_MOUNTS | ADMIN_CLUSTER_STATES);
+        source.nodes = named.roster.nodes;
+        source.nodes_count = named.roster.count;
         (void) admin_cluster_view (&view, &source); // After a failure it is empty.
-        rc = s_visit_all (named, &view, raises);
+        rc = s_visit_all (&named, &view, raises);
     }
     admin_cluster_deinit (&view);
-    free (named);
+    admin_roster_deinit (&named.roster);
     return rc;
 }
 

@@ -23,11 +23,7 @@ static void s_show_member (dtctl_t *self, const dt_group_t *config, const dt_gro
                            uint64_t last)
 {
     dtctl_output_t *out = self->out;
-    const char *state = member->id == config->leader ? "-"
-                        : !member->followed          ? "?"
-                        : member->repairing          ? "repairing"
-                        : !member->active            ? "silent"
-                                                     : member->state;
+    const char *state = admin_group_state (config, member);
     uint64_t lag = member->followed && last > member->match ? last - member->match : 0;
     char behind[24] = "?"; // only a leader knows
     if (*state != '?') {
@@ -124,12 +120,6 @@ static void s_on_plan (const admin_members_t *members)
                  members->is_forced ? "the group will not accept writes until a quorum is back"
                                     : "the change would be refused without --force");
     }
-}
-
-static void s_remark (const admin_members_t *members, const char *text)
-{
-    (void) members;
-    dtctl_view_remark ("%s", text);
 }
 
 static void s_on_wait (const char *text)
@@ -269,14 +259,13 @@ static int s_run (dtctl_t *self, const s_verb_t *verb, admin_change_t *change)
     if (rc != 0) {
         return rc;
     }
-    dtctl_work_t work;
+    admin_work_t work = dtctl_nodes_work (DTCTL_CALLER (self), self->group);
+    work.is_dry_run = dtctl_args_has (&self->args, "dry-run");
     admin_members_t *members = dt_zalloc (1, sizeof *members);
-    members->work = dtctl_work_or_dry_run (&work, self, self->group);
-    members->source = dtctl_view_source (self, ADMIN_CLUSTER_FRESH);
+    members->work = &work;
     members->is_forced = dtctl_args_has (&self->args, "force");
     members->only_prepares = dtctl_args_has (&self->args, "prepare");
     members->on_plan = s_on_plan;
-    members->remark = s_remark;
     members->on_wait = s_on_wait;
     rc = admin_members_read (members);
     rc = rc ? rc : verb->run (self, members, change);
@@ -394,11 +383,11 @@ static int dtctl_config (dtctl_t *self)
     if (rc != 0) {
         return rc;
     }
-    dtctl_work_t work;
-    if (dtctl_work_or_dry_run (&work, self, self->group)->is_dry_run) {
-        return s_show_end (self, &work.work, commit);
+    admin_work_t work = dtctl_nodes_work (DTCTL_CALLER (self), self->group);
+    if (dtctl_args_has (&self->args, "dry-run")) {
+        return s_show_end (self, &work, commit);
     }
-    rc = admin_members_end (&work.work, commit);
+    rc = admin_members_end (&work, commit);
     if (rc == 0) {
         dtctl_output_simple (self->out, "the membership change is no longer under way\n");
     }
@@ -413,10 +402,10 @@ static int dtctl_transfer (dtctl_t *self)
         return dtctl_usage (self, "transfer-leader %s: a node id must be a number, 1 or higher",
                             self->args.arguments[0]);
     }
-    dtctl_work_t work;
     uint32_t leader = (uint32_t) target;
     int rc = dtctl_connect (self);
-    rc = rc ? rc : admin_members_lead (dtctl_work (&work, self, self->group), &leader);
+    admin_work_t work = dtctl_nodes_work (DTCTL_CALLER (self), self->group);
+    rc = rc ? rc : admin_members_lead (&work, &leader);
     if (rc != 0) {
         return rc;
     }

@@ -1,7 +1,5 @@
 // dtctl_mount - subtrees that live in other groups: mount, unmount, mounts.
 
-#include "dtkv/cli/cluster/dtctl_mount.h"
-
 #include <inttypes.h>
 #include <string.h>
 
@@ -41,11 +39,6 @@ static void s_warn (const dtctl_t *self, const dt_result_t *result)
     }
 }
 
-void dtctl_mount_update_catalog (dtctl_t *self)
-{
-    admin_mounts_update_catalog (self->client);
-}
-
 // Report the subtrees in dispute, or with a group only the one at this path. False if there is none.
 static bool s_tell_disputes (dtctl_t *self, dt_bytes_t path, uint32_t group)
 {
@@ -80,7 +73,7 @@ static int s_repair (dtctl_t *self, dt_bytes_t path, uint32_t group)
                                     dtctl_args_has (&self->args, "force"));
     admin_cluster_deinit (&view);
     if (rc == 0) {
-        dtctl_mount_update_catalog (self);
+        admin_mounts_update_catalog (self->client);
         s_show (self, path, "lives in group", group);
     }
     return rc;
@@ -139,7 +132,7 @@ static int dtctl_mount (dtctl_t *self)
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
         s_warn (self, result);
-        dtctl_mount_update_catalog (self);
+        admin_mounts_update_catalog (self->client);
         s_show (self, path, "lives in group", (uint32_t) group);
     }
     dt_result_free (&result);

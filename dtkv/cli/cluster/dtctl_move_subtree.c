@@ -1,20 +1,14 @@
 // dtctl_move_subtree - the command move-subtree.
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "base/dt_memory.h"
-#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_move.h"
-
-enum { S_IDS_TRIED_MAX = 1000 };
 
 static const dtctl_flag_t s_move_subtree_flags[] = {
     {"to", 0, "GROUP|new|parent",
@@ -48,7 +42,6 @@ static int s_take_flags (dtctl_t *ctl, admin_move_t *self)
         return dtctl_usage (ctl, "--voters applies only to --to new");
     }
     self->group = (uint32_t) group;
-    self->is_dry_run = dtctl_args_has (&ctl->args, "dry-run");
     int rc = dtctl_verb_refuse_both (ctl, "to", "cancel");
     return rc ? rc : dtctl_nodes_read_ids (ctl, "voters", &self->voters);
 }
@@ -80,7 +73,7 @@ static int s_take_path (dtctl_t *ctl, admin_move_t *self)
 static int s_await (dtctl_t *ctl, admin_move_t *self, cluster_plan_state_t wanted, uint64_t wait_ms)
 {
     int rc = 0;
-    if (self->is_dry_run) {
+    if (self->reconciler.is_dry_run) {
         dtctl_plan_print_state (ctl, &self->plan);
         dtctl_view_remark ("dry run: this move %s; nothing was changed",
                            wanted == CLUSTER_PLAN_DONE ? "has already begun"
@@ -135,127 +128,27 @@ static void s_show_dry_run (dtctl_t *ctl, admin_move_t *self)
     dtctl_view_remark ("dry run: nothing was changed");
 }
 
-// What --to new works with.
-typedef struct {
-    dtctl_nodes_t nodes;
-    dt_group_t source; // Its configuration.
-    dt_group_plan_t plan;
-    admin_cluster_t view;
-} s_target_t;
-
-static int s_take_voters (dtctl_nodes_t *nodes)
-{
-    int rc = dtctl_nodes_read_ids (nodes->ctl, "voters", &nodes->voters);
-    dtctl_nodes_look_up (nodes, &nodes->voters);
-    for (uint32_t i = 0; rc == 0 && i < nodes->voters.count; i++) {
-        if (!dtctl_nodes_find (nodes, nodes->voters.ids[i])) {
-            rc = dtctl_usage (nodes->ctl,
-                              "node %" PRIu32 " is not known; dtctl node ls lists the nodes",
-                              nodes->voters.ids[i]);
-        }
-    }
-    return rc;
-}
-
-static int s_read_source (s_target_t *self, const cluster_subtree_t *subtree)
-{
-    dtctl_t *ctl = self->nodes.ctl;
-    const dt_call_options_t options = {.group = subtree->source, .timeout_ms = ctl->timeout_ms};
-    dt_result_t *result = NULL;
-    int code = dt_client_group_get (ctl->client, &options, &result);
-    if (code != DT_SUCCESS) {
-        return dtctl_fail_free ("move-subtree", dt_bytes (NULL, 0), code, &result);
-    }
-    const bool is_sound = dt_result_group (result, &self->source);
-    dt_result_free (&result);
-    if (!is_sound) {
-        return dtctl_fail_answer ("move-subtree");
-    }
-    dtctl_nodes_know (&self->nodes, &self->source);
-    int rc = s_take_voters (&self->nodes);
-    if (self->nodes.voters.count == 0) {
-        self->nodes.voters = self->source.voters;
-    }
-    rc = rc ? rc : dtctl_view_get (ctl, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS, &self->view);
-    if (rc == 0 && !self->view.is_complete) {
-        dtctl_view_tell_gaps (&self->view);
-        dtctl_complain (
-            "move-subtree: no unused id can be chosen, because not all groups are known. Create "
-            "the group with dtctl group add, and give its id to --to");
-        return DTCTL_EXIT_UNAVAILABLE;
-    }
-    return rc;
-}
-
-// The lines of `group add` go to standard error, because the command's result is the move.
-static int s_create (s_target_t *self)
-{
-    dtctl_t *ctl = self->nodes.ctl;
-    dtctl_output_t *out = ctl->out;
-    ctl->out = dtctl_output_new (STDERR_FILENO, DTCTL_FORMAT_SIMPLE, false);
-    int rc = dtctl_group_create (&self->nodes, &self->plan);
-    (void) dtctl_output_destroy (&ctl->out, NULL);
-    ctl->out = out;
-    if (rc == DTCTL_EXIT_UNAVAILABLE) {
-        dtctl_complain ("move-subtree: the move has not begun, and group %" PRIu32
-                        " may exist on some nodes. "
-                        "Remove it with dtctl group rm %" PRIu32 " before you try again",
-                        self->nodes.group, self->nodes.group);
-    }
-    return rc;
-}
-
-// The target becomes a new group, which is created unless --dry-run is given, or else the source.
-static int s_make_target (dtctl_t *ctl, admin_move_t *move)
-{
-    cluster_subtree_t *subtree = &move->plan.goal.subtree;
-    s_target_t *self = dt_zalloc (1, sizeof *self);
-    const cluster_catalog_t *catalog = &self->view.catalog;
-    self->nodes.ctl = ctl;
-    subtree->target = subtree->source;
-    int rc = s_read_source (self, subtree);
-    if (rc == 0 &&
-        admin_move_plan_target (move, catalog, &self->source, &self->nodes.voters, &self->plan)) {
-        // Only the nodes remember the ids of removed groups. If all attempts fail, `group add` says why.
-        int tried = 0;
-        do {
-            self->nodes.group = admin_move_next_id (catalog, self->nodes.group);
-        } while (++tried < S_IDS_TRIED_MAX && dtctl_group_was_removed (&self->nodes, &self->plan));
-        rc = s_create (self);
-        subtree->target = self->nodes.group;
-    }
-    admin_cluster_deinit (&self->view);
-    free (self);
-    return rc;
-}
-
 static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
 {
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
     const bool is_new = self->destination == ADMIN_MOVE_TO_NEW;
-    admin_cluster_t view = {0};
-    int rc = dtctl_view_get (ctl, DTCTL_SURVEY_MOUNTS, &view);
-    rc = rc ? rc : admin_move_choose_target (self, &view);
-    if (rc == 0 && !(view.knows_mounts && view.is_complete)) {
-        dtctl_survey_tell_unasked ();
-    }
-    admin_cluster_deinit (&view);
+    int rc = admin_move_choose_target (self);
     if (rc != 0) {
         return rc;
     }
     // Ctrl-C must not leave a new group without its move, or a move that the user has not heard of.
     dtctl_catch_signals ();
-    rc = is_new ? s_make_target (ctl, self) : 0;
+    rc = is_new ? admin_move_make_target (self) : 0;
     if (rc != 0 || subtree->target == subtree->source) {
         return rc ? rc : s_tell_arrived (ctl, self);
     }
     rc = admin_move_start (self);
-    if (rc == 0 && self->is_dry_run) {
+    if (rc == 0 && self->reconciler.is_dry_run) {
         s_show_dry_run (ctl, self);
     } else if (rc == 0) {
         rc = dtctl_plan_await (ctl, &self->reconciler, &self->plan, CLUSTER_PLAN_DONE, wait_ms);
         dtctl_plan_record (ctl, &self->plan);
-    } else if (is_new && !self->is_dry_run) {
+    } else if (is_new && !self->reconciler.is_dry_run) {
         dtctl_complain ("group %" PRIu32 " was created for this move; give --to %" PRIu32
                         " when you try again",
                         subtree->target, subtree->target);
@@ -273,7 +166,7 @@ static int dtctl_move_subtree (dtctl_t *ctl)
     rc = rc ? rc : dtctl_plan_connect (ctl, &caller, &self.reconciler);
     rc = rc ? rc : s_take_path (ctl, &self);
     if (rc == 0 && !admin_move_find_plan (&self)) {
-        rc = admin_move_locate (&self, dtctl_group_id (ctl));
+        rc = admin_move_locate (&self);
     }
     const bool cancels = dtctl_args_has (&ctl->args, "cancel");
     if (rc == 0 && (cancels || self.plan.state != 0)) {

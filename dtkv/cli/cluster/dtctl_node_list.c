@@ -8,6 +8,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
+#include "dtkv/service/cluster/admin_alarms.h"
 
 void dtctl_node_key_text (const cluster_node_t *node, char text[2 * CLUSTER_KEY_BYTES + 1])
 {
@@ -62,7 +63,7 @@ static void s_show (dtctl_t *self, const cluster_catalog_t *catalog, const clust
     dtctl_output_end (out);
 }
 
-int dtctl_node_list (dtctl_t *self)
+static int s_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
@@ -88,7 +89,7 @@ int dtctl_node_list (dtctl_t *self)
                         " cannot reach its leader, so dtctl asked the nodes itself",
                         self->limits.node_id);
     }
-    dtctl_view_tell_gaps (&view);
+    admin_alarms_tell_gaps (DTCTL_CALLER (self), &view);
     rc = view.is_complete ? 0 : DTCTL_EXIT_UNAVAILABLE;
     admin_cluster_deinit (&view);
     return rc;
@@ -98,7 +99,7 @@ static int dtctl_node (dtctl_t *self)
 {
 #define S_PLAN_FLAGS "dry-run", "no-wait", "wait"
     static const dtctl_verb_t verbs[] = {
-        {"ls", "", 0, 0, dtctl_node_list, {"all"}, false},
+        {"ls", "", 0, 0, s_list, {"all"}, false},
         {"add", "ID", 1, 1, dtctl_node_add, {S_PLAN_FLAGS, "empty", "replicas"}, false},
         {"drain", "ID", 1, 1, dtctl_node_drain, {S_PLAN_FLAGS, "shrink"}, false},
         {"remove", "ID", 1, 1, dtctl_node_remove, {S_PLAN_FLAGS, "shrink"}, false},

@@ -3,11 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
@@ -166,14 +164,14 @@ static int s_refuse_plain_peers (const s_work_t *self, dt_client_t *client, uint
     return DTCTL_EXIT_PRECONDITION;
 }
 
-static int s_refuse_any_plain_peers (const s_work_t *self, const dtctl_nodes_t *nodes)
+static int s_refuse_any_plain_peers (const s_work_t *self, admin_roster_t *nodes)
 {
     int rc = 0;
     for (uint32_t i = 0; i < nodes->count && rc == 0; i++) {
-        dt_client_t *client;
-        if (dtctl_nodes_open (nodes, &nodes->nodes[i], DTCTL_NODES_ASK_MS, &client)) {
-            rc = s_refuse_plain_peers (self, client, nodes->nodes[i].id);
-            dt_client_close (&client);
+        admin_link_t link;
+        if (admin_work_link (&nodes->work, &nodes->nodes[i], &link)) {
+            rc = s_refuse_plain_peers (self, link.client, nodes->nodes[i].id);
+            admin_link_close (&link);
         }
     }
     return rc;
@@ -181,11 +179,10 @@ static int s_refuse_any_plain_peers (const s_work_t *self, const dtctl_nodes_t *
 
 // --- all nodes -----------------------------------------------------------------------------------
 
-// Returns the exit code, which is 0 for a node that is down and has no replicas.
-static int s_tell_silent (const s_work_t *self, const admin_cluster_t *view,
-                          const dt_group_node_t *node)
+// Returns the exit code, which is 0 for a node that is down and has no replicas. `why` is not empty if
+// the node is up and refuses the key.
+static int s_tell_silent (const admin_cluster_t *view, const dt_group_node_t *node, const char *why)
 {
-    const char *why = self->ctl->unknown; // Not empty if the node is up and refuses the key.
     if (!*why && view->groups_unknown == 0 && cluster_catalog_node (&view->catalog, node->id) &&
         cluster_health_share (&view->catalog, node->id).replicas == 0) {
         dtctl_view_remark ("note: node %" PRIu32 " was left out: it is down, and has no replicas",
@@ -198,18 +195,17 @@ static int s_tell_silent (const s_work_t *self, const admin_cluster_t *view,
 }
 
 // Returns the exit code of the first node that fails.
-static int s_ask_known (const s_work_t *self, const dtctl_nodes_t *nodes,
-                        const admin_cluster_t *view)
+static int s_ask_known (const s_work_t *self, admin_roster_t *nodes, const admin_cluster_t *view)
 {
     int rc = 0;
     for (uint32_t i = 0; i < nodes->count; i++) {
-        dt_client_t *client;
+        admin_link_t link;
         int code;
-        if (dtctl_nodes_open (nodes, &nodes->nodes[i], DTCTL_NODES_ASK_MS, &client)) {
-            code = s_ask (self, client, nodes->nodes[i].id);
-            dt_client_close (&client);
+        if (admin_work_link (&nodes->work, &nodes->nodes[i], &link)) {
+            code = s_ask (self, link.client, nodes->nodes[i].id);
+            admin_link_close (&link);
         } else {
-            code = s_tell_silent (self, view, &nodes->nodes[i]);
+            code = s_tell_silent (view, &nodes->nodes[i], nodes->work.unreached);
         }
         rc = rc ? rc : code;
     }
@@ -219,23 +215,24 @@ static int s_ask_known (const s_work_t *self, const dtctl_nodes_t *nodes,
 // Ask every node of the cluster, or of the group that --group names.
 static int s_ask_each (const s_work_t *self)
 {
-    dtctl_nodes_t *nodes = dt_zalloc (1, sizeof *nodes);
+    dtctl_nodes_t all = {0};
+    admin_roster_t *nodes = &all.roster;
     admin_cluster_t view = {0};
     const bool is_cluster = self->ctl->group == 0;
-    int rc = dtctl_nodes_begin_alone (nodes, self->ctl);
+    int rc = dtctl_nodes_begin (&all, self->ctl, 0);
     if (rc == 0 && is_cluster) {
-        dtctl_nodes_know_admitted (nodes, &view);
+        admin_roster_add_admitted (nodes, &view);
     }
     if (rc == 0 && s_forbids_plain_peers (self)) {
         rc = s_refuse_any_plain_peers (self, nodes);
     }
     if (rc == 0) {
         rc = s_ask_known (self, nodes, &view);
-        const int code = is_cluster ? dtctl_nodes_tell_left_out (nodes, &view) : 0;
+        const int code = is_cluster ? admin_roster_tell_left_out (nodes, &view) : 0;
         rc = rc ? rc : code;
     }
     admin_cluster_deinit (&view);
-    free (nodes);
+    admin_roster_deinit (nodes);
     return rc;
 }
 

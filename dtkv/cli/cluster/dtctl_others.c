@@ -3,11 +3,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cluster/cluster_lineage.h"
+#include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_moved.h"
 
 enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
@@ -58,14 +58,14 @@ void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out)
     }
 }
 
-static dtctl_ids_t s_unhealthy_members (const cluster_catalog_t *catalog,
-                                        const cluster_group_t *group)
+static service_ids_t s_unhealthy_members (const cluster_catalog_t *catalog,
+                                          const cluster_group_t *group)
 {
-    dtctl_ids_t members = {0};
+    service_ids_t members = {0};
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const uint32_t id = catalog->nodes[i].id;
         if (cluster_group_has (group, id) && !cluster_ids_has (&group->healthy, id)) {
-            dtctl_ids_add (&members, id);
+            service_ids_add (&members, id);
         }
     }
     return members;
@@ -78,7 +78,7 @@ static bool s_is_unavailable (const cluster_group_t *group)
 
 static void s_tell_group (const cluster_catalog_t *catalog, const cluster_group_t *group)
 {
-    dtctl_ids_t members = s_unhealthy_members (catalog, group);
+    service_ids_t members = s_unhealthy_members (catalog, group);
     const int tolerates = cluster_health_tolerates (group);
     char outlook[64];
     if (group->voters.count == 0) {
@@ -92,24 +92,24 @@ static void s_tell_group (const cluster_catalog_t *catalog, const cluster_group_
     }
     dtctl_complain ("group %" PRIu32 " is %s%s%s", group->id, outlook,
                     members.count ? "; it is not healthy on " : "",
-                    members.count ? dtctl_ids_text (&members, "node") : "");
+                    members.count ? service_ids_text (&members, "node") : "");
 }
 
 static void s_tell_groups (const cluster_catalog_t *catalog, bool unavailable)
 {
-    dtctl_ids_t groups = {0};
+    service_ids_t groups = {0};
     for (size_t i = 0; i < catalog->groups_count; i++) {
         const cluster_group_t *group = &catalog->groups[i];
         if (s_is_unavailable (group) == unavailable &&
             (unavailable || s_unhealthy_members (catalog, group).count > 0)) {
-            dtctl_ids_add (&groups, group->id);
+            service_ids_add (&groups, group->id);
         }
     }
     if (groups.count > S_LINES_MAX) {
         dtctl_complain ("%" PRIu32 " groups are %s: %s. Check one with dtctl --group %" PRIu32
                         " cluster",
                         groups.count, unavailable ? "unavailable" : "degraded",
-                        dtctl_ids_text (&groups, "group"), groups.ids[0]);
+                        service_ids_text (&groups, "group"), groups.ids[0]);
         return;
     }
     for (uint32_t i = 0; i < groups.count; i++) {
@@ -120,7 +120,7 @@ static void s_tell_groups (const cluster_catalog_t *catalog, bool unavailable)
 // Returns the number of nodes that belong to the cluster.
 static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
 {
-    dtctl_ids_t down = {0}, idle = {0}, waiting = {0};
+    service_ids_t down = {0}, idle = {0}, waiting = {0};
     uint32_t count = 0;
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
@@ -128,25 +128,26 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
         const bool belongs = admin_cluster_is_admitted (catalog, node);
         count += belongs;
         if (belongs && !node->is_up) {
-            dtctl_ids_add (has_replicas ? &down : &idle, node->id);
+            service_ids_add (has_replicas ? &down : &idle, node->id);
         } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
-            dtctl_ids_add (&waiting, node->id);
+            service_ids_add (&waiting, node->id);
         }
     }
     if (down.count > 0 && dtctl_was_over_connections ()) {
         dtctl_complain ("could not ask %s; check again when the limit `connections` allows it",
-                        dtctl_ids_text (&down, "node"));
+                        service_ids_text (&down, "node"));
     } else if (down.count > 0) {
         dtctl_complain ("no answer from %s. Start a node that is down, or move its replicas with "
                         "dtctl node replace or dtctl node remove",
-                        dtctl_ids_text (&down, "node"));
+                        service_ids_text (&down, "node"));
     }
     if (idle.count > 0) {
-        dtctl_view_remark ("note: down, but without replicas: %s", dtctl_ids_text (&idle, "node"));
+        dtctl_view_remark ("note: down, but without replicas: %s",
+                           service_ids_text (&idle, "node"));
     }
     if (waiting.count > 0) {
         dtctl_view_remark ("note: waiting for dtctl node add: %s",
-                           dtctl_ids_text (&waiting, "node"));
+                           service_ids_text (&waiting, "node"));
     }
     return count;
 }
@@ -164,27 +165,27 @@ static void s_tell_notes (const dtctl_others_t *self)
                            self->health.groups_at_zone_risk,
                            dtctl_plural (self->health.groups_at_zone_risk));
     }
-    dtctl_ids_t unlisted = {0};
+    service_ids_t unlisted = {0};
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         if (catalog->nodes[i].groups_unlisted > 0) {
-            dtctl_ids_add (&unlisted, catalog->nodes[i].id);
+            service_ids_add (&unlisted, catalog->nodes[i].id);
         }
     }
     if (unlisted.count > 0) {
         dtctl_view_remark (
             "note: the catalog and its plans leave out some groups on %s; admit each "
             "node with dtctl node add ID --empty",
-            dtctl_ids_text (&unlisted, "node"));
+            service_ids_text (&unlisted, "node"));
     }
-    dtctl_ids_t plans = {0};
+    service_ids_t plans = {0};
     for (size_t i = 0; i < catalog->plans_count; i++) {
         if (!cluster_plan_has_ended (&catalog->plans[i])) {
-            dtctl_ids_add (&plans, (uint32_t) catalog->plans[i].id);
+            service_ids_add (&plans, (uint32_t) catalog->plans[i].id);
         }
     }
     if (plans.count > 0) {
         dtctl_view_remark ("note: in progress: %s; see dtctl plan ls",
-                           dtctl_ids_text (&plans, "plan"));
+                           service_ids_text (&plans, "plan"));
     }
 }
 
@@ -268,12 +269,13 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     const bool has_rivals = s_tell_rivals (catalog);
     s_tell_superseded (catalog);
-    const bool is_explained = self->is_explained || dtctl_absent_tell (&self->view);
+    const bool is_explained =
+        self->is_explained || admin_alarms_tell_absent (DTCTL_CALLER (self->ctl), &self->view);
     if (health->groups_unavailable > 0 && !is_explained) {
         s_tell_remedy (self);
     }
     const uint32_t nodes = s_tell_nodes (catalog);
-    dtctl_view_tell_gaps (&self->view);
+    admin_alarms_tell_gaps (DTCTL_CALLER (self->ctl), &self->view);
     s_tell_notes (self);
     if (nodes > 1 && health->tolerates >= 0) {
         char weakest[48] = "";
@@ -303,11 +305,11 @@ void dtctl_others_name_groups (dtctl_t *ctl, dtctl_others_change_t change,
     admin_cluster_t view = {0};
     const uint32_t changed = dtctl_group_id (ctl);
     const bool is_known = admin_cluster_view (&view, &source) == DT_SUCCESS;
-    dtctl_ids_t groups = {0};
+    service_ids_t groups = {0};
     for (size_t i = 0; i < view.catalog.groups_count; i++) {
         const cluster_group_t *group = &view.catalog.groups[i];
         if (group->id != changed && cluster_group_has (group, node->id)) {
-            dtctl_ids_add (&groups, group->id);
+            service_ids_add (&groups, group->id);
         }
     }
     char advice[160];
@@ -328,10 +330,10 @@ void dtctl_others_name_groups (dtctl_t *ctl, dtctl_others_change_t change,
     if (groups.count > 0) {
         dtctl_view_remark ("note: this command changes one group, and node %" PRIu32
                            " is also a member of %s. %s",
-                           node->id, dtctl_ids_text (&groups, "group"), advice);
+                           node->id, service_ids_text (&groups, "group"), advice);
     }
     if (is_known) {
-        dtctl_view_tell_gaps (&view);
+        admin_alarms_tell_gaps (DTCTL_CALLER (ctl), &view);
     } else {
         dtctl_view_remark ("note: dtctl could not find out whether node %" PRIu32
                            " is a member of further groups; check with dtctl node ls",

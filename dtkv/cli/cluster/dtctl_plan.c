@@ -25,10 +25,11 @@ int dtctl_plan_connect (dtctl_t *self, dtctl_caller_t *caller, admin_reconciler_
 {
     const int rc = dtctl_connect (self);
     *caller = dtctl_caller (self);
-    *reconciler =
-        (admin_reconciler_t){.caller = &caller->base,
-                             .endpoints = self->endpoints,
-                             .call = {.client = self->client, .timeout_ms = self->timeout_ms}};
+    *reconciler = (admin_reconciler_t){.caller = &caller->base,
+                                       .is_dry_run = dtctl_args_has (&self->args, "dry-run")};
+    if (rc == 0) {
+        (void) admin_link_home (&reconciler->link, &caller->base.cluster);
+    }
     const bool has_verb = self->args.arguments_count > 0;
     snprintf (reconciler->action, sizeof reconciler->action, "%s%s%s", self->command->name,
               has_verb ? " " : "", has_verb ? self->args.arguments[0] : "");
@@ -302,14 +303,12 @@ static int s_do_cancel (s_work_t *self)
         return rc;
     }
     dtctl_catch_signals ();
-    reconciler->call.is_dry_run = dtctl_args_has (&ctl->args, "dry-run");
-    int code = cluster_plan_has_ended (&self->plan)
-                   ? DT_SUCCESS
-                   : admin_reconciler_cancel (reconciler, &self->plan);
-    if (code != DT_SUCCESS) {
-        return admin_reconciler_fail (reconciler, code);
+    rc = cluster_plan_has_ended (&self->plan) ? 0
+                                              : admin_reconciler_cancel (reconciler, &self->plan);
+    if (rc != 0) {
+        return rc;
     }
-    if (reconciler->call.is_dry_run && !cluster_plan_has_ended (&self->plan)) {
+    if (reconciler->is_dry_run && !cluster_plan_has_ended (&self->plan)) {
         s_print_details (ctl, &self->plan);
         dtctl_view_remark ("dry run: the steps in progress would be finished or undone, and no "
                            "further step would begin");

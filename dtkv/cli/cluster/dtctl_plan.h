@@ -4,14 +4,13 @@
 #define DTCTL_PLAN_H
 
 #include "dtkv/cli/cluster/dtctl_view.h"
-#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/service/cluster/admin_reconciler.h"
 
 enum { DTCTL_PLAN_WORDS_BYTES = 32 };
 
 // The subcommands of `node`.
-dtctl_run_fn dtctl_node_list, dtctl_node_add, dtctl_node_drain, dtctl_node_remove,
-    dtctl_node_replace, dtctl_node_settings;
+dtctl_run_fn dtctl_node_add, dtctl_node_drain, dtctl_node_remove, dtctl_node_replace,
+    dtctl_node_settings;
 
 // Connect, and set up the way to the reconciler, which borrows *caller. Returns 0, or an exit code after
 // complaining. Call admin_reconciler_deinit in any case.

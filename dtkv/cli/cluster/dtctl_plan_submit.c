@@ -4,8 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
@@ -172,7 +170,7 @@ static bool s_removes (const s_work_t *self, uint32_t node_id)
 static void s_warn_of_old_nodes (s_work_t *self)
 {
     cluster_catalog_t *catalog = &self->reconciler.catalog;
-    dtctl_ids_t old = {0};
+    service_ids_t old = {0};
     const admin_cluster_source_t source = dtctl_view_source (self->ctl, 0);
     if (admin_hosts_check (&source, catalog).group != 0) {
         dtctl_complain ("warning: the plan leaves out the groups that only nodes older than 0.3.0 "
@@ -196,13 +194,13 @@ static void s_warn_of_old_nodes (s_work_t *self)
                             "stop it",
                             node->id, node->version);
         } else {
-            dtctl_ids_add (&old, node->id);
+            service_ids_add (&old, node->id);
         }
     }
     if (old.count > 0) {
         dtctl_complain ("warning: a plan may wait or fail until you upgrade %s to version 0.3.0 "
                         "or later",
-                        dtctl_ids_text (&old, "node"));
+                        service_ids_text (&old, "node"));
     }
 }
 
@@ -248,15 +246,14 @@ static int s_submit (s_work_t *self)
     }
     // From here on a plan may exist, and the user must hear about it even after Ctrl-C.
     dtctl_catch_signals ();
-    reconciler->call.is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");
-    int code = admin_reconciler_submit (reconciler, &self->goal, &self->proposal);
-    if (code != DT_SUCCESS) {
-        return admin_reconciler_fail (reconciler, code);
+    const int rc = admin_reconciler_submit (reconciler, &self->goal, &self->proposal);
+    if (rc != 0) {
+        return rc;
     }
     if (self->proposal.warning[0]) {
         dtctl_complain ("warning: %s", self->proposal.warning);
     }
-    if (reconciler->call.is_dry_run) {
+    if (reconciler->is_dry_run) {
         s_show_dry_run (self);
         return 0;
     }

@@ -8,7 +8,6 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 
 static void s_simple_use (dtctl_t *self, const char *name, uint64_t used, uint64_t most)
@@ -85,11 +84,6 @@ static int s_complain (void *context, const admin_quotas_failure_t *failure)
     return is_down ? DTCTL_EXIT_UNAVAILABLE : rc;
 }
 
-static uint32_t s_level_of (service_caller_t *caller, uint32_t group)
-{
-    return dtctl_level_of_group (((dtctl_caller_t *) caller)->dtctl, group);
-}
-
 // Set the quota on a path and print it. Without limits, print the quotas at and below the path.
 static int s_run (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits)
 {
@@ -102,8 +96,8 @@ static int s_run (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits
     query.group = query.group ? query.group : dtctl_group_id (self);
     admin_quotas_t found = {0};
     service_caller_t *caller = DTCTL_CALLER (self);
-    const int rc = limits ? admin_quotas_set (&found, caller, query, limits, s_level_of)
-                          : admin_quotas_show (&found, caller, &query, s_level_of);
+    const int rc = limits ? admin_quotas_set (&found, caller, query, limits)
+                          : admin_quotas_show (&found, caller, &query);
     for (size_t i = 0; i < found.count; i++) {
         if (!dtctl_args_has (&self->args, "near") ||
             strcmp (admin_quota_state (&found.rows[i].quota), "ok") != 0) {

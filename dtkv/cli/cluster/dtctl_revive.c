@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "dtkv/cli/cluster/dtctl_absent.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
@@ -39,12 +38,12 @@ static int s_complain (service_caller_t *caller, const admin_revival_t *item)
 static void s_describe_nodes (dt_buffer_t *text, const char *what,
                               const protocol_revived_nodes_t *nodes)
 {
-    dtctl_ids_t ids = {0};
+    service_ids_t ids = {0};
     for (uint32_t i = 0; i < nodes->count; i++) {
-        dtctl_ids_add (&ids, nodes->ids[i]);
+        service_ids_add (&ids, nodes->ids[i]);
     }
     if (ids.count > 0) {
-        dt_buffer_printf (text, "  %s: %s\n", what, dtctl_ids_text (&ids, "node"));
+        dt_buffer_printf (text, "  %s: %s\n", what, service_ids_text (&ids, "node"));
     }
 }
 
@@ -150,17 +149,17 @@ static bool s_is_confirmed (dtctl_t *ctl, admin_revivals_t *work)
     return false;
 }
 
-// Whether a node is running, but has never had a replica of the group.
-static bool s_is_empty (dtctl_t *ctl, const cluster_node_t *node, uint32_t group)
+// Whether a node is running and may be added again, but has never had a replica of the group.
+static bool s_is_empty (service_caller_t *caller, const cluster_node_t *node, uint32_t group)
 {
-    dt_group_node_t place = {.id = node->id};
-    snprintf (place.service, sizeof place.service, "%s", node->service);
-    return node->is_up && dtctl_absent_ask (ctl, &place, group) == DTCTL_ABSENT_NEVER;
+    const admin_work_t work = {.caller = caller, .group = group};
+    const dt_group_node_t place = admin_roster_place (node);
+    return node->is_up && node->state != CLUSTER_NODE_REMOVED &&
+           admin_work_probe (&work, &place).absence == ADMIN_ABSENT_NEVER;
 }
 
 // Say how to bring back the members that only lacked a replica. Returns whether any other is left out.
-static bool s_tell_empty_members (dtctl_t *ctl, const admin_revivals_t *work,
-                                  const admin_revival_t *item)
+static bool s_tell_empty_members (const admin_revivals_t *work, const admin_revival_t *item)
 {
     const uint32_t id = item->request.group;
     const cluster_group_t *group = cluster_catalog_group (&work->view.catalog, id);
@@ -168,7 +167,7 @@ static bool s_tell_empty_members (dtctl_t *ctl, const admin_revivals_t *work,
     bool has_lost = false;
     for (uint32_t i = 0; i < left_out->count; i++) {
         const cluster_node_t *node = cluster_catalog_node (&work->view.catalog, left_out->ids[i]);
-        if (node && s_is_empty (ctl, node, id)) {
+        if (node && s_is_empty (work->caller, node, id)) {
             dtctl_view_remark (
                 "next: node %" PRIu32 " is running without a replica, so do not remove it; run "
                 "dtctl --group %" PRIu32 " member add %" PRIu32 "%s",
@@ -181,11 +180,11 @@ static bool s_tell_empty_members (dtctl_t *ctl, const admin_revivals_t *work,
     return has_lost;
 }
 
-static void s_tell_next_steps (dtctl_t *ctl, const admin_revivals_t *work)
+static void s_tell_next_steps (const admin_revivals_t *work)
 {
     bool has_lost = false;
     for (size_t i = 0; i < work->count; i++) {
-        has_lost |= s_tell_empty_members (ctl, work, &work->items[i]);
+        has_lost |= s_tell_empty_members (work, &work->items[i]);
     }
     dtctl_view_remark ("next: %s%stake a new backup. If the etcd gateway stores its users in a "
                        "revived group, check them: deleted users, old passwords and revoked roles "
@@ -220,13 +219,13 @@ static void s_run (dtctl_t *ctl, admin_revivals_t *work)
     if (has_disputes && is_dry_run) {
         dtctl_view_remark ("run those commands only after the revival");
     } else if (has_disputes) {
-        dtctl_ids_t revived = {0};
+        service_ids_t revived = {0};
         for (size_t i = 0; i < work->count; i++) {
-            dtctl_ids_add (&revived, work->items[i].request.group);
+            service_ids_add (&revived, work->items[i].request.group);
         }
         dtctl_complain ("%s %s revived and serving. But repair those subtrees first, because "
                         "clients get errors or old data there",
-                        dtctl_ids_text (&revived, "group"), work->count == 1 ? "is" : "are");
+                        service_ids_text (&revived, "group"), work->count == 1 ? "is" : "are");
         if (work->rc == 0) {
             work->rc = DTCTL_EXIT_UNAVAILABLE;
             ctl->read_failed = true; // No write is in doubt, so the code must not become 7.
@@ -237,7 +236,7 @@ static void s_run (dtctl_t *ctl, admin_revivals_t *work)
         dtctl_view_remark ("dry run: nothing was changed");
     } else if (work->count > 0) {
         admin_mounts_update_catalog (ctl->client); // dtctl mounts learns of the revival from it.
-        s_tell_next_steps (ctl, work);
+        s_tell_next_steps (work);
     }
 }
 

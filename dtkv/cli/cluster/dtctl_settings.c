@@ -62,9 +62,9 @@ int dtctl_group_set (dtctl_t *self)
         return rc;
     }
     dt_result_t *result = NULL;
-    dtctl_work_t work;
-    int code = admin_replicas_set (dtctl_work (&work, self, self->group), wanted, count, &result);
-    rc = admin_work_finish (&work.work, "group set", code, &result);
+    admin_work_t work = dtctl_nodes_work (DTCTL_CALLER (self), self->group);
+    int code = admin_replicas_set (&work, wanted, count, &result);
+    rc = admin_work_finish (&work, "group set", code, &result);
     return rc ? rc : dtctl_group_show (self);
 }
 

@@ -4,11 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_stages.h"
 #include "dtkv/cli/dtctl_command.h"
-#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_slow.h"
 #include "transport/protocol/protocol_operation.h"
@@ -64,13 +62,13 @@ static void s_show (dtctl_t *self, const admin_slow_item_t *item)
 }
 
 // Ask each node. 0, or the exit code if none could be asked.
-static int s_gather (dtctl_nodes_t *work, admin_slow_t *items)
+static int s_gather (const admin_roster_t *roster, admin_slow_t *items)
 {
-    admin_cluster_source_t source = dtctl_view_source (work->ctl, 0);
-    source.group = work->ctl->group;
+    admin_cluster_source_t source = roster->work.caller->cluster;
+    source.group = roster->work.caller->group;
     int rc = DTCTL_EXIT_UNAVAILABLE;
-    for (uint32_t i = 0; i < work->count; i++) {
-        const dt_group_node_t *node = &work->nodes[i];
+    for (uint32_t i = 0; i < roster->count; i++) {
+        const dt_group_node_t *node = &roster->nodes[i];
         const int code = admin_slow_ask (items, &source, node);
         if (code == DT_DENIED) {
             return dtctl_fail_right ("slow", dt_bytes (NULL, 0), code, "operate");
@@ -92,15 +90,15 @@ static int dtctl_slow (dtctl_t *self)
 {
     uint64_t count = 20;
     int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
-    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    dtctl_nodes_t nodes = {0};
     admin_slow_t items = {0};
-    rc = rc == 0 ? dtctl_nodes_begin_all (work, self) : rc;
-    rc = rc == 0 ? s_gather (work, &items) : rc;
+    rc = rc == 0 ? dtctl_nodes_begin_all (&nodes, self) : rc;
+    rc = rc == 0 ? s_gather (&nodes.roster, &items) : rc;
     for (size_t i = 0; i < items.count && i < count && rc == 0; i++) {
         s_show (self, &items.items[i]);
     }
     free (items.items);
-    free (work);
+    admin_roster_deinit (&nodes.roster);
     return rc;
 }
 

@@ -10,51 +10,8 @@
 
 int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view)
 {
-    int rc = self->client ? 0 : dtctl_connect (self);
-    if (rc != 0) {
-        return rc;
-    }
-    const admin_cluster_source_t source = dtctl_view_source (self, flags | ADMIN_CLUSTER_REDIRECT);
-    int code = admin_cluster_view (view, &source);
-    return code == DT_SUCCESS ? 0
-                              : dtctl_fail (self->command->name, dt_bytes (NULL, 0), code, NULL);
-}
-
-void dtctl_view_tell_gaps (const admin_cluster_t *view)
-{
-    const cluster_catalog_t *catalog = &view->catalog;
-    dtctl_ids_t silent = {0}, unknown = {0};
-    if (view->removed_node != 0) {
-        dtctl_view_remark ("note: node %" PRIu32 " was removed from the cluster, so %s. Use the "
-                           "endpoint of a member",
-                           view->removed_node,
-                           catalog->reconciler ? "a member was asked instead"
-                                               : "its list of nodes and groups may be outdated");
-    }
-    if (view->is_complete) {
-        return;
-    }
-    for (size_t i = 0; i < catalog->nodes_count; i++) {
-        const cluster_node_t *node = &catalog->nodes[i];
-        if (admin_cluster_is_silent (node)) {
-            dtctl_ids_add (&silent, node->id);
-        }
-    }
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        if (catalog->groups[i].voters.count == 0) {
-            dtctl_ids_add (&unknown, catalog->groups[i].id);
-        }
-    }
-    if (silent.count > 0) {
-        dtctl_complain ("%s did not answer: groups that no other node hosts may have been left out",
-                        dtctl_ids_text (&silent, "node"));
-    }
-    if (unknown.count > 0) {
-        dtctl_complain ("no node reported the members of %s", dtctl_ids_text (&unknown, "group"));
-    }
-    if (silent.count == 0 && unknown.count == 0) {
-        dtctl_complain ("some nodes were not asked in time: raise --timeout");
-    }
+    const int rc = self->client ? 0 : dtctl_connect (self);
+    return rc ? rc : admin_cluster_see (view, DTCTL_CALLER (self), flags);
 }
 
 const char *dtctl_plural (uint64_t count)

@@ -3,20 +3,13 @@
 #ifndef DTCTL_VIEW_H
 #define DTCTL_VIEW_H
 
-#include "dtkv/cli/dtctl_survey.h"
+#include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/service/service_ids.h"
 
 // Connect if necessary, and get the view with ADMIN_CLUSTER_REDIRECT. Returns 0, or an exit code
 // after complaining.
 int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view);
-
-// Say which nodes did not answer and which groups are not known, if the view is not complete. Also
-// say if the command was sent to a removed node.
-void dtctl_view_tell_gaps (const admin_cluster_t *view);
-
-#define dtctl_ids_t    service_ids_t
-#define dtctl_ids_add  service_ids_add
-#define dtctl_ids_text service_ids_text
 
 // "s" unless the count is 1.
 const char *dtctl_plural (uint64_t count);

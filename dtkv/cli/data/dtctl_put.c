@@ -11,10 +11,10 @@
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
-#include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/tree/document_move.h"
 
 // Begin to print what a write did; more fields may follow.
@@ -356,7 +356,7 @@ static int s_check_not_mounted (dtctl_t *self, dt_bytes_t from)
     dt_result_free (&result);
     dt_buffer_t path = {0};
     const uint32_t holder =
-        is_directory ? dtctl_survey_find_mount (self, self->group, from, &path) : 0;
+        is_directory ? admin_mounts_find (DTCTL_CALLER (self), self->group, from, &path) : 0;
     if (holder != 0) {
         dtctl_complain ("mv: the mount point %.*s in group %" PRIu32
                         " leads into this directory, and would lose its keys. Move the subtree "

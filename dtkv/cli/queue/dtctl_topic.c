@@ -5,10 +5,10 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/topic/topic_layout.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -223,7 +223,7 @@ static int s_add_partitioned (dtctl_t *self, dt_bytes_t path, const dt_topic_set
     dt_result_t *result;
     const int code = topic_layout_add (&layout, &result);
     if (layout.has_begun && layout.group_count > 0) {
-        dtctl_mount_update_catalog (self);
+        admin_mounts_update_catalog (self->client);
     }
     rc = code ? s_fail_layout (self, &layout, code, result) : 0;
     dt_result_free (&result);

@@ -1,8 +1,9 @@
 #include "dtkv/console/api/console_caller.h"
 
 #include "dtkv/client/dt_client_patch.h"
+#include "transport/protocol/protocol_code.h"
 
-enum { ANSWERED = 1 };
+enum { ANSWERED = 1, PATIENCE_MS = 5000 };
 
 // Far less than dtctl allows, because the memory is the node's and CONSOLE_TURNS requests run at once.
 static const service_room_t s_room = {100000, 8 << 20, "100000 keys and directories or 8 MiB"};
@@ -21,7 +22,9 @@ static dt_call_options_t s_write_options (service_caller_t *base)
 static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
 {
     console_call_t *call = ((console_caller_t *) base)->call;
-    console_error_field (call, "path", console_json_path (path, false));
+    if (path.bytes > 0 || !base->action) { // An action on a whole group has no path.
+        console_error_field (call, "path", console_json_path (path, false));
+    }
     if (code == DT_CAS_MISMATCH && result) { // A conflict, since no header's condition has failed.
         console_refuse (call, 409, code, "%.*s", (int) result->message.bytes,
                         result->message.bytes ? (const char *) result->message.data : "");
@@ -33,32 +36,20 @@ static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_r
 
 static int s_refuse (service_caller_t *base, service_fault_t fault, const char *why)
 {
-    static const struct {
-        int status, code;
-    } answers[] = {
-        [SERVICE_INVALID] = {400, DT_INVALID},
-        [SERVICE_BAD_RANGE] = {400, DT_INVALID},
-        [SERVICE_IN_THE_WAY] = {409, DT_BAD_CHANGE},
-        [SERVICE_CHANGED] = {409, DT_CAS_MISMATCH},
-        [SERVICE_TOO_BIG] = {413, DT_TOO_BIG},
-        [SERVICE_UNSTEADY] = {503, DT_BUSY},
-        [SERVICE_BAD_TYPES] = {409, DT_BAD_CHANGE},
-        [SERVICE_BAD_REPLY] = {500, DT_MALFORMED},
-        [SERVICE_NOT_FOUND] = {404, DT_NOT_FOUND},
-        [SERVICE_MOVED_HERE] = {409, DT_REASON_MOVED_HERE},
-        [SERVICE_DENIED] = {403, DT_DENIED},
-        [SERVICE_UNFINISHED] = {503, DT_BUSY},
-    };
     console_call_t *call = ((console_caller_t *) base)->call;
     if (fault == SERVICE_BAD_CONFIRMATION) {
         console_fail (call, DT_MALFORMED,
                       &(dt_result_t){.outcome = DT_OUTCOME_UNCERTAIN, .message = dt_text (why)});
         return ANSWERED;
     }
-    const bool fails_condition =
-        fault == SERVICE_CHANGED && (call->condition.match || call->condition.none_match);
-    console_refuse (call, fails_condition ? 412 : answers[fault].status, answers[fault].code, "%s",
-                    why);
+    const int code = fault == SERVICE_BAD_RANGE   ? DT_INVALID
+                     : fault == SERVICE_BAD_TYPES ? DT_BAD_CHANGE
+                                                  : fault;
+    int refined = code;
+    (void) protocol_take_reason (&refined);
+    const bool is_conflict =
+        fault == SERVICE_CHANGED && !call->condition.match && !call->condition.none_match;
+    console_refuse (call, is_conflict ? 409 : protocol_code (refined)->status, code, "%s", why);
     return ANSWERED;
 }
 
@@ -74,22 +65,6 @@ static void s_note (service_caller_t *base, const char *text)
     }
 }
 
-static dt_client_t *s_open (service_caller_t *base, const char *endpoint)
-{
-    const console_asker_t asker = console_call_asker (((console_caller_t *) base)->call);
-    char error[CONSOLE_ERROR_BYTES];
-    dt_client_t *client = NULL;
-    const int code =
-        console_clients_take (asker.clients, asker.authorization, endpoint, &client, error);
-    return code == DT_SUCCESS ? client : NULL;
-}
-
-static void s_close (service_caller_t *base, dt_client_t *client)
-{
-    console_clients_give_back (console_call_asker (((console_caller_t *) base)->call).clients,
-                               client);
-}
-
 bool console_caller_init_without_turn (console_caller_t *self, console_call_t *call)
 {
     *self = (console_caller_t){.base = {.client = call->client,
@@ -99,9 +74,11 @@ bool console_caller_init_without_turn (console_caller_t *self, console_call_t *c
                                         .fail = s_fail,
                                         .refuse = s_refuse,
                                         .note = s_note,
-                                        .open = s_open,
-                                        .close = s_close},
-                               .call = call};
+                                        .remark = s_note,
+                                        .timeout_ms = PATIENCE_MS},
+                               .call = call,
+                               .asker = console_call_asker (call)};
+    self->base.cluster = console_view_shared_source (&self->asker);
     const int code = dt_client_limits (call->client, &self->base.limits);
     if (code != DT_SUCCESS) {
         console_fail (call, code, NULL);

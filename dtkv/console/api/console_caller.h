@@ -6,9 +6,11 @@
 #include "dtkv/console/api/console_call.h"
 #include "dtkv/service/service_caller.h"
 
+// It must not be copied.
 typedef struct {
     service_caller_t base;
     console_call_t *call;
+    console_asker_t asker;
     json_t *notes; // Owned: the library's notes, or NULL while there are none.
 } console_caller_t;
 

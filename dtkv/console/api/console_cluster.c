@@ -29,16 +29,6 @@ static json_t *s_number (uint64_t number)
     return json_integer ((json_int_t) number);
 }
 
-// How the leader finds a member, as `dtctl members` has it.
-static const char *s_state (const dt_group_t *config, const dt_group_node_t *member)
-{
-    return member->id == config->leader ? "-"
-           : !member->followed          ? "?"
-           : member->repairing          ? "repairing"
-           : !member->active            ? "silent"
-                                        : member->state;
-}
-
 static json_t *s_show_member (const dt_group_t *config, const dt_group_node_t *member,
                               const admin_node_t *node, uint64_t reach)
 {
@@ -49,7 +39,7 @@ static json_t *s_show_member (const dt_group_t *config, const dt_group_node_t *m
                          json_string (leads ? "leader" : admin_group_role (config, member->id)));
     json_object_set_new (self, "answers", json_boolean (node->answers));
     json_object_set_new (self, "health", console_json_text (dt_text (admin_node_condition (node))));
-    json_object_set_new (self, "state", json_string (s_state (config, member)));
+    json_object_set_new (self, "state", json_string (admin_group_state (config, member)));
     json_object_set_new (self, "succeeds",
                          member->succeeds ? s_number (member->succeeds) : json_null ());
     if (node->answers) {

@@ -5,12 +5,9 @@
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/console/api/console_view.h"
 #include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_members.h"
 #include "transport/protocol/protocol_endpoint.h"
-
-enum { PATIENCE_MS = 5000 }; // with changes of others that are under way
 
 static const char s_no_quorum[] = "a quorum of the new voters is not reachable, so the change is "
                                   "refused unless you set \"force\"";
@@ -49,31 +46,13 @@ static void s_answer (console_call_t *call, bool done, json_t *before, json_t *a
                                     after, "note", note ? json_string (note) : json_null ()));
 }
 
-// These requests have no path to report.
-static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
-{
-    (void) path;
-    console_fail (((console_caller_t *) base)->call, code, result);
-    return 1;
-}
-
-// Returns false after answering.
-static bool s_begin (console_caller_t *caller, admin_work_t *work, console_call_t *call,
-                     uint32_t group)
-{
-    const bool is_ready = console_caller_init_without_turn (caller, call);
-    caller->base.fail = s_fail;
-    *work = (admin_work_t){.caller = &caller->base, .group = group, .timeout_ms = PATIENCE_MS};
-    return is_ready;
-}
-
 // --- the leader ----------------------------------------------------------------------------------
 
 static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dry_run)
 {
     console_caller_t caller;
-    admin_work_t work;
-    if (!s_begin (&caller, &work, call, group)) {
+    admin_work_t work = {.caller = &caller.base, .group = group};
+    if (!console_caller_init_without_turn (&caller, call)) {
         return;
     }
     dt_group_t *config = dt_zalloc (1, sizeof *config);
@@ -122,15 +101,11 @@ typedef struct {
 } s_request_t;
 
 // Whether the group has yet to see a new voter catch up.
-static bool s_is_awaited (const admin_work_t *work, uint32_t id)
+static bool s_is_awaited (admin_work_t *work, uint32_t id)
 {
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_result_t *result = NULL;
-    bool awaited = admin_work_read (work, ADMIN_WORK_LEADER, config, &result) == DT_SUCCESS &&
-                   admin_change_succeeds (config, id) != 0;
-    dt_result_free (&result);
-    free (config);
-    return awaited;
+    dt_group_t config;
+    return admin_work_read (work, ADMIN_WORK_LEADER, &config, NULL) == DT_SUCCESS &&
+           admin_change_succeeds (&config, id) != 0;
 }
 
 // What should be known of a change that is made, or would be; NULL: nothing.
@@ -152,26 +127,18 @@ static const char *s_note (const admin_members_t *members, const s_request_t *re
     return request->dry_run || s_is_awaited (members->work, request->change.id) ? s_later : NULL;
 }
 
-static void s_remark (const admin_members_t *members, const char *text)
-{
-    members->work->caller->note (members->work->caller, text);
-}
-
 // Waiting for a new member to catch up, as dtctl does, would outlast a request.
 static void s_change (console_call_t *call, const s_request_t *request)
 {
     console_caller_t caller;
-    admin_work_t work;
-    if (!s_begin (&caller, &work, call, request->group)) {
+    admin_work_t work = {
+        .caller = &caller.base, .group = request->group, .is_dry_run = request->dry_run};
+    if (!console_caller_init_without_turn (&caller, call)) {
         return;
     }
-    work.is_dry_run = request->dry_run;
-    console_asker_t asker = console_call_asker (call);
     admin_members_t *members = dt_zalloc (1, sizeof *members);
     members->work = &work;
-    members->source = console_view_source (&asker);
     members->is_forced = request->force;
-    members->remark = s_remark;
     if (admin_members_read (members) == 0 &&
         admin_members_change (members, &request->change) == 0) {
         const dt_group_t *config = &members->config;

@@ -1,5 +1,7 @@
 #include "dtkv/console/api/console_view.h"
 
+#include "dtkv/service/cluster/admin_group.h"
+
 #include <stdio.h>
 
 enum { SURVEY_MS = 3000, ASK_MS = 1000 };
@@ -49,19 +51,12 @@ admin_cluster_source_t console_view_shared_source (const console_asker_t *asker)
 // Take the leader's own answer. Returns false if there is none.
 static bool s_ask_leader (const console_asker_t *asker, uint32_t group, dt_group_t *config)
 {
-    admin_address_t address = {.endpoint = ""};
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (config->members[i].id == config->leader) {
-            address.endpoint = config->members[i].service;
-        }
-    }
+    const dt_group_node_t leader = admin_group_member (config, config->leader);
     const admin_cluster_source_t source = console_view_shared_source (asker);
     const dt_call_options_t options = {.group = group, .timeout_ms = ASK_MS};
     admin_link_t link;
-    const bool answers =
-        admin_link_open (&link, &source, address) == DT_SUCCESS &&
-        admin_link_ask (&link, DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), options) == DT_SUCCESS &&
-        dt_result_group (&link.result, config);
+    const bool answers = admin_link_try (&link, &source, leader.service) &&
+                         admin_read_config (link.client, options, config, NULL) == DT_SUCCESS;
     admin_link_close (&link);
     return answers;
 }
@@ -69,11 +64,8 @@ static bool s_ask_leader (const console_asker_t *asker, uint32_t group, dt_group
 int console_view_next_config (const console_asker_t *asker, uint32_t group, dt_group_t *config,
                               bool *asks_leader, dt_result_t **result)
 {
-    int code = dt_client_group_get (asker->client, &(dt_call_options_t){.group = group}, result);
-    if (dt_code_is_success (code)) {
-        code = dt_result_group (*result, config) ? DT_SUCCESS : DT_MALFORMED;
-        dt_result_free (result);
-    }
+    const int code =
+        admin_read_config (asker->client, (dt_call_options_t){.group = group}, config, result);
     if (code == DT_SUCCESS && *asks_leader && config->leader != 0) {
         *asks_leader = s_ask_leader (asker, group, config);
     }

@@ -1,4 +1,4 @@
-// admin_cluster - a client's view of the whole cluster, and the requests that act on all of it.
+// admin_cluster - a client's view of the whole cluster.
 //
 // All calls block. They return the codes of dt_client.h, and must not be made in a callback of a
 // client.
@@ -23,6 +23,10 @@ enum {
     // admin_cluster_view: if the nearest node has no catalog because it is too old or is not a
     // member, the view comes from a member that has one.
     ADMIN_CLUSTER_REDIRECT = 128,
+    ADMIN_CLUSTER_FOREIGN = 256, // admin_probes_ask: a node of another cluster is asked too.
+    // A view with all mount points. The groups are asked too, because the catalog lacks those of older
+    // nodes and the newest ones. For a group that does not answer, the view has the catalog's.
+    ADMIN_CLUSTER_ALL_MOUNTS = ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS,
 };
 
 // All zero is empty.
@@ -57,6 +61,9 @@ typedef struct {
 // survey only if there is no reconciler.
 int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *source);
 
+// The same for a caller, with ADMIN_CLUSTER_REDIRECT. A failure is reported.
+int admin_cluster_see (admin_cluster_t *self, service_caller_t *caller, uint32_t flags);
+
 // What admin_cluster_find_member asks of a node.
 typedef enum {
     ADMIN_HAS_CATALOG,        // It has a copy of a catalog.
@@ -78,47 +85,10 @@ bool admin_cluster_is_silent (const cluster_node_t *node);
 // Free what the view holds, and leave it empty.
 void admin_cluster_deinit (admin_cluster_t *self);
 
-// One request each, as docs/PROTOCOL.md describes them ------------------------------------------
-//
-// Outputs are set only on success. DT_MALFORMED: the reply could not be read. DT_UNKNOWN_OPERATION:
-// the node is older than 0.3.0. DT_NO_QUORUM: there is no reconciler.
-
-typedef struct {
-    dt_client_t *client;
-    uint32_t timeout_ms;              // 0: the client's default.
-    bool is_dry_run;                  // For the requests that have a dry run.
-    char why[2 * CLUSTER_TEXT_BYTES]; // Set by each call: the reason of a failure. May be empty.
-} admin_cluster_call_t;
-
-// cluster_get, with ADMIN_CLUSTER_FRESH, _LOCAL and _PLANS. Replaces the contents of `catalog`.
-int admin_cluster_get (admin_cluster_call_t *call, uint32_t flags, cluster_catalog_t *catalog);
+// Send cluster_get, with ADMIN_CLUSTER_FRESH, _LOCAL and _PLANS. On success, this replaces the contents
+// of `catalog`. DT_UNKNOWN_OPERATION: the node is older than 0.3.0, or runs alone.
+int admin_cluster_get (dt_client_t *client, uint32_t timeout_ms, uint32_t flags,
+                       cluster_catalog_t *catalog);
 int admin_cluster_get_at (admin_link_t *link, uint32_t flags, cluster_catalog_t *catalog);
-
-// The answer to plan_submit.
-typedef struct {
-    cluster_plan_t plan;   // Its id is 0 in a dry run.
-    cluster_step_t *steps; // The caller frees this. There may be fewer than plan.steps_total.
-    size_t steps_count;
-    char warning[CLUSTER_TEXT_BYTES];
-} admin_cluster_proposal_t;
-
-// plan_submit. A request that is repeated with the same token starts no second plan.
-int admin_cluster_submit (admin_cluster_call_t *call, const cluster_goal_t *goal, uint64_t token,
-                          admin_cluster_proposal_t *proposal);
-
-// plan_cancel.
-int admin_cluster_cancel (admin_cluster_call_t *call, uint64_t plan_id, cluster_plan_t *plan);
-
-typedef struct {
-    const char *name;
-    const char *value; // NULL restores the default.
-} admin_cluster_setting_t;
-
-// cluster_set. It has no dry run.
-int admin_cluster_set (admin_cluster_call_t *call, const admin_cluster_setting_t *settings,
-                       size_t count);
-
-// catalog_rebuild.
-int admin_cluster_rebuild (admin_cluster_call_t *call, uint32_t *generation, cluster_ids_t *voters);
 
 #endif // ADMIN_CLUSTER_H

@@ -200,12 +200,15 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
     for (dt_hosted_t hosted; dt_hosted_next (&groups, &hosted);) {
         const admin_hosted_t state = admin_node_hosted (hosted.state);
         if (state != ADMIN_HOSTED_ELSEWHERE) {
-            self->replicas[self->replicas_count++] = (admin_replica_t){
+            admin_replica_t *replica = &self->replicas[self->replicas_count++];
+            *replica = (admin_replica_t){
                 .group.id = hosted.group,
                 .node_id = self->node.id,
                 .state = state,
                 .is_superseded = admin_says (hosted.failure, PROTOCOL_GROUP_SUPERSEDED),
             };
+            admin_take_text (replica->words, sizeof replica->words, hosted.state);
+            admin_take_text (replica->failure, sizeof replica->failure, hosted.failure);
         }
     }
     qsort (self->replicas, self->replicas_count, sizeof *self->replicas, s_compare_groups);
@@ -299,11 +302,14 @@ static void *s_run (void *argument)
     admin_probe_t *self = task->probe;
     admin_link_t *link = &task->link;
     const admin_cluster_source_t *source = task->probing->source;
-    const int code = admin_link_open (
-        link, source, (admin_address_t){.node_id = self->expected_id, .endpoint = self->endpoint});
+    const admin_address_t address = {.node_id = self->expected_id,
+                                     .endpoint = self->endpoint,
+                                     .is_any_cluster = source->flags & ADMIN_CLUSTER_FOREIGN};
+    self->is_reached = admin_link_open (link, source, address) == DT_SUCCESS;
     memcpy (self->why, link->why, sizeof self->why);
     self->node.id = link->limits.node_id;
-    self->has_answered = code == DT_SUCCESS && s_list_replicas (self, link);
+    self->cluster_id = link->limits.cluster_id;
+    self->has_answered = self->is_reached && s_list_replicas (self, link);
     if (self->has_answered) {
         snprintf (self->node.version, sizeof self->node.version, "%s", link->limits.server_version);
     } else {
@@ -445,6 +451,18 @@ const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t 
     return self->has_answered
                ? bsearch (&key, self->replicas, self->replicas_count, sizeof key, s_compare_groups)
                : NULL;
+}
+
+// Nodes before 0.3.0 cannot list removed groups.
+admin_absent_t admin_probe_absence (const admin_probe_t *self, uint32_t group)
+{
+    if (!self->has_answered || group == 0 || admin_hosts_is_old (self->node.version)) {
+        return ADMIN_ABSENT_NO;
+    }
+    const admin_replica_t *replica = admin_probe_replica (self, group);
+    return !replica                                 ? ADMIN_ABSENT_NEVER
+           : replica->state == ADMIN_HOSTED_REMOVED ? ADMIN_ABSENT_REMOVED
+                                                    : ADMIN_ABSENT_NO;
 }
 
 admin_node_t admin_probes_status (const admin_probes_t *self, const dt_group_node_t *member,

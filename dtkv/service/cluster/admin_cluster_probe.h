@@ -11,6 +11,8 @@ typedef struct {
     uint32_t node_id;      // 0 for the answer to a referral, which describes no replica.
     uint64_t term;         // In which `group.leader` leads.
     admin_hosted_t state;
+    char words[32];                // The state as the node has put it.
+    char failure[200];             // Why it has failed, or what to do. It is usually empty.
     bool is_superseded;            // It says that the group was revived without it.
     bool is_stranger;              // The catalog does not trust the node yet.
     bool is_healthy;               // As `dtctl cluster` judges a member.
@@ -26,6 +28,8 @@ typedef struct {
 
     char why[ADMIN_WHY_BYTES]; // Why there was no connection. It is usually empty.
     cluster_node_t node;       // The id, version and observed fields of the node that is there.
+    bool is_reached;           // That node has accepted the connection,
+    uint64_t cluster_id;       // and belongs to this cluster.
     bool has_answered;         // The node has listed its groups, and the rest is set.
     admin_replica_t *replicas; // Owned, and ordered by group. Removed ones are included.
     size_t replicas_count;
@@ -76,6 +80,15 @@ const admin_probe_t *admin_probes_at (const admin_probes_t *self, const dt_group
 
 // NULL if the node has never had the group, or has not answered.
 const admin_replica_t *admin_probe_replica (const admin_probe_t *self, uint32_t group);
+
+// Whether a running node lacks a replica (ADR 0067).
+typedef enum {
+    ADMIN_ABSENT_NO,      // It has one, does not answer, or is older than 0.3.0.
+    ADMIN_ABSENT_NEVER,   // Its data directory has never held the group.
+    ADMIN_ABSENT_REMOVED, // `group rm` took the replica, or a restore put the group elsewhere.
+} admin_absent_t;
+
+admin_absent_t admin_probe_absence (const admin_probe_t *self, uint32_t group);
 
 // The status of a group at a member's address, if that very member has answered there. The group 0
 // stands for any. Its `why` points into the probe.

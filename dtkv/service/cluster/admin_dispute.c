@@ -57,11 +57,11 @@ static s_reader_t s_open (const s_check_t *self, const cluster_group_t *group, b
 {
     const admin_revival_t *item = s_revival (self, group->id);
     s_reader_t reader = {group->leader != 0 ? self->caller->client : NULL,
-                         {.group = group->id, .timeout_ms = ADMIN_BRIEF_MS}};
+                         {.group = group->id, .timeout_ms = ADMIN_ASK_MS}};
     if (item) {
         reader.client = admin_revivals_peer (self->revivals, item->revived.source);
         is_stale = item->request.is_dry_run;
-        reader.options.timeout_ms = is_stale ? ADMIN_BRIEF_MS : self->caller->timeout_ms;
+        reader.options.timeout_ms = is_stale ? ADMIN_ASK_MS : self->caller->timeout_ms;
     }
     reader.options.read_mode = is_stale ? DT_READ_STALE : DT_READ_LINEARIZABLE;
     return reader;

@@ -1,5 +1,7 @@
 #include "dtkv/service/cluster/admin_group.h"
 
+#include <string.h>
+
 #include "dtkv/service/cluster/admin_change.h"
 
 const char *admin_group_role (const dt_group_t *config, uint32_t id)
@@ -11,6 +13,25 @@ const char *admin_group_role (const dt_group_t *config, uint32_t id)
         return config->joint && !admin_change_has (&config->next_voters, id) ? "leaving" : "voter";
     }
     return admin_change_has (&config->next_voters, id) ? "joining" : "observer";
+}
+
+const char *admin_group_state (const dt_group_t *config, const dt_group_node_t *member)
+{
+    return member->id == config->leader ? "-"
+           : !member->followed          ? "?"
+           : member->repairing          ? "repairing"
+           : !member->active            ? "silent"
+                                        : member->state;
+}
+
+bool admin_group_is_read_only (const dt_group_t *config)
+{
+    for (uint32_t i = 0; i < config->settings_count; i++) {
+        if (strcmp (config->settings[i].name, "read-only") == 0) {
+            return config->settings[i].value != 0;
+        }
+    }
+    return false;
 }
 
 dt_group_node_t admin_group_member (const dt_group_t *config, uint32_t id)

@@ -9,6 +9,12 @@
 // "joining".
 const char *admin_group_role (const dt_group_t *config, uint32_t id);
 
+// How the leader finds a member: "-" for itself, "?", "repairing", "silent" or the member's `state`.
+const char *admin_group_state (const dt_group_t *config, const dt_group_node_t *member);
+
+// Whether the group takes no writes.
+bool admin_group_is_read_only (const dt_group_t *config);
+
 // A member's record. If the node is not a member, only the id is set.
 dt_group_node_t admin_group_member (const dt_group_t *config, uint32_t id);
 

@@ -61,7 +61,6 @@ static uint32_t s_ask_level (admin_link_t *link, uint32_t group)
 
 uint32_t admin_level_of_group (const admin_cluster_source_t *source, uint32_t group)
 {
-    enum { CONNECT_MS = 1000 };
     // A client follows the referral to another node for a configuration, but not for a status.
     const dt_call_options_t options = {.group = group, .timeout_ms = source->timeout_ms};
     admin_link_t link;
@@ -74,9 +73,9 @@ uint32_t admin_level_of_group (const admin_cluster_source_t *source, uint32_t gr
     uint32_t level = is_here ? s_ask_level (&link, group) : 0;
     admin_link_close (&link);
     for (uint32_t i = 0; has_members && level == 0 && i < config.members_count; i++) {
-        const admin_address_t address = {.endpoint = config.members[i].service,
-                                         .connect_ms = CONNECT_MS};
-        level = admin_link_open (&link, source, address) == 0 ? s_ask_level (&link, group) : 0;
+        level = admin_link_try (&link, source, config.members[i].service)
+                    ? s_ask_level (&link, group)
+                    : 0;
         admin_link_close (&link);
     }
     return level;
@@ -98,8 +97,7 @@ int admin_level_raise (const admin_cluster_source_t *source, const admin_probe_t
         (void) snprintf (why, ADMIN_WHY_BYTES, "node %" PRIu32 " runs an older version: upgrade it",
                          result->node_id);
     } else if (result && result->message.bytes > 0) {
-        (void) snprintf (why, ADMIN_WHY_BYTES, "%.*s", (int) result->message.bytes,
-                         (const char *) result->message.data);
+        admin_take_text (why, ADMIN_WHY_BYTES, result->message);
     } else {
         (void) snprintf (why, ADMIN_WHY_BYTES, "%s", dt_code_text (code));
     }

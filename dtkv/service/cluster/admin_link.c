@@ -2,6 +2,8 @@
 
 #include "transport/protocol/protocol_admin.h"
 
+enum { S_TRY_MS = 1000 };
+
 uint32_t admin_link_brief_ms (const admin_cluster_source_t *source)
 {
     return source->timeout_ms && source->timeout_ms < ADMIN_ASK_MS ? source->timeout_ms
@@ -56,6 +58,16 @@ void admin_link_close (admin_link_t *self)
     *self = (admin_link_t){0};
 }
 
+dt_client_t *admin_link_try (admin_link_t *self, const admin_cluster_source_t *source,
+                             const char *endpoint)
+{
+    const admin_address_t address = {.endpoint = endpoint, .name = "peer", .connect_ms = S_TRY_MS};
+    if (admin_link_open (self, source, address) != DT_SUCCESS) {
+        admin_link_close (self);
+    }
+    return self->client;
+}
+
 int admin_link_ask (admin_link_t *self, uint32_t operation, dt_bytes_t body,
                     dt_call_options_t options)
 {
@@ -105,4 +117,19 @@ admin_node_t admin_link_status (admin_link_t *self, uint32_t group)
         admin_node_read (&status, &self->result);
     }
     return status;
+}
+
+int admin_read_config (dt_client_t *client, dt_call_options_t options, dt_group_t *config,
+                       dt_result_t **result_p)
+{
+    dt_result_t *result = NULL;
+    int code = dt_client_group_get (client, &options, &result);
+    if (dt_code_is_success (code)) {
+        code = dt_result_group (result, config) ? DT_SUCCESS : DT_MALFORMED;
+    } else if (result_p) {
+        *result_p = result;
+        return code;
+    }
+    dt_result_free (&result);
+    return code;
 }

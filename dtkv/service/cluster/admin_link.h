@@ -5,41 +5,13 @@
 #ifndef ADMIN_LINK_H
 #define ADMIN_LINK_H
 
-#include "dtkv/client/dt_client_group.h"
 #include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/service_caller.h"
 
 enum {
-    ADMIN_ASK_MS = 2000, // A dead node must not hold up the others.
-    ADMIN_WHY_BYTES = 512,
+    ADMIN_ASK_MS = 2000,     // A dead node must not hold up the others.
     ADMIN_LINK_WINDOW = 256, // Most requests in flight to one node, which has other clients too.
 };
-
-// How to reach a cluster, and what to ask it. Everything is borrowed.
-typedef struct {
-    dt_client_t *client;   // Connected to any node. NULL if there is `send`.
-    const char *endpoints; // Where a survey starts, separated by commas. May be NULL.
-    // Open a client with the caller's credentials. After a failure, `why` is empty unless there is
-    // more to say than that the node does not answer. Several threads call this at once.
-    int (*open) (void *context, dt_client_t **client_p, const dt_client_options_t *options,
-                 char why[ADMIN_WHY_BYTES]);
-    void (*close) (void *context, dt_client_t *client); // NULL: dt_client_close.
-
-    // A node has this in place of the above. It sends a request to a node, 0 being itself, and sets
-    // the result, which is valid until the next call. Only the caller's thread calls it.
-    void (*send) (void *context, uint32_t node_id, uint32_t operation, dt_bytes_t body,
-                  uint32_t group, dt_result_t *result);
-    uint32_t node_id; // Of that node.
-    uint64_t cluster_id;
-
-    void *context;                // For the functions.
-    uint32_t flags;               // ADMIN_CLUSTER_*.
-    uint32_t timeout_ms;          // Of one request; 0: 5 seconds.
-    uint32_t group;               // If not 0, a survey also follows the referrals to this group.
-    const dt_group_node_t *nodes; // A survey asks these nodes in any case.
-    uint32_t nodes_count;
-    const uint32_t *only_groups; // If not NULL, nodes are asked only about these groups.
-    uint32_t only_groups_count;
-} admin_cluster_source_t;
 
 // The node that a link is to reach.
 typedef struct {
@@ -76,6 +48,11 @@ int admin_link_open (admin_link_t *self, const admin_cluster_source_t *source,
                      admin_address_t address);
 void admin_link_close (admin_link_t *self);
 
+// Link to a node that may well be down, and wait a second at most. Returns the link's client, or NULL
+// with the link closed.
+dt_client_t *admin_link_try (admin_link_t *self, const admin_cluster_source_t *source,
+                             const char *endpoint);
+
 // Send a request, as dt_client_admin does, and set `result`.
 int admin_link_ask (admin_link_t *self, uint32_t operation, dt_bytes_t body,
                     dt_call_options_t options);
@@ -88,5 +65,10 @@ int admin_link_post (admin_link_t *self, uint32_t operation, dt_call_options_t o
 
 // The status of a group at the link's node, or at any node if the address had no id.
 admin_node_t admin_link_status (admin_link_t *self, uint32_t group);
+
+// The configuration of the group that the options name. Returns a code. *result_p is set only if a
+// request has failed, and the caller frees it. `result_p` may be NULL.
+int admin_read_config (dt_client_t *client, dt_call_options_t options, dt_group_t *config,
+                       dt_result_t **result_p);
 
 #endif // ADMIN_LINK_H

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/service/cluster/admin_group.h"
+#include "dtkv/service/cluster/admin_roster.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum { CATCH_UP_POLL_MS = 300, RETRY_MS = 200, CATCH_UP_ENTRIES = 1000, TEXT_BYTES = 400 };
@@ -18,7 +19,7 @@ enum {
     BY_STEPS = -2, // The group promotes nobody by itself, because a member runs an older version.
 };
 
-#define S_REFUSE(self, ...) service_refuse ((self)->work->caller, __VA_ARGS__)
+#define S_REFUSE(self, ...) service_complain ((self)->work->caller, __VA_ARGS__)
 
 // --- one step ------------------------------------------------------------------------------------
 
@@ -161,7 +162,7 @@ static int s_wait (admin_members_t *self, const admin_change_t *change, bool by_
         }
         if (service_retry_is_over (&retry)) {
             return S_REFUSE (
-                self, SERVICE_UNFINISHED,
+                self, DT_ERROR,
                 "node %u is an observer and did not catch up in time (%s%" PRIu64
                 " entries behind): %s",
                 node.id, node.active ? "" : "not answering, ", lag,
@@ -207,11 +208,9 @@ static int s_relieve (admin_members_t *self, const admin_change_t *replace)
         return rc;
     }
     dt_group_t *after = dt_zalloc (1, sizeof *after);
-    dt_result_t *result = NULL;
-    const int code = admin_work_read (self->work, ADMIN_WORK_LATEST, after, &result);
+    const int code = admin_work_read (self->work, ADMIN_WORK_LATEST, after, NULL);
     const bool stays = admin_change_belongs (after, change.replaced);
     const bool is_noted = admin_change_succeeds (after, change.id) == change.replaced;
-    dt_result_free (&result);
     free (after);
     if (code != DT_SUCCESS) {
         return S_REFUSE (self, SERVICE_UNSTEADY,
@@ -238,44 +237,20 @@ static int s_check_catalog (admin_members_t *self, const cluster_catalog_t *cata
 {
     char text[TEXT_BYTES];
     if (cluster_guard_node (catalog, id, text)) {
-        return S_REFUSE (self, SERVICE_IN_THE_WAY, "%s", text);
+        return S_REFUSE (self, DT_REASON_NODE_REMOVED, "%s", text);
     }
     if (cluster_guard_joining (catalog, group, text)) {
         return S_REFUSE (self, SERVICE_IN_THE_WAY, "nothing was changed: %s", text);
     }
     const cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (node && node->state == CLUSTER_NODE_DRAINED) {
-        snprintf (text, sizeof text,
-                  "note: node %u is drained. As a member of this group it becomes active again, "
-                  "and balancing may give it more replicas",
-                  id);
-        self->remark (self, text);
+        service_remark (
+            self->work->caller,
+            "note: node %u is drained. As a member of this group it becomes active again, "
+            "and balancing may give it more replicas",
+            id);
     }
     return 0;
-}
-
-static void s_look_up (admin_members_t *self, dt_group_node_t *place)
-{
-    admin_cluster_source_t source = self->source;
-    source.group = self->work->group;
-    // Only a node that runs alone needs them. They may name unrelated nodes with the same cluster id.
-    source.endpoints = self->config.members_count > 1 ? NULL : source.endpoints;
-    admin_cluster_t view = {0};
-    (void) admin_cluster_view (&view, &source);
-    const cluster_node_t *node = cluster_catalog_node (&view.catalog, place->id);
-    if (node && node->service[0]) {
-        snprintf (place->peer, sizeof place->peer, "%s", node->peer);
-        snprintf (place->service, sizeof place->service, "%s", node->service);
-    }
-    if (node && node->state == CLUSTER_NODE_NEW) { // Only the node itself vouches for this.
-        char text[TEXT_BYTES];
-        snprintf (text, sizeof text,
-                  "note: node %u is not a member of any group, and says that it is at %s "
-                  "(clients: %s)",
-                  node->id, node->peer, node->service);
-        self->remark (self, text);
-    }
-    admin_cluster_deinit (&view);
 }
 
 // Where the node is: as the change says, or else as the group or the cluster knows it.
@@ -283,7 +258,12 @@ static void s_locate (admin_members_t *self, admin_change_t *change, dt_group_no
 {
     *place = admin_group_member (&self->config, change->id);
     if (!admin_change_belongs (&self->config, change->id) && (!change->peer || !change->service)) {
-        s_look_up (self, place);
+        admin_roster_t roster = {.work = *self->work};
+        admin_roster_add_members (&roster, &self->config);
+        if (admin_roster_look_up (&roster, &(dt_node_ids_t){1, {change->id}}) == 0) {
+            *place = *admin_roster_find (&roster, change->id);
+        }
+        admin_roster_deinit (&roster);
     }
     if (change->peer) {
         snprintf (place->peer, sizeof place->peer, "%s", change->peer);
@@ -318,11 +298,9 @@ static int s_remove_absent (admin_members_t *self, uint32_t id, bool was_removed
                          "without --force and --prepare",
                          id);
     }
-    char text[TEXT_BYTES];
-    snprintf (text, sizeof text,
-              "node %u is a voter without a replica, so it %s removed and added again", id,
-              is_dry_run ? "would be" : "is");
-    self->remark (self, text);
+    service_remark (self->work->caller,
+                    "node %u is a voter without a replica, so it %s removed and added again", id,
+                    is_dry_run ? "would be" : "is");
     self->was_absent = true;
     const admin_change_t removal = {.kind = ADMIN_CHANGE_REMOVE, .id = id};
     const int rc = is_dry_run ? 0 : s_step (self, &removal, false);
@@ -363,37 +341,35 @@ static int s_give (admin_work_t *work, const dt_group_t *config, const dt_group_
     free (plan);
     return work->undone == 0
                ? 0
-               : service_refuse (work->caller, SERVICE_IN_THE_WAY,
-                                 "node %u cannot take the group: %s", node->id, work->detail);
+               : service_complain (work->caller, SERVICE_IN_THE_WAY,
+                                   "node %u cannot take the group: %s", node->id, work->detail);
 }
 
 // See to it that the right node is at `place`, and that it has a replica if it runs.
 static int s_bring (admin_members_t *self, admin_work_t *work, const dt_group_node_t *place)
 {
-    admin_found_t found;
-    const bool has_listed = admin_work_probe (work, place, &found) && work->group != 0;
+    const admin_found_t found = admin_work_probe (work, place);
     const uint64_t cluster_id = work->caller->limits.cluster_id;
     if (admin_change_has (&self->config.voters, place->id)) {
-        const int rc = found.is_absent ? s_remove_absent (self, place->id, found.was_removed) : 0;
-        return rc != 0 || !found.is_absent || work->is_dry_run
-                   ? rc
-                   : s_give (work, &self->config, place);
+        if (found.absence == ADMIN_ABSENT_NO) {
+            return 0;
+        }
+        const int rc = s_remove_absent (self, place->id, found.absence == ADMIN_ABSENT_REMOVED);
+        return rc != 0 || work->is_dry_run ? rc : s_give (work, &self->config, place);
     }
-    if (found.limits.node_id != 0 &&
-        (found.limits.node_id != place->id || found.limits.cluster_id != cluster_id)) {
+    if (found.node_id != 0 && (found.node_id != place->id || found.cluster_id != cluster_id)) {
         return S_REFUSE (self, SERVICE_IN_THE_WAY,
                          "the node at %s is node %u of cluster %" PRIu64
                          ", not node %u of cluster %" PRIu64 ": nothing was changed",
-                         place->service, found.limits.node_id, found.limits.cluster_id, place->id,
-                         cluster_id);
+                         place->service, found.node_id, found.cluster_id, place->id, cluster_id);
     }
-    if (strcmp (found.state, "leads") == 0 && !admin_change_belongs (&self->config, place->id)) {
+    if (found.state == ADMIN_HOSTED_LEADS && !admin_change_belongs (&self->config, place->id)) {
         return S_REFUSE (self, SERVICE_IN_THE_WAY,
                          "node %u leads a different group with the id %u: nothing was changed",
                          place->id, work->group);
     }
-    return has_listed && !found.state[0] && !work->is_dry_run ? s_give (work, &self->config, place)
-                                                              : 0;
+    const bool lacks_group = found.has_listed && work->group != 0 && !found.has_replica;
+    return lacks_group && !work->is_dry_run ? s_give (work, &self->config, place) : 0;
 }
 
 // The change's addresses then point into `place`. The checks pass if there is no catalog, because
@@ -403,8 +379,8 @@ static int s_prepare_node (admin_members_t *self, admin_change_t *change, dt_gro
     admin_work_t work = *self->work;
     work.group = admin_work_group_id (&work);
     cluster_catalog_t catalog = {0};
-    admin_cluster_call_t call = {.client = work.caller->client, .timeout_ms = work.timeout_ms};
-    const int code = admin_cluster_get (&call, ADMIN_CLUSTER_FRESH, &catalog);
+    const int code = admin_cluster_get (work.caller->client, work.caller->timeout_ms,
+                                        ADMIN_CLUSTER_FRESH, &catalog);
     const int rc = admin_change_belongs (&self->config, change->id)
                        ? 0
                        : s_check_catalog (self, &catalog, work.group, change->id);

@@ -4,20 +4,16 @@
 #define ADMIN_MEMBERS_H
 
 #include "dtkv/service/cluster/admin_change.h"
-#include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_work.h"
 
 // It is large, so allocate it.
 typedef struct admin_members admin_members_t;
 struct admin_members {
     admin_work_t *work;
-    admin_cluster_source_t source; // For looking up the addresses of a new member.
-    bool is_forced;                // As DT_GROUP_FORCE.
-    bool only_prepares;            // A change of voters stays in joint consensus.
+    bool is_forced;     // As DT_GROUP_FORCE.
+    bool only_prepares; // A change of voters stays in joint consensus.
     // `plan` is about to be sent, or would be. May be NULL.
     void (*on_plan) (const admin_members_t *self);
-    // Tell the user something about the node.
-    void (*remark) (const admin_members_t *self, const char *text);
     // Show how far a new member is, or with an empty text, take that back. If this is NULL, nothing
     // waits for a node to catch up, and a change that the group cannot complete by itself fails.
     void (*on_wait) (const char *text);

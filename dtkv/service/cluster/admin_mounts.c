@@ -6,11 +6,12 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/service_retry.h"
 
-enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3, S_CATALOG_WAIT_MS = 1000 };
+enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3, S_CATALOG_WAIT_MS = 1000, S_RETRY_MS = 200 };
 
 void admin_mounts_add (admin_mounts_t *self, dt_bytes_t path, uint32_t group)
 {
@@ -130,6 +131,73 @@ bool admin_mounts_lead_to (service_caller_t *caller, uint32_t group, dt_buffer_t
     return found;
 }
 
+void admin_mounts_tell_unasked (service_caller_t *caller)
+{
+    service_warn (caller,
+                  "note: not every group could be asked for its mount points, so a new one may "
+                  "have been missed; dtctl cluster shows the groups that are down");
+}
+
+typedef struct {
+    uint32_t holder; // 0 if no mount point was found.
+    int code;        // The holder's answer about it.
+    bool is_certain; // Every group has listed its mount points.
+} s_found_t;
+
+// The catalog may still list a mount point that has just been changed or removed.
+static s_found_t s_confirm (service_caller_t *caller, const cluster_mount_t *mount)
+{
+    const dt_call_options_t options = {.group = mount->parent, .timeout_ms = caller->timeout_ms};
+    dt_result_t *result = NULL;
+    dt_bytes_t path;
+    uint32_t group;
+    const int code = dt_client_get (caller->client, dt_bytes (mount->path, mount->path_bytes),
+                                    &options, &result);
+    const bool is_gone = code == DT_MOVED
+                             ? dt_result_moved (result, &path, &group) && group != mount->group
+                             : code == DT_SUCCESS || code == DT_NOT_FOUND;
+    dt_result_free (&result);
+    return (s_found_t){.holder = is_gone ? 0 : mount->parent, .code = code};
+}
+
+static s_found_t s_find (service_caller_t *caller, uint32_t group, dt_bytes_t top,
+                         dt_buffer_t *path)
+{
+    admin_cluster_source_t source = caller->cluster;
+    source.flags = ADMIN_CLUSTER_ALL_MOUNTS;
+    admin_cluster_t view = {0};
+    s_found_t found = {0};
+    (void) admin_cluster_view (&view, &source); // After a failure the view is empty.
+    for (size_t i = 0; found.holder == 0 && i < view.catalog.mounts_count; i++) {
+        const cluster_mount_t *mount = &view.catalog.mounts[i];
+        dt_buffer_clear (path);
+        dt_buffer_append (path, mount->path, mount->path_bytes);
+        if (mount->group == group &&
+            (top.bytes == 0 || dtkv_path_is_below (path->data, path->bytes, top.data, top.bytes))) {
+            found = s_confirm (caller, mount);
+        }
+    }
+    found.is_certain = found.holder != 0 || (view.knows_mounts && view.is_complete);
+    admin_cluster_deinit (&view);
+    return found;
+}
+
+// An unknown holder has either all its nodes down or has just been removed. In the second case the
+// catalog soon drops its mount points.
+uint32_t admin_mounts_find (service_caller_t *caller, uint32_t group, dt_bytes_t top,
+                            dt_buffer_t *path)
+{
+    const service_retry_t retry = service_retry (caller->timeout_ms, S_RETRY_MS, NULL);
+    s_found_t found = s_find (caller, group, top, path);
+    while (found.holder != 0 && found.code == DT_UNKNOWN_GROUP && service_retry_wait (&retry)) {
+        found = s_find (caller, group, top, path);
+    }
+    if (!found.is_certain) {
+        admin_mounts_tell_unasked (caller);
+    }
+    return found.holder;
+}
+
 uint32_t admin_mounts_group_of (dt_client_t *client, dt_bytes_t path,
                                 const dt_call_options_t *options)
 {
@@ -142,8 +210,8 @@ uint32_t admin_mounts_group_of (dt_client_t *client, dt_bytes_t path,
 
 void admin_mounts_update_catalog (dt_client_t *client)
 {
-    admin_cluster_call_t call = {.client = client, .timeout_ms = S_CATALOG_WAIT_MS};
     cluster_catalog_t catalog = {0};
-    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS, &catalog);
+    (void) admin_cluster_get (client, S_CATALOG_WAIT_MS, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS,
+                              &catalog);
     cluster_catalog_deinit (&catalog);
 }

@@ -32,6 +32,15 @@ bool admin_mounts_tell_moves (const admin_mounts_t *self, service_caller_t *call
 // needs no quorum, and passes over groups that do not answer.
 bool admin_mounts_lead_to (service_caller_t *caller, uint32_t group, dt_buffer_t *path);
 
+// Look in the trees of all groups for a mount point that leads to `group`, at or below `top`. Returns
+// the group that holds it, and sets `path` to its path. Returns 0 if none is found, with a note if some
+// group does not answer.
+uint32_t admin_mounts_find (service_caller_t *caller, uint32_t group, dt_bytes_t top,
+                            dt_buffer_t *path);
+
+// Give that note.
+void admin_mounts_tell_unasked (service_caller_t *caller);
+
 // The group in which a path lives, or one above it if the principal may not read the path. 0: it is the
 // client's own group, or is not known.
 uint32_t admin_mounts_group_of (dt_client_t *client, dt_bytes_t path,

@@ -5,13 +5,17 @@
 
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/cluster/admin_replicas.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {
     S_RETRY_MS = 100,
     S_HOPS_MAX = 64,
+    S_IDS_TRIED_MAX = 1000,
     // New ids follow the highest one up to this, far from the reserved ones.
     S_ID_COUNTED_MAX = 1000000000,
 };
@@ -102,7 +106,7 @@ static int s_send (admin_move_t *self, dt_admin_t operation)
 static int s_read_catalog (admin_reconciler_t *reconciler)
 {
     const cluster_catalog_t *catalog = &reconciler->catalog;
-    int code = admin_cluster_get (&reconciler->call, ADMIN_CLUSTER_LOCAL, &reconciler->catalog);
+    int code = admin_cluster_get_at (&reconciler->link, ADMIN_CLUSTER_LOCAL, &reconciler->catalog);
     if (code == DT_SUCCESS && catalog->generation == 0 && catalog->nodes_count <= 1) {
         return DT_UNKNOWN_OPERATION;
     }
@@ -175,8 +179,11 @@ static int s_descend (admin_move_t *self, uint32_t start)
     return DT_MOVED;
 }
 
-int admin_move_locate (admin_move_t *self, uint32_t root)
+int admin_move_locate (admin_move_t *self)
 {
+    admin_work_t work = {.caller = self->reconciler.caller,
+                         .group = self->reconciler.caller->group};
+    const uint32_t root = admin_work_group_id (&work);
     if (root == 0) {
         return service_complain (
             self->reconciler.caller, DT_NOT_READY,
@@ -211,12 +218,11 @@ int admin_move_cancel (admin_move_t *self)
         const int unseen = s_need_catalog (self);
         return unseen ? unseen : rc;
     }
-    if (self->is_dry_run) {
+    if (self->reconciler.is_dry_run) {
         return 0;
     }
-    return move->id == 0
-               ? s_send (self, DT_ADMIN_SUBTREE_CANCEL)
-               : admin_reconciler_fail (reconciler, admin_reconciler_cancel (reconciler, move));
+    return move->id == 0 ? s_send (self, DT_ADMIN_SUBTREE_CANCEL)
+                         : admin_reconciler_cancel (reconciler, move);
 }
 
 int admin_move_resume (const admin_move_t *self)
@@ -261,10 +267,9 @@ static bool s_is_left_behind (const cluster_subtree_t *subtree, const cluster_mo
                                (const uint8_t *) subtree->path, subtree->path_bytes);
 }
 
-int admin_move_choose_target (admin_move_t *self, const admin_cluster_t *view)
+static int s_choose_target (admin_move_t *self, const cluster_catalog_t *catalog)
 {
     service_caller_t *caller = self->reconciler.caller;
-    const cluster_catalog_t *catalog = &view->catalog;
     cluster_subtree_t *subtree = &self->plan.goal.subtree;
     for (size_t i = 0; i < catalog->mounts_count; i++) {
         const cluster_mount_t *mount = &catalog->mounts[i];
@@ -293,6 +298,18 @@ int admin_move_choose_target (admin_move_t *self, const admin_cluster_t *view)
     return stays ? 0 : s_need_catalog (self);
 }
 
+int admin_move_choose_target (admin_move_t *self)
+{
+    admin_cluster_t view = {0};
+    int rc = admin_cluster_see (&view, self->reconciler.caller, ADMIN_CLUSTER_ALL_MOUNTS);
+    rc = rc ? rc : s_choose_target (self, &view.catalog);
+    if (rc == 0 && !(view.knows_mounts && view.is_complete)) {
+        admin_mounts_tell_unasked (self->reconciler.caller);
+    }
+    admin_cluster_deinit (&view);
+    return rc;
+}
+
 // Whether the subtree is all that is mounted on its group. That is the outcome of an earlier run.
 static bool s_is_alone (const cluster_catalog_t *catalog, const cluster_subtree_t *subtree)
 {
@@ -311,14 +328,8 @@ static bool s_is_limit (const char *name)
            strcmp (name, "depth-max") == 0 || strcmp (name, "batch-items-max") == 0;
 }
 
-bool admin_move_plan_target (const admin_move_t *self, const cluster_catalog_t *catalog,
-                             const dt_group_t *source, const dt_node_ids_t *voters,
-                             dt_group_plan_t *plan)
+static void s_plan_settings (const dt_group_t *source, bool keeps_voters, dt_group_plan_t *plan)
 {
-    bool keeps_voters = voters->count == source->voters.count;
-    for (uint32_t i = 0; i < voters->count; i++) {
-        keeps_voters &= admin_change_has (&source->voters, voters->ids[i]);
-    }
     plan->settings[plan->settings_count++] =
         (dt_group_setting_t){"machine", dt_group_machine ("tree"), true};
     for (uint32_t i = 0; i < source->settings_count; i++) {
@@ -331,10 +342,10 @@ bool admin_move_plan_target (const admin_move_t *self, const cluster_catalog_t *
             plan->settings[plan->settings_count++] = setting;
         }
     }
-    return !keeps_voters || !s_is_alone (catalog, &self->plan.goal.subtree);
 }
 
-uint32_t admin_move_next_id (const cluster_catalog_t *catalog, uint32_t tried)
+// The id to try for a new group after `tried`, which is 0 at first.
+static uint32_t s_next_id (const cluster_catalog_t *catalog, uint32_t tried)
 {
     uint32_t id = tried;
     for (size_t i = 0; i < catalog->groups_count && catalog->groups[i].id <= S_ID_COUNTED_MAX;
@@ -347,6 +358,78 @@ uint32_t admin_move_next_id (const cluster_catalog_t *catalog, uint32_t tried)
     return id;
 }
 
+// The result of the work is the move, so the new group's replicas are only remarked on.
+static void s_remark (service_caller_t *caller, uint32_t group, uint32_t node, const char *state,
+                      const char *detail)
+{
+    service_remark (caller, "group %-6" PRIu32 " node %-4" PRIu32 " %s%s%s", group, node, state,
+                    *detail ? ": " : "", detail);
+}
+
+static int s_create_target (admin_move_t *self, admin_roster_t *roster, const dt_group_t *source,
+                            const admin_cluster_t *view)
+{
+    admin_work_t *work = &roster->work;
+    cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    if (!view->is_complete) {
+        admin_alarms_tell_gaps (work->caller, view);
+        return service_complain (
+            work->caller, SERVICE_UNSTEADY,
+            "move-subtree: no unused id can be chosen, because not all groups are known. Create "
+            "the group with dtctl group add, and give its id to --to");
+    }
+    roster->voters = self->voters.count > 0 ? self->voters : source->voters;
+    const bool keeps_voters = admin_change_equal (&roster->voters, &source->voters);
+    if (keeps_voters && s_is_alone (&view->catalog, subtree)) {
+        return 0;
+    }
+    dt_group_plan_t plan = {0};
+    s_plan_settings (source, keeps_voters, &plan);
+    // Only the nodes remember the ids of removed groups. If all attempts fail, the creation says why.
+    int tried = 0;
+    do {
+        work->group = s_next_id (&view->catalog, work->group);
+    } while (++tried < S_IDS_TRIED_MAX && admin_replicas_were_removed (roster, &plan));
+    subtree->target = work->group;
+    const int rc = admin_replicas_create (roster, &plan);
+    if (rc != 0 && plan.flags == 0 && !work->is_denied) {
+        service_warn (work->caller,
+                      "move-subtree: the move has not begun, and group %" PRIu32
+                      " may exist on some nodes. "
+                      "Remove it with dtctl group rm %" PRIu32 " before you try again",
+                      work->group, work->group);
+    }
+    return rc;
+}
+
+int admin_move_make_target (admin_move_t *self)
+{
+    service_caller_t *caller = self->reconciler.caller;
+    cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    admin_roster_t roster = {
+        .work = {.caller = caller, .is_dry_run = self->reconciler.is_dry_run, .show = s_remark}};
+    dt_group_t source;
+    dt_result_t *result = NULL;
+    subtree->target = subtree->source;
+    const int code =
+        admin_read_config (caller->client, s_options (self, subtree->source), &source, &result);
+    if (code != DT_SUCCESS) {
+        return admin_work_finish (&roster.work, "move-subtree", code, &result);
+    }
+    admin_roster_add_members (&roster, &source);
+    const uint32_t unknown = admin_roster_look_up (&roster, &self->voters);
+    admin_cluster_t view = {0};
+    int rc = unknown
+                 ? service_complain (caller, SERVICE_BAD_RANGE,
+                                     "node %" PRIu32 " is not known; dtctl node ls lists the nodes",
+                                     unknown)
+                 : admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    rc = rc ? rc : s_create_target (self, &roster, &source, &view);
+    admin_cluster_deinit (&view);
+    admin_roster_deinit (&roster);
+    return rc;
+}
+
 // A real move waits by itself for a group that is busy. A dry run cannot say what would happen then.
 static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_check_t *check)
 {
@@ -354,21 +437,21 @@ static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_c
     int code;
     do {
         code = s_ask_check (self, group, &self->plan.goal.subtree, check);
-    } while (code == DT_CHANGE_BUSY && self->is_dry_run && service_retry_wait (&retry));
+    } while (code == DT_CHANGE_BUSY && self->reconciler.is_dry_run && service_retry_wait (&retry));
     if (code == DT_UNKNOWN_GROUP) {
         return service_complain (self->reconciler.caller, DT_NOT_FOUND,
                                  "move-subtree: there is no group %" PRIu32
                                  "; create it with dtctl group add, or give --to new",
                                  group);
     }
-    return code == DT_CHANGE_BUSY && !self->is_dry_run ? 0 : s_fail (self, code);
+    return code == DT_CHANGE_BUSY && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
 }
 
 static int s_check (admin_move_t *self)
 {
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
     int rc = s_check_group (self, subtree->source, &self->check);
-    if (rc != 0 || (self->destination == ADMIN_MOVE_TO_NEW && self->is_dry_run)) {
+    if (rc != 0 || (self->destination == ADMIN_MOVE_TO_NEW && self->reconciler.is_dry_run)) {
         return rc;
     }
     rc = s_check_group (self, subtree->target, &self->room);
@@ -390,7 +473,7 @@ static int s_submit (admin_move_t *self)
     admin_reconciler_t *reconciler = &self->reconciler;
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
     // The reconciler refuses a plan for a group that no node has reported to it yet.
-    const service_retry_t retry = service_retry (reconciler->call.timeout_ms, S_RETRY_MS, NULL);
+    const service_retry_t retry = service_retry (reconciler->caller->timeout_ms, S_RETRY_MS, NULL);
     bool waits = true;
     while (waits && !(cluster_catalog_group (&reconciler->catalog, subtree->source) &&
                       cluster_catalog_group (&reconciler->catalog, subtree->target))) {
@@ -398,11 +481,10 @@ static int s_submit (admin_move_t *self)
                 service_retry_wait (&retry);
     }
     admin_cluster_proposal_t proposal = {0};
-    reconciler->call.is_dry_run = self->is_dry_run;
-    const int code = admin_reconciler_submit (reconciler, &self->plan.goal, &proposal);
-    self->plan = code == DT_SUCCESS ? proposal.plan : self->plan;
+    const int rc = admin_reconciler_submit (reconciler, &self->plan.goal, &proposal);
+    self->plan = rc == 0 ? proposal.plan : self->plan;
     free (proposal.steps);
-    return admin_reconciler_fail (reconciler, code);
+    return rc;
 }
 
 int admin_move_start (admin_move_t *self)
@@ -415,9 +497,10 @@ int admin_move_start (admin_move_t *self)
     service_warn (self->reconciler.caller, "warning:%.*s", (int) self->warning.bytes,
                   (const char *) self->warning.data);
     if (self->catalog_code == DT_SUCCESS) {
-        const bool lacks_target = self->is_dry_run && self->destination == ADMIN_MOVE_TO_NEW;
+        const bool lacks_target =
+            self->reconciler.is_dry_run && self->destination == ADMIN_MOVE_TO_NEW;
         return lacks_target ? 0 : s_submit (self);
     }
     self->plan.token = admin_reconciler_token ();
-    return self->is_dry_run ? 0 : s_send (self, DT_ADMIN_SUBTREE_MOVE);
+    return self->reconciler.is_dry_run ? 0 : s_send (self, DT_ADMIN_SUBTREE_MOVE);
 }

@@ -10,7 +10,6 @@
 #ifndef ADMIN_MOVE_H
 #define ADMIN_MOVE_H
 
-#include "dtkv/client/dt_client_group.h"
 #include "dtkv/service/cluster/admin_reconciler.h"
 #include "dtkv/service/cluster/admin_subtree.h"
 
@@ -23,7 +22,6 @@ typedef struct {
     admin_move_to_t destination;
     uint32_t group;       // With ADMIN_MOVE_TO_GROUP, the target.
     dt_node_ids_t voters; // With ADMIN_MOVE_TO_NEW, those that the user has named.
-    bool is_dry_run;
 
     cluster_plan_t plan;            // Its state is 0 until the move exists.
     int catalog_code;               // Of reading the catalog. DT_UNKNOWN_OPERATION: there is none.
@@ -38,9 +36,9 @@ void admin_move_deinit (admin_move_t *self);
 // Read the catalog. If a plan moves the path, take it and return true.
 bool admin_move_find_plan (admin_move_t *self);
 
-// Follow the mount points from the group of the root, which is 0 if it does not answer, and set the
-// source and the holder. If the subtree is moving, also set the target, the token and the state.
-int admin_move_locate (admin_move_t *self, uint32_t root);
+// Follow the mount points from the group of the root, and set the source and the holder. If the subtree
+// is moving, also set the target, the token and the state.
+int admin_move_locate (admin_move_t *self);
 
 // Cancel the move, unless this is a dry run.
 int admin_move_cancel (admin_move_t *self);
@@ -49,18 +47,13 @@ int admin_move_cancel (admin_move_t *self);
 int admin_move_resume (const admin_move_t *self);
 
 // Set the target, unless a new group is asked for. It is the source if the subtree is already there.
-// A move changes only the mount point of the holder. So it is refused if the view has any other mount
-// point that leads into the subtree, or if it would add a part of another tree to the first group's.
-int admin_move_choose_target (admin_move_t *self, const admin_cluster_t *view);
+// A move changes only the mount point of the holder. So it is refused if any other mount point
+// leads into the subtree, or if it would add a part of another tree to the first group's.
+int admin_move_choose_target (admin_move_t *self);
 
-// Add the settings for a new target with these voters to `plan`. Returns false if none is needed,
-// because the subtree already has a group to itself on those voters.
-bool admin_move_plan_target (const admin_move_t *self, const cluster_catalog_t *catalog,
-                             const dt_group_t *source, const dt_node_ids_t *voters,
-                             dt_group_plan_t *plan);
-
-// The id to try for a new group after `tried`, which is 0 at first.
-uint32_t admin_move_next_id (const cluster_catalog_t *catalog, uint32_t tried);
+// For ADMIN_MOVE_TO_NEW: make a new group the target, and create it unless this is a dry run. The target
+// is the source if the subtree already has a group to itself on those voters.
+int admin_move_make_target (admin_move_t *self);
 
 // Check both groups, warn of the consequences, and start the move unless this is a dry run.
 int admin_move_start (admin_move_t *self);

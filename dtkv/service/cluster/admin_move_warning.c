@@ -5,6 +5,7 @@
 #include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/service/cluster/admin_change.h"
+#include "dtkv/service/cluster/admin_group.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_node.h"
 
@@ -13,7 +14,7 @@ enum { S_KEY_MEMORY = 128 }; // About what a node needs for a key, beside its na
 // Append a warning about the feature level of a group, unless the level is known to be high enough.
 static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
 {
-    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_BRIEF_MS};
+    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_ASK_MS};
     admin_node_t state = {0};
     dt_result_t *result = NULL;
     if (dt_client_status (self->reconciler.caller->client, &options, &result) == DT_SUCCESS) {
@@ -62,25 +63,16 @@ static void s_warn_of_sessions (const admin_move_t *self, dt_buffer_t *warning)
 
 static void s_warn_of_read_only (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
 {
-    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_BRIEF_MS};
+    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_ASK_MS};
     dt_group_t config;
-    dt_result_t *result = NULL;
-    const bool is_read =
-        dt_client_group_get (self->reconciler.caller->client, &options, &result) == DT_SUCCESS &&
-        dt_result_group (result, &config);
-    bool is_read_only = false;
-    for (uint32_t i = 0; is_read && i < config.settings_count; i++) {
-        is_read_only |=
-            strcmp (config.settings[i].name, "read-only") == 0 && config.settings[i].value;
-    }
-    if (is_read_only) {
+    if (admin_read_config (self->reconciler.caller->client, options, &config, NULL) == DT_SUCCESS &&
+        admin_group_is_read_only (&config)) {
         dt_buffer_printf (warning,
                           " Group %" PRIu32
                           " is read-only, so the move cannot proceed until you run "
                           "dtctl group set %" PRIu32 " read-only=default.",
                           group, group);
     }
-    dt_result_free (&result);
 }
 
 static void s_warn_of_quota (const admin_move_t *self, dt_buffer_t *warning)

@@ -1,30 +1,8 @@
 #include "dtkv/service/cluster/admin_moved.h"
 
-#include <pthread.h>
+#include "dtkv/service/cluster/admin_cluster.h"
 
-#include "dtkv/client/dt_client_group.h"
-#include "dtkv/service/cluster/admin_subtree.h"
-
-enum { S_ROUND_MAX = 32 }; // Each old address costs a second, so they are tried together.
-
-typedef struct {
-    service_caller_t *caller;
-    const cluster_node_t *node;
-    pthread_t thread;
-    bool has_moved;
-} s_question_t;
-
-static void *s_ask (void *argument)
-{
-    s_question_t *question = argument;
-    service_caller_t *caller = question->caller;
-    dt_client_t *client = caller->open (caller, question->node->service);
-    dt_limits_t limits;
-    question->has_moved = !client || dt_client_limits (client, &limits) != DT_SUCCESS ||
-                          limits.node_id != question->node->id;
-    caller->close (caller, client);
-    return NULL;
-}
+enum { S_CONNECT_MS = 1000 }; // Each old address costs this much, so they are tried together.
 
 static bool s_lacks_leader (const cluster_catalog_t *catalog, uint32_t node_id)
 {
@@ -38,27 +16,27 @@ static bool s_lacks_leader (const cluster_catalog_t *catalog, uint32_t node_id)
 
 cluster_ids_t admin_moved_tell (service_caller_t *caller, const cluster_catalog_t *surveyed)
 {
-    cluster_ids_t moved = {0};
-    service_ids_t named = {0};
-    for (size_t next = 0; next < surveyed->nodes_count;) {
-        s_question_t questions[S_ROUND_MAX];
-        size_t count = 0;
-        while (next < surveyed->nodes_count && count < S_ROUND_MAX) {
-            const cluster_node_t *node = &surveyed->nodes[next++];
-            s_question_t *question = &questions[count];
-            *question = (s_question_t){.caller = caller, .node = node};
-            if (node->is_up && node->service[0] && s_lacks_leader (surveyed, node->id)) {
-                count += pthread_create (&question->thread, NULL, s_ask, question) == 0;
-            }
-        }
-        for (size_t i = 0; i < count; i++) {
-            pthread_join (questions[i].thread, NULL);
-            if (questions[i].has_moved) {
-                (void) cluster_ids_add (&moved, questions[i].node->id);
-                service_ids_add (&named, questions[i].node->id);
-            }
+    admin_cluster_source_t source = caller->cluster;
+    source.flags = ADMIN_CLUSTER_BRIEF;
+    source.timeout_ms = S_CONNECT_MS;
+    admin_probes_t probes = {0};
+    for (size_t i = 0; i < surveyed->nodes_count; i++) {
+        const cluster_node_t *node = &surveyed->nodes[i];
+        if (node->is_up && node->service[0] && s_lacks_leader (surveyed, node->id)) {
+            admin_probes_add (&probes, node->id, dt_text (node->service));
         }
     }
+    admin_probes_ask (&probes, &source);
+    cluster_ids_t moved = {0};
+    service_ids_t named = {0};
+    for (size_t i = 0; i < probes.count; i++) {
+        const admin_probe_t *probe = &probes.items[i];
+        if (!probe->is_reached || probe->node.id != probe->expected_id) {
+            (void) cluster_ids_add (&moved, probe->expected_id);
+            service_ids_add (&named, probe->expected_id);
+        }
+    }
+    admin_probes_deinit (&probes);
     if (named.count > 0) {
         service_warn (caller,
                       "%s answered, but not at the address%s that the cluster has on record. If "
@@ -73,21 +51,19 @@ cluster_ids_t admin_moved_tell (service_caller_t *caller, const cluster_catalog_
 // A node that has lost its disk may have founded the group again, but not with the recorded directory.
 static bool s_runs_replica (service_caller_t *caller, const cluster_node_t *node, uint32_t group)
 {
-    dt_client_t *client = caller->open (caller, node->service);
-    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_BRIEF_MS};
-    dt_result_t *result = NULL;
+    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_ASK_MS};
+    admin_link_t link;
     dt_group_t config;
-    const bool is_read = client &&
-                         dt_client_admin (client, DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), &options,
-                                          &result) == DT_SUCCESS &&
-                         result->node_id == node->id && dt_result_group (result, &config);
+    const bool is_read =
+        admin_link_try (&link, &caller->cluster, node->service) &&
+        admin_link_ask (&link, DT_ADMIN_CONFIG_GET, dt_bytes (NULL, 0), options) == DT_SUCCESS &&
+        link.result.node_id == node->id && dt_result_group (&link.result, &config);
     bool runs = false;
     for (uint32_t i = 0; is_read && i < config.members_count; i++) {
         const dt_group_node_t *member = &config.members[i];
         runs |= member->id == node->id && member->directory == node->directory_id;
     }
-    dt_result_free (&result);
-    caller->close (caller, client);
+    admin_link_close (&link);
     return runs;
 }
 

@@ -13,9 +13,15 @@ bool admin_says (dt_bytes_t text, const char *expected)
     return text.bytes == strlen (expected) && memcmp (text.data, expected, text.bytes) == 0;
 }
 
+void admin_take_text (char *place, size_t room, dt_bytes_t text)
+{
+    snprintf (place, room, "%.*s", (int) text.bytes, text.bytes ? (const char *) text.data : "");
+}
+
 admin_hosted_t admin_node_hosted (dt_bytes_t state)
 {
     static const char *const names[] = {
+        [ADMIN_HOSTED_FAILED] = "has failed",
         [ADMIN_HOSTED_STARTS] = "starts",
         [ADMIN_HOSTED_LEADS] = "leads",
         [ADMIN_HOSTED_FOLLOWS] = "follows",
@@ -80,7 +86,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };
     char name[32];
-    snprintf (name, sizeof name, "%.*s", (int) item->name.bytes, (const char *) item->name.data);
+    admin_take_text (name, sizeof name, item->name);
     self->started_plain |= strcmp (name, "plain_peers") == 0;
     self->has_index_offset |= strcmp (name, "index_offset") == 0;
     self->is_tree |= strcmp (name, "nodes") == 0; // Only a tree counts its keys.
@@ -96,8 +102,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     }
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         if (item->kind == DT_STATUS_TEXT && strcmp (name, texts[i].name) == 0) {
-            snprintf (texts[i].place, texts[i].room, "%.*s", (int) item->text.bytes,
-                      (const char *) item->text.data);
+            admin_take_text (texts[i].place, texts[i].room, item->text);
         }
     }
 }
@@ -147,6 +152,19 @@ static void s_blame_clocks (admin_node_t *nodes, uint32_t count)
             }
         }
     }
+}
+
+bool admin_states_differ (const admin_state_t *states, size_t count, size_t node)
+{
+    size_t agree = 0;
+    size_t differ = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (states[i].index == states[node].index) {
+            agree += states[i].digest == states[node].digest;
+            differ += states[i].digest != states[node].digest;
+        }
+    }
+    return states[node].index > 0 && differ >= agree;
 }
 
 void admin_nodes_compare (admin_node_t *nodes, uint32_t count)

@@ -4,11 +4,11 @@
 #define ADMIN_NODE_H
 
 #include "dtkv/client/dt_client.h"
-#include "dtkv/service/cluster/admin_states.h"
 
 // The state of a replica, which group_list gives as a text.
 typedef enum {
-    ADMIN_HOSTED_OTHER, // Such as "has failed".
+    ADMIN_HOSTED_OTHER, // This version does not know the text.
+    ADMIN_HOSTED_FAILED,
     ADMIN_HOSTED_STARTS,
     ADMIN_HOSTED_LEADS,
     ADMIN_HOSTED_FOLLOWS,
@@ -22,6 +22,19 @@ admin_hosted_t admin_node_hosted (dt_bytes_t state);
 
 // Whether a text in a reply is exactly this one.
 bool admin_says (dt_bytes_t text, const char *expected);
+
+// Copy such a text, or as much of it as fits.
+void admin_take_text (char *place, size_t room, dt_bytes_t text);
+
+// What a node's state was after an entry. Equal entries, equal digests.
+typedef struct {
+    uint64_t index; // 0: it does not say
+    uint64_t digest;
+} admin_state_t;
+
+// Whether a node differs from at least as many as it agrees with, itself among these. Nodes that
+// tell of another entry say nothing about it.
+bool admin_states_differ (const admin_state_t *states, size_t count, size_t node);
 
 // A zeroed one has not answered.
 typedef struct {

@@ -11,6 +11,7 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/service_ids.h"
 #include "dtkv/service/service_retry.h"
 
@@ -20,7 +21,6 @@ enum {
     // How long to wait for the usage of mounted groups, which is exchanged four times a second.
     MOUNTED_WAIT_MS = 600,
     MOUNTED_POLL_MS = 50,
-    MOUNTED_ASK_MS = 2000,
 };
 
 // A subtree, and the group to ask about it.
@@ -246,10 +246,9 @@ static bool s_is_below (const admin_mount_t *mount, dt_bytes_t path)
            dtkv_path_is_below (mount->path.data, mount->path.bytes, path.data, path.bytes);
 }
 
-static bool s_lacks_level (service_caller_t *caller, admin_quotas_level_fn *level_of,
-                           uint32_t group)
+static bool s_lacks_level (service_caller_t *caller, uint32_t group)
 {
-    const uint32_t level = level_of (caller, group);
+    const uint32_t level = admin_level_of_group (&caller->cluster, group);
     if (level == 0) {
         service_warn (caller,
                       "note: group %" PRIu32 " did not report its feature level, so quotas may "
@@ -261,8 +260,8 @@ static bool s_lacks_level (service_caller_t *caller, admin_quotas_level_fn *leve
 
 // Name the mounted groups that a quota leaves out. A quota in a group that
 // lacks the level works as it did in 0.2.0, so that is not a failure.
-static int s_tell_uncounted (service_caller_t *caller, admin_quotas_level_fn *level_of,
-                             const admin_quotas_t *found, const admin_quota_row_t *row)
+static int s_tell_uncounted (service_caller_t *caller, const admin_quotas_t *found,
+                             const admin_quota_row_t *row)
 {
     const dt_bytes_t path = row->quota.path.bytes ? row->quota.path : dt_bytes (".", 1);
     service_ids_t mounted = {0};
@@ -273,9 +272,9 @@ static int s_tell_uncounted (service_caller_t *caller, admin_quotas_level_fn *le
         if (mount->group == row->group || !s_is_below (mount, row->quota.path)) {
             continue;
         }
-        stops = mounted.count == 0 ? s_lacks_level (caller, level_of, row->group) : stops;
+        stops = mounted.count == 0 ? s_lacks_level (caller, row->group) : stops;
         service_ids_add (&mounted, mount->group);
-        if (!stops && s_lacks_level (caller, level_of, mount->group)) {
+        if (!stops && s_lacks_level (caller, mount->group)) {
             rc = service_complain (
                 caller, DT_UNKNOWN_OPERATION,
                 "the quota on %.*s does not cover group %" PRIu32 ", which is mounted "
@@ -297,14 +296,14 @@ static int s_tell_uncounted (service_caller_t *caller, admin_quotas_level_fn *le
 }
 
 int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
-                       const admin_quotas_query_t *query, admin_quotas_level_fn *level_of)
+                       const admin_quotas_query_t *query)
 {
     int rc = admin_quotas_collect (self, query);
     if (rc == 0) {
         s_note_quotas_above (caller, query->path);
     }
     for (size_t i = 0; i < self->count; i++) {
-        const int uncounted = s_tell_uncounted (caller, level_of, self, &self->rows[i]);
+        const int uncounted = s_tell_uncounted (caller, self, &self->rows[i]);
         rc = rc ? rc : uncounted;
     }
     return rc;
@@ -377,7 +376,7 @@ static int s_await_mounted (admin_quotas_t *self, service_caller_t *caller,
 }
 
 int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quotas_query_t query,
-                      const protocol_quota_t *limits, admin_quotas_level_fn *level_of)
+                      const protocol_quota_t *limits)
 {
     query.rows_max = 1;
     query.skips_mounted = true;
@@ -396,10 +395,9 @@ int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quot
         query.skips_mounted = false;
         query.on_failure = NULL;
         query.options.read_mode = DT_READ_STALE;
-        query.options.timeout_ms =
-            caller->timeout_ms < MOUNTED_ASK_MS ? caller->timeout_ms : MOUNTED_ASK_MS;
+        query.options.timeout_ms = admin_link_brief_ms (&caller->cluster);
         (void) admin_quotas_collect (&below, &query);
-        rc = s_tell_uncounted (caller, level_of, &below, self->rows);
+        rc = s_tell_uncounted (caller, &below, self->rows);
         admin_quotas_deinit (&below);
     }
     return rc;

@@ -53,17 +53,14 @@ int admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *quer
 // Free the rows, and leave `self` empty.
 void admin_quotas_deinit (admin_quotas_t *self);
 
-// The feature level of a group, or 0 if it is not known.
-typedef uint32_t (admin_quotas_level_fn) (service_caller_t *caller, uint32_t group);
-
 // Collect, and name the full quotas above the path and the mounted groups that a quota does not cover.
 int admin_quotas_show (admin_quotas_t *self, service_caller_t *caller,
-                       const admin_quotas_query_t *query, admin_quotas_level_fn *level_of);
+                       const admin_quotas_query_t *query);
 
 // Set the quota on the query's path, and name the mounted groups that it does not cover. If it has been
 // set and read back, it is the first row of `self`. Otherwise `self` is empty.
 int admin_quotas_set (admin_quotas_t *self, service_caller_t *caller, admin_quotas_query_t query,
-                      const protocol_quota_t *limits, admin_quotas_level_fn *level_of);
+                      const protocol_quota_t *limits);
 
 // `name` is the path as the user has written it.
 int admin_quotas_remove (service_caller_t *caller, dt_bytes_t path, const char *name);

@@ -7,16 +7,14 @@
 #define ADMIN_RECONCILER_H
 
 #include "dtkv/service/cluster/admin_cluster.h"
-#include "dtkv/service/service_caller.h"
 
-// Start with the first four fields set, and the others zero.
+// Start with the first two fields set, `link` from admin_link_home, and the others zero.
 typedef struct {
     service_caller_t *caller;
-    const char *endpoints;     // Borrowed. Those of the caller's client.
     char action[64];           // What the caller is doing, for complaints.
-    admin_cluster_call_t call; // Its client is the caller's, or `own`.
+    admin_link_t link;         // To the node that is asked now.
+    bool is_dry_run;           // For the requests that have a dry run.
     cluster_catalog_t catalog; // The latest whole catalog that a node has sent.
-    dt_client_t *own;          // Owned. It is connected to another node than the caller's client.
     uint32_t admitted;         // A node that may be asked although the catalog calls it new.
     size_t turns;              // How often the caller has turned to another node.
 } admin_reconciler_t;
@@ -30,22 +28,37 @@ int admin_reconciler_read (admin_reconciler_t *self, uint32_t flags);
 // Pause briefly, and use the next node for further calls if it answers.
 void admin_reconciler_turn (admin_reconciler_t *self);
 
-// Make a request that is safe to repeat, until it is answered for good or the caller's timeout has
-// passed. Returns a code, which is DT_OUTCOME_UNKNOWN if an attempt may have taken effect.
-typedef int (admin_reconciler_request_fn) (admin_cluster_call_t *call, void *context);
-int admin_reconciler_ask (admin_reconciler_t *self, admin_reconciler_request_fn *request,
-                          void *context);
+// The answer to plan_submit.
+typedef struct {
+    cluster_plan_t plan;   // Its id is 0 in a dry run.
+    cluster_step_t *steps; // The caller frees this. There may be fewer than plan.steps_total.
+    size_t steps_count;
+    char warning[CLUSTER_TEXT_BYTES];
+} admin_cluster_proposal_t;
 
-// The same for plan_submit, with a new token.
+// These send plan_submit, plan_cancel or cluster_set until it is answered for good or time is up, and
+// report a failure. Outputs are set only on success.
 int admin_reconciler_submit (admin_reconciler_t *self, const cluster_goal_t *goal,
                              admin_cluster_proposal_t *proposal);
-
-// The same for plan_cancel. *plan is brought up to date.
 int admin_reconciler_cancel (admin_reconciler_t *self, cluster_plan_t *plan);
+
+typedef struct {
+    const char *name;
+    const char *value; // NULL restores the default.
+} admin_cluster_setting_t;
+
+// This one has no dry run.
+int admin_reconciler_set (admin_reconciler_t *self, const admin_cluster_setting_t *settings,
+                          size_t count);
 
 // Bring *plan up to date. A plan with the id 0 stands for a move that only its source knows, by the
 // plan's token. Returns a code, which is DT_NOT_FOUND if the plan is gone for good.
 int admin_reconciler_poll (admin_reconciler_t *self, cluster_plan_t *plan);
+
+// Found a new catalog on the nodes that are left, or only find out which those are. It is refused if
+// the caller can reach a reconciler, or a node that would be left out. A failure is reported.
+int admin_reconciler_rebuild (admin_reconciler_t *self, uint32_t *generation,
+                              cluster_ids_t *voters);
 
 // A token for a new plan or move. It is never 0.
 uint64_t admin_reconciler_token (void);

@@ -2,39 +2,66 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/service/cluster/admin_change.h"
-#include "dtkv/service/cluster/admin_cluster.h"
+#include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/cluster/admin_subtree.h"
 
 enum { POLL_MS = 100, SET_RETRY_MS = 50 };
 
-static bool s_is_member (const admin_replicas_t *self, uint32_t id)
+static bool s_is_wanted (const admin_roster_t *self, uint32_t id)
 {
-    return admin_change_has (&self->voters, id) || admin_change_has (&self->observers, id);
-}
-
-static bool s_is_wanted (const admin_replicas_t *self, uint32_t id)
-{
-    return s_is_member (self, id) || admin_change_has (&self->waiting, id);
+    return admin_roster_is_member (self, id) || admin_change_has (&self->waiting, id);
 }
 
 // Whether the node answers, and has a replica (`hosts`) or has none.
 static bool s_says (const admin_work_t *work, const dt_group_node_t *node, bool hosts)
 {
-    admin_found_t found;
-    return admin_work_probe (work, node, &found) && (found.state[0] != 0) == hosts;
+    const admin_found_t found = admin_work_probe (work, node);
+    return found.has_listed && found.has_replica == hosts;
 }
 
 // The catalog is empty if the node has none, or does not show it to this principal.
-static cluster_catalog_t s_read_catalog (const admin_work_t *work)
+static cluster_catalog_t s_read_catalog (const service_caller_t *caller)
 {
     cluster_catalog_t catalog = {0};
-    admin_cluster_call_t call = {.client = work->caller->client, .timeout_ms = work->timeout_ms};
-    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH, &catalog);
+    (void) admin_cluster_get (caller->client, caller->timeout_ms, ADMIN_CLUSTER_FRESH, &catalog);
     return catalog;
+}
+
+static int s_refuse_absent (const admin_roster_t *self)
+{
+    return service_complain (self->work.caller, SERVICE_NOT_FOUND,
+                             "group %u is on none of the %u nodes that dtctl contacted",
+                             self->work.group, self->count);
+}
+
+bool admin_replicas_list (admin_roster_t *self, int *rc)
+{
+    const admin_work_t *work = &self->work;
+    admin_probes_t probes = admin_work_list (work, self->nodes, self->count);
+    bool is_whole = true, is_found = work->group == 0;
+    for (const admin_probe_t *probe = probes.items; probe < probes.items + probes.count; probe++) {
+        if (!probe->has_answered) {
+            admin_work_show (work, probe->expected_id, "does not answer",
+                             probe->why[0] ? probe->why : probe->endpoint);
+            is_whole = false;
+        }
+        for (size_t i = 0; i < probe->replicas_count; i++) {
+            const admin_replica_t *replica = &probe->replicas[i];
+            if (replica->state != ADMIN_HOSTED_REMOVED &&
+                (work->group == 0 || work->group == replica->group.id)) {
+                work->show (work->caller, replica->group.id, probe->expected_id, replica->words,
+                            replica->failure);
+                is_found = true;
+            }
+        }
+    }
+    admin_probes_deinit (&probes);
+    *rc = is_whole && !is_found ? s_refuse_absent (self) : 0;
+    return is_whole;
 }
 
 int admin_replicas_set (const admin_work_t *work, const dt_group_setting_t *settings, size_t count,
@@ -69,21 +96,15 @@ static dt_node_ids_t s_present_voters (const admin_work_t *work, const cluster_c
     if (group && 2 * lacking <= voters.count) {
         return voters;
     }
-    const dt_call_options_t options = {.group = work->group, .timeout_ms = ADMIN_WORK_BRIEF_MS};
-    dt_group_t *config = dt_zalloc (1, sizeof *config);
-    dt_result_t *result = NULL;
-    const bool exists =
-        dt_code_is_success (dt_client_group_get (work->caller->client, &options, &result)) &&
-        dt_result_group (result, config);
-    voters = exists ? config->voters : (dt_node_ids_t){0};
-    dt_result_free (&result);
-    free (config);
-    return voters;
+    const dt_call_options_t options = {.group = work->group, .timeout_ms = ADMIN_ASK_MS};
+    dt_group_t config;
+    const int code = admin_read_config (work->caller->client, options, &config, NULL);
+    return code == DT_SUCCESS ? config.voters : (dt_node_ids_t){0};
 }
 
 // The request may be a repetition of the one that made the group. A voter that hosts the group
 // compares the request with what the group was created with, and refuses any other.
-static int s_check_unused (const admin_work_t *work, const admin_replicas_t *self,
+static int s_check_unused (const admin_work_t *work, const admin_roster_t *self,
                            const dt_node_ids_t *voters)
 {
     bool may_repeat = voters->count == 0 || admin_change_equal (voters, &self->voters);
@@ -100,7 +121,7 @@ static int s_check_unused (const admin_work_t *work, const admin_replicas_t *sel
         const char *before = i + 1 == voters->count ? " and " : ", ";
         dt_buffer_printf (&names, "%s%u", i > 0 ? before : "", voters->ids[i]);
     }
-    const int rc = service_refuse (
+    const int rc = service_complain (
         work->caller, SERVICE_IN_THE_WAY,
         "group %u was not added on any node: it already exists on node%s %.*s. Use another id, or "
         "change its members with dtctl --group %u member",
@@ -111,31 +132,32 @@ static int s_check_unused (const admin_work_t *work, const admin_replicas_t *sel
 }
 
 // Each node makes these checks too, unless it runs an older version or is not told of the catalog.
-static int s_check_new (const admin_work_t *work, const admin_replicas_t *self)
+static int s_check_new (const admin_work_t *work, const admin_roster_t *self)
 {
-    cluster_catalog_t catalog = s_read_catalog (work);
+    cluster_catalog_t catalog = s_read_catalog (work->caller);
     char why[CLUSTER_TEXT_BYTES];
-    bool is_forbidden = cluster_guard_group (&catalog, work->group, why);
-    for (uint32_t i = 0; i < self->count && !is_forbidden; i++) {
-        is_forbidden = s_is_wanted (self, self->nodes[i].id) &&
-                       cluster_guard_node (&catalog, self->nodes[i].id, why);
+    int reason = cluster_guard_group (&catalog, work->group, why) ? DT_REASON_GROUP_GIVEN_UP : 0;
+    for (uint32_t i = 0; i < self->count && !reason; i++) {
+        const uint32_t id = self->nodes[i].id;
+        reason = s_is_wanted (self, id) && cluster_guard_node (&catalog, id, why)
+                     ? DT_REASON_NODE_REMOVED
+                     : 0;
     }
-    const dt_node_ids_t voters =
-        is_forbidden ? (dt_node_ids_t){0} : s_present_voters (work, &catalog);
+    const dt_node_ids_t voters = reason ? (dt_node_ids_t){0} : s_present_voters (work, &catalog);
     cluster_catalog_deinit (&catalog);
-    return is_forbidden ? service_refuse (work->caller, SERVICE_IN_THE_WAY, "%s", why)
-                        : s_check_unused (work, self, &voters);
+    return reason ? service_complain (work->caller, reason, "%s", why)
+                  : s_check_unused (work, self, &voters);
 }
 
 // Make the plan one that only checks. Returns false if the members are too many.
-static bool s_draw_up (const admin_replicas_t *self, dt_group_plan_t *plan)
+static bool s_draw_up (const admin_roster_t *self, dt_group_plan_t *plan)
 {
     plan->flags = DT_GROUP_CHECK;
     plan->voters = self->voters;
     plan->observers = self->observers;
     for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
-        if (s_is_member (self, node->id) && !admin_change_has (&self->waiting, node->id) &&
-            node->peer[0]) {
+        if (admin_roster_is_member (self, node->id) &&
+            !admin_change_has (&self->waiting, node->id) && node->peer[0]) {
             if (plan->members_count == DT_GROUP_NODES_MAX) {
                 return false;
             }
@@ -145,7 +167,7 @@ static bool s_draw_up (const admin_replicas_t *self, dt_group_plan_t *plan)
     return true;
 }
 
-static void s_add_on_all (admin_work_t *work, const admin_replicas_t *self,
+static void s_add_on_all (admin_work_t *work, const admin_roster_t *self,
                           const dt_group_plan_t *plan, const char *past)
 {
     for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
@@ -159,37 +181,38 @@ static void s_add_on_all (admin_work_t *work, const admin_replicas_t *self,
     }
 }
 
-static int s_await_leader (const admin_work_t *work, const admin_replicas_t *self)
+static int s_await_leader (const admin_work_t *work, const admin_roster_t *self)
 {
     const service_retry_t retry = admin_work_retry (work, POLL_MS);
     do {
         for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
-            admin_found_t found;
             if (admin_change_has (&self->voters, node->id) &&
-                admin_work_probe (work, node, &found) && strcmp (found.state, "leads") == 0) {
+                admin_work_probe (work, node).state == ADMIN_HOSTED_LEADS) {
                 return 0;
             }
         }
     } while (service_retry_wait (&retry));
-    return service_refuse (work->caller, SERVICE_UNSTEADY,
-                           "group %u has no leader yet; check it with dtctl group status %u",
-                           work->group, work->group);
+    return service_complain (work->caller, SERVICE_UNSTEADY,
+                             "group %u has no leader yet; check it with dtctl group status %u",
+                             work->group, work->group);
 }
 
-int admin_replicas_create (admin_work_t *work, const admin_replicas_t *self, dt_group_plan_t *plan)
+int admin_replicas_create (admin_roster_t *self, dt_group_plan_t *plan)
 {
+    admin_work_t *work = &self->work;
     int rc = s_draw_up (self, plan)
                  ? s_check_new (work, self)
-                 : service_refuse (work->caller, SERVICE_INVALID,
-                                   "a group can have at most %d members", DT_GROUP_NODES_MAX);
+                 : service_complain (work->caller, SERVICE_BAD_RANGE,
+                                     "a group can have at most %d members", DT_GROUP_NODES_MAX);
     if (rc != 0) {
         return rc;
     }
     // Ask all before the first is changed, because a group that only some take is of no use.
     s_add_on_all (work, self, plan, work->is_dry_run ? "can take it" : NULL);
     if (work->undone > 0) {
-        return service_refuse (work->caller, work->is_denied ? SERVICE_DENIED : SERVICE_IN_THE_WAY,
-                               "group %u was not added on any node", work->group);
+        return service_complain (work->caller,
+                                 work->is_denied ? SERVICE_DENIED : SERVICE_IN_THE_WAY,
+                                 "group %u was not added on any node", work->group);
     }
     if (work->is_dry_run) {
         return 0;
@@ -200,8 +223,7 @@ int admin_replicas_create (admin_work_t *work, const admin_replicas_t *self, dt_
     return rc ? rc : s_await_leader (work, self);
 }
 
-bool admin_replicas_were_removed (const admin_work_t *work, const admin_replicas_t *self,
-                                  const dt_group_plan_t *plan)
+bool admin_replicas_were_removed (admin_roster_t *self, const dt_group_plan_t *plan)
 {
     dt_group_plan_t *check = dt_memdup (plan, sizeof *plan);
     const bool is_sound = s_draw_up (self, check);
@@ -209,8 +231,8 @@ bool admin_replicas_were_removed (const admin_work_t *work, const admin_replicas
     for (uint32_t i = 0; is_sound && i < self->count && !was_removed; i++) {
         dt_result_t *result = NULL;
         if (s_is_wanted (self, self->nodes[i].id)) {
-            const int code =
-                admin_work_ask (work, &self->nodes[i], (admin_question_t){.plan = check}, &result);
+            const int code = admin_work_ask (&self->work, &self->nodes[i],
+                                             (admin_question_t){.plan = check}, &result);
             was_removed = admin_work_had_group (code, result);
         }
         dt_result_free (&result);
@@ -221,7 +243,7 @@ bool admin_replicas_were_removed (const admin_work_t *work, const admin_replicas
 
 // --- restarting ----------------------------------------------------------------------------------
 
-void admin_replicas_restart (admin_work_t *work, const dt_group_node_t *node)
+static void s_restart (admin_work_t *work, const dt_group_node_t *node)
 {
     const service_retry_t retry = admin_work_retry (work, POLL_MS);
     dt_result_t *result = NULL;
@@ -229,8 +251,8 @@ void admin_replicas_restart (admin_work_t *work, const dt_group_node_t *node)
         admin_work_ask (work, node, (admin_question_t){.call = dt_client_group_restart}, &result);
     admin_work_settle (work, node->id, NULL, code, &result);
     if (code == DT_TIMEOUT) {
-        const bool has_cause = work->unreached && *work->unreached;
-        work->show (work, node->id, "does not answer", has_cause ? work->unreached : node->service);
+        admin_work_show (work, node->id, "does not answer",
+                         *work->unreached ? work->unreached : node->service);
         work->undone++;
     }
     if (!dt_code_is_success (code)) {
@@ -239,18 +261,41 @@ void admin_replicas_restart (admin_work_t *work, const dt_group_node_t *node)
     admin_found_t found;
     bool starts;
     do {
-        starts = !admin_work_probe (work, node, &found) || strcmp (found.state, "starts") == 0;
+        found = admin_work_probe (work, node);
+        starts = !found.has_listed || found.state == ADMIN_HOSTED_STARTS;
     } while (starts && service_retry_wait (&retry));
-    const bool has_failed = strcmp (found.state, "has failed") == 0;
+    const bool has_failed = found.state == ADMIN_HOSTED_FAILED;
     const char *state = starts ? "starts again" : "runs again";
-    work->show (work, node->id, has_failed ? "has failed again" : state, found.failure);
+    admin_work_show (work, node->id, has_failed ? "has failed again" : state, found.failure);
     work->undone += has_failed;
+}
+
+int admin_replicas_restart (admin_roster_t *self, const dt_node_ids_t *ids, uint32_t *count)
+{
+    admin_work_t *work = &self->work;
+    bool is_found = ids->count > 0;
+    *count = 0;
+    for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
+        const admin_found_t found = ids->count ? (admin_found_t){0} : admin_work_probe (work, node);
+        is_found |= found.has_replica;
+        if (found.absence != ADMIN_ABSENT_NO && admin_roster_is_member (self, node->id)) {
+            service_warn (work->caller,
+                          "note: node %u is a member of the group, but has no replica "
+                          "to restart; dtctl cluster says what to do",
+                          node->id);
+        }
+        if (found.state == ADMIN_HOSTED_FAILED || admin_change_has (ids, node->id)) {
+            ++*count;
+            s_restart (work, node);
+        }
+    }
+    return is_found ? admin_work_conclude (work) : s_refuse_absent (self);
 }
 
 // --- removing ------------------------------------------------------------------------------------
 
 // Have a node take a snapshot that reaches `last`, and show whether it has.
-static bool s_take_snapshot (const admin_work_t *work, const dt_group_node_t *node, uint64_t last)
+static bool s_take_snapshot (admin_work_t *work, const dt_group_node_t *node, uint64_t last)
 {
     const admin_question_t question = {.call = dt_client_snapshot_take};
     const service_retry_t retry = admin_work_retry (work, POLL_MS);
@@ -267,18 +312,19 @@ static bool s_take_snapshot (const admin_work_t *work, const dt_group_node_t *no
         may_pass = is_taken || code == DT_SNAPSHOT_BUSY || code == DT_NOT_READY;
         state = is_taken ? "has not received all log entries yet" : dt_code_text (code);
     } while (!is_done && may_pass && service_retry_wait (&retry));
-    work->show (work, node->id, is_done ? "has taken a snapshot of the group's final state" : state,
-                "");
+    admin_work_show (work, node->id,
+                     is_done ? "has taken a snapshot of the group's final state" : state, "");
     return is_done;
 }
 
 // Make the group read-only, and set *last to the index of that entry. Every acknowledged write comes
 // before it, so a snapshot that reaches it holds the whole last state.
-static int s_freeze (admin_work_t *work, const admin_replicas_t *self, uint64_t *last)
+static int s_freeze (admin_work_t *work, const admin_roster_t *self, uint64_t *last)
 {
     // Once a member has let the group go, too few may be left to decide anything.
     for (uint32_t i = 0; *last != 0 && i < self->count; i++) {
-        if (s_is_member (self, self->nodes[i].id) && s_says (work, &self->nodes[i], false)) {
+        if (admin_roster_is_member (self, self->nodes[i].id) &&
+            s_says (work, &self->nodes[i], false)) {
             return 0;
         }
     }
@@ -290,28 +336,26 @@ static int s_freeze (admin_work_t *work, const admin_replicas_t *self, uint64_t 
     const int rc =
         admin_work_finish (work, "group rm --snapshot", is_gone ? DT_SUCCESS : code, &result);
     if (rc != 0) {
-        char text[CLUSTER_TEXT_BYTES];
-        snprintf (text, sizeof text,
-                  "group %u was not removed from any node: a majority of its nodes must answer "
-                  "before the final snapshot can be taken",
-                  work->group);
-        work->caller->note (work->caller, text);
+        service_warn (work->caller,
+                      "group %u was not removed from any node: a majority of its nodes must answer "
+                      "before the final snapshot can be taken",
+                      work->group);
     }
     return rc;
 }
 
-static int s_keep_last_state (admin_work_t *work, const admin_replicas_t *self)
+static int s_keep_last_state (admin_work_t *work, const admin_roster_t *self)
 {
     uint64_t last = self->read_only;
     const int rc = s_freeze (work, self, &last);
     uint32_t failed = 0;
     for (uint32_t i = 0; rc == 0 && i < self->count; i++) {
         const dt_group_node_t *node = &self->nodes[i];
-        failed += s_is_member (self, node->id) && !s_says (work, node, false) &&
+        failed += admin_roster_is_member (self, node->id) && !s_says (work, node, false) &&
                   !s_take_snapshot (work, node, last);
     }
     return failed == 0 ? rc
-                       : service_refuse (
+                       : service_complain (
                              work->caller, SERVICE_UNSTEADY,
                              "group %u was not removed from any node and is now read-only, because "
                              "not every node took a snapshot. Run the same command again when all "
@@ -323,7 +367,7 @@ static int s_keep_last_state (admin_work_t *work, const admin_replicas_t *self)
 static void s_remove_from (admin_work_t *work, const dt_group_node_t *node)
 {
     if (work->is_dry_run) {
-        work->show (work, node->id, "would be removed", "if it is there");
+        admin_work_show (work, node->id, "would be removed", "if it is there");
         return;
     }
     dt_result_t *result = NULL;
@@ -331,11 +375,11 @@ static void s_remove_from (admin_work_t *work, const dt_group_node_t *node)
     const int code =
         admin_work_ask (work, node, (admin_question_t){.call = dt_client_group_remove}, &result);
     if (code == DT_UNKNOWN_GROUP) {
-        work->show (work, node->id, "was never here", "");
+        admin_work_show (work, node->id, "was never here", "");
     } else if (dt_code_is_success (code) && dt_result_place (result, &place)) {
         snprintf (work->detail, sizeof work->detail, "its data is in %.*s", (int) place.bytes,
                   (const char *) place.data);
-        work->show (work, node->id, "is removed", work->detail);
+        admin_work_show (work, node->id, "is removed", work->detail);
     } else {
         admin_work_settle (work, node->id, "is removed", code, &result);
     }
@@ -343,7 +387,7 @@ static void s_remove_from (admin_work_t *work, const dt_group_node_t *node)
 }
 
 // The leader comes first, because it can then still answer what it has accepted. `ids` may be NULL.
-static int s_remove (admin_work_t *work, const admin_replicas_t *self, const dt_node_ids_t *ids)
+static int s_remove (admin_work_t *work, const admin_roster_t *self, const dt_node_ids_t *ids)
 {
     for (int others = 0; others <= 1; others++) {
         for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
@@ -356,51 +400,85 @@ static int s_remove (admin_work_t *work, const admin_replicas_t *self, const dt_
     return admin_work_conclude (work);
 }
 
-int admin_replicas_remove (admin_work_t *work, const admin_replicas_t *self, bool keeps_state)
+// A subtree that lives in the group would be lost to its clients.
+static int s_check_mounts (service_caller_t *caller, uint32_t group)
 {
-    const int rc = keeps_state && !work->is_dry_run ? s_keep_last_state (work, self) : 0;
-    return rc ? rc : s_remove (work, self, NULL);
+    dt_buffer_t path = {0};
+    int rc = 0;
+    if (admin_mounts_lead_to (caller, group, &path)) {
+        rc = service_complain (
+            caller, SERVICE_IN_THE_WAY,
+            "group %u was not removed from any node: the mounted subtree %.*s lives in it. "
+            "Unmount the subtree first; see dtctl unmount --help",
+            group, (int) path.bytes, (const char *) path.data);
+    }
+    // That walk also works without a quorum, but covers only the tree of the caller's group.
+    const uint32_t holder = rc ? 0 : admin_mounts_find (caller, group, dt_bytes (NULL, 0), &path);
+    if (holder != 0) {
+        rc = service_complain (
+            caller, SERVICE_IN_THE_WAY,
+            "group %u was not removed from any node: group %u has mounted it at %.*s. "
+            "First unmount it with dtctl --group %u unmount, or remove that group",
+            group, holder, (int) path.bytes, (const char *) path.data, holder);
+    }
+    dt_buffer_deinit (&path);
+    return rc;
+}
+
+int admin_replicas_remove (admin_roster_t *self, bool keeps_state)
+{
+    admin_work_t *work = &self->work;
+    int rc = s_check_mounts (work->caller, work->group);
+    rc = rc ? rc : admin_subtree_check_removal (work->caller, work->group);
+    rc = rc || !keeps_state || work->is_dry_run ? rc : s_keep_last_state (work, self);
+    rc = rc ? rc : s_remove (work, self, NULL);
+    if (work->undone > 0 && !work->is_denied) {
+        service_warn (work->caller,
+                      "if most of the group's voters are lost for good, keep its data "
+                      "with dtctl group revive, or give it up with --force");
+    }
+    return rc;
+}
+
+int admin_replicas_refuse_members (admin_roster_t *self, const dt_node_ids_t *ids,
+                                   cluster_ids_t *rivals)
+{
+    const admin_work_t *work = &self->work;
+    cluster_catalog_t catalog = s_read_catalog (work->caller);
+    const cluster_group_t *group = cluster_catalog_group (&catalog, work->group);
+    *rivals = group ? group->rivals : (cluster_ids_t){0};
+    cluster_catalog_deinit (&catalog);
+    for (const uint32_t *id = ids->ids; id < ids->ids + ids->count; id++) {
+        if (admin_roster_is_member (self, *id) && !cluster_ids_has (rivals, *id)) {
+            return service_complain (
+                work->caller, SERVICE_IN_THE_WAY,
+                "node %u belongs to group %u: first run dtctl --group %u member remove %u", *id,
+                work->group, work->group, *id);
+        }
+    }
+    return 0;
 }
 
 // If no other node has reported the members, a node that is silent or still takes part may be a voter,
 // and could never become one again.
-static int s_check_leftover (const admin_work_t *work, const admin_replicas_t *self,
-                             const dt_group_node_t *node)
+int admin_replicas_remove_leftovers (admin_roster_t *self, const dt_node_ids_t *ids,
+                                     const cluster_ids_t *rivals)
 {
-    admin_found_t found;
-    if (s_is_member (self, node->id)) {
-        return service_refuse (work->caller, SERVICE_IN_THE_WAY,
-                               "node %u belongs to group %u: first run dtctl --group %u member "
-                               "remove %u",
-                               node->id, work->group, work->group, node->id);
-    }
-    if (self->voters.count > 0 ||
-        (admin_work_probe (work, node, &found) &&
-         (!found.state[0] || strcmp (found.state, "is left over") == 0))) {
-        return 0;
-    }
-    return service_refuse (
-        work->caller, SERVICE_UNSTEADY,
-        "group %u was not removed from any node: no other node reported the "
-        "group's members, so node %u may still be a member. Run the same command "
-        "again when the other nodes answer, or remove the whole group with dtctl "
-        "group rm %u",
-        work->group, node->id, work->group);
-}
-
-int admin_replicas_remove_leftovers (admin_work_t *work, const admin_replicas_t *self,
-                                     const dt_node_ids_t *ids)
-{
-    cluster_catalog_t catalog = s_read_catalog (work);
-    const cluster_group_t *group = cluster_catalog_group (&catalog, work->group);
-    int rc = 0;
-    for (const dt_group_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
-        // A rival hosts another group with the same id, in which it may well be a member.
-        if (rc == 0 && admin_change_has (ids, node->id) &&
-            !(group && cluster_ids_has (&group->rivals, node->id))) {
-            rc = s_check_leftover (work, self, node);
+    admin_work_t *work = &self->work;
+    for (const uint32_t *id = ids->ids; self->voters.count == 0 && id < ids->ids + ids->count;
+         id++) {
+        const admin_found_t found = admin_work_probe (work, admin_roster_find (self, *id));
+        const bool may_vote =
+            !found.has_listed || (found.has_replica && found.state != ADMIN_HOSTED_LEFT_OVER);
+        if (may_vote && !cluster_ids_has (rivals, *id)) {
+            return service_complain (
+                work->caller, SERVICE_UNSTEADY,
+                "group %u was not removed from any node: no other node reported the "
+                "group's members, so node %u may still be a member. Run the same command "
+                "again when the other nodes answer, or remove the whole group with dtctl "
+                "group rm %u",
+                work->group, *id, work->group);
         }
     }
-    cluster_catalog_deinit (&catalog);
-    return rc ? rc : s_remove (work, self, ids);
+    return s_remove (work, self, ids);
 }

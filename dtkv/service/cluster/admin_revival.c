@@ -27,8 +27,7 @@ static void s_on_reply (void *user, const dt_result_t *result)
     admin_revival_t *item = request->item;
     item->code = result->code;
     if (result->code != DT_SUCCESS && result->message.bytes > 0) {
-        snprintf (item->why, sizeof item->why, "%.*s", (int) result->message.bytes,
-                  (const char *) result->message.data);
+        admin_take_text (item->why, sizeof item->why, result->message);
     }
     const msgpack_slice_t body = {result->body.data, result->body.bytes};
     if (result->code == DT_SUCCESS && !protocol_revived_read (&item->revived, body)) {
@@ -145,9 +144,9 @@ dt_client_t *admin_revivals_peer (const admin_revivals_t *self, uint32_t node_id
     if (!node) {
         return NULL;
     }
-    dt_client_t **peer = &self->peers[node - self->view.catalog.nodes];
-    *peer = *peer ? *peer : self->caller->open (self->caller, node->service);
-    return *peer;
+    admin_link_t *peer = &self->peers[node - self->view.catalog.nodes];
+    return peer->client ? peer->client
+                        : admin_link_try (peer, &self->caller->cluster, node->service);
 }
 
 // The caller's node may have missed what other nodes know about the mount points and the rules.
@@ -156,11 +155,11 @@ static void s_take_newest_records (admin_revivals_t *self)
     cluster_catalog_t *own = &self->view.catalog;
     for (size_t i = 0; own->reconciler == 0 && i < own->nodes_count; i++) {
         const cluster_node_t *node = &own->nodes[i];
-        admin_cluster_call_t call = {.client =
-                                         node->is_up ? admin_revivals_peer (self, node->id) : NULL,
-                                     .timeout_ms = WAIT_FOR_LOST_MS};
+        dt_client_t *client = node->is_up ? admin_revivals_peer (self, node->id) : NULL;
         cluster_catalog_t copy = {0};
-        if (call.client && admin_cluster_get (&call, ADMIN_CLUSTER_LOCAL, &copy) == DT_SUCCESS &&
+        if (client &&
+            admin_cluster_get (client, WAIT_FOR_LOST_MS, ADMIN_CLUSTER_LOCAL, &copy) ==
+                DT_SUCCESS &&
             copy.founding_id == own->founding_id && copy.version > own->version) {
             cluster_mount_t *mounts = own->mounts;
             const size_t mounts_count = own->mounts_count;
@@ -186,7 +185,7 @@ static void s_read_source (admin_revivals_t *self, admin_revival_t *item)
     }
     dt_client_t *client = admin_revivals_peer (self, item->revived.source);
     const dt_call_options_t options = {
-        .group = item->request.group, .timeout_ms = ADMIN_BRIEF_MS, .read_mode = DT_READ_STALE};
+        .group = item->request.group, .timeout_ms = ADMIN_ASK_MS, .read_mode = DT_READ_STALE};
     protocol_subtree_status_t status;
     if (client && admin_subtree_status (client, options, &status, NULL) == DT_SUCCESS) {
         const uint64_t last = item->revived.last_index - status.index_offset;
@@ -210,7 +209,7 @@ void admin_revivals_try (admin_revivals_t *self, uint32_t group)
     self->moved = admin_moved_tell (self->caller, catalog);
     const size_t count = group ? 1 : catalog->groups_count;
     self->items = dt_zalloc (count + 1, sizeof *self->items);
-    self->peers = dt_zalloc (catalog->nodes_count + 1, sizeof (dt_client_t *));
+    self->peers = dt_zalloc (catalog->nodes_count + 1, sizeof *self->peers);
     for (size_t i = 0; i < count; i++) {
         s_add (self, group ? group : catalog->groups[i].id);
     }
@@ -236,7 +235,7 @@ void admin_revivals_carry_out (admin_revivals_t *self)
 void admin_revivals_deinit (admin_revivals_t *self)
 {
     for (size_t i = 0; self->peers && i < self->view.catalog.nodes_count; i++) {
-        self->caller->close (self->caller, self->peers[i]);
+        admin_link_close (&self->peers[i]);
     }
     free (self->peers);
     free (self->items);

@@ -4,7 +4,6 @@
 #define ADMIN_REVIVAL_H
 
 #include "dtkv/service/cluster/admin_cluster.h"
-#include "dtkv/service/service_caller.h"
 #include "transport/protocol/protocol_revival.h"
 
 typedef struct {
@@ -24,7 +23,7 @@ typedef struct {
 
     admin_revival_t *items; // Owned. The revivals that have not failed.
     size_t count;
-    dt_client_t **peers; // Owned. For each node of the view; opened when it is needed.
+    admin_link_t *peers; // Owned. For each node of the view; opened when it is needed.
     cluster_ids_t moved; // Running nodes that are not at their recorded addresses.
     bool undoes_rules;   // A node knows of access rules that the revived group lacks.
     int rc;              // Of the first failure.

@@ -1,7 +1,6 @@
 #include "dtkv/service/cluster/admin_subtree.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -11,9 +10,8 @@
 
 static dt_call_options_t s_brief (const service_caller_t *caller, uint32_t group)
 {
-    const uint32_t wait_ms =
-        caller->timeout_ms < ADMIN_BRIEF_MS ? caller->timeout_ms : ADMIN_BRIEF_MS;
-    return (dt_call_options_t){.group = group, .timeout_ms = wait_ms};
+    return (dt_call_options_t){.group = group,
+                               .timeout_ms = admin_link_brief_ms (&caller->cluster)};
 }
 
 int admin_subtree_ask (dt_client_t *client, dt_call_options_t options, dt_admin_t operation,
@@ -78,8 +76,8 @@ int admin_subtree_poll (service_caller_t *caller, cluster_plan_t *move)
     int code = s_status (caller, move->goal.subtree.source, &status, &result);
     code = code == DT_SUCCESS && departure->token != move->token ? DT_NOT_FOUND : code;
     if (code == DT_SUCCESS) {
-        snprintf (move->message, sizeof move->message, "%.*s", (int) departure->note.bytes,
-                  departure->note.bytes ? (const char *) departure->note.data : "");
+        admin_take_text (move->message, sizeof move->message,
+                         dt_bytes (departure->note.data, departure->note.bytes));
         if (protocol_subtree_is_running (departure->phase)) {
             move->steps_done = s_percent (caller, departure, move->steps_done);
         } else if (departure->phase == PROTOCOL_SUBTREE_DONE) {
@@ -169,8 +167,7 @@ static int s_check_sources (service_caller_t *caller, uint32_t target)
 static int s_check_plans (service_caller_t *caller, uint32_t group)
 {
     cluster_catalog_t catalog = {0};
-    admin_cluster_call_t call = {.client = caller->client, .timeout_ms = caller->timeout_ms};
-    (void) admin_cluster_get (&call, ADMIN_CLUSTER_PLANS, &catalog);
+    (void) admin_cluster_get (caller->client, caller->timeout_ms, ADMIN_CLUSTER_PLANS, &catalog);
     int rc = catalog.generation == 0 ? s_check_sources (caller, group) : 0;
     for (size_t i = 0; rc == 0 && i < catalog.plans_count; i++) {
         const cluster_subtree_t *subtree = &catalog.plans[i].goal.subtree;

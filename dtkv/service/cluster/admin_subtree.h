@@ -4,10 +4,8 @@
 #define ADMIN_SUBTREE_H
 
 #include "dtkv/cluster/cluster_catalog.h"
-#include "dtkv/service/service_caller.h"
+#include "dtkv/service/cluster/admin_link.h"
 #include "transport/protocol/protocol_subtree.h"
-
-enum { ADMIN_BRIEF_MS = 2000 }; // For a question that a group without a leader must not hold up.
 
 // Send a request, and free its body. Returns a code, and replaces *result, which the caller frees.
 int admin_subtree_ask (dt_client_t *client, dt_call_options_t options, dt_admin_t operation,

@@ -5,6 +5,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_node.h"
 #include "dtkv/service/service_retry.h"
 
@@ -73,11 +74,10 @@ static s_reading_t s_ask (service_caller_t *caller, uint32_t group, const dt_gro
     if (node->id == caller->limits.node_id) {
         reading = s_measure (caller->client, group, node->id);
     }
-    dt_client_t *client =
-        !reading.is_known && *node->service ? caller->open (caller, node->service) : NULL;
-    if (client) {
-        reading = s_measure (client, group, node->id);
-        caller->close (caller, client);
+    admin_link_t link;
+    if (!reading.is_known && admin_link_try (&link, &caller->cluster, node->service)) {
+        reading = s_measure (link.client, group, node->id);
+        admin_link_close (&link);
     }
     return reading;
 }
