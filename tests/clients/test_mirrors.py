@@ -178,7 +178,7 @@ def test_a_single_key_changes_together_with_its_type(workspace):
             store.put("app.deep.key", "1")
             expect("value", lambda value: value == {"deep": {"key": "1"}})
             store.remove("app", recursive=True)
-            store.put("app", "7")
+            store.put_many(typed("number", "7"))  # The old type has gone with the old key.
             expect("value", lambda value: value == 7)
             expect("stale", lambda stale: not stale)
 

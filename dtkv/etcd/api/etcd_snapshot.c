@@ -206,8 +206,7 @@ static void s_on_piece (s_snapshot_t *self, const dt_result_t *result)
 static void s_begin_reading (s_snapshot_t *self, uint32_t node)
 {
     self->node = node;
-    self->scan = backup_scan_new (self->bytes, NULL);
-    backup_scan_check_state (self->scan);
+    self->scan = backup_scan_new (self->bytes, &(backup_consumer_t){.checks_state = true});
     self->checksum = EVP_MD_CTX_new ();
     if (!self->checksum || EVP_DigestInit_ex (self->checksum, EVP_sha256 (), NULL) != 1) {
         s_fail (self, ETCD_INTERNAL, "OpenSSL does not provide SHA-256", "");

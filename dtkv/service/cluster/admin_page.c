@@ -154,13 +154,18 @@ static int s_fetch (admin_page_t *self, dt_client_t *client, const dt_call_optio
     return DT_SUCCESS;
 }
 
+void admin_page_ask_sessions (dt_buffer_t *body, uint64_t after, uint64_t items_max)
+{
+    msgpack_write_array (body, 2);
+    msgpack_write_uint (body, after);
+    msgpack_write_uint (body, items_max);
+}
+
 int admin_page_sessions (admin_page_t *self, dt_client_t *client, const dt_call_options_t *options,
                          uint64_t after, uint64_t items_max, dt_result_t **result)
 {
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, 2);
-    msgpack_write_uint (&body, after);
-    msgpack_write_uint (&body, items_max);
+    admin_page_ask_sessions (&body, after, items_max);
     return s_fetch (self, client, options, DT_ADMIN_SESSION_LIST, &body, result);
 }
 

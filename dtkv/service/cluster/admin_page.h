@@ -38,6 +38,7 @@ typedef struct {
 // Write the request's body. after NULL: from the start. (That of the root is a path, too.)
 void admin_page_ask_quotas (dt_buffer_t *body, dt_bytes_t path, uint64_t items_max,
                             const dt_bytes_t *after);
+void admin_page_ask_sessions (dt_buffer_t *body, uint64_t after, uint64_t items_max);
 
 // Read the answer, which must live as long.
 void admin_page_open (admin_page_t *self, const dt_result_t *result);
