@@ -32,21 +32,11 @@ enum {
     SLOTS_MAX = 256 * 1024,
 };
 
-static uint64_t s_larger (uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
-}
-
-static uint64_t s_smaller (uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
 // The list of subtree moves is not saved. Without it, the changes before a move would give wrong answers.
 uint64_t dtkv_history_stream_floor (const dtkv_store_t *store)
 {
-    return s_larger (dtkv_history_oldest_watch (&store->history),
-                     store->tree.migration.switch_index);
+    return dtkv_most (dtkv_history_oldest_watch (&store->history),
+                      store->tree.migration.switch_index);
 }
 
 // --- writing -------------------------------------------------------------------------------------
@@ -68,12 +58,12 @@ dtkv_history_writer_t *dtkv_history_writer_new (const dtkv_store_t *store, uint6
     dt_assert (last <= store->applied_index);
     dtkv_history_writer_t *self = dt_zalloc (1, sizeof *self);
     self->history = &store->history;
-    self->after = s_smaller (s_larger (after, dtkv_history_stream_floor (store)), last);
+    self->after = dtkv_least (dtkv_most (after, dtkv_history_stream_floor (store)), last);
     self->last = last;
     self->next = dtkv_history_find (self->history, self->after);
     self->end = dtkv_history_find (self->history, last);
     self->slots_count = 1;
-    while (self->slots_count < s_smaller (4 * (self->end - self->next), SLOTS_MAX)) {
+    while (self->slots_count < dtkv_least (4 * (self->end - self->next), SLOTS_MAX)) {
         self->slots_count *= 2;
     }
     self->slots = dt_zalloc (self->slots_count, sizeof *self->slots);
@@ -121,10 +111,10 @@ static void s_write_restart (dtkv_history_writer_t *self, dt_buffer_t *out)
 {
     if (!dt_planted (DT_PLANTED_HISTORY_LOSS_UNNOTICED)) {
         const size_t start = s_open_record (out, RECORD_RESTART, 1);
-        msgpack_write_uint (out, s_smaller (self->history->floor, self->last));
+        msgpack_write_uint (out, dtkv_least (self->history->floor, self->last));
         s_close_record (out, start);
     }
-    self->next = s_smaller (self->history->first, self->end);
+    self->next = dtkv_least (self->history->first, self->end);
 }
 
 // How many events ago the image before this event was written; 0 if that is not known.
@@ -253,8 +243,7 @@ static bool s_is_image (msgpack_slice_t image)
     if (image.bytes == 0) {
         return true;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, image.data, image.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (image.data, image.bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     msgpack_cursor_uint_max (&cursor, UINT8_MAX);
     if (!msgpack_cursor_take_nil (&cursor)) {
@@ -310,8 +299,7 @@ static int s_take_restart (dtkv_history_loader_t *self, msgpack_cursor_t *cursor
 
 static int s_take_record (dtkv_history_loader_t *self, const uint8_t *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (data, bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     const uint64_t kind = msgpack_cursor_uint (&cursor);
     if (!self->is_in_stream) {

@@ -58,12 +58,6 @@ static int s_answer (dt_buffer_t *body, uint64_t id, uint64_t ttl_ms)
     return DTKV_SUCCESS;
 }
 
-static int s_answer_nil (dt_buffer_t *body, int code)
-{
-    msgpack_write_nil (body);
-    return code;
-}
-
 static void s_decode_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->session.ttl_ms = msgpack_cursor_uint (&decoder->cursor);
@@ -86,9 +80,7 @@ static void s_decode_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
         decoder->left--;
         request->session.is_shared = msgpack_cursor_bool (cursor);
     }
-    if (request->session.id < DTKV_SESSION_CLIENT_CHOSEN) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, request->session.id >= DTKV_SESSION_CLIENT_CHOSEN);
     if (request->session.ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
         request->session.ttl_ms > DTKV_TTL_MS_MAX) {
         dtkv_decoder_refuse (decoder, DTKV_INVALID_TTL);
@@ -169,8 +161,8 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return refusal;
     }
     if (dtkv_guest_is_needed (&self->mover, session)) {
-        return dtkv_migration_refuse (self->why, DTKV_BUSY,
-                                      "the session owns keys that are being moved; try again");
+        return dtkv_refuse (self->why, DTKV_BUSY,
+                            "the session owns keys that are being moved; try again");
     }
     if (dtkv_migrate_is_frozen (&self->mover) &&
         dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) {
@@ -192,12 +184,12 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
                                     entry->payload_bytes, &self->limits);
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN) {
         code = s_open (self, entry->index, entry->index, request.session.ttl_ms);
-        return code ? s_answer_nil (body, code)
+        return code ? dtkv_answer_nil (body, code)
                     : s_answer (body, entry->index, request.session.ttl_ms);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
-        return code ? s_answer_nil (body, code)
+        return code ? dtkv_answer_nil (body, code)
                     : s_answer (body, request.session.id, request.session.ttl_ms);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
@@ -208,13 +200,13 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
                                   : dtkv_session_or_shared_for (&self->sessions, request.session.id,
                                                                 self->cluster_time_ms, self->who);
     if (!session) {
-        return s_answer_nil (body, code ? code : DTKV_SESSION_UNKNOWN);
+        return dtkv_answer_nil (body, code ? code : DTKV_SESSION_UNKNOWN);
     }
     if (entry->operation == PROTOCOL_SESSION_CLOSE) {
-        return s_answer_nil (body, s_close (self, entry, session));
+        return dtkv_answer_nil (body, s_close (self, entry, session));
     }
     if (dtkv_session_is_guest (session)) {
-        return s_answer_nil (body, DTKV_SESSION_UNKNOWN); // It is renewed in its home group.
+        return dtkv_answer_nil (body, DTKV_SESSION_UNKNOWN); // It is renewed in its home group.
     }
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
@@ -224,7 +216,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
 static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)
 {
     if (kept->bytes == 0) {
-        return s_answer_nil (body, (int) kept->code);
+        return dtkv_answer_nil (body, (int) kept->code);
     }
     dt_buffer_append (body, kept->body, kept->bytes);
     return (int) kept->code;
@@ -332,7 +324,7 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
         return;
     }
     if (code) {
-        *outcome = (dtkv_outcome_t){.code = s_answer_nil (body, code)};
+        *outcome = (dtkv_outcome_t){.code = dtkv_answer_nil (body, code)};
         return;
     }
     if (kept && !dt_planted (DT_PLANTED_RETRY_HAPPENS_AGAIN)) {

@@ -22,8 +22,7 @@ static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *r
                                dt_buffer_t *reply)
 {
     if (request->transaction.writes) {
-        msgpack_write_nil (reply);
-        return DTKV_CLIENT_REQ_ERROR;
+        return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     }
     return dtkv_long_read (self, request, reply);
 }
@@ -112,8 +111,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         code = dtkv_permit (&permit, operation, &request);
     }
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, reply);
     if (elsewhere) {
@@ -124,8 +122,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     }
     if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {
-        msgpack_write_nil (reply);
-        return DTKV_COMPACTED;
+        return dtkv_answer_nil (reply, DTKV_COMPACTED);
     }
     if (__builtin_expect (self->tree.tracks != NULL, 0)) {
         operation = s_skip_quiet_past (self, operation, &request);

@@ -10,7 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_random.h"
 #include "tests/bench/core_bench.h"
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

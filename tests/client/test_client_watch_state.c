@@ -11,7 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_state.h"
 #include "dtkv/client/wire/client_body.h"
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/client/client_fixture.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"

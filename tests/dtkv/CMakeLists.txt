@@ -5,6 +5,7 @@ dt_library (dt_kv_model
         kv_model_lock.c kv_model_mount.c kv_model_move.c kv_model_quota.c kv_model_range.c kv_model_read.c kv_model_reply.c kv_model_request.c
         kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
         kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_readers.c kv_request.c kv_topic_move.c
+        dtkv_watch_local.c
     LINK dt_dtkv_core)
 
 dt_test (test_dtkv_model SOURCES test_dtkv_model.c LINK dt_kv_model)

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "transport/protocol/msgpack_cursor.h"

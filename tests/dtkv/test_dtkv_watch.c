@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -14,7 +14,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_walk.h"
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -3,8 +3,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "dtkv/machine/watch_memory.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -257,8 +257,7 @@ static void s_scan (s_page_t *page)
     // s_observe relies on this order to tell which changes the pass will still see.
     dt_assert (!self->is_scanning || dtkv_path_compare (walk.path.data, walk.path.bytes,
                                                         self->passed.data, self->passed.bytes) > 0);
-    dt_buffer_clear (&self->passed);
-    dt_buffer_append (&self->passed, walk.path.data, walk.path.bytes);
+    dtkv_buffer_set (&self->passed, walk.path.data, walk.path.bytes);
     dtkv_walk_deinit (&walk);
 }
 

@@ -155,14 +155,14 @@ int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_
         dtkv_visit (entry->operation, request, self->limits, s_judge, &verdict);
     }
     if (verdict.uproots) {
-        return dtkv_migration_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
-                                      "a subtree at or below this path is being moved to another "
-                                      "group; try again when the move has ended");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
+                            "a subtree at or below this path is being moved to another "
+                            "group; try again when the move has ended");
     }
     if (verdict.waits && !dt_planted (DT_PLANTED_SUBTREE_FREEZE_LEAKS)) {
-        return dtkv_migration_refuse (self->why, DTKV_BUSY,
-                                      "the subtree is switching to group %" PRIu32 "; try again",
-                                      self->tree->migration.departure.target);
+        return dtkv_refuse (self->why, DTKV_BUSY,
+                            "the subtree is switching to group %" PRIu32 "; try again",
+                            self->tree->migration.departure.target);
     }
     return self->sessions->guests > 0 && entry->session_id != 0
                ? dtkv_guests_hand_over (self, entry, request)

@@ -51,9 +51,9 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
         // Sessions are ordered by the indexes that opened them, so each guest takes one of its own.
         dtkv_stepping_exceed (self, self->context.change.index);
         if (dtkv_sessions_open (sessions, id, self->context.change.index, guest->ttl_ms, 0) != 0) {
-            return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                          "the target has too many sessions to take the owners of "
-                                          "the subtree's keys; raise sessions-max");
+            return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                "the target has too many sessions to take the owners of "
+                                "the subtree's keys; raise sessions-max");
         }
         session = sessions->last;
         dtkv_sessions_give (sessions, session, guest->principal);
@@ -74,8 +74,7 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
 
 int dtkv_guests_receive (dtkv_stepping_t *self)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->step.guests.data, self->step.guests.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.guests.data, self->step.guests.bytes);
     int code = 0;
     for (dtkv_guest_t guest; code == 0 && dtkv_guest_next (&guest, &cursor);) {
         code = s_receive (self, &guest);
@@ -216,8 +215,8 @@ int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
             dtkv_mover_tell_migrator (self, 0);
         }
     }
-    return dtkv_migration_refuse (self->why, DTKV_BUSY,
-                                  "the key has moved to this group with its owner; try again");
+    return dtkv_refuse (self->why, DTKV_BUSY,
+                        "the key has moved to this group with its owner; try again");
 }
 
 // --- the leader's steps ----------------------------------------------------------------------------
@@ -301,8 +300,7 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
     if (kind != DTKV_STEP_IDENTIFY && dtkv_migrate_is_frozen (mover)) {
         return DTKV_BUSY; // Their keys may be in the subtree that is leaving.
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->step.guests.data, self->step.guests.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.guests.data, self->step.guests.bytes);
     for (dtkv_guest_t named; dtkv_guest_next (&named, &cursor);) {
         dtkv_session_t *session = dtkv_sessions_find (mover->sessions, named.id, 0);
         if (kind == DTKV_STEP_IDENTIFY) {

@@ -58,8 +58,8 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     const bool fits = quotas.bytes <= QUOTAS_BYTES_MAX;
     dt_buffer_deinit (&quotas);
     if (!fits) {
-        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                      "the quotas in the subtree take more than 4 MiB");
+        return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "the quotas in the subtree take more than 4 MiB");
     }
     // Clients may know the holder as their starting group, and not by its id. Sending them to that id
     // would give them a second session there.
@@ -147,8 +147,7 @@ static int s_step_of_move (dtkv_stepping_t *self, dtkv_departure_t *departure)
         s_finish (self, departure, PROTOCOL_SUBTREE_FAILED);
         return DTKV_SUCCESS;
     default:
-        dt_buffer_clear (&departure->note);
-        dt_buffer_append (&departure->note, step->data.data, step->data.bytes);
+        dtkv_buffer_set (&departure->note, step->data.data, step->data.bytes);
         return DTKV_SUCCESS;
     }
 }

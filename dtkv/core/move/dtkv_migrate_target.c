@@ -40,9 +40,9 @@ static int s_open (dtkv_stepping_t *self)
             tree, &self->context.change, parent, path,
             dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
     } else if (makes_mount && (code = dtkv_mount (&self->context, &request)) != 0) {
-        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                      "the target, group %" PRIu32 ", cannot create the path: %s",
-                                      step->groups.target, protocol_code (code)->text);
+        return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "the target, group %" PRIu32 ", cannot create the path: %s",
+                            step->groups.target, protocol_code (code)->text);
     }
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
     dtkv_hidden_check (tree);
@@ -129,10 +129,10 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
     dtkv_record_read_node (start, &record);
     if (record.is_wall_marked && !self->mover->agreed->wall_timers) {
         // Members that run 0.3.0 refuse the record with the same code.
-        return dtkv_migration_refuse (self->context.why, DTKV_CLIENT_REQ_ERROR,
-                                      "the subtree has a timer for a time of day, but the target "
-                                      "is below feature level %d; run dtctl level raise",
-                                      DT_LEVEL_WALL_TIME);
+        return dtkv_refuse (self->context.why, DTKV_CLIENT_REQ_ERROR,
+                            "the subtree has a timer for a time of day, but the target "
+                            "is below feature level %d; run dtctl level raise",
+                            DT_LEVEL_WALL_TIME);
     }
     record.sound = record.sound || record.is_wall_marked;
     const size_t bytes = DTKV_NODE_BYTES + (size_t) record.name_bytes + record.value_bytes;
@@ -146,8 +146,7 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
     *rest = (msgpack_slice_t){start + bytes, rest->bytes - bytes};
     if (path.bytes == tree->hidden.path.bytes) {
         dt_buffer_t *top = &tree->migration.arrival.top;
-        dt_buffer_clear (top);
-        dt_buffer_append (top, start, DTKV_NODE_BYTES);
+        dtkv_buffer_set (top, start, DTKV_NODE_BYTES);
         return 0;
     }
     if (record.version != 0) {
@@ -172,14 +171,13 @@ static int s_take_topics (dtkv_stepping_t *self)
     }
     if (dtkv_topic_move_digest (tree->topics, &tree->hidden.path) != step->topics_digest ||
         !dtkv_topic_move_is_whole (tree)) {
-        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                      "the copy of the topics differs from the source");
+        return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "the copy of the topics differs from the source");
     }
     const size_t feeds = dtkv_topic_move_count_feeds (tree);
     if (feeds > 0 && feeds + tree->topics->feeds.count > PROTOCOL_FEEDS_MAX) {
-        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                      "the target would have more than %d change feeds",
-                                      PROTOCOL_FEEDS_MAX);
+        return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "the target would have more than %d change feeds", PROTOCOL_FEEDS_MAX);
     }
     return 0;
 }
@@ -200,11 +198,10 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     code = code ? code : s_take_topics (self);
     if (code == 0 && step->is_last &&
         (top->descendants != step->size.keys || top->below_bytes != step->size.bytes)) {
-        code = dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
-                                      "the copy has %" PRIu64 " keys of %" PRIu64
-                                      " bytes, but the source has %" PRIu64 " of %" PRIu64,
-                                      top->descendants, top->below_bytes, step->size.keys,
-                                      step->size.bytes);
+        code = dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "the copy has %" PRIu64 " keys of %" PRIu64
+                            " bytes, but the source has %" PRIu64 " of %" PRIu64,
+                            top->descendants, top->below_bytes, step->size.keys, step->size.bytes);
     }
     // Versions and tokens keep rising: no record that was stored has an index above the source's.
     dt_assert (self->context.change.index > step->source_index);
@@ -217,8 +214,7 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 
 static void s_put_quotas (dtkv_stepping_t *self)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->step.data.data, self->step.data.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.data.data, self->step.data.bytes);
     dt_buffer_t key = {0};
     while (cursor.rc == 0 && msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);

@@ -83,8 +83,7 @@ void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_
     enum { ARGUMENTS_MAX = 64 };
     dt_assert (details);
     dt_assert (body.data || body.bytes == 0);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
     uint32_t count = msgpack_cursor_array (&cursor);
     const char *separator = "";
     const protocol_row_t *row = protocol_row (operation);
@@ -97,8 +96,7 @@ void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_
         const msgpack_slice_t bytes = msgpack_cursor_object (&cursor, MSGPACK_REQUEST_DEPTH_MAX);
         bool says_nothing = bytes.bytes == 0 || *bytes.data == 0xc0 || *bytes.data == 0x90;
         if (!says_nothing) { // neither nil nor an empty list
-            msgpack_cursor_t argument;
-            msgpack_cursor_init (&argument, bytes.data, bytes.bytes);
+            msgpack_cursor_t argument = dtkv_cursor_of (bytes.data, bytes.bytes);
             if (definition->name_setting && strncmp (label, "settings", strlen ("settings")) == 0) {
                 s_describe_settings (details, &argument, definition->name_setting);
                 continue;

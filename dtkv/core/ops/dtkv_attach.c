@@ -27,12 +27,12 @@ static bool s_owns (const dtkv_context_t *self, const dtkv_request_t *request)
 static void s_blame_session (const dtkv_context_t *self, uint64_t session)
 {
     const dtkv_migration_t *migration = &self->tree->migration;
-    if (migration->is_used && self->why) {
-        dtkv_migration_refuse (self->why, DTKV_NOT_FOUND,
-                               "session %" PRIu64 " is not open in group %" PRIu32
-                               ", which holds this path: it has ended, or it stayed in another "
-                               "group when the subtree was moved",
-                               session, migration->group_id);
+    if (migration->is_used) {
+        dtkv_refuse (self->why, DTKV_NOT_FOUND,
+                     "session %" PRIu64 " is not open in group %" PRIu32
+                     ", which holds this path: it has ended, or it stayed in another "
+                     "group when the subtree was moved",
+                     session, migration->group_id);
     }
 }
 

@@ -196,6 +196,13 @@ static bool s_next_answer (s_answers_t *self, int *code, msgpack_slice_t *body)
     return self->cursor.rc == 0;
 }
 
+// The content of an answer that is a str or bin.
+static msgpack_slice_t s_bytes_or (msgpack_slice_t body, msgpack_slice_t otherwise)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
+    return msgpack_cursor_has_bytes (&cursor) ? msgpack_cursor_bytes (&cursor) : otherwise;
+}
+
 static void s_on_place (void *context, const dtkv_place_t *place)
 {
     s_deed_t *self = context;
@@ -207,10 +214,7 @@ static void s_on_place (void *context, const dtkv_place_t *place)
     msgpack_slice_t path = {place->path.data, place->path.bytes};
     if ((place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
         s_is_done (code)) { // the answer has the whole name
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, body.data, body.bytes);
-        path = msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES ? msgpack_cursor_bytes (&cursor)
-                                                                   : path;
+        path = s_bytes_or (body, path);
     }
     s_add_path (self->audit, path.data, path.bytes);
     if (self->many) {
@@ -235,10 +239,7 @@ static void s_tell_range (const s_deed_t *self)
 // A timer or a producer is told by the path of its key. The reply has a name that was made up.
 static void s_tell_member (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    msgpack_cursor_t reply;
-    msgpack_cursor_init (&reply, self->body.data, self->body.bytes);
-    const msgpack_slice_t name =
-        msgpack_cursor_has_bytes (&reply) ? msgpack_cursor_bytes (&reply) : request->publish.name;
+    const msgpack_slice_t name = s_bytes_or (self->body, request->publish.name);
     dt_buffer_t path = {0};
     dt_buffer_append (&path, request->path.data, request->path.bytes);
     if (name.bytes > 0 && name.bytes <= PROTOCOL_TIMER_NAME_BYTES_MAX) {
@@ -283,15 +284,6 @@ typedef struct {
 
 static void s_tell_transaction (s_deed_t *deed, const dtkv_request_t *request);
 
-// The answer of a nested transaction is what a bin holds.
-static msgpack_slice_t s_unpack (msgpack_slice_t body)
-{
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
-    return msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES ? msgpack_cursor_bytes (&cursor)
-                                                               : (msgpack_slice_t){0};
-}
-
 static void s_on_operation (void *context, uint16_t operation, msgpack_slice_t body)
 {
     s_transaction_t *self = context;
@@ -302,7 +294,7 @@ static void s_on_operation (void *context, uint16_t operation, msgpack_slice_t b
     if (protocol_is (operation, PROTOCOL_KIND_WRITE) &&
         !dtkv_request_decode (&request, operation, body.data, body.bytes, self->deed.limits)) {
         if (operation == PROTOCOL_TRANSACTION) { // nests no deeper than it was checked for
-            self->deed.body = s_unpack (self->deed.body);
+            self->deed.body = s_bytes_or (self->deed.body, (msgpack_slice_t){0}); // It is in a bin.
             s_tell_transaction (&self->deed, &request);
         } else {
             s_tell_deed (&self->deed, operation, &request);
@@ -464,8 +456,7 @@ static bool s_is_empty_write (const dtkv_applied_t *applied)
     if (entry->operation != PROTOCOL_SESSION_KEEPALIVE || applied->code != DTKV_SESSION_UNKNOWN) {
         return false;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, entry->payload, entry->payload_bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (entry->payload, entry->payload_bytes);
     return msgpack_cursor_array (&cursor) > 0 && msgpack_cursor_uint (&cursor) == INT64_MAX;
 }
 

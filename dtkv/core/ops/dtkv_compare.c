@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
 // Of what a condition holds, where the body, the list and the item are arrays already and the
@@ -13,15 +14,6 @@ enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 
 enum { SCAN_AHEAD = 16 }; // A scan fetches the child that is this far ahead into the cache.
 
 // --- reading -------------------------------------------------------------------------------------
-
-static bool s_skip (msgpack_cursor_t *cursor, uint32_t elements, unsigned depth)
-{
-    bool unknown = false;
-    for (; elements && cursor->rc == 0; elements--) {
-        unknown |= msgpack_cursor_take_unknown (cursor, depth);
-    }
-    return unknown;
-}
 
 // [ what, relation, number or value ], and for all children of a range [ ..., from, to ]
 static void s_read_comparison (dtkv_compare_t *self, msgpack_cursor_t *cursor)
@@ -42,7 +34,7 @@ static void s_read_comparison (dtkv_compare_t *self, msgpack_cursor_t *cursor)
     if (self->kind == DTKV_IF_ALL_COMPARE) {
         dtkv_range_read (&self->range, cursor);
     }
-    self->unknown = s_skip (cursor, elements - required, OPERAND_DEPTH);
+    self->unknown = dtkv_skip_unknown (cursor, elements - required, OPERAND_DEPTH);
 }
 
 dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
@@ -59,7 +51,7 @@ dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
     if (left > 0) {
         left--;
         if (self.kind <= DTKV_IF_ABSENT) { // These kinds take no operand.
-            self.unknown = s_skip (cursor, 1, ITEM_DEPTH);
+            self.unknown = dtkv_skip_unknown (cursor, 1, ITEM_DEPTH);
         } else if (self.kind == DTKV_IF_COMPARE || self.kind == DTKV_IF_ALL_COMPARE) {
             s_read_comparison (&self, cursor);
         } else if (self.kind == DTKV_IF_VALUE) {
@@ -68,7 +60,7 @@ dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
             self.number = msgpack_cursor_uint (cursor);
         }
     }
-    self.unknown |= s_skip (cursor, left, ITEM_DEPTH);
+    self.unknown |= dtkv_skip_unknown (cursor, left, ITEM_DEPTH);
     return self;
 }
 
@@ -143,8 +135,7 @@ static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtk
         raft_pacer_charge (pacer, count * visit_ns);
         if (looks->left > 0 && raft_pacer_is_due (pacer)) {
             const dtkv_node_t *next = dtkv_order_at (children, at);
-            dt_buffer_clear (&looks->next_name);
-            dt_buffer_append (&looks->next_name, dtkv_node_name (next), next->name_bytes);
+            dtkv_buffer_set (&looks->next_name, dtkv_node_name (next), next->name_bytes);
             return RAFT_READ_SUSPENDED;
         }
     }

@@ -7,8 +7,8 @@ bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why)
     if (path->bytes > 0 && *dtkv_path_name (path) != '@') {
         return true;
     }
-    (void) dtkv_topic_refuse (why, DTKV_INVALID_KEY,
-                              "a consumer needs a name that does not begin with @");
+    (void) dtkv_refuse (why, DTKV_INVALID_KEY,
+                        "a consumer needs a name that does not begin with @");
     return false;
 }
 
@@ -18,21 +18,20 @@ int dtkv_consumer_add (dtkv_context_t *self, const dtkv_path_t *path, const char
     dtkv_directory_t *topic =
         dtkv_node_directory (dtkv_tree_find (self->tree, path->data, path->parent_bytes));
     if (dtkv_path_name_bytes (path) > PROTOCOL_CONSUMER_NAME_BYTES_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_KEY_TOO_LONG,
-                                  "the name of a consumer can have at most %d bytes",
-                                  PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+        return dtkv_refuse (self->why, DTKV_KEY_TOO_LONG,
+                            "the name of a consumer can have at most %d bytes",
+                            PROTOCOL_CONSUMER_NAME_BYTES_MAX);
     }
     // Clients recognize a partitioned topic by a key with this name and the topic flag.
     if (dtkv_path_name_bytes (path) == strlen (PROTOCOL_PARTITIONS_KEY) &&
         memcmp (dtkv_path_name (path), PROTOCOL_PARTITIONS_KEY, dtkv_path_name_bytes (path)) == 0) {
-        return dtkv_topic_refuse (
-            self->why, DTKV_INVALID_KEY,
-            "the name `partitions` is reserved; give the consumer another name");
+        return dtkv_refuse (self->why, DTKV_INVALID_KEY,
+                            "the name `partitions` is reserved; give the consumer another name");
     }
     if (dtkv_topic_count_consumers (topic) >= PROTOCOL_CONSUMERS_MAX) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "the topic already has %d consumers, which is the limit",
-                                  PROTOCOL_CONSUMERS_MAX);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "the topic already has %d consumers, which is the limit",
+                            PROTOCOL_CONSUMERS_MAX);
     }
     const int code = dtkv_quota_judge_new (self, topic, path->parent_bytes, path,
                                            &(dtkv_load_t){.nodes = 1, .bytes = bytes});
@@ -59,12 +58,12 @@ int dtkv_consumer_find_queue (const dtkv_tree_t *tree, const dtkv_request_t *req
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, request->path.data, request->path.bytes);
     if (!node || (request->queue.id != 0 && request->queue.id != node->create_index)) {
-        return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                                  request->queue.id ? "the queue has been removed"
-                                                    : "the topic has no such queue");
+        return dtkv_refuse (why, DTKV_NOT_FOUND,
+                            request->queue.id ? "the queue has been removed"
+                                              : "the topic has no such queue");
     }
     if (!dtkv_consumer_is_queue (node)) {
-        return dtkv_topic_refuse (
+        return dtkv_refuse (
             why, DTKV_WRONG_CONSUMER,
             "the consumer is a reader's position, not a work queue; use another name");
     }
@@ -79,14 +78,14 @@ int dtkv_consumer_add_queue (dtkv_context_t *self, const dtkv_path_t *path,
     dtkv_topics_t *topics = self->tree->topics;
     dt_buffer_clear (self->why);
     if (found->topic->queue_count >= PROTOCOL_TOPIC_QUEUES_MAX) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "the topic already has %d queues, which is the limit",
-                                  PROTOCOL_TOPIC_QUEUES_MAX);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "the topic already has %d queues, which is the limit",
+                            PROTOCOL_TOPIC_QUEUES_MAX);
     }
     if (dtkv_topics_totals (topics)->queues >= PROTOCOL_QUEUES_MAX) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "the group already has %d queues, which is the limit",
-                                  PROTOCOL_QUEUES_MAX);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "the group already has %d queues, which is the limit",
+                            PROTOCOL_QUEUES_MAX);
     }
     const int code =
         dtkv_consumer_add (self, path, PROTOCOL_QUEUE_VALUE, strlen (PROTOCOL_QUEUE_VALUE));

@@ -21,9 +21,7 @@ void dtkv_decode_batch (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->items = *cursor;
     for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
         uint32_t elements = with_values ? msgpack_cursor_array (cursor) : 1;
-        if (with_values && elements < 2) {
-            msgpack_cursor_fail (cursor);
-        }
+        dtkv_require (cursor, !with_values || elements >= 2);
         for (uint32_t known = with_values ? 2 : 1; known && cursor->rc == 0; known--) {
             msgpack_cursor_skip (cursor, with_values ? ELEMENT_DEPTH : ITEM_DEPTH);
         }

@@ -8,6 +8,7 @@
 #define DTKV_DECODER_H
 
 #include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -111,9 +112,7 @@ static inline uint64_t dtkv_decoder_page (dtkv_decoder_t *self, uint64_t limit)
 // Read over elements that are not known, and note if they may say something.
 static inline void dtkv_decoder_skip (dtkv_decoder_t *self, uint32_t elements, unsigned depth)
 {
-    for (; elements && self->cursor.rc == 0; elements--) {
-        self->unknown |= msgpack_cursor_take_unknown (&self->cursor, depth);
-    }
+    self->unknown |= dtkv_skip_unknown (&self->cursor, elements, depth);
 }
 
 // Read over what is not known, and come to a result.

@@ -95,9 +95,4 @@ static inline uint64_t dtkv_count_range (const dtkv_directory_t *directory,
     return directory ? dtkv_range_find (range, &directory->children, &begin, &end) : 0;
 }
 
-static inline uint64_t dtkv_least (uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
 #endif // DTKV_DEFINITION_H

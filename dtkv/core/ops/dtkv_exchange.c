@@ -4,12 +4,8 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
-
-static uint64_t s_min (uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
 
 static uint64_t s_less (uint64_t amount, uint64_t part)
 {
@@ -44,9 +40,9 @@ static dtkv_used_t s_headroom (const dtkv_tree_t *tree)
         const dtkv_quota_t *quota = &tree->quotas.items[i];
         if (quota->spans) {
             const dtkv_used_t used = dtkv_quota_used (quota, tree);
-            least.keys = s_min (least.keys, s_less (quota->limits.keys_max, used.keys));
-            least.bytes = s_min (least.bytes, s_less (quota->limits.bytes_max, used.bytes));
-            least.disk = s_min (least.disk, s_less (quota->limits.disk_max, used.disk));
+            least.keys = dtkv_least (least.keys, s_less (quota->limits.keys_max, used.keys));
+            least.bytes = dtkv_least (least.bytes, s_less (quota->limits.bytes_max, used.bytes));
+            least.disk = dtkv_least (least.disk, s_less (quota->limits.disk_max, used.disk));
         }
     }
     return least;

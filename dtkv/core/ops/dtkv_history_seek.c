@@ -69,8 +69,7 @@ int dtkv_history_seek (const dtkv_view_t *view, const dtkv_request_t *request, d
             return s_reply (reply, entry, NULL);
         }
     }
-    msgpack_write_nil (reply);
-    return DTKV_COMPACTED;
+    return dtkv_answer_nil (reply, DTKV_COMPACTED);
 }
 
 DTKV_READ (history_seek, 2, s_decode);

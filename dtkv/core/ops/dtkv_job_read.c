@@ -50,7 +50,7 @@ static int s_read_one (const dtkv_view_t *view, const dtkv_found_queue_t *found,
     const dtkv_job_t *job = dtkv_jobs_from (&found->queue->jobs, offset);
     if (!job || job->offset != offset || !s_is_readable (found, job)) {
         msgpack_write_nil (reply);
-        return dtkv_topic_refuse (
+        return dtkv_refuse (
             view->why, DTKV_NOT_FOUND,
             "the queue has no job at offset %" PRIu64 ", or its message has been deleted", offset);
     }
@@ -75,8 +75,7 @@ static int s_read_held (const dtkv_view_t *view, const dtkv_found_queue_t *found
         }
     }
     if (!first) {
-        msgpack_write_nil (reply);
-        return DTKV_NOT_HELD;
+        return dtkv_answer_nil (reply, DTKV_NOT_HELD);
     }
     return s_reply (found->topic, first, &plan, reply);
 }
@@ -86,8 +85,7 @@ int dtkv_take_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     dtkv_found_queue_t found;
     const int code = dtkv_consumer_find_queue (view->tree, request, view->why, &found);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     if (request->queue.token == 0) {
         return s_read_one (view, &found, request->queue.offset, reply);
@@ -135,8 +133,7 @@ int dtkv_job_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
     dtkv_found_queue_t found;
     const int code = dtkv_consumer_find_queue (view->tree, request, view->why, &found);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     dt_buffer_t items = {0};
     uint32_t count = 0;

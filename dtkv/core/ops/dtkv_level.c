@@ -24,8 +24,7 @@ static bool s_sets_quota (msgpack_cursor_t *cursor)
 // A quota holds once it is told apart from other values: what makes one waits for that.
 static bool s_makes_quota (const protocol_row_t *row, msgpack_slice_t body)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
     (void) msgpack_cursor_array (&cursor);
     if (row->paths == PROTOCOL_PATHS_TWO) {
         msgpack_cursor_skip (&cursor, DTKV_INNER_DEPTH);

@@ -96,9 +96,9 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
     }
     int code = node ? s_may_replace (self, node, path, request->flags) : 0;
     if (!code && dtkv_feeds_separated (&self->tree->topics->feeds, path)) {
-        code = dtkv_topic_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
-                                  "a change feed gets the changes at this path, so the path must "
-                                  "stay in the feed's group (see dtctl topic list)");
+        code = dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                            "a change feed gets the changes at this path, so the path must "
+                            "stay in the feed's group (see dtctl topic list)");
     }
     if (!code) {
         code = dtkv_versions_judge_leaving (self->tree, path, PROTOCOL_REASON_MUST_BE_ONE_GROUP,

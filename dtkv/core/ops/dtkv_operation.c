@@ -24,8 +24,7 @@ int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_reque
 {
     dtkv_read_fn *read = dtkv_definition (operation)->read;
     if (!read) {
-        msgpack_write_nil (reply);
-        return DTKV_CLIENT_REQ_ERROR;
+        return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     }
     return read (view, request, reply);
 }
@@ -53,8 +52,7 @@ int dtkv_operation_validate (uint16_t operation, const void *body, size_t bytes,
 // out in half the time that decoding takes.
 static bool s_is_plain_put (const void *body, size_t bytes, const dtkv_limits_t *limits)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (body, bytes);
     if (msgpack_cursor_array (&cursor) != 2) {
         return false;
     }

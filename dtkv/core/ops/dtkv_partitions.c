@@ -12,9 +12,7 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     if (!msgpack_cursor_take_nil (&decoder->cursor)) {
         request->topic.partitions =
             (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_PARTITIONS_MAX);
-        if (request->topic.partitions == 0) {
-            msgpack_cursor_fail (&decoder->cursor);
-        }
+        dtkv_require (&decoder->cursor, request->topic.partitions > 0);
     }
 }
 
@@ -23,8 +21,8 @@ static int s_create (dtkv_context_t *self, dtkv_directory_t *directory, const dt
 {
     dt_assert (count > 0 && count <= PROTOCOL_PARTITIONS_MAX);
     if (*key->data == '@' || memmem (key->data, key->bytes, ".@", 2)) {
-        return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
-                                  "no name in the path of a topic can begin with @");
+        return dtkv_refuse (self->why, DTKV_INVALID_KEY,
+                            "no name in the path of a topic can begin with @");
     }
     if (dtkv_tree_temporary_above (directory)) {
         return DTKV_UNDER_TEMP_DIR;
@@ -35,9 +33,9 @@ static int s_create (dtkv_context_t *self, dtkv_directory_t *directory, const dt
     if (node) {
         return node->value_bytes == bytes && memcmp (dtkv_node_value (node), value, bytes) == 0
                    ? DTKV_SUCCESS_OVERWRITE
-                   : dtkv_topic_refuse (self->why, DTKV_VALUE_EXISTS,
-                                        "the number of partitions is %.*s, and cannot change",
-                                        (int) node->value_bytes, (char *) dtkv_node_value (node));
+                   : dtkv_refuse (self->why, DTKV_VALUE_EXISTS,
+                                  "the number of partitions is %.*s, and cannot change",
+                                  (int) node->value_bytes, (char *) dtkv_node_value (node));
     }
     const int code = dtkv_quota_judge_new (self, directory, key->parent_bytes, key,
                                            &(dtkv_load_t){.nodes = 1, .bytes = bytes});
@@ -63,8 +61,8 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request, const dtk
     }
     dtkv_node_t *node = dtkv_tree_find (self->tree, key->data, key->bytes);
     if (node && node->flags != DTKV_NODE_TOPIC) {
-        return dtkv_topic_refuse (self->why, DTKV_VALUE_EXISTS,
-                                  "the name `partitions` is already in use in this directory");
+        return dtkv_refuse (self->why, DTKV_VALUE_EXISTS,
+                            "the name `partitions` is already in use in this directory");
     }
     if (request->topic.partitions > 0) {
         return s_create (self, dtkv_node_directory (parent), key, request->topic.partitions);

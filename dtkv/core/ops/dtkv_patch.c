@@ -39,9 +39,7 @@ static msgpack_slice_t s_read_message (msgpack_cursor_t *cursor)
 {
     const msgpack_slice_t message =
         msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
-    if (message.bytes > PROTOCOL_PATCH_MESSAGE_BYTES_MAX) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, message.bytes <= PROTOCOL_PATCH_MESSAGE_BYTES_MAX);
     return cursor->rc == 0 ? message : (msgpack_slice_t){0};
 }
 
@@ -51,9 +49,7 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     (void) s_read_message (cursor);
     request->flags = PROTOCOL_FLAG_PARENTS;
     if (!msgpack_cursor_take_nil (cursor)) {
-        if (msgpack_cursor_array (cursor) != 2) {
-            msgpack_cursor_fail (cursor);
-        }
+        dtkv_require_array (cursor, 2);
         request->patch.is_conditional = true;
         request->rights = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ;
         request->patch.index = msgpack_cursor_uint (cursor);
@@ -82,8 +78,7 @@ static s_item_t s_next (dtkv_request_t *request, dt_buffer_t *path)
 {
     const s_item_t item = s_read_item (&request->items);
     dt_assert (request->items.rc == 0);
-    dt_buffer_clear (path);
-    dt_buffer_append (path, request->path.data, request->path.bytes);
+    dtkv_buffer_set (path, request->path.data, request->path.bytes);
     dt_buffer_append (path, ".", request->path.bytes > 0 && item.name.bytes > 0);
     dt_buffer_append (path, item.name.data, item.name.bytes);
     return item;
@@ -91,8 +86,7 @@ static s_item_t s_next (dtkv_request_t *request, dt_buffer_t *path)
 
 msgpack_slice_t dtkv_patch_message (uint16_t operation, const void *body, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (body, bytes);
     uint64_t inner = operation;
     if (operation == PROTOCOL_GUARDED) {
         (void) msgpack_cursor_array (&cursor);
@@ -161,11 +155,10 @@ static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
 {
     const uint64_t limit_ms = self->limits->transaction_ms_max;
     if (limit_ms > 0 && s_estimate (self, request) > limit_ms * 1000000) {
-        return dtkv_migration_refuse (self->why, PROTOCOL_REASON_TOO_MUCH_WORK,
-                                      "the estimated work exceeds the group's transaction-work-max "
-                                      "of %" PRIu64
-                                      " ms; use a smaller subtree, or raise the setting",
-                                      limit_ms);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_TOO_MUCH_WORK,
+                            "the estimated work exceeds the group's transaction-work-max "
+                            "of %" PRIu64 " ms; use a smaller subtree, or raise the setting",
+                            limit_ms);
     }
     if (!request->patch.is_conditional) {
         return 0;

@@ -83,13 +83,6 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
                                             : PROTOCOL_REASON_NO_PERMISSION);
 }
 
-static int s_refuse (const dtkv_permit_t *self, int code, const char *text)
-{
-    dt_buffer_clear (self->why);
-    dt_buffer_printf (self->why, "%s", text);
-    return protocol_why_end (self->why, code);
-}
-
 // --- rights --------------------------------------------------------------------------------------
 
 int dtkv_permit_path (const dtkv_permit_t *self, uint32_t rights, const uint8_t *path, size_t bytes)
@@ -172,12 +165,9 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
             return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
         }
     }
-    if (!text.why) {
-        return 0;
-    }
-    dt_buffer_clear (self->why);
-    dt_buffer_printf (self->why, "line %u: %s", text.line, text.why);
-    return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
+    return text.why
+               ? dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR, "line %u: %s", text.line, text.why)
+               : 0;
 }
 
 // Below the feature level the code is the one that version 0.2.0 gives for this path.
@@ -185,24 +175,19 @@ static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
 {
     const dtkv_permit_t *self = judge->permit;
     if (!self->takes_limits) {
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "limits for a principal need feature level 10; upgrade all nodes, and "
-                         "then run dtctl level raise");
+        return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                            "limits for a principal need feature level 10; upgrade all nodes, and "
+                            "then run dtctl level raise");
     }
     judge->bytes += place->path.bytes + place->value->bytes;
     if (self->access->limits_bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX / 4) {
-        return s_refuse (self, DTKV_VALUE_TOO_LONG,
-                         "the limits of all principals would exceed 256 KiB of text");
+        return dtkv_refuse (self->why, DTKV_VALUE_TOO_LONG,
+                            "the limits of all principals would exceed 256 KiB of text");
     }
     protocol_own_limits_t limits;
     uint32_t line;
     const char *why = dtkv_access_limits_read (&limits, *place->value, &line);
-    if (!why) {
-        return 0;
-    }
-    dt_buffer_clear (self->why);
-    dt_buffer_printf (self->why, "line %u: %s", line, why);
-    return protocol_why_end (self->why, DTKV_CLIENT_REQ_ERROR);
+    return why ? dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR, "line %u: %s", line, why) : 0;
 }
 
 static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
@@ -216,18 +201,20 @@ static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
     bool of_role = dtkv_access_name_below (path, DTKV_ACCESS_PATH_ROLES, &name);
     if ((!of_role && !dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name)) ||
         !s_is_name (name)) {
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "rules belong in @access.roles.NAME or @access.who.NAME, and NAME must "
-                         "not contain spaces or control characters");
+        return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                            "rules belong in @access.roles.NAME or @access.who.NAME, and NAME must "
+                            "not contain spaces or control characters");
     }
     judge->made += !of_role && !dtkv_tree_find (self->tree, path->data, path->bytes);
     if (judge->made > 1) { // they would be known by the same number
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR, "a request can create only one principal");
+        return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                            "a request can create only one principal");
     }
     judge->bytes += path->bytes + place->value->bytes;
     if (self->access->bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX) {
-        return s_refuse (self, DTKV_VALUE_TOO_LONG,
-                         "the access rules would exceed 1 MiB; move shared permissions into roles");
+        return dtkv_refuse (
+            self->why, DTKV_VALUE_TOO_LONG,
+            "the access rules would exceed 1 MiB; move shared permissions into roles");
     }
     return s_judge_text (self, name, of_role, place->value);
 }
@@ -245,20 +232,22 @@ static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
     const dtkv_path_t *path = &place->path;
     // Without the directory everybody may do everything: no remote slip of the hand can do that.
     if (path->bytes == TOP_BYTES && self->who->number != DTKV_ACCESS_LOCAL) {
-        return s_refuse (self, DTKV_DENIED,
-                         "only the local administrator may change @access itself; run dtctl access "
-                         "on a node's machine");
+        return dtkv_refuse (
+            self->why, DTKV_DENIED,
+            "only the local administrator may change @access itself; run dtctl access "
+            "on a node's machine");
     }
     int code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
     if (!code && self->access->source && path->bytes > TOP_BYTES) {
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "this group has only a copy of the access rules; change them in the group "
-                         "that the key @access.copy names");
+        return dtkv_refuse (
+            self->why, DTKV_CLIENT_REQ_ERROR,
+            "this group has only a copy of the access rules; change them in the group "
+            "that the key @access.copy names");
     }
     if (!code && !s_changes_rules (place)) {
-        code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "access rules can be changed only with put, mkdir, remove, batch_put, "
-                         "batch_remove and compare_and_set");
+        code = dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                            "access rules can be changed only with put, mkdir, remove, batch_put, "
+                            "batch_remove and compare_and_set");
     }
     return code || !place->value ? code : s_judge_value (judge, place);
 }

@@ -46,25 +46,22 @@ static int s_judge_sender (const dtkv_member_t *member, const dtkv_request_t *re
                            dt_buffer_t *why)
 {
     if (request->publish.checkpoint.bytes > PROTOCOL_CHECKPOINT_BYTES_MAX) {
-        return dtkv_topic_refuse (why, DTKV_VALUE_TOO_LONG,
-                                  "a checkpoint can have at most %d bytes",
-                                  PROTOCOL_CHECKPOINT_BYTES_MAX);
+        return dtkv_refuse (why, DTKV_VALUE_TOO_LONG, "a checkpoint can have at most %d bytes",
+                            PROTOCOL_CHECKPOINT_BYTES_MAX);
     }
     if (request->publish.next_sequence <= request->publish.sequence ||
         request->publish.next_sequence - request->publish.sequence < request->publish.count) {
-        return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
-                                  "next-sequence must exceed sequence by at least 1, and by at "
-                                  "least the number of messages");
+        return dtkv_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                            "next-sequence must exceed sequence by at least 1, and by at "
+                            "least the number of messages");
     }
     if (!member->node) {
-        return dtkv_topic_refuse (why, DTKV_FENCED,
-                                  "the producer has been removed, or was never opened");
+        return dtkv_refuse (why, DTKV_FENCED, "the producer has been removed, or was never opened");
     }
     return dtkv_producer_read (member->node).epoch == request->publish.epoch
                ? 0
-               : dtkv_topic_refuse (
-                     why, DTKV_FENCED,
-                     "the producer has been opened again, probably by another process");
+               : dtkv_refuse (why, DTKV_FENCED,
+                              "the producer has been opened again, probably by another process");
 }
 
 static int s_refuse_sequence (dtkv_context_t *self, const dtkv_producer_t *producer,
@@ -74,10 +71,9 @@ static int s_refuse_sequence (dtkv_context_t *self, const dtkv_producer_t *produ
         dtkv_producer_find (producer, request->publish.sequence, request->publish.next_sequence);
     msgpack_write_uint (self->body, batch ? batch->offset : producer->sequence);
     return batch ? DTKV_DUPLICATE
-                 : dtkv_topic_refuse (self->why, DTKV_OUT_OF_SEQUENCE,
-                                      "the producer's next sequence number is %" PRIu64
-                                      ", not %" PRIu64,
-                                      producer->sequence, request->publish.sequence);
+                 : dtkv_refuse (self->why, DTKV_OUT_OF_SEQUENCE,
+                                "the producer's next sequence number is %" PRIu64 ", not %" PRIu64,
+                                producer->sequence, request->publish.sequence);
 }
 
 // The sequence is checked first, so that the retry of a publish that has filled the topic is a duplicate.
@@ -119,7 +115,7 @@ int dtkv_producer_remove (dtkv_context_t *self, const dtkv_request_t *request)
     if (member.node) {
         dtkv_tree_remove (self->tree, &self->change, member.node, &member.path);
     } else if (code == 0) {
-        code = dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such producer");
+        code = dtkv_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such producer");
     }
     dtkv_member_deinit (&member);
     return dtkv_reply_nil (self, code);

@@ -49,10 +49,8 @@ static void s_decode_producer (dtkv_request_t *request, dtkv_decoder_t *decoder)
     if (elements == 6) {
         request->publish.digest = msgpack_cursor_bytes (cursor);
     }
-    if (elements != 4 && elements != 5 &&
-        request->publish.digest.bytes != DTKV_PRODUCER_DIGEST_BYTES) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, elements == 4 || elements == 5 ||
+                              request->publish.digest.bytes == DTKV_PRODUCER_DIGEST_BYTES);
 }
 
 static void s_decode_publish (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -80,20 +78,19 @@ static int s_judge_space (const dtkv_topic_t *topic, const dtkv_request_t *reque
         !(by_bytes || (messages_max && messages > messages_max))) {
         return 0;
     }
-    return dtkv_topic_refuse (why, DTKV_TOPIC_FULL,
-                              "the topic would have %" PRIu64 " %s, but its limit is %" PRIu64
-                              "; wait for its consumers, trim it, or raise the limit",
-                              by_bytes ? bytes : messages, by_bytes ? "bytes" : "messages",
-                              by_bytes ? bytes_max : messages_max);
+    return dtkv_refuse (why, DTKV_TOPIC_FULL,
+                        "the topic would have %" PRIu64 " %s, but its limit is %" PRIu64
+                        "; wait for its consumers, trim it, or raise the limit",
+                        by_bytes ? bytes : messages, by_bytes ? "bytes" : "messages",
+                        by_bytes ? bytes_max : messages_max);
 }
 
 int dtkv_publish_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
                         const dtkv_request_t *request)
 {
     if (dtkv_topic_is_feed (self->tree, topic)) {
-        return dtkv_topic_refuse (
-            self->why, PROTOCOL_REASON_CHANGE_FEED,
-            "the topic is a change feed, so only its source can add messages");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                            "the topic is a change feed, so only its source can add messages");
     }
     if (request->publish.count == 0) {
         return 0;
@@ -146,12 +143,12 @@ static int s_set_position (dtkv_context_t *self, const dtkv_request_t *request)
         (size_t) snprintf (digits, sizeof digits, "%" PRIu64, request->topic.offset);
     if (!node) {
         return request->only_removes
-                   ? dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such consumer")
+                   ? dtkv_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such consumer")
                    : dtkv_consumer_add (self, path, digits, bytes);
     }
     if (dtkv_consumer_is_queue (node)) {
-        return dtkv_topic_refuse (self->why, DTKV_WRONG_CONSUMER,
-                                  "the consumer is a work queue, not a position (see dtctl queue)");
+        return dtkv_refuse (self->why, DTKV_WRONG_CONSUMER,
+                            "the consumer is a work queue, not a position (see dtctl queue)");
     }
     if (request->only_removes) {
         dtkv_tree_remove (self->tree, &self->change, node, path);

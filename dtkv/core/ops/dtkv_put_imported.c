@@ -14,9 +14,7 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     dtkv_decoder_value (decoder, &request->value);
     request->key.session = msgpack_cursor_uint (&decoder->cursor);
     request->key.version = msgpack_cursor_uint_max (&decoder->cursor, VERSION_MAX);
-    if (request->key.version == 0) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, request->key.version > 0);
     request->flags = dtkv_decoder_flags (decoder);
 }
 

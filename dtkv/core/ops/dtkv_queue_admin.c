@@ -22,9 +22,9 @@ static int s_read_settings (msgpack_cursor_t *cursor,
         const protocol_queue_range_t range = protocol_queue_range (i);
         settings[i] = msgpack_cursor_uint (cursor);
         if (settings[i] < range.min || settings[i] > range.max) {
-            code = dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
-                                      "%s must be from %" PRIu64 " to %" PRIu64 ", but is %" PRIu64,
-                                      range.name, range.min, range.max, settings[i]);
+            code = dtkv_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                                "%s must be from %" PRIu64 " to %" PRIu64 ", but is %" PRIu64,
+                                range.name, range.min, range.max, settings[i]);
         }
     }
     return code;
@@ -53,10 +53,10 @@ static bool s_turns_order_on (const dtkv_queue_t *queue, msgpack_cursor_t cursor
 static int s_judge_keeping (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
 {
     if (s_turns_order_on (queue, cursor)) {
-        return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
-                                  "the queue already exists without order by key, perhaps because "
-                                  "a worker created it; turn the setting on while the queue has no "
-                                  "unfinished jobs and no dead letters (see dtctl queue set)");
+        return dtkv_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                            "the queue already exists without order by key, perhaps because "
+                            "a worker created it; turn the setting on while the queue has no "
+                            "unfinished jobs and no dead letters (see dtctl queue set)");
     }
     return DTKV_SUCCESS_OVERWRITE;
 }
@@ -65,9 +65,9 @@ static int s_judge_keeping (const dtkv_queue_t *queue, msgpack_cursor_t cursor, 
 static int s_judge_order (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
 {
     if (s_turns_order_on (queue, cursor) && dtkv_jobs_from (&queue->jobs, 0)) {
-        return dtkv_topic_refuse (why, DTKV_CLIENT_REQ_ERROR,
-                                  "order by key can be turned on only while the queue has no "
-                                  "unfinished jobs and no dead letters");
+        return dtkv_refuse (why, DTKV_CLIENT_REQ_ERROR,
+                            "order by key can be turned on only while the queue has no "
+                            "unfinished jobs and no dead letters");
     }
     return 0;
 }
@@ -82,7 +82,7 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
         return code;
     }
     if (!creates && request->queue.mode == PROTOCOL_TOPIC_CREATE) {
-        return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the queue already exists");
+        return dtkv_refuse (self->why, DTKV_IS_TOPIC, "the queue already exists");
     }
     if (!creates && request->queue.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return s_judge_keeping (found.queue, request->queue.settings, self->why);

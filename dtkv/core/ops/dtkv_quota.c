@@ -135,8 +135,7 @@ static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
            dtkv_path_is_below (quota->path, quota->path_bytes, to->data, to->bytes);
          quota++) {
         // What will stand there stands as deep below where it comes from.
-        dt_buffer_clear (&path);
-        dt_buffer_append (&path, from->data, from->bytes);
+        dtkv_buffer_set (&path, from->data, from->bytes);
         dt_buffer_append (&path, quota->path + to->bytes, quota->path_bytes - to->bytes);
         dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
         // Versions stay at their paths.
@@ -251,21 +250,16 @@ int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
     dt_buffer_deinit (&of);
     if (sound && quota.disk_max != PROTOCOL_QUOTA_NONE && !self->tree->quotas.knows_disk) {
         // Version 0.2.0 gives the same code, because it cannot read the line.
-        return dtkv_topic_refuse (self->why, DTKV_INVALID_VALUE,
-                                  "a quota on messages needs feature level 10; upgrade all nodes, "
-                                  "and then run dtctl level raise");
+        return dtkv_refuse (self->why, DTKV_INVALID_VALUE,
+                            "a quota on messages needs feature level 10; upgrade all nodes, "
+                            "and then run dtctl level raise");
     }
     if (sound) {
         return 0;
     }
-    if (self->why) {
-        dt_buffer_clear (self->why);
-        dt_buffer_printf (
-            self->why,
-            "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or `disk NUMBER`, and "
-            "may contain `warn PERCENT`. A quota's name is the path that it limits, "
-            "with each dot replaced by a slash. Use dtctl quota set to write a quota");
-        dt_buffer_append (self->why, "", 1);
-    }
-    return DTKV_INVALID_VALUE;
+    return dtkv_refuse (
+        self->why, DTKV_INVALID_VALUE,
+        "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or `disk NUMBER`, and "
+        "may contain `warn PERCENT`. A quota's name is the path that it limits, "
+        "with each dot replaced by a slash. Use dtctl quota set to write a quota");
 }

@@ -22,10 +22,10 @@ int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)
     // A move relies on the target's indexes being above those that the source has reported.
     if (protocol_subtree_is_running (migration->departure.phase) ||
         migration->arrival.attempt != 0) {
-        return dtkv_reply_nil (
-            self, dtkv_migration_refuse (self->why, DTKV_CHANGE_BUSY,
-                                         "a subtree is being moved from or to this group; try "
-                                         "again when the move has ended"));
+        return dtkv_reply_nil (self,
+                               dtkv_refuse (self->why, DTKV_CHANGE_BUSY,
+                                            "a subtree is being moved from or to this group; try "
+                                            "again when the move has ended"));
     }
     uint64_t index = self->change.index;
     if (request->scan.index > index) {

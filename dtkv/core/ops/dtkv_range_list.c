@@ -228,8 +228,7 @@ int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     }
     code = code ? code : s_find_directory (view, request, &rest);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     s_write_page (view, request, &rest, reply);
     return DTKV_SUCCESS;

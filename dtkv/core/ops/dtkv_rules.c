@@ -87,9 +87,7 @@ typedef struct {
 static s_rule_t s_next (msgpack_cursor_t *cursor)
 {
     s_rule_t rule = {0};
-    if (msgpack_cursor_array (cursor) != RULE_ELEMENTS) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require_array (cursor, RULE_ELEMENTS);
     rule.path = msgpack_cursor_bytes (cursor);
     rule.value = msgpack_cursor_bytes (cursor);
     rule.number = msgpack_cursor_uint (cursor);
@@ -99,8 +97,7 @@ static s_rule_t s_next (msgpack_cursor_t *cursor)
 // It comes from another node: believe nothing.
 static bool s_read (s_copy_t *copy, const dtkv_limits_t *limits, const void *data, size_t bytes)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, data, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (data, bytes);
     if (msgpack_cursor_array (&cursor) != RULE_ELEMENTS) {
         return false;
     }

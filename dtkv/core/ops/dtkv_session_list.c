@@ -105,8 +105,7 @@ static void s_cut (s_page_t *self)
         bytes += self->paths[keep++].bytes;
     }
     if (keep < self->count) {
-        dt_buffer_clear (&self->beyond);
-        dt_buffer_append (&self->beyond, self->paths[keep].data, self->paths[keep].bytes);
+        dtkv_buffer_set (&self->beyond, self->paths[keep].data, self->paths[keep].bytes);
     }
     for (uint32_t i = keep; i < self->count; i++) {
         dt_buffer_deinit (&self->paths[i]);
@@ -180,8 +179,7 @@ static int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *re
                                dt_buffer_t *reply)
 {
     if (!dtkv_sessions_find (view->sessions, request->session.id, view->now_ms)) {
-        msgpack_write_nil (reply);
-        return DTKV_SESSION_UNKNOWN;
+        return dtkv_answer_nil (reply, DTKV_SESSION_UNKNOWN);
     }
     msgpack_write_array (reply, 2);
     s_write_nodes (view, request, NULL, reply);
@@ -198,8 +196,7 @@ static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *requ
     const dtkv_session_t *session = dtkv_session_or_shared_for (
         view->sessions, request->session.id, view->now_ms, all ? NULL : permit->who);
     if (!session) {
-        msgpack_write_nil (reply);
-        return DTKV_SESSION_UNKNOWN;
+        return dtkv_answer_nil (reply, DTKV_SESSION_UNKNOWN);
     }
     msgpack_write_array (reply, 3);
     s_write_session (view, session, 0, reply);

@@ -1,5 +1,6 @@
 #include "dtkv/core/ops/dtkv_step.h"
 
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { STEP_ELEMENTS = 16, TOPIC_ELEMENTS = 2, GUEST_ELEMENTS = 8 };
@@ -45,8 +46,7 @@ void dtkv_step_write (const dtkv_step_t *self, dt_buffer_t *out)
 
 bool dtkv_step_read (dtkv_step_t *self, msgpack_slice_t payload)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, payload.data, payload.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (payload.data, payload.bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     self->kind = s_read_32 (&cursor);
     self->token = msgpack_cursor_uint (&cursor);
@@ -88,9 +88,7 @@ bool dtkv_guest_next (dtkv_guest_t *self, msgpack_cursor_t *cursor)
     if (msgpack_cursor_left (cursor) == 0) {
         return false;
     }
-    if (msgpack_cursor_array (cursor) != GUEST_ELEMENTS) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require_array (cursor, GUEST_ELEMENTS);
     self->id = msgpack_cursor_uint (cursor);
     self->principal = msgpack_cursor_uint (cursor);
     self->ttl_ms = msgpack_cursor_uint_max (cursor, DTKV_TTL_MS_MAX);

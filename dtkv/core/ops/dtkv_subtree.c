@@ -18,9 +18,9 @@ enum { REMAINS_MAX = 10000 }; // Nodes that earlier moves may have left at the t
 
 static int s_is_busy (const dtkv_tree_t *tree, dt_buffer_t *why)
 {
-    return dtkv_migration_refuse (why, DTKV_CHANGE_BUSY,
-                                  "group %" PRIu32 " is still busy with an earlier move",
-                                  tree->migration.group_id);
+    return dtkv_refuse (why, DTKV_CHANGE_BUSY,
+                        "group %" PRIu32 " is still busy with an earlier move",
+                        tree->migration.group_id);
 }
 
 static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
@@ -49,7 +49,7 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
         fault = "the target must not be 0, and the holder must not be the source";
     }
     if (fault) {
-        return dtkv_migration_refuse (why, DTKV_BAD_CHANGE, "%s", fault);
+        return dtkv_refuse (why, DTKV_BAD_CHANGE, "%s", fault);
     }
     const dtkv_migration_t *migration = &tree->migration;
     const bool is_busy =
@@ -130,8 +130,8 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
                                ? "is moving a subtree to another group"
                                : s_obstacle (tree, path, groups);
     if (obstacle) {
-        return dtkv_migration_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
-                                      groups->target, obstacle);
+        return dtkv_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
+                            groups->target, obstacle);
     }
     return tree->hidden.top ? s_is_busy (tree, why) : 0;
 }
@@ -144,9 +144,7 @@ static uint32_t s_read_group (dtkv_decoder_t *decoder)
 static uint64_t s_read_token (dtkv_decoder_t *decoder)
 {
     const uint64_t token = msgpack_cursor_uint (&decoder->cursor);
-    if (token == 0) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, token != 0);
     return token;
 }
 
@@ -204,17 +202,16 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
     int code = DTKV_SUCCESS;
     if (departure->token != request->subtree.token &&
         protocol_subtree_is_running (departure->phase)) {
-        code = dtkv_migration_refuse (self->why, DTKV_CHANGE_BUSY,
-                                      "the group is running a different move");
+        code = dtkv_refuse (self->why, DTKV_CHANGE_BUSY, "the group is running a different move");
     } else if (departure->token != request->subtree.token) {
         // The request that begins this move may still be on its way.
         s_begin (migration, request->subtree.token, PROTOCOL_SUBTREE_CANCELLED);
     } else if (dtkv_departure_is_copying (departure)) {
         dtkv_departure_end (departure, PROTOCOL_SUBTREE_CANCELLED, (msgpack_slice_t){0});
     } else if (departure->switch_index != 0 && !dt_planted (DT_PLANTED_SUBTREE_CANCELLED_LATE)) {
-        code = dtkv_migration_refuse (self->why, DTKV_BAD_CHANGE,
-                                      "the subtree has already switched to group %" PRIu32,
-                                      departure->target);
+        code =
+            dtkv_refuse (self->why, DTKV_BAD_CHANGE,
+                         "the subtree has already switched to group %" PRIu32, departure->target);
     }
     // A client that is told of a cancellation relies on the move not going on.
     dt_assert (code != DTKV_SUCCESS || !protocol_subtree_is_running (departure->phase));
@@ -227,13 +224,9 @@ static void s_decode_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
     msgpack_cursor_t *cursor = &decoder->cursor;
     request->item_count = dtkv_decoder_more (decoder) ? msgpack_cursor_array (cursor) : 0;
     request->items = *cursor;
-    if (request->item_count > PROTOCOL_SUBTREE_SESSIONS_MAX) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, request->item_count <= PROTOCOL_SUBTREE_SESSIONS_MAX);
     for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
-        if (msgpack_cursor_array (cursor) != 2) {
-            msgpack_cursor_fail (cursor);
-        }
+        dtkv_require_array (cursor, 2);
         msgpack_cursor_uint (cursor);
         msgpack_cursor_uint (cursor);
     }
@@ -391,8 +384,7 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     const int code = is_source ? s_may_leave (tree, path, &groups, view->why)
                                : dtkv_subtree_may_arrive (tree, path, &groups, view->why);
     if (code != 0) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     const dtkv_used_t size =
         is_source ? dtkv_tree_used (tree, path->data, path->bytes) : (dtkv_used_t){0};

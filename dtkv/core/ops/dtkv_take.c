@@ -18,18 +18,14 @@ static dtkv_queue_context_t s_context (const dtkv_context_t *self, const dtkv_fo
 static uint64_t s_decode_lease (dtkv_decoder_t *decoder)
 {
     const uint64_t lease_ms = dtkv_decoder_optional (decoder, PROTOCOL_QUEUE_MS_MAX);
-    if (lease_ms > 0 && lease_ms < PROTOCOL_LEASE_MS_MIN) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, lease_ms == 0 || lease_ms >= PROTOCOL_LEASE_MS_MIN);
     return lease_ms;
 }
 
 static void s_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->queue.count = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TAKE_MAX);
-    if (request->queue.count == 0) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, request->queue.count > 0);
     request->queue.wait_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->queue.lease_ms = s_decode_lease (decoder);
     request->queue.id = dtkv_decoder_optional (decoder, UINT64_MAX);
@@ -41,9 +37,9 @@ static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_tak
         dtkv_topics_totals (self->tree->topics)->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX;
     const size_t limit = is_crowded ? PROTOCOL_QUEUE_JOBS_ASSURED : PROTOCOL_WAITING_TAKES_MAX;
     if (queue->take_count >= limit) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_TOO_MANY_WORKERS,
-                                  "at most %zu workers can wait at a queue%s", limit,
-                                  is_crowded ? " while its group is at its limit of jobs" : "");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_TOO_MANY_WORKERS,
+                            "at most %zu workers can wait at a queue%s", limit,
+                            is_crowded ? " while its group is at its limit of jobs" : "");
     }
     dtkv_queue_add_take (queue, take);
     return 0;
@@ -163,9 +159,7 @@ static void s_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->queue.offset = msgpack_cursor_uint_max (cursor, INT64_MAX);
     request->queue.count =
         dtkv_decoder_more (decoder) ? msgpack_cursor_uint_max (cursor, PROTOCOL_TAKE_MAX) : 1;
-    if (request->queue.count == 0) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, request->queue.count > 0);
     request->queue.delay_ms = UINT64_MAX;
     if (dtkv_decoder_more (decoder)) {
         const bool retries = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_RELEASE;
@@ -175,9 +169,8 @@ static void s_decode_settle (dtkv_request_t *request, dtkv_decoder_t *decoder)
     if (dtkv_decoder_more (decoder)) {
         const bool fails = action == PROTOCOL_SETTLE_FAIL || action == PROTOCOL_SETTLE_REJECT;
         request->value = request->queue.reason = msgpack_cursor_bytes (cursor);
-        if (request->queue.reason.bytes > (fails ? PROTOCOL_REASON_BYTES_MAX : 0)) {
-            msgpack_cursor_fail (cursor);
-        }
+        dtkv_require (cursor,
+                      request->queue.reason.bytes <= (fails ? PROTOCOL_REASON_BYTES_MAX : 0));
     }
 }
 
@@ -217,8 +210,7 @@ int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
         const char *objection = s_objection (self, job, offset, request->queue.token);
         if (objection) {
             return dtkv_reply_nil (
-                self,
-                dtkv_topic_refuse (self->why, DTKV_NOT_HELD,
+                self, dtkv_refuse (self->why, DTKV_NOT_HELD,
                                    "the worker does not hold the job at offset %" PRIu64 ": %s",
                                    offset, objection));
         }

@@ -21,9 +21,8 @@ static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     if (has_messages && !dtkv_publish_decode_messages (request, decoder)) {
         return;
     }
-    if (has_messages ? request->publish.count == 0 : !request->publish.name.data) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor,
+                  has_messages ? request->publish.count > 0 : request->publish.name.data != NULL);
     request->publish.delay_ms = msgpack_cursor_uint (cursor);
     request->publish.time_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
     request->publish.mode = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_CREATE_OR_KEEP);
@@ -31,8 +30,8 @@ static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 static int s_refuse_missing (dt_buffer_t *why)
 {
-    return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                              "the topic has no such timer; it may have fired or been cancelled");
+    return dtkv_refuse (why, DTKV_NOT_FOUND,
+                        "the topic has no such timer; it may have fired or been cancelled");
 }
 
 static int s_lifetime (dtkv_context_t *self, const dtkv_request_t *request,
@@ -43,8 +42,7 @@ static int s_lifetime (dtkv_context_t *self, const dtkv_request_t *request,
     if (__builtin_add_overflow (request->publish.time_ms ? request->publish.time_ms : wall_ms,
                                 request->publish.delay_ms, &due_ms) ||
         due_ms > wall_ms + DTKV_TTL_MS_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_INVALID_TTL,
-                                  "a timer must be due within 100 years");
+        return dtkv_refuse (self->why, DTKV_INVALID_TTL, "a timer must be due within 100 years");
     }
     lifetime->ttl_ms = due_ms > wall_ms ? due_ms - wall_ms : 1;
     const bool is_wall =
@@ -78,7 +76,7 @@ static int s_store (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_reque
     s_pack (request, &value);
     int code = 0;
     if (value.bytes > limit) {
-        code = dtkv_topic_refuse (
+        code = dtkv_refuse (
             self->why, DTKV_VALUE_TOO_LONG,
             "the timer's messages have %zu bytes, but the limit is %zu; use several timers",
             value.bytes, limit);
@@ -99,7 +97,7 @@ static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request
         return s_refuse_missing (self->why);
     }
     if (exists && request->publish.mode == PROTOCOL_TOPIC_CREATE) {
-        return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the timer already exists");
+        return dtkv_refuse (self->why, DTKV_IS_TOPIC, "the timer already exists");
     }
     if (exists && request->publish.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return DTKV_SUCCESS_OVERWRITE;

@@ -54,19 +54,19 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
 {
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     if (dtkv_topics_find (self->tree->topics, path->data, path->bytes)) {
-        return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
+        return dtkv_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
     }
     if (node && !s_is_replaceable (self->tree, node)) {
         return dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
     }
     if (*path->data == '@' || memmem (path->data, path->bytes, ".@", 2)) {
-        return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
-                                  "no name in the path of a topic can begin with @");
+        return dtkv_refuse (self->why, DTKV_INVALID_KEY,
+                            "no name in the path of a topic can begin with @");
     }
     if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "the group already has %d topics, which is the limit",
-                                  PROTOCOL_TOPICS_MAX);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "the group already has %d topics, which is the limit",
+                            PROTOCOL_TOPICS_MAX);
     }
     return 0;
 }
@@ -137,8 +137,8 @@ int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_cursor_t cursor = request->topic.settings;
     const char *wrong = dtkv_topic_read_settings (&cursor, settings);
     if (wrong) {
-        return dtkv_reply_nil (self, dtkv_topic_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
-                                                        "%s, or 0 for no limit", wrong));
+        return dtkv_reply_nil (
+            self, dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR, "%s, or 0 for no limit", wrong));
     }
     if (topic && request->topic.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return dtkv_reply_nil (self, DTKV_SUCCESS_OVERWRITE);

@@ -40,9 +40,8 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->items = *cursor;
     msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
     msgpack_cursor_t items = *cursor;
-    if (msgpack_cursor_array (&items) > PROTOCOL_FILL_ITEMS_MAX || items.rc != 0) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor,
+                  msgpack_cursor_array (&items) <= PROTOCOL_FILL_ITEMS_MAX && items.rc == 0);
     msgpack_cursor_skip (cursor, DTKV_INNER_DEPTH);
     // With ADMIN in its row, its messages would be in the audit file.
     request->rights = PROTOCOL_RIGHT_ADMIN;
@@ -50,27 +49,15 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 static int s_refuse (const s_page_t *self, const char *what)
 {
-    return dtkv_topic_refuse (self->context->why, DTKV_CLIENT_REQ_ERROR,
-                              "the page has %s that is malformed, or does not fit the topic", what);
-}
-
-static void s_require (msgpack_cursor_t *cursor, bool holds)
-{
-    if (!holds) {
-        msgpack_cursor_fail (cursor);
-    }
-}
-
-static void s_open_array (msgpack_cursor_t *cursor, uint32_t elements)
-{
-    s_require (cursor, msgpack_cursor_array (cursor) == elements);
+    return dtkv_refuse (self->context->why, DTKV_CLIENT_REQ_ERROR,
+                        "the page has %s that is malformed, or does not fit the topic", what);
 }
 
 static msgpack_slice_t s_bytes_or_nil (msgpack_cursor_t *cursor, size_t bytes_max)
 {
     const msgpack_slice_t bytes =
         msgpack_cursor_take_nil (cursor) ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
-    s_require (cursor, bytes.bytes <= bytes_max);
+    dtkv_require (cursor, bytes.bytes <= bytes_max);
     return bytes;
 }
 
@@ -81,22 +68,22 @@ static int s_judge_message (const s_page_t *self, msgpack_cursor_t *cursor)
 {
     const dtkv_message_t message = dtkv_message_read (cursor);
     const uint32_t limit = self->context->limits->value_bytes_max;
-    s_require (cursor,
-               !message.has_text && message.other_bytes <= PROTOCOL_KEY_AND_HEADERS_BYTES_MAX);
+    dtkv_require (cursor,
+                  !message.has_text && message.other_bytes <= PROTOCOL_KEY_AND_HEADERS_BYTES_MAX);
     raft_pacer_charge (self->context->tree->pacer,
                        DTKV_COST_VISIT_NS + message.encoded.bytes / DTKV_COST_BYTES_PER_NS);
     return message.value_bytes <= limit
                ? 0
-               : dtkv_topic_refuse (self->context->why, DTKV_VALUE_TOO_LONG,
-                                    "a message has %zu bytes, but the group's value-bytes-max is "
-                                    "%" PRIu32,
-                                    message.value_bytes, limit);
+               : dtkv_refuse (self->context->why, DTKV_VALUE_TOO_LONG,
+                              "a message has %zu bytes, but the group's value-bytes-max is "
+                              "%" PRIu32,
+                              message.value_bytes, limit);
 }
 
 // Read the beginning of [ time-ms, message ].
 static uint64_t s_read_time (msgpack_cursor_t *cursor)
 {
-    s_open_array (cursor, 2);
+    dtkv_require_array (cursor, 2);
     return msgpack_cursor_uint_max (cursor, PROTOCOL_FILL_NUMBER_MAX);
 }
 
@@ -112,9 +99,9 @@ static int s_judge_messages (const s_page_t *self, uint64_t offset)
         code = s_refuse (self, "a message");
     }
     if (code == 0 && offset != self->topic->end) {
-        code = dtkv_topic_refuse (self->context->why, DTKV_OUT_OF_SEQUENCE,
-                                  "the next offset is %" PRIu64 ", not %" PRIu64, self->topic->end,
-                                  offset);
+        code =
+            dtkv_refuse (self->context->why, DTKV_OUT_OF_SEQUENCE,
+                         "the next offset is %" PRIu64 ", not %" PRIu64, self->topic->end, offset);
     }
     return code ? code : dtkv_quota_judge_publish (self->context, self->path);
 }
@@ -124,7 +111,7 @@ static int s_fill_messages (s_page_t *self)
     dtkv_topic_t *topic = self->topic;
     raft_topic_outbox_t *outbox = self->context->tree->topics->outbox;
     const uint64_t now_ms = self->context->now_ms;
-    s_open_array (&self->fields, 3);
+    dtkv_require_array (&self->fields, 3);
     const uint64_t offset = msgpack_cursor_uint (&self->fields);
     const bool begins_file = !msgpack_cursor_take_nil (&self->fields);
     const uint64_t opened_ms =
@@ -179,7 +166,7 @@ static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *
 {
     dtkv_job_t *job = &read->job;
     *read = (s_job_t){.job.started_ms = self->context->now_ms};
-    s_open_array (cursor, JOB_ELEMENTS);
+    dtkv_require_array (cursor, JOB_ELEMENTS);
     job->offset = msgpack_cursor_uint (cursor);
     job->state = (uint8_t) msgpack_cursor_uint_max (cursor, PROTOCOL_JOB_DEAD);
     job->attempts = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
@@ -189,10 +176,10 @@ static int s_read_job (const s_page_t *self, msgpack_cursor_t *cursor, s_job_t *
     job->cause = (uint8_t) msgpack_cursor_uint_max (cursor, PROTOCOL_CAUSE_SESSION);
     read->reason = s_bytes_or_nil (cursor, PROTOCOL_REASON_BYTES_MAX);
     job->key = msgpack_cursor_uint (cursor);
-    s_require (cursor, job->state != PROTOCOL_JOB_HELD && job->offset < self->topic->end &&
-                           (left_ms > 0) == (job->state == PROTOCOL_JOB_DELAYED));
+    dtkv_require (cursor, job->state != PROTOCOL_JOB_HELD && job->offset < self->topic->end &&
+                              (left_ms > 0) == (job->state == PROTOCOL_JOB_DELAYED));
     if (msgpack_cursor_take_nil (cursor)) {
-        s_require (cursor, job->offset >= self->topic->first);
+        dtkv_require (cursor, job->offset >= self->topic->first);
         return 0;
     }
     const uint8_t *start = cursor->place;
@@ -209,7 +196,7 @@ static bool s_has_copies (const dtkv_request_t *request)
     const uint32_t count =
         request->fill.kind == PROTOCOL_FILL_QUEUE ? msgpack_cursor_array (&items) : 0;
     for (uint32_t i = 0; i < count && items.rc == 0; i++) {
-        s_open_array (&items, JOB_ELEMENTS);
+        dtkv_require_array (&items, JOB_ELEMENTS);
         for (int j = 0; j < JOB_ELEMENTS - 1; j++) {
             msgpack_cursor_skip (&items, DTKV_INNER_DEPTH);
         }
@@ -227,17 +214,17 @@ static int s_judge_space (const s_page_t *self, const dtkv_queue_t *queue, uint6
     const uint64_t jobs = queue->jobs.end - queue->jobs.begin + self->count;
     if (self->count > 0 && totals->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX &&
         jobs > PROTOCOL_QUEUE_JOBS_ASSURED) {
-        return dtkv_topic_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "the group already has %d jobs, which is the limit",
-                                  PROTOCOL_GROUP_JOBS_MAX);
+        return dtkv_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "the group already has %d jobs, which is the limit",
+                            PROTOCOL_GROUP_JOBS_MAX);
     }
     if (copied_bytes > 0 && (queue->jobs.sums.copied_bytes + copied_bytes >
                                  DTKV_QUEUE_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX ||
                              totals->copied_bytes + copied_bytes >
                                  DTKV_GROUP_COPIED_BYTES_MAX + TOPIC_MESSAGE_BYTES_MAX)) {
-        return dtkv_topic_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
-                                  "copies of jobs would take more than 64 MiB in the queue or 256 "
-                                  "MiB in the group, which is the limit");
+        return dtkv_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
+                            "copies of jobs would take more than 64 MiB in the queue or 256 "
+                            "MiB in the group, which is the limit");
     }
     return 0;
 }
@@ -267,16 +254,16 @@ static void s_read_queue (s_page_t *self, dtkv_queue_t *draft)
 {
     msgpack_cursor_t *fields = &self->fields;
     const uint64_t next = msgpack_cursor_uint_max (fields, self->topic->end);
-    s_require (fields, next >= draft->next);
+    dtkv_require (fields, next >= draft->next);
     draft->next = next;
     draft->acknowledged = msgpack_cursor_uint_max (fields, INT64_MAX);
     draft->failures = msgpack_cursor_uint_max (fields, INT64_MAX);
     draft->missed = msgpack_cursor_uint_max (fields, INT64_MAX);
-    s_open_array (fields, PROTOCOL_QUEUE_SETTINGS);
+    dtkv_require_array (fields, PROTOCOL_QUEUE_SETTINGS);
     for (int i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
         const protocol_queue_range_t range = protocol_queue_range (i);
         draft->settings[i] = msgpack_cursor_uint_max (fields, range.max);
-        s_require (fields, draft->settings[i] >= range.min);
+        dtkv_require (fields, draft->settings[i] >= range.min);
     }
 }
 
@@ -340,7 +327,7 @@ static int s_fill_queue (s_page_t *self)
 
 static int s_add_position (s_page_t *self)
 {
-    s_open_array (&self->items, 2);
+    dtkv_require_array (&self->items, 2);
     const msgpack_slice_t name = msgpack_cursor_bytes (&self->items);
     const uint64_t position = msgpack_cursor_uint_max (&self->items, self->topic->end);
     dt_buffer_t text = {0};
@@ -374,12 +361,13 @@ static int s_add_producer (s_page_t *self)
 {
     msgpack_cursor_t *items = &self->items;
     dtkv_producer_t producer = {.epoch = self->context->change.index};
-    s_open_array (items, 4);
+    dtkv_require_array (items, 4);
     const msgpack_slice_t name = msgpack_cursor_bytes (items);
     producer.sequence = msgpack_cursor_uint_max (items, INT64_MAX);
     producer.checkpoint = s_bytes_or_nil (items, PROTOCOL_CHECKPOINT_BYTES_MAX);
     producer.digest = s_bytes_or_nil (items, DTKV_PRODUCER_DIGEST_BYTES);
-    s_require (items, !producer.digest.data || producer.digest.bytes == DTKV_PRODUCER_DIGEST_BYTES);
+    dtkv_require (items,
+                  !producer.digest.data || producer.digest.bytes == DTKV_PRODUCER_DIGEST_BYTES);
     if (items->rc != 0) {
         return s_refuse (self, "a producer");
     }
@@ -414,15 +402,15 @@ static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor
 {
     const uint64_t due = msgpack_cursor_uint (cursor);
     if (due < PROTOCOL_FILL_TIME_OF_DAY) {
-        s_require (cursor, due > 0 && due <= DTKV_TTL_MS_MAX);
+        dtkv_require (cursor, due > 0 && due <= DTKV_TTL_MS_MAX);
         return (dtkv_lifetime_t){.ttl_ms = due, .deadline_ms = context->now_ms + due};
     }
     const uint64_t time_ms = due - PROTOCOL_FILL_TIME_OF_DAY;
     const uint64_t left_ms =
         time_ms > context->change.wall_ms ? time_ms - context->change.wall_ms : 1;
-    s_require (cursor, time_ms > 0); // To raft, 0 means no deadline.
+    dtkv_require (cursor, time_ms > 0); // To raft, 0 means no deadline.
     // The timer may have been set for the latest possible time, by a clock that was ahead of this one.
-    s_require (cursor, left_ms <= DTKV_TTL_MS_MAX + DTKV_TTL_MS_MAX / 2);
+    dtkv_require (cursor, left_ms <= DTKV_TTL_MS_MAX + DTKV_TTL_MS_MAX / 2);
     return (dtkv_lifetime_t){.ttl_ms = left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX,
                              .deadline_ms = due};
 }
@@ -430,7 +418,7 @@ static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor
 static int s_add_timer (s_page_t *self)
 {
     msgpack_cursor_t *items = &self->items;
-    s_open_array (items, 3);
+    dtkv_require_array (items, 3);
     const msgpack_slice_t name = msgpack_cursor_bytes (items);
     const dtkv_lifetime_t lifetime = s_read_due (self->context, items);
     const msgpack_slice_t stored = s_bytes_or_nil (items, DTKV_VALUE_BYTES_CEILING);

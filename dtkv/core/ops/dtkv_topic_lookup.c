@@ -1,22 +1,6 @@
 #include "dtkv/core/ops/dtkv_topic_lookup.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
-
-int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
-{
-    char text[256];
-    va_list arguments;
-    va_start (arguments, format);
-    vsnprintf (text, sizeof text, format, arguments);
-    va_end (arguments);
-    if (why) {
-        dt_buffer_clear (why);
-        dt_buffer_append (why, text, strlen (text));
-    }
-    return protocol_why_end (why, code);
-}
 
 static bool s_is_partitioned (const dtkv_node_t *node)
 {
@@ -29,13 +13,12 @@ static bool s_is_partitioned (const dtkv_node_t *node)
 static int s_refuse_other (const dtkv_node_t *node, dt_buffer_t *why)
 {
     if (!node) {
-        return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
-                                  "the topic does not exist (see dtctl topic add)");
+        return dtkv_refuse (why, DTKV_NOT_FOUND, "the topic does not exist (see dtctl topic add)");
     }
     if (s_is_partitioned (node)) {
-        return dtkv_topic_refuse (why, DTKV_NOT_TOPIC,
-                                  "the topic is partitioned; use the calls for partitioned topics, "
-                                  "or add a partition's number to the path");
+        return dtkv_refuse (why, DTKV_NOT_TOPIC,
+                            "the topic is partitioned; use the calls for partitioned topics, "
+                            "or add a partition's number to the path");
     }
     return DTKV_NOT_TOPIC;
 }
@@ -48,15 +31,14 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
         return s_refuse_other (dtkv_tree_find (tree, path->data, path->bytes), why);
     }
     if (id != 0 && id != (*topic)->id) {
-        return dtkv_topic_refuse (
-            why, DTKV_NOT_FOUND,
-            "the topic was removed and added again, or restored from a backup, "
-            "so its offsets may now belong to other messages");
+        return dtkv_refuse (why, DTKV_NOT_FOUND,
+                            "the topic was removed and added again, or restored from a backup, "
+                            "so its offsets may now belong to other messages");
     }
     if (dtkv_topic_is_unfinished (*topic)) {
-        return dtkv_topic_refuse (why, PROTOCOL_REASON_TOPIC_RESTORING,
-                                  "the topic is being restored from a backup; if that was "
-                                  "interrupted, run dtctl backup restore again");
+        return dtkv_refuse (why, PROTOCOL_REASON_TOPIC_RESTORING,
+                            "the topic is being restored from a backup; if that was "
+                            "interrupted, run dtctl backup restore again");
     }
     return 0;
 }
@@ -78,20 +60,20 @@ int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buff
 {
     const uint64_t end = topic->end + topic->staged_count;
     return offset <= end ? 0
-                         : dtkv_topic_refuse (why, DTKV_BEYOND_END,
-                                              "offset %" PRIu64
-                                              " is beyond the end of the topic, which is %" PRIu64,
-                                              offset, end);
+                         : dtkv_refuse (why, DTKV_BEYOND_END,
+                                        "offset %" PRIu64
+                                        " is beyond the end of the topic, which is %" PRIu64,
+                                        offset, end);
 }
 
 int dtkv_topic_judge_start (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)
 {
     if (offset < topic->first) {
-        return dtkv_topic_refuse (why, DTKV_TRIMMED,
-                                  "the messages at offsets %" PRIu64 " to %" PRIu64
-                                  " have been deleted (%" PRIu64
-                                  " missed); the topic now begins at offset %" PRIu64,
-                                  offset, topic->first - 1, topic->first - offset, topic->first);
+        return dtkv_refuse (why, DTKV_TRIMMED,
+                            "the messages at offsets %" PRIu64 " to %" PRIu64
+                            " have been deleted (%" PRIu64
+                            " missed); the topic now begins at offset %" PRIu64,
+                            offset, topic->first - 1, topic->first - offset, topic->first);
     }
     return dtkv_topic_judge_offset (topic, offset, why);
 }

@@ -4,11 +4,8 @@
 #define DTKV_TOPIC_LOOKUP_H
 
 #include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
-
-// Set the text of a refusal, unless `why` is NULL. `code` may be a reason. Returns the code.
-int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
-    __attribute__ ((format (printf, 3, 4)));
 
 // Find the topic at a path. Unless `id` is 0, the topic must have that id. Returns 0, DTKV_NOT_FOUND or
 // DTKV_NOT_TOPIC. The last is also for an unfinished topic, and *topic is set then.

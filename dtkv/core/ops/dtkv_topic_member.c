@@ -7,9 +7,9 @@ enum { LISTED_MAX = 1000 };
 
 static int s_refuse_path (dt_buffer_t *why)
 {
-    return dtkv_topic_refuse (why, DTKV_KEY_TOO_LONG,
-                              "the topic's path leaves no room for this name within key_bytes_max "
-                              "and depth_max (see dtctl info)");
+    return dtkv_refuse (why, DTKV_KEY_TOO_LONG,
+                        "the topic's path leaves no room for this name within key_bytes_max "
+                        "and depth_max (see dtctl info)");
 }
 
 int dtkv_member_find (dtkv_member_t *self, const dtkv_tree_t *tree, const dtkv_request_t *request,
@@ -25,10 +25,9 @@ int dtkv_member_locate (dtkv_member_t *self, const dtkv_tree_t *tree, msgpack_sl
 {
     const bool is_long = name.bytes > PROTOCOL_TIMER_NAME_BYTES_MAX;
     if (is_long || name.bytes == 0 || memchr (name.data, '.', name.bytes)) {
-        return dtkv_topic_refuse (
-            why, is_long ? DTKV_KEY_TOO_LONG : DTKV_INVALID_KEY,
-            "the name of a timer or producer must have 1 to %d bytes, and no dot",
-            PROTOCOL_TIMER_NAME_BYTES_MAX);
+        return dtkv_refuse (why, is_long ? DTKV_KEY_TOO_LONG : DTKV_INVALID_KEY,
+                            "the name of a timer or producer must have 1 to %d bytes, and no dot",
+                            PROTOCOL_TIMER_NAME_BYTES_MAX);
     }
     dt_buffer_append (&self->text, self->topic->path, self->topic->path_bytes);
     dt_buffer_printf (&self->text, ".%s.", directory);
@@ -44,8 +43,8 @@ int dtkv_member_judge_name (const dtkv_member_t *self, dt_buffer_t *why)
 {
     return self->node || *dtkv_path_name (&self->path) != '@'
                ? 0
-               : dtkv_topic_refuse (why, DTKV_INVALID_KEY,
-                                    "the name of a new timer or producer must not begin with @");
+               : dtkv_refuse (why, DTKV_INVALID_KEY,
+                              "the name of a new timer or producer must not begin with @");
 }
 
 static int s_create (const dtkv_member_t *self, dtkv_context_t *context, const dt_buffer_t *value,
@@ -109,8 +108,7 @@ int dtkv_member_list (const dtkv_view_t *view, const dtkv_request_t *request, co
     const dtkv_topic_t *topic;
     const int code = dtkv_topic_lookup (view->tree, &request->path, 0, view->why, &topic);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     const dtkv_order_t *members =
         dtkv_topic_members (dtkv_topic_directory (topic, view->tree), directory);

@@ -166,8 +166,7 @@ int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     int code = dtkv_topic_lookup (view->tree, &request->path, request->reading.topic_id, view->why,
                                   &topic);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     raft_topic_plan_t plan = {
         .page = {topic->id, topic->first, topic->end, s_start (topic, request)},

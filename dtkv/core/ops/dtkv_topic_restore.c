@@ -25,13 +25,13 @@ static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *requ
     if (dtkv_departure_is_copying (departure) &&
         dtkv_path_is_below (request->path.data, request->path.bytes, departure->path.data,
                             departure->path.bytes)) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
-                                  "the path is being moved to another group; try again when the "
-                                  "move has ended");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
+                            "the path is being moved to another group; try again when the "
+                            "move has ended");
     }
     if (old && !dtkv_topic_is_unfinished (old) && old->id != request->topic.id) {
-        return dtkv_topic_refuse (self->why, DTKV_CAS_MISMATCH,
-                                  "the path has a topic, and not the one that was to be replaced");
+        return dtkv_refuse (self->why, DTKV_CAS_MISMATCH,
+                            "the path has a topic, and not the one that was to be replaced");
     }
     return 0;
 }
@@ -67,9 +67,9 @@ int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, u
     dtkv_topics_t *topics = self->tree->topics;
     const dtkv_topic_t *found = dtkv_topics_find (topics, path->data, path->bytes);
     if (!found || !dtkv_topic_is_unfinished (found) || found->file_index != restore_id) {
-        (void) dtkv_topic_refuse (self->why, DTKV_NOT_FOUND,
-                                  "this restore has ended, its topic was removed, or another "
-                                  "restore of the topic has begun");
+        (void) dtkv_refuse (self->why, DTKV_NOT_FOUND,
+                            "this restore has ended, its topic was removed, or another "
+                            "restore of the topic has begun");
         return DTKV_NOT_FOUND;
     }
     *topic = dtkv_topics_open (topics, found);
@@ -81,9 +81,7 @@ static void s_decode_finish (dtkv_request_t *request, dtkv_decoder_t *decoder)
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     request->topic.restore_id = msgpack_cursor_uint (&decoder->cursor);
     request->topic.settings = decoder->cursor;
-    if (dtkv_topic_read_settings (&decoder->cursor, settings)) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, !dtkv_topic_read_settings (&decoder->cursor, settings));
 }
 
 int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)

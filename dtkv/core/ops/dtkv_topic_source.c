@@ -28,7 +28,7 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
                               const uint64_t *settings, dt_buffer_t *why)
 {
     if (settings[PROTOCOL_TOPIC_REFUSE_WHEN_FULL]) {
-        return dtkv_topic_refuse (
+        return dtkv_refuse (
             why, DTKV_CLIENT_REQ_ERROR,
             "a change feed never makes a write fail, so it cannot refuse messages when it is full");
     }
@@ -37,7 +37,7 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
          quota; quota = quota->above) {
         const uint64_t left = s_unclaimed (tree->topics, quota, path);
         if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > left)) {
-            return dtkv_topic_refuse (
+            return dtkv_refuse (
                 why, PROTOCOL_REASON_FEED_LIMIT,
                 "a change feed under a disk quota needs a max-bytes, and the quota has %" PRIu64
                 " bytes left for feeds",
@@ -70,14 +70,6 @@ static bool s_is_in_topic (const dtkv_tree_t *tree, dtkv_path_t path)
         path = dtkv_path_parent (&path);
     }
     return path.bytes > 0;
-}
-
-static bool s_is_moving (const dtkv_tree_t *tree, const dtkv_path_t *path)
-{
-    const dt_buffer_t *moved = &tree->migration.departure.path;
-    return dtkv_departure_is_copying (&tree->migration.departure) &&
-           (dtkv_path_is_below (path->data, path->bytes, moved->data, moved->bytes) ||
-            dtkv_path_is_below (moved->data, moved->bytes, path->data, path->bytes));
 }
 
 // Whether the source, or one inside it, would be inside the sources of too many feeds.
@@ -114,30 +106,29 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
     const dtkv_path_t *source = &request->topic.source;
     size_t others = 0;
     if (source->bytes == 0 || *source->data == '@' || s_is_in_topic (tree, *source)) {
-        return dtkv_topic_refuse (
+        return dtkv_refuse (
             self->why, DTKV_INVALID_KEY,
             "a source cannot be the root, begin with @, or be a topic or inside one");
     }
     if (dtkv_mounts_below (&tree->mounts, source->data, source->bytes)) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
-                                  "the source contains a mount point, but a change feed gets only "
-                                  "the changes of its own group");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
+                            "the source contains a mount point, but a change feed gets only "
+                            "the changes of its own group");
     }
-    if (s_is_moving (tree, source) || s_is_moving (tree, &request->path)) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
-                                  "the topic or the source is being moved to another group; try "
-                                  "again when the move has ended");
+    if (dtkv_migration_overlaps (tree, source) || dtkv_migration_overlaps (tree, &request->path)) {
+        return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
+                            "the topic or the source is being moved to another group; try "
+                            "again when the move has ended");
     }
     if (topic->timers > 0) {
-        return dtkv_topic_refuse (
-            self->why, PROTOCOL_REASON_CHANGE_FEED,
-            "a topic with timers cannot become a change feed; cancel them first");
+        return dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                            "a topic with timers cannot become a change feed; cancel them first");
     }
     if (s_is_crowded (&tree->topics->feeds, request, &others) || others >= PROTOCOL_FEEDS_MAX) {
-        return dtkv_topic_refuse (self->why, PROTOCOL_REASON_FEED_LIMIT,
-                                  "a group can have %d change feeds, and a key can be in %d of "
-                                  "them; add consumers to an existing feed instead",
-                                  PROTOCOL_FEEDS_MAX, PROTOCOL_OVERLAPPING_FEEDS_MAX);
+        return dtkv_refuse (self->why, PROTOCOL_REASON_FEED_LIMIT,
+                            "a group can have %d change feeds, and a key can be in %d of "
+                            "them; add consumers to an existing feed instead",
+                            PROTOCOL_FEEDS_MAX, PROTOCOL_OVERLAPPING_FEEDS_MAX);
     }
     return dtkv_feed_judge_settings (tree, &request->path, topic->settings, self->why);
 }

@@ -11,7 +11,7 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 static int s_refuse (dtkv_context_t *self, int code, const char *text, int limit)
 {
-    return dtkv_reply_nil (self, dtkv_migration_refuse (self->why, code, "%s %d", text, limit));
+    return dtkv_reply_nil (self, dtkv_refuse (self->why, code, "%s %d", text, limit));
 }
 
 int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
@@ -34,9 +34,8 @@ int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
                          DTKV_TRACKS_MAX);
     }
     if (result == DTKV_TRACK_AMBIGUOUS) {
-        return dtkv_reply_nil (self,
-                               dtkv_migration_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
-                                                      "another tracked path has the same id"));
+        return dtkv_reply_nil (self, dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                                                  "another tracked path has the same id"));
     }
     msgpack_write_array (self->body, 1);
     msgpack_write_uint (self->body, protocol_changed_id (path.data, path.bytes));

@@ -37,7 +37,7 @@ static int s_afford (dtkv_transact_t *self, const dtkv_context_t *context, uint6
     if (self->work_ns <= limit_ms * 1000000) {
         return 0;
     }
-    return dtkv_topic_refuse (
+    return dtkv_refuse (
         context->why, PROTOCOL_REASON_TOO_MUCH_WORK,
         "the transaction's estimated work exceeds the group's transaction-work-max of %" PRIu64
         " ms, so nothing was changed; split the transaction, or raise the setting",

@@ -30,9 +30,8 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->versions.index = msgpack_cursor_uint (&decoder->cursor);
     request->versions.mode = dtkv_decoder_optional (decoder, MODE_LOST + MODE_MERGE);
-    if (request->versions.mode % MODE_LOST > (request->versions.index > 0 ? MODE_MERGE : 0)) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
+    dtkv_require (&decoder->cursor, request->versions.mode % MODE_LOST <=
+                                        (request->versions.index > 0 ? MODE_MERGE : 0));
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
 }
@@ -168,8 +167,8 @@ static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
         return code;
     }
     if (request->versions.index > view->applied_index) {
-        return dtkv_topic_refuse (view->why, DTKV_CLIENT_REQ_ERROR,
-                                  "index %" PRIu64 " is in the future", request->versions.index);
+        return dtkv_refuse (view->why, DTKV_CLIENT_REQ_ERROR, "index %" PRIu64 " is in the future",
+                            request->versions.index);
     }
     if (self.index < self.scope.oldest_index) {
         return s_refuse_lost (&self, (msgpack_slice_t){request->path.data, request->path.bytes},

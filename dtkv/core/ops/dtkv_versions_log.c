@@ -27,8 +27,7 @@ static void s_write_state (dt_buffer_t *out, dtkv_state_t state)
 
 static void s_pass (s_log_t *self, msgpack_slice_t path)
 {
-    dt_buffer_clear (&self->after);
-    dt_buffer_append (&self->after, path.data, path.bytes);
+    dtkv_buffer_set (&self->after, path.data, path.bytes);
 }
 
 // `change` is NULL for a gap. Returns false if the page is full.
@@ -111,8 +110,7 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
                     .index = request->versions.index ? request->versions.index : UINT64_MAX};
     const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
     if (code) {
-        msgpack_write_nil (reply);
-        return code;
+        return dtkv_answer_nil (reply, code);
     }
     dt_buffer_append (&self.after, request->after.data, request->after.bytes);
     msgpack_write_array (reply, 3);

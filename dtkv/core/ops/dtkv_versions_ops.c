@@ -39,7 +39,7 @@ int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request
     const dtkv_path_t *path = &request->path;
     if (!dtkv_scope_first (tree->versions, path->data, path->bytes, scope) ||
         scope->path_bytes > path->bytes || !dtkv_scope_is_on (scope)) {
-        (void) dtkv_topic_refuse (
+        (void) dtkv_refuse (
             why, 0, "the path is not in a subtree that keeps versions (see dtctl versions)");
         return DTKV_NOT_FOUND;
     }
@@ -66,34 +66,24 @@ static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->versions.count = msgpack_cursor_uint_max (&decoder->cursor, DTKV_VERSIONS_COUNT_MAX);
     request->versions.keep_ms = msgpack_cursor_uint_max (&decoder->cursor, DTKV_TTL_MS_MAX);
-    if (request->versions.keep_ms > 0 && request->versions.keep_ms < KEEP_MS_MIN) {
-        msgpack_cursor_fail (&decoder->cursor);
-    }
-}
-
-static bool s_is_moving (const dtkv_departure_t *departure, const dtkv_path_t *path)
-{
-    const dt_buffer_t *top = &departure->path;
-    return dtkv_departure_is_copying (departure) &&
-           (dtkv_path_is_below (path->data, path->bytes, top->data, top->bytes) ||
-            dtkv_path_is_below (top->data, top->bytes, path->data, path->bytes));
+    dtkv_require (&decoder->cursor,
+                  request->versions.keep_ms == 0 || request->versions.keep_ms >= KEEP_MS_MIN);
 }
 
 static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
 {
     const dtkv_tree_t *tree = self->tree;
     if (path->bytes == 0 || path->data[0] == '@' || path->bytes > DTKV_SCOPE_PATH_BYTES_MAX) {
-        return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
-                                  "a path that keeps versions cannot be the root, begin with @, or "
-                                  "have more than %d bytes",
-                                  DTKV_SCOPE_PATH_BYTES_MAX);
+        return dtkv_refuse (self->why, DTKV_INVALID_KEY,
+                            "a path that keeps versions cannot be the root, begin with @, or "
+                            "have more than %d bytes",
+                            DTKV_SCOPE_PATH_BYTES_MAX);
     }
     if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
-        s_is_moving (&tree->migration.departure, path)) {
-        return dtkv_topic_refuse (
-            self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
-            "a subtree that keeps versions must be in one group, but this one "
-            "contains a mount point or takes part in a move");
+        dtkv_migration_overlaps (tree, path)) {
+        return dtkv_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
+                            "a subtree that keeps versions must be in one group, but this one "
+                            "contains a mount point or takes part in a move");
     }
     uint32_t count = 0;
     dtkv_scope_t scope;
@@ -103,9 +93,8 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     }
     return count < DTKV_SCOPES_MAX
                ? 0
-               : dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
-                                    "at most %d subtrees of a group can keep versions",
-                                    DTKV_SCOPES_MAX);
+               : dtkv_refuse (self->why, DTKV_OVER_QUOTA,
+                              "at most %d subtrees of a group can keep versions", DTKV_SCOPES_MAX);
 }
 
 // Find or make the scope that the request is about.
@@ -125,9 +114,9 @@ static int s_open (const dtkv_context_t *self, const dtkv_request_t *request, dt
                    : 0;
     }
     *scope = (dtkv_scope_t){.id = self->change.index, .oldest_index = self->change.index};
-    const int code =
-        turns_on ? s_judge_new (self, path)
-                 : dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the path keeps no versions");
+    const int code = turns_on
+                         ? s_judge_new (self, path)
+                         : dtkv_refuse (self->why, DTKV_NOT_FOUND, "the path keeps no versions");
     if (!code) {
         dt_assert (path->bytes > 0 && path->bytes <= sizeof scope->path);
         scope->path_bytes = path->bytes;
@@ -202,9 +191,9 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
                             request->versions.index, false);
     if (!row && request->versions.index == 0 && !dtkv_tree_find (self->tree, top.data, top.bytes)) {
         return dtkv_reply_nil (
-            self, dtkv_topic_refuse (
-                      self->why, DTKV_NOT_FOUND,
-                      "the path does not exist and has no versions, so nothing was erased"));
+            self,
+            dtkv_refuse (self->why, DTKV_NOT_FOUND,
+                         "the path does not exist and has no versions, so nothing was erased"));
     }
     uint64_t erased = 0;
     for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {

@@ -80,8 +80,7 @@ static void s_add_transaction (dtkv_work_t *self, msgpack_cursor_t *cursor, uint
 
 static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     const dtkv_definition_t *definition = dtkv_definition (operation);
     const uint32_t traits = definition->traits;

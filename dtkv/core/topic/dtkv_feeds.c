@@ -53,16 +53,6 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
     tree->listener = self->count > 0 ? dtkv_feeds_listen : NULL;
 }
 
-void dtkv_feeds_build (dtkv_tree_t *tree)
-{
-    dtkv_topics_t *topics = tree->topics;
-    dtkv_feeds_deinit (&topics->feeds);
-    tree->listener = NULL;
-    for (size_t i = 0; i < topics->count; i++) {
-        dtkv_feeds_update (tree, topics->items[i]->path, topics->items[i]->path_bytes);
-    }
-}
-
 static bool s_is_inside (const dt_buffer_t *inner, const dtkv_path_t *path)
 {
     return dtkv_path_is_below (inner->data, inner->bytes, path->data, path->bytes);

@@ -46,9 +46,6 @@ void dtkv_feeds_deinit (dtkv_feeds_t *self);
 // Call this when the topic at a path has come or gone, or its source has changed.
 void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes);
 
-// The same for all topics.
-void dtkv_feeds_build (dtkv_tree_t *tree);
-
 // Whether the source is at, above or below a path.
 bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path);
 

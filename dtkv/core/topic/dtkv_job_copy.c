@@ -5,6 +5,7 @@
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/topic/dtkv_words.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 
 enum {
     STUCK_MS = 1000,
@@ -71,8 +72,7 @@ static uint64_t s_keys_wanted (const dtkv_topics_t *topics, const dtkv_topic_t *
 
 static void s_reduce_to_keys (const uint8_t *page, size_t bytes, dt_buffer_t *payload)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, page, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (page, bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     dt_assert (elements == 5);
     msgpack_write_array (payload, 3);
@@ -152,9 +152,7 @@ static msgpack_slice_t s_read_item (msgpack_cursor_t *cursor)
     const uint8_t *start = cursor->place;
     const uint32_t elements = msgpack_cursor_array (cursor);
     (void) msgpack_cursor_uint (cursor);
-    if (elements != 2 || dtkv_message_read (cursor).has_text) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, elements == 2 && !dtkv_message_read (cursor).has_text);
     return (msgpack_slice_t){start, (size_t) (cursor->place - start)};
 }
 
@@ -218,8 +216,7 @@ static bool s_apply_keys (dtkv_topics_t *topics, const dtkv_topic_t *topic, size
 bool dtkv_job_copy_apply (dtkv_topics_t *topics, const uint8_t *payload, size_t bytes,
                           dtkv_topic_now_t now)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, payload, bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (payload, bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
     const uint32_t page_elements = msgpack_cursor_array (&cursor);

@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { BIN_8 = 0xc4, BIN_32 = 0xc6 };
@@ -42,8 +43,7 @@ msgpack_slice_t dtkv_message_stored (const dtkv_message_t *self, dt_buffer_t *sc
     if (!self->has_text && self->encoded.bytes == self->stored_bytes) {
         return self->encoded;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->encoded.data, self->encoded.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->encoded.data, self->encoded.bytes);
     uint32_t left = msgpack_cursor_array (&cursor);
     dt_buffer_clear (scratch);
     for (msgpack_write_array (scratch, left); left > 0; left--) {
@@ -60,8 +60,7 @@ msgpack_slice_t dtkv_message_stored (const dtkv_message_t *self, dt_buffer_t *sc
 
 uint64_t dtkv_message_key_hash (const dtkv_message_t *self)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->encoded.data, self->encoded.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->encoded.data, self->encoded.bytes);
     if (msgpack_cursor_array (&cursor) < 2) {
         return 0;
     }

@@ -5,6 +5,7 @@
 #include "dtkv/core/topic/dtkv_queue_export.h"
 #include "dtkv/core/topic/dtkv_topic_import.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 
 enum {
     TOPIC_WEIGHT = 2048, // A topic counts as so many bytes of a page, because it may need a read.
@@ -95,11 +96,6 @@ static void s_write_path (dtkv_topic_export_t *self, dtkv_import_kind_t kind,
     msgpack_write_bin (&self->records, topic->path, (uint32_t) topic->path_bytes);
 }
 
-static uint64_t s_max (uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 // Messages that the store has deleted meanwhile cannot be read, so the target skips them.
 static void s_write_head (dtkv_topic_export_t *self, const dtkv_topic_t *topic)
 {
@@ -110,7 +106,7 @@ static void s_write_head (dtkv_topic_export_t *self, const dtkv_topic_t *topic)
         return;
     }
     self->has_head = true;
-    self->next = s_max (self->next, first);
+    self->next = dtkv_most (self->next, first);
     s_write_path (self, DTKV_IMPORT_TOPIC, topic);
     msgpack_write_uint (&self->records, topic->id);
     msgpack_write_uint (&self->records, first);
@@ -139,8 +135,7 @@ void dtkv_topic_export_add_messages (dtkv_topic_export_t *self, msgpack_slice_t 
     dt_assert (topic);
     dt_assert (self->has_head);
     const dtkv_topic_file_t *file = dtkv_topic_find_file (topic, self->next, 0);
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, reply.data, reply.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (reply.data, reply.bytes);
     (void) msgpack_cursor_array (&cursor);
     uint64_t offset = 0;
     for (int i = 0; i < 4; i++) {
@@ -164,7 +159,7 @@ static bool s_write_topic (dtkv_topic_export_t *self, const dtkv_topic_t *old, s
 {
     const dtkv_topic_t *topic = s_next (&self->wanted);
     dt_assert (topic);
-    self->next = s_max (self->next, old ? old->end : 0);
+    self->next = dtkv_most (self->next, old ? old->end : 0);
     s_write_head (self, topic);
     if (self->next < topic->end) {
         s_write_request (topic, self->next, space, request);

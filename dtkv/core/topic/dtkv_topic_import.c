@@ -5,6 +5,7 @@
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/topic/dtkv_queue_record.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
 typedef struct {
@@ -250,9 +251,9 @@ int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, uint64_t *ind
     *index = self.index;
     if (tree->topics->count > PROTOCOL_TOPICS_MAX ||
         tree->topics->sums.queues > PROTOCOL_QUEUES_MAX) {
-        return dtkv_migration_refuse (why, DTKV_BAD_CHANGE,
-                                      "the target would have more than %d topics or %d queues",
-                                      PROTOCOL_TOPICS_MAX, PROTOCOL_QUEUES_MAX);
+        return dtkv_refuse (why, DTKV_BAD_CHANGE,
+                            "the target would have more than %d topics or %d queues",
+                            PROTOCOL_TOPICS_MAX, PROTOCOL_QUEUES_MAX);
     }
     return self.cursor.rc == 0 ? 0 : DTKV_CLIENT_REQ_ERROR;
 }

@@ -49,9 +49,8 @@ typedef struct {
     dtkv_access_t *self;
     const dtkv_limits_t *limits;
     uint32_t grants_capacity;
-    uint32_t grants; // read so far
     uint32_t roles_capacity;
-    uint32_t roles; // the same of self->roles
+
     uint32_t keys;
     s_role_t *known; // owned: all roles, by name
     uint32_t known_count;
@@ -88,11 +87,11 @@ static msgpack_slice_t s_copy (s_build_t *build, const void *data, size_t bytes)
 static void s_add_grant (s_build_t *build, const dtkv_access_line_t *line)
 {
     dtkv_access_t *self = build->self;
-    if (build->grants == build->grants_capacity) {
+    if (self->grants_count == build->grants_capacity) {
         build->grants_capacity = build->grants_capacity ? 2 * build->grants_capacity : 16;
         self->grants = dt_realloc (self->grants, build->grants_capacity * sizeof self->grants[0]);
     }
-    self->grants[build->grants++] =
+    self->grants[self->grants_count++] =
         (dtkv_grant_t){line->text.data, (uint32_t) line->text.bytes, line->rights};
 }
 
@@ -114,11 +113,11 @@ static void s_add_role (s_build_t *build, const msgpack_slice_t *name)
         return;
     }
     role->named_by = self->principals_count + 1;
-    if (build->roles == build->roles_capacity) {
+    if (self->roles_count == build->roles_capacity) {
         build->roles_capacity = build->roles_capacity ? 2 * build->roles_capacity : 16;
         self->roles = dt_realloc (self->roles, build->roles_capacity * sizeof self->roles[0]);
     }
-    self->roles[build->roles++] = role->grants;
+    self->roles[self->roles_count++] = role->grants;
 }
 
 static s_slot_t *s_slot (const dtkv_access_t *self, uint64_t key)
@@ -163,7 +162,7 @@ static void s_add_key (s_build_t *build, uint64_t key)
 static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_slice_t name,
                            dtkv_principal_t *who)
 {
-    dtkv_span_t grants = {build->grants, build->grants};
+    dtkv_span_t grants = {build->self->grants_count, build->self->grants_count};
     dtkv_access_line_t line;
     dtkv_access_text_t text = {
         .left = s_copy (build, dtkv_node_value (node), node->value_bytes),
@@ -190,7 +189,7 @@ static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_sl
             break;
         }
     }
-    grants.to = build->grants;
+    grants.to = build->self->grants_count;
     return grants;
 }
 
@@ -224,10 +223,10 @@ static void s_read_principal (s_build_t *build, const dtkv_node_t *node)
         .number = node->create_index,
         .name = name.data,
         .name_bytes = (uint32_t) name.bytes,
-        .roles = {build->roles, build->roles},
+        .roles = {self->roles_count, self->roles_count},
     };
     who.grants = s_read (build, node, name, &who);
-    who.roles.to = build->roles;
+    who.roles.to = self->roles_count;
     self->principals[self->principals_count++] = who;
     if (name.bytes == strlen (DTKV_ACCESS_ANYONE) &&
         memcmp (name.data, DTKV_ACCESS_ANYONE, name.bytes) == 0) {
@@ -344,11 +343,6 @@ void dtkv_access_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv
     *self = fresh;
 }
 
-static uint32_t s_end (uint32_t end, dtkv_span_t span)
-{
-    return span.to > end ? span.to : end;
-}
-
 static void *s_duplicate (const void *items, size_t count, size_t size)
 {
     return count > 0 ? dt_memdup (items, count * size) : NULL;
@@ -356,22 +350,15 @@ static void *s_duplicate (const void *items, size_t count, size_t size)
 
 void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self)
 {
-    uint32_t grants = 0;
-    uint32_t roles = 0;
-    for (uint32_t i = 0; i < self->principals_count; i++) {
-        grants = s_end (grants, self->principals[i].grants);
-        roles = s_end (roles, self->principals[i].roles);
-    }
-    for (uint32_t i = 0; i < roles; i++) {
-        grants = s_end (grants, self->roles[i]);
-    }
     *copy = (dtkv_access_t){
         .in_force = self->in_force,
         .built_from = self->built_from,
         .bytes = self->bytes,
         .text = s_duplicate (self->text, self->bytes, 1),
-        .grants = s_duplicate (self->grants, grants, sizeof *self->grants),
-        .roles = s_duplicate (self->roles, roles, sizeof *self->roles),
+        .grants_count = self->grants_count,
+        .roles_count = self->roles_count,
+        .grants = s_duplicate (self->grants, self->grants_count, sizeof *self->grants),
+        .roles = s_duplicate (self->roles, self->roles_count, sizeof *self->roles),
         .principals =
             s_duplicate (self->principals, self->principals_count, sizeof *self->principals),
         .principals_count = self->principals_count,
@@ -380,12 +367,9 @@ void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self)
         .anyone = self->anyone,
         .has_anyone = self->has_anyone,
     };
-    for (uint32_t i = 0; i < grants; i++) {
-        if (self->grants[i].path_bytes > 0) {
-            copy->grants[i].path = copy->text + (self->grants[i].path - self->text);
-        } else {
-            copy->grants[i].path = copy->text;
-        }
+    for (uint32_t i = 0; i < self->grants_count; i++) {
+        const dtkv_grant_t *grant = &self->grants[i];
+        copy->grants[i].path = copy->text + (grant->path_bytes > 0 ? grant->path - self->text : 0);
     }
     for (uint32_t i = 0; i < self->principals_count; i++) {
         copy->principals[i].name = copy->text + (self->principals[i].name - self->text);

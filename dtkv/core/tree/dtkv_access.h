@@ -73,11 +73,12 @@ typedef struct dtkv_access_slot {
 
 typedef struct {
     bool in_force;
-    uint32_t source;       // group of whose rules these are a copy; 0: its own
-    uint64_t source_index; // up to which entry there
-    uint64_t built_from;   // changes of the tree's rules that it knows
-    uint64_t bytes;        // of names and values
-    uint8_t *text;         // owned: a copy of them
+    uint32_t source;                    // group of whose rules these are a copy; 0: its own
+    uint64_t source_index;              // up to which entry there
+    uint64_t built_from;                // changes of the tree's rules that it knows
+    uint64_t bytes;                     // of names and values
+    uint8_t *text;                      // owned: a copy of them
+    uint32_t grants_count, roles_count; // Of the next two.
     dtkv_grant_t *grants;
     dtkv_span_t *roles; // of each role that a principal names: its grants
     dtkv_principal_t *principals;

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
 void dtkv_gap_deinit (dtkv_gap_t *self)
@@ -21,20 +22,6 @@ void dtkv_gap_copy (dtkv_gap_t *self, const dtkv_gap_t *other)
 {
     *self = (dtkv_gap_t){.path_bytes = other->path_bytes, .first_bytes = other->first_bytes};
     dt_buffer_append (&self->bytes, other->bytes.data, other->bytes.bytes);
-}
-
-// The name of the child of `top` at or below which a longer path lies.
-static msgpack_slice_t s_child_name (msgpack_slice_t top, msgpack_slice_t path)
-{
-    const size_t skip = top.bytes ? top.bytes + 1 : 0;
-    const uint8_t *name = path.data + skip;
-    const uint8_t *dot = memchr (name, '.', path.bytes - skip);
-    return (msgpack_slice_t){name, dot ? (size_t) (dot - name) : path.bytes - skip};
-}
-
-static int s_compare (msgpack_slice_t one, msgpack_slice_t other)
-{
-    return dtkv_bytes_compare (one.data, one.bytes, other.data, other.bytes);
 }
 
 static msgpack_slice_t s_first (const dtkv_gap_t *self)
@@ -72,12 +59,12 @@ void dtkv_gap_widen (dtkv_gap_t *self, msgpack_slice_t path)
     if (common.bytes == path.bytes) {
         dtkv_gap_set_subtree (self, path);
     } else if (rises || self->first_bytes > 0) {
-        const msgpack_slice_t name = s_child_name (common, path);
-        const msgpack_slice_t first = rises ? s_child_name (common, top) : s_first (self);
+        const msgpack_slice_t name = dtkv_child_name (common.bytes, path);
+        const msgpack_slice_t first = rises ? dtkv_child_name (common.bytes, top) : s_first (self);
         const msgpack_slice_t last = rises ? first : s_last (self);
-        if (s_compare (name, first) < 0) {
+        if (dtkv_slice_compare (name, first) < 0) {
             s_set_range (self, common, name, last);
-        } else if (s_compare (name, last) > 0) {
+        } else if (dtkv_slice_compare (name, last) > 0) {
             s_set_range (self, common, first, name);
         }
     }
@@ -91,7 +78,7 @@ bool dtkv_gap_concerns (const dtkv_gap_t *self, msgpack_slice_t path, uint32_t d
         if (depth == 0 || !dtkv_path_is_below (top.data, top.bytes, path.data, path.bytes)) {
             return false;
         }
-        const msgpack_slice_t name = s_child_name (path, top);
+        const msgpack_slice_t name = dtkv_child_name (path.bytes, top);
         return !range || dtkv_range_has (range, name.data, name.bytes);
     }
     if (self->first_bytes == 0) {
@@ -100,9 +87,9 @@ bool dtkv_gap_concerns (const dtkv_gap_t *self, msgpack_slice_t path, uint32_t d
     const msgpack_slice_t first = s_first (self);
     const msgpack_slice_t last = s_last (self);
     if (path.bytes > top.bytes) {
-        const msgpack_slice_t name = s_child_name (top, path);
-        return s_compare (first, name) <= 0 && s_compare (name, last) <= 0;
+        const msgpack_slice_t name = dtkv_child_name (top.bytes, path);
+        return dtkv_slice_compare (first, name) <= 0 && dtkv_slice_compare (name, last) <= 0;
     }
-    return depth > 0 && (!range || (s_compare (range->from, last) <= 0 &&
-                                    (range->to_end || s_compare (first, range->to) < 0)));
+    return depth > 0 && (!range || (dtkv_slice_compare (range->from, last) <= 0 &&
+                                    (range->to_end || dtkv_slice_compare (first, range->to) < 0)));
 }

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_copy.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_history_chunk.h"
 
 enum { EVENTS_START = 256 };
@@ -20,11 +21,6 @@ static dtkv_history_mark_t s_mark (const dtkv_history_t *self)
         .oldest_chunk = self->oldest ? self->oldest->serial : self->chunks_made,
         .next_chunk = self->chunks_made,
     };
-}
-
-static uint64_t s_larger (uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
 }
 
 bool dtkv_history_is_past (const dtkv_history_t *self, const dtkv_history_mark_t *mark)
@@ -65,8 +61,8 @@ void dtkv_history_cut (const dtkv_history_t *self, dtkv_history_mark_t *mark,
     dt_assert (!self->recording);
     dt_assert (mark->next <= self->next);
     const dtkv_history_mark_t now = s_mark (self);
-    const size_t chunks = now.next_chunk - s_larger (mark->next_chunk, now.oldest_chunk);
-    const size_t events = now.next - s_larger (mark->next, now.first);
+    const size_t chunks = now.next_chunk - dtkv_most (mark->next_chunk, now.oldest_chunk);
+    const size_t events = now.next - dtkv_most (mark->next, now.first);
     *part = (dtkv_history_part_t){.mark = now};
     *mark = now;
     if (chunks > 0) {
@@ -127,7 +123,7 @@ void dtkv_history_mirror_add (dtkv_history_mirror_t *self, dtkv_history_part_t *
     dtkv_history_t *ring = &self->history;
     const dtkv_history_mark_t *mark = &part->mark;
     ring->first = mark->first;
-    ring->next = s_larger (ring->next, mark->first);
+    ring->next = dtkv_most (ring->next, mark->first);
     ring->floor = mark->floor;
     ring->forgotten = mark->forgotten;
     ring->gap_index = mark->gap_index;

@@ -1,9 +1,7 @@
 #include "dtkv/core/tree/dtkv_migration.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -45,8 +43,7 @@ void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t
 {
     dt_assert (!protocol_subtree_is_running (phase));
     dtkv_departure_enter (self, phase);
-    dt_buffer_clear (&self->note);
-    dt_buffer_append (&self->note, note.data, note.bytes);
+    dtkv_buffer_set (&self->note, note.data, note.bytes);
 }
 
 static void s_write_bytes (dt_buffer_t *out, const dt_buffer_t *bytes)
@@ -106,8 +103,7 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     if (encoded.bytes == 0) {
         return true;
     }
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, encoded.data, encoded.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (encoded.data, encoded.bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     self->is_used = true;
     self->index_offset = msgpack_cursor_uint (&cursor);
@@ -167,19 +163,15 @@ bool dtkv_migration_is_sound (const dtkv_tree_t *tree)
     return s_hiding_is_sound (tree) && s_departure_is_sound (tree);
 }
 
+bool dtkv_migration_overlaps (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    const dt_buffer_t *top = &tree->migration.departure.path;
+    return dtkv_departure_is_copying (&tree->migration.departure) &&
+           (dtkv_path_is_below (path->data, path->bytes, top->data, top->bytes) ||
+            dtkv_path_is_below (top->data, top->bytes, path->data, path->bytes));
+}
+
 void dtkv_migration_check (const dtkv_tree_t *tree)
 {
     dt_assert (s_hiding_is_sound (tree));
-}
-
-int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
-{
-    char text[PROTOCOL_SUBTREE_NOTE_BYTES_MAX];
-    va_list arguments;
-    va_start (arguments, format);
-    vsnprintf (text, sizeof text, format, arguments);
-    va_end (arguments);
-    dt_buffer_clear (why);
-    dt_buffer_append (why, text, strlen (text));
-    return protocol_why_end (why, code);
 }

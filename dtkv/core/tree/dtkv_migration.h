@@ -10,8 +10,8 @@
 #ifndef DTKV_MIGRATION_H
 #define DTKV_MIGRATION_H
 
-#include "base/dt_buffer.h"
 #include "base/dt_error.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_subtree.h"
 
 struct dtkv_tree;
@@ -94,8 +94,7 @@ void dtkv_migration_check (const struct dtkv_tree *tree);
 // Whether the migration agrees with the nodes of the tree.
 bool dtkv_migration_is_sound (const struct dtkv_tree *tree);
 
-// Replace `why` by a text with its terminating zero, and return the code. It may be a reason.
-int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
-    __attribute__ ((format (printf, 3, 4)));
+// Whether a path is at, below or above a subtree that is being copied to another group.
+bool dtkv_migration_overlaps (const struct dtkv_tree *tree, const dtkv_path_t *path);
 
 #endif // DTKV_MIGRATION_H

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/core/tree/dtkv_versions.h"
@@ -212,9 +213,7 @@ uint32_t dtkv_quotas_use_percent (const dtkv_quotas_t *self, const dtkv_tree_t *
         uint32_t keys = s_percent (used.keys, quota->limits.keys_max);
         uint32_t bytes = s_percent (used.bytes, quota->limits.bytes_max);
         uint32_t disk = s_percent (used.disk, quota->limits.disk_max);
-        most = disk > most ? disk : most;
-        most = keys > most ? keys : most;
-        most = bytes > most ? bytes : most;
+        most = (uint32_t) dtkv_most (dtkv_most (most, disk), dtkv_most (keys, bytes));
     }
     return most;
 }

@@ -1,5 +1,6 @@
 #include "dtkv/core/watch/dtkv_watch_body.h"
 
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_key.h"
@@ -109,9 +110,7 @@ void watch_wanted_read (msgpack_cursor_t *cursor, watch_wanted_t *wanted)
     }
     left -= left > 0;
     s_read_range (cursor, &left, wanted);
-    for (; left && cursor->rc == 0; left--) {
-        wanted->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
-    }
+    wanted->unknown |= dtkv_skip_unknown (cursor, left, BODY_DEPTH);
 }
 
 static void s_read_watches (watch_body_t *body, bool add)
@@ -119,9 +118,7 @@ static void s_read_watches (watch_body_t *body, bool add)
     msgpack_cursor_t *cursor = &body->cursor;
     body->count = msgpack_cursor_array (cursor);
     body->watches = *cursor;
-    if (body->count > DTKV_WATCH_ADD_MAX) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, body->count <= DTKV_WATCH_ADD_MAX);
     for (uint32_t i = 0; i < body->count && cursor->rc == 0; i++) {
         watch_wanted_t wanted;
         if (add) {
@@ -146,9 +143,7 @@ int watch_body_read (watch_body_t *body, uint32_t operation, const void *data, s
     uint32_t elements = msgpack_cursor_array (cursor);
     uint32_t required =
         operation == PROTOCOL_WATCH_OPEN || operation == PROTOCOL_WATCH_LIST ? 0 : 2;
-    if (elements < required) {
-        msgpack_cursor_fail (cursor);
-    }
+    dtkv_require (cursor, elements >= required);
     if (required) {
         body->number = msgpack_cursor_uint (cursor);
         if (operation == PROTOCOL_WATCH_ACK) {
@@ -163,9 +158,7 @@ int watch_body_read (watch_body_t *body, uint32_t operation, const void *data, s
         elements--;
         body->number = msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
     }
-    for (; elements && cursor->rc == 0; elements--) {
-        body->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
-    }
+    body->unknown |= dtkv_skip_unknown (cursor, elements, BODY_DEPTH);
     return msgpack_cursor_finished (cursor) ? 0 : DTKV_CLIENT_REQ_ERROR;
 }
 

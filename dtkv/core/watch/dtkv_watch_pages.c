@@ -10,6 +10,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -94,8 +95,7 @@ dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self)
 
 static void s_set_cursor (watch_paging_t *paging, msgpack_slice_t path)
 {
-    dt_buffer_clear (&paging->cursor);
-    dt_buffer_append (&paging->cursor, path.data, path.bytes);
+    dtkv_buffer_set (&paging->cursor, path.data, path.bytes);
 }
 
 static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_page_t *page)
@@ -110,8 +110,8 @@ static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_
     }
     size_t offset = page->from;
     while (offset < page->to && watch_has_room (self, stream)) {
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, self->answer->items.data + offset, page->to - offset);
+        msgpack_cursor_t cursor =
+            dtkv_cursor_of (self->answer->items.data + offset, page->to - offset);
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const msgpack_slice_t image = msgpack_cursor_object (&cursor, IMAGE_DEPTH);
         dt_assert (cursor.rc == 0);

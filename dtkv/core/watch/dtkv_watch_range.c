@@ -1,27 +1,23 @@
 #include "dtkv/core/watch/dtkv_watch_range.h"
 
 #include "base/dt_assert.h"
-
-static int s_compare_names (msgpack_slice_t a, msgpack_slice_t b)
-{
-    return dtkv_bytes_compare (a.data, a.bytes, b.data, b.bytes);
-}
+#include "dtkv/core/tree/dtkv_helpers.h"
 
 static int s_compare_ends (const dtkv_range_t *a, const dtkv_range_t *b)
 {
-    return a->to_end || b->to_end ? a->to_end - b->to_end : s_compare_names (a->to, b->to);
+    return a->to_end || b->to_end ? a->to_end - b->to_end : dtkv_slice_compare (a->to, b->to);
 }
 
 static int s_compare (const dtkv_range_t *a, const dtkv_range_t *b)
 {
-    int order = s_compare_names (a->from, b->from);
+    int order = dtkv_slice_compare (a->from, b->from);
     return order ? order : s_compare_ends (a, b);
 }
 
 // Does it end behind a name?
 static bool s_reaches (const watch_range_t *range, msgpack_slice_t name)
 {
-    return range->names.to_end || s_compare_names (name, range->names.to) < 0;
+    return range->names.to_end || dtkv_slice_compare (name, range->names.to) < 0;
 }
 
 static void s_update (watch_range_t *range)
@@ -131,7 +127,7 @@ static watch_range_t *s_step (watch_range_t *range, msgpack_slice_t name)
 static watch_range_t *s_hit (watch_range_t *range, msgpack_slice_t name)
 {
     for (; range; range = s_step (range, name)) {
-        if (s_compare_names (range->names.from, name) > 0) {
+        if (dtkv_slice_compare (range->names.from, name) > 0) {
             return NULL; // and so do all that follow
         }
         if (s_reaches (range, name)) {

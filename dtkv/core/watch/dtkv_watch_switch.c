@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 
 bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
@@ -16,11 +17,9 @@ bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint3
     if (depth < 2 || !dtkv_switch_is_below (moved, path.data, path.bytes)) {
         return false;
     }
-    const size_t skip = path.bytes ? path.bytes + 1 : 0;
-    const uint8_t *name = moved->path + skip;
-    const uint8_t *dot = memchr (name, '.', moved->path_bytes - skip);
-    return !range ||
-           dtkv_range_has (range, name, dot ? (size_t) (dot - name) : moved->path_bytes - skip);
+    const msgpack_slice_t name =
+        dtkv_child_name (path.bytes, (msgpack_slice_t){moved->path, moved->path_bytes});
+    return !range || dtkv_range_has (range, name.data, name.bytes);
 }
 
 bool watch_is_switch (const dtkv_watches_t *self, const dtkv_event_t *event)

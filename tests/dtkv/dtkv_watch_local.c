@@ -1,4 +1,4 @@
-#include "dtkv/core/watch/dtkv_watch_local.h"
+#include "tests/dtkv/dtkv_watch_local.h"
 
 #include <stdlib.h>
 
