@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+#include "dtkv/service/service_retry.h"
+
 enum { S_RETRY_MS = 500, S_REMIND_MS = 60000, S_READ_ONLY = -1 };
 
 bool dtctl_is (const dtctl_t *self, const char *name)
@@ -133,7 +135,7 @@ int dtctl_connect_when_writable (dtctl_t *self)
                             dt_code_text (DT_READ_ONLY));
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
-        dtctl_nap (S_RETRY_MS);
+        service_sleep (S_RETRY_MS);
         rc = s_connect (self, true);
         rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
     }

@@ -290,9 +290,6 @@ int dtctl_session_list (dtctl_t *self);
 uint64_t dtctl_now_ms (void);
 int64_t dtctl_now_ns (void);
 
-// Wait, for polling.
-void dtctl_nap (unsigned ms);
-
 // The commands that other files run. dtctl_command.h says how a command is defined.
 dtctl_run_fn dtctl_help, dtctl_import_etcd;
 

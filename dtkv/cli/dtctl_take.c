@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/dt_env_posix.h"
@@ -293,12 +292,6 @@ int64_t dtctl_now_ns (void)
     dt_env_t env;
     dt_env_posix_init (&env, -1, DT_LOG_ERROR);
     return env.now_ns (&env);
-}
-
-void dtctl_nap (unsigned ms)
-{
-    struct timespec nap = {ms / 1000, (long) (ms % 1000) * 1000000};
-    nanosleep (&nap, NULL);
 }
 
 uint64_t dtctl_now_ms (void)

@@ -11,7 +11,6 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/access/dtctl_audit_line.h"
-#include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/service/service_retry.h"
@@ -22,9 +21,7 @@ enum { PIECE_BYTES = 1024 * 1024 };
 typedef struct {
     const char *name;
     gzFile file;                    // owned; reads what is not zipped as it is
-    uint8_t *piece;                 // owned: read and not looked at yet, from the start of a line
-    size_t bytes;                   // of it
-    size_t piece_bytes;             // there is room for
+    dt_buffer_t piece;              // read and not looked at yet, from the start of a line
     char begins[DT_CALENDAR_BYTES]; // time of the first line
 } s_source_t;
 
@@ -151,31 +148,22 @@ static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_end (out);
 }
 
+static void s_decode (dt_buffer_t *out, dt_bytes_t text)
+{
+    dt_buffer_clear (out);
+    dtctl_audit_text (text, out);
+}
+
 static void s_show (s_search_t *self, const dtctl_audit_line_t *line,
                     const dtctl_audit_deed_t *deed)
 {
     const char *result = line->repeats ? "REPEATED" : dt_code_name ((int) deed->code);
-    dt_buffer_clear (&self->path);
-    dt_buffer_clear (&self->name);
-    dtctl_audit_text (deed->path, &self->path);
-    dtctl_audit_text (line->name, &self->name);
-    dt_buffer_clear (&self->message);
-    if (line->message.bytes > 0) {
-        dtctl_audit_text (line->message, &self->message);
-    }
+    s_decode (&self->path, deed->path);
+    s_decode (&self->name, line->name);
+    s_decode (&self->message, line->message);
     self->has_found = true;
     s_simple (self, line, deed, result);
     s_record (self, line, deed, result);
-}
-
-static void s_note_act (s_search_t *self, const dtctl_audit_line_t *line)
-{
-    self->act_group = line->group;
-    self->act_index = line->index;
-    dt_buffer_clear (&self->key);
-    dt_buffer_clear (&self->details);
-    dtctl_audit_text (line->key, &self->key);
-    dtctl_audit_text (line->details, &self->details);
 }
 
 static bool s_read_line (s_search_t *self, dtctl_audit_line_t *line, const char *text, size_t bytes)
@@ -220,7 +208,10 @@ static void s_take_line (s_search_t *self, const char *text, size_t bytes)
         return;
     }
     if (line.is_act) {
-        s_note_act (self, &line);
+        self->act_group = line.group;
+        self->act_index = line.index;
+        s_decode (&self->key, line.key);
+        s_decode (&self->details, line.details);
     }
     if (line.is_act && line.index > 0) {
         return; // it is shown with the line of its entry, which comes next
@@ -243,31 +234,19 @@ static void s_take_line (s_search_t *self, const char *text, size_t bytes)
 
 // --- files ---------------------------------------------------------------------------------------
 
-static void s_close (s_source_t *self)
-{
-    if (self->file) {
-        (void) gzclose_r (self->file);
-    }
-    free (self->piece);
-}
-
 // Read on behind what is there. 0 at the end as well, or an exit code after complaining.
 static int s_read (s_source_t *self, size_t *got)
 {
-    if (self->piece_bytes - self->bytes < PIECE_BYTES) { // a line may be long
-        self->piece_bytes = 2 * self->piece_bytes + PIECE_BYTES;
-        self->piece = dt_realloc (self->piece, self->piece_bytes);
-    }
-    int bytes = gzread (self->file, self->piece + self->bytes, PIECE_BYTES);
-    int error = Z_OK;
-    const char *why = bytes < 0 ? gzerror (self->file, &error) : "";
+    int bytes = gzread (self->file, dt_buffer_reserve (&self->piece, PIECE_BYTES), PIECE_BYTES);
     if (bytes < 0) {
+        int error = Z_OK;
+        const char *why = gzerror (self->file, &error);
         bool damaged = error != Z_ERRNO;
         dtctl_complain ("cannot read %s: %s", self->name, damaged ? why : strerror (errno));
         return damaged ? DTCTL_EXIT_CORRUPT : DTCTL_EXIT_ERROR;
     }
     *got = (size_t) bytes;
-    self->bytes += (size_t) bytes;
+    self->piece.bytes += (size_t) bytes;
     return 0;
 }
 
@@ -275,9 +254,9 @@ static int s_read (s_source_t *self, size_t *got)
 static void s_note_begin (s_source_t *self)
 {
     static const char field[] = "\"time\":\"";
-    size_t bytes = self->bytes;
-    const char *found = bytes > 0 ? memmem (self->piece, bytes, field, strlen (field)) : NULL;
-    if (found && found + strlen (field) + DT_CALENDAR_BYTES <= (char *) self->piece + bytes) {
+    const char *text = (const char *) self->piece.data;
+    const char *found = memmem (text, self->piece.bytes, field, strlen (field));
+    if (found && found + strlen (field) + DT_CALENDAR_BYTES <= text + self->piece.bytes) {
         memcpy (self->begins, found + strlen (field), DT_CALENDAR_BYTES);
     }
 }
@@ -295,24 +274,22 @@ static int s_open (s_source_t *self, const char *name)
     }
     (void) gzbuffer (self->file, PIECE_BYTES / 4);
     int rc = s_read (self, &got);
-    if (rc == 0) {
-        s_note_begin (self);
-    }
+    s_note_begin (self);
     return rc;
 }
 
 // Look at all whole lines that are there, and leave the rest.
-static void s_search_piece (s_search_t *self, s_source_t *source)
+static void s_search_piece (s_search_t *self, dt_buffer_t *piece)
 {
-    const char *at = (const char *) source->piece;
-    const char *end = at + source->bytes;
+    const char *at = (const char *) piece->data;
+    const char *end = at + piece->bytes;
     const char *next;
     while (at < end && (next = memchr (at, '\n', (size_t) (end - at)))) {
         s_take_line (self, at, (size_t) (next - at));
         at = next + 1;
     }
-    source->bytes = (size_t) (end - at);
-    memmove (source->piece, at, source->bytes);
+    piece->bytes = (size_t) (end - at);
+    memmove (piece->data, at, piece->bytes);
 }
 
 static int s_search (s_search_t *self, s_source_t *source)
@@ -320,7 +297,7 @@ static int s_search (s_search_t *self, s_source_t *source)
     size_t got = 1;
     int rc = 0;
     while (rc == 0 && got > 0 && !dtctl_output_is_unread (self->ctl->out)) {
-        s_search_piece (self, source);
+        s_search_piece (self, &source->piece);
         rc = s_read (source, &got);
     }
     return rc;
@@ -339,15 +316,14 @@ static int s_search_all (s_search_t *self, const char *const *names, size_t coun
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = s_open (&sources[i], names[i]);
     }
-    if (rc == 0) {
-        qsort (sources, count, sizeof *sources, s_compare);
-    }
+    qsort (sources, count, sizeof *sources, s_compare);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = s_search (self, &sources[i]);
         self->is_covered = self->is_past_until;
     }
     for (size_t i = 0; i < count; i++) {
-        s_close (&sources[i]);
+        (void) gzclose_r (sources[i].file); // It accepts NULL.
+        dt_buffer_deinit (&sources[i].piece);
     }
     free (sources);
     return rc;

@@ -20,16 +20,11 @@ typedef struct {
 
 // --- reading -------------------------------------------------------------------------------------
 
-static bool s_is_next (const s_reader_t *self, const char *text)
-{
-    size_t bytes = strlen (text);
-    return (size_t) (self->end - self->at) >= bytes && memcmp (self->at, text, bytes) == 0;
-}
-
 static bool s_take (s_reader_t *self, const char *text)
 {
-    bool found = self->good && s_is_next (self, text);
-    self->at += found ? strlen (text) : 0;
+    const size_t bytes = strlen (text), left = (size_t) (self->end - self->at);
+    const bool found = self->good && left >= bytes && memcmp (self->at, text, bytes) == 0;
+    self->at += found ? bytes : 0;
     return found;
 }
 
@@ -38,8 +33,10 @@ static void s_expect (s_reader_t *self, const char *text)
     self->good = s_take (self, text);
 }
 
-static uint64_t s_number (s_reader_t *self)
+// The number that follows the text `before`.
+static uint64_t s_number (s_reader_t *self, const char *before)
 {
+    s_expect (self, before);
     uint64_t number = 0;
     const char *first = self->at;
     while (self->at < self->end && *self->at >= '0' && *self->at <= '9') {
@@ -75,8 +72,9 @@ static dt_bytes_t s_list (s_reader_t *self)
     return self->good ? dt_bytes (first, (size_t) (self->at++ - first)) : dt_bytes (NULL, 0);
 }
 
-static dt_bytes_t s_text_or_null (s_reader_t *self)
+static dt_bytes_t s_text_or_null (s_reader_t *self, const char *before)
 {
+    s_expect (self, before);
     if (s_take (self, "\"")) {
         return s_text (self);
     }
@@ -86,42 +84,32 @@ static dt_bytes_t s_text_or_null (s_reader_t *self)
 
 static void s_read_principal (dtctl_audit_line_t *self, s_reader_t *reader)
 {
-    s_expect (reader, ",\"principal\":\"");
-    self->principal = s_number (reader);
-    s_expect (reader, "\",\"name\":");
-    self->name = s_text_or_null (reader);
+    self->principal = s_number (reader, ",\"principal\":\"");
+    self->name = s_text_or_null (reader, "\",\"name\":");
 }
 
 static void s_read_act (dtctl_audit_line_t *self, s_reader_t *reader)
 {
     self->is_act = true;
     self->operation = s_text (reader);
-    s_expect (reader, ",\"group\":");
-    self->group = s_number (reader);
-    s_expect (reader, ",\"entry\":");
-    self->index = s_number (reader);
+    self->group = s_number (reader, ",\"group\":");
+    self->index = s_number (reader, ",\"entry\":");
     s_read_principal (self, reader);
-    s_expect (reader, ",\"key\":");
-    self->key = s_text_or_null (reader);
-    s_expect (reader, ",\"details\":");
-    self->details = s_text_or_null (reader);
-    s_expect (reader, ",\"code\":");
-    self->code = s_number (reader);
+    self->key = s_text_or_null (reader, ",\"key\":");
+    self->details = s_text_or_null (reader, ",\"details\":");
+    self->code = s_number (reader, ",\"code\":");
 }
 
 static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
 {
-    s_expect (reader, "\",\"group\":");
-    self->group = s_number (reader);
-    s_expect (reader, ",\"index\":");
-    self->index = s_number (reader);
+    self->group = s_number (reader, "\",\"group\":");
+    self->index = s_number (reader, ",\"index\":");
     if (s_take (reader, ",\"missing_from\":")) {
-        self->missing_from = s_number (reader);
+        self->missing_from = s_number (reader, "");
         return;
     }
     s_read_principal (self, reader);
-    s_expect (reader, ",\"session\":");
-    self->session = s_number (reader);
+    self->session = s_number (reader, ",\"session\":");
     s_expect (reader, ",\"operation\":\"");
     self->operation = s_text (reader);
     s_expect (reader, ",\"paths\":[");
@@ -136,10 +124,9 @@ static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
         self->message = s_text (reader);
     }
     if (s_take (reader, ",\"repeats\":")) {
-        self->repeats = s_number (reader);
+        self->repeats = s_number (reader, "");
     }
-    s_expect (reader, ",\"code\":");
-    self->code = s_number (reader);
+    self->code = s_number (reader, ",\"code\":");
 }
 
 bool dtctl_audit_line_read (dtctl_audit_line_t *self, const char *text, size_t bytes)
@@ -198,7 +185,7 @@ static uint64_t s_next_number (dt_bytes_t *list)
 {
     s_reader_t reader = {list->data, (const char *) list->data + list->bytes, true};
     (void) s_take (&reader, ",");
-    uint64_t number = s_number (&reader);
+    uint64_t number = s_number (&reader, "");
     *list = dt_bytes (reader.at, (size_t) (reader.end - reader.at));
     return number;
 }

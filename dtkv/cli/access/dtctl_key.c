@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "transport/security/curve_key_read.h"
@@ -90,18 +89,13 @@ static bool s_read_keys (key_file_t *file, const char *text)
 {
     curve_key_t keys[CURVE_KEYRING_PAIRS];
     size_t count = 0;
-    for (;;) {
+    for (size_t bytes; text; text = text[bytes] ? text + bytes + 1 : NULL) {
         char key[CURVE_KEY_TEXT_BYTES + 1];
-        size_t bytes = strcspn (text, ",");
+        bytes = strcspn (text, ",");
         (void) snprintf (key, sizeof key, "%.*s", (int) bytes, text);
-        if (count == CURVE_KEYRING_PAIRS || curve_key_read (&keys[count], key) != NULL) {
+        if (count == CURVE_KEYRING_PAIRS || curve_key_read (&keys[count++], key) != NULL) {
             return false;
         }
-        count++;
-        if (!text[bytes]) {
-            break;
-        }
-        text += bytes + 1;
     }
     memcpy (file->cluster_keys, keys, count * sizeof *keys);
     file->cluster_key_count = count;
@@ -316,8 +310,8 @@ static int s_rotate (dtctl_t *self, const char *path)
 typedef struct {
     dtctl_action_t base;
     int (*run) (dtctl_t *self, const char *path);
-    int (*run_own) (dtctl_t *self,
-                    const char *path); // For the user's own file. NULL: it needs a file.
+    // For the user's own file. NULL: it needs a file.
+    int (*run_own) (dtctl_t *self, const char *path);
 } s_verb_t;
 
 static int s_run_own (dtctl_t *self, const s_verb_t *verb)

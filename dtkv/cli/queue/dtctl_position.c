@@ -43,12 +43,11 @@ static int dtctl_position (dtctl_t *self)
                           : dt_client_position_remove (self->client, &position, &options, &result);
     if (code) {
         rc = dtctl_fail_topic (self, "position", position.topic, false, code, result);
-        dt_result_free (&result);
-        return rc;
+    } else {
+        s_print (self->out, &position, sets, result->index);
     }
-    s_print (self->out, &position, sets, result->index);
     dt_result_free (&result);
-    return 0;
+    return rc;
 }
 
 // clang-format off

@@ -222,16 +222,19 @@ static int s_add_one (s_publish_t *self)
     return rc ? rc : s_add (self);
 }
 
+static int s_add_all (s_publish_t *self)
+{
+    const int rc = self->has_lines ? s_stream (self) : s_add_one (self);
+    dt_buffer_deinit (&self->pending);
+    dt_buffer_deinit (&self->draft.bytes);
+    return rc;
+}
+
 int dtctl_publish_collect (dtctl_t *dtctl, size_t argument, dtctl_outbox_t *outbox)
 {
     s_publish_t self = {.dtctl = dtctl, .outbox = outbox, .argument = argument};
-    int rc = s_take_flags (&self);
-    if (rc == 0) {
-        rc = self.has_lines ? s_stream (&self) : s_add_one (&self);
-    }
-    dt_buffer_deinit (&self.pending);
-    dt_buffer_deinit (&self.draft.bytes);
-    return rc;
+    const int rc = s_take_flags (&self);
+    return rc ? rc : s_add_all (&self);
 }
 
 static int dtctl_publish (dtctl_t *dtctl)
@@ -240,13 +243,7 @@ static int dtctl_publish (dtctl_t *dtctl)
     dtctl->session_ttl_ms = dtctl->owner_session ? 0 : DTCTL_QUEUE_SESSION_MS;
     int rc = s_take_flags (&self);
     rc = rc ? rc : dtctl_sink_open (&self.sink, dtctl, self.has_lines);
-    if (rc) {
-        return rc;
-    }
-    rc = dtctl_sink_close (&self.sink, self.has_lines ? s_stream (&self) : s_add_one (&self));
-    dt_buffer_deinit (&self.pending);
-    dt_buffer_deinit (&self.draft.bytes);
-    return rc;
+    return rc ? rc : dtctl_sink_close (&self.sink, s_add_all (&self));
 }
 
 // clang-format off

@@ -35,10 +35,6 @@ int dtctl_report (dtctl_t *self, const dtctl_report_t *report, dt_result_t **res
 
 int dtctl_topic_show (dtctl_t *self, const dtctl_partitions_t *topics);
 int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below);
-
-// Fail if a listed path does not exist, which a listing of topics does not tell.
-int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path);
-
 int dtctl_queue_show (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name);
 int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below);
 int dtctl_queue_jobs (dtctl_t *self, const dt_queue_name_t *queue);

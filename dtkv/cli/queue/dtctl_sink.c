@@ -9,10 +9,8 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_reach.h"
-#include "dtkv/cli/queue/dtctl_outbox.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/queue/dtctl_resume.h"
-#include "dtkv/client/dt_client_timer.h"
 
 enum {
     S_SPLIT = -1, // Instead of an exit code: the messages do not fit into a log segment together.
@@ -94,54 +92,48 @@ int dtctl_sink_open (dtctl_sink_t **self_p, dtctl_t *dtctl, bool has_lines)
     return 0;
 }
 
-static int s_fail_part (dt_bytes_t path, size_t count, int code, const dt_result_t *result)
-{
-    return code == DT_TOO_BIG && count > 1 && (!result || result->outcome == DT_OUTCOME_NOT_DONE)
-               ? S_SPLIT
-               : dtctl_fail ("publish", path, code, result);
-}
-
-static int s_publish (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t *messages,
-                      size_t count, dt_outcome_t *outcome)
-{
-    dt_result_t *result;
-    const int code = dt_client_publish_many (self->dtctl->client, path, messages, count,
-                                             &self->options, NULL, &result);
-    *outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    const int rc = code ? s_fail_part (path, count, code, result) : 0;
-    dt_result_free (&result);
-    return rc;
-}
-
-static int s_set_timer (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t *messages,
-                        size_t count, dt_outcome_t *outcome)
+static int s_report_timer (dtctl_sink_t *self, dt_bytes_t path, size_t count,
+                           const dt_result_t *result)
 {
     dtctl_output_t *out = self->dtctl->out;
-    const dt_due_t due = self->due.when;
-    dt_result_t *result;
-    dt_bytes_t name = {0};
-    const int code = dt_client_publish_later (self->dtctl->client, path, messages, count, due,
-                                              &self->options, &result);
-    *outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    const int rc = code                                   ? s_fail_part (path, count, code, result)
-                   : dt_result_timer_name (result, &name) ? 0
-                                                          : dtctl_fail_written ("publish");
-    if (rc == 0) {
-        dtctl_output_simple (out, "scheduled %zu, timer ", count);
-        dtctl_output_simple_bytes (out, path.data, path.bytes);
-        dtctl_output_simple (out, " ");
-        dtctl_output_simple_bytes (out, name.data, name.bytes);
-        dtctl_output_simple (out, "\n");
-        dtctl_output_begin (out);
-        dtctl_output_bytes (out, "topic", path.data, path.bytes);
-        dtctl_output_bytes (out, "timer", name.data, name.bytes);
-        dtctl_output_number (out, "messages", count);
-        dtctl_output_end (out);
-        dtctl_output_flush (out);
+    dt_bytes_t name;
+    if (!dt_result_timer_name (result, &name)) {
+        return dtctl_fail_written ("publish");
     }
-    if (rc == 0 && result && due.at_ms != 0 && !self->has_warned) {
+    dtctl_output_simple (out, "scheduled %zu, timer ", count);
+    dtctl_output_simple_bytes (out, path.data, path.bytes);
+    dtctl_output_simple (out, " ");
+    dtctl_output_simple_bytes (out, name.data, name.bytes);
+    dtctl_output_simple (out, "\n");
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", path.data, path.bytes);
+    dtctl_output_bytes (out, "timer", name.data, name.bytes);
+    dtctl_output_number (out, "messages", count);
+    dtctl_output_end (out);
+    dtctl_output_flush (out);
+    if (result && self->due.when.at_ms != 0 && !self->has_warned) {
         self->has_warned = dtctl_level_warn_of_delay (self->dtctl, result->group);
     }
+    return 0;
+}
+
+static int s_send_part (dtctl_sink_t *self, dt_bytes_t path, const dt_message_t *messages,
+                        size_t count, dt_outcome_t *outcome)
+{
+    dt_client_t *client = self->dtctl->client;
+    const dt_call_options_t *options = &self->options;
+    const dt_due_t due = self->due.when;
+    dt_result_t *result;
+    const int code =
+        self->due.is_given
+            ? dt_client_publish_later (client, path, messages, count, due, options, &result)
+            : dt_client_publish_many (client, path, messages, count, options, NULL, &result);
+    *outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
+    const bool splits = code == DT_TOO_BIG && count > 1 && *outcome == DT_OUTCOME_NOT_DONE;
+    const int rc = splits               ? S_SPLIT
+                   : code               ? dtctl_fail ("publish", path, code, result)
+                   : self->due.is_given ? s_report_timer (self, path, count, result)
+                                        : 0;
     dt_result_free (&result);
     return rc;
 }
@@ -164,8 +156,7 @@ static int s_send_share (dtctl_sink_t *self, uint32_t partition, dt_published_t 
         dt_outcome_t outcome;
         part = rc == S_SPLIT ? part / 2 : part;
         part = part < count - done ? part : count - done;
-        rc = (self->due.is_given ? s_set_timer : s_publish) (self, path, share + done, part,
-                                                             &outcome);
+        rc = s_send_part (self, path, share + done, part, &outcome);
         for (size_t i = 0; rc != S_SPLIT && i < part; i++) {
             published[places[done++]] =
                 (dt_published_t){.outcome = outcome, .partition = partition};

@@ -41,22 +41,16 @@ static int s_find_time (dtctl_t *self, const dt_topic_read_t *start, dt_position
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
-    dt_topic_page_t page;
+    dt_topic_page_t page = {0};
+    const char *name = self->command->name;
     const int code = dt_client_topic_read (self->client, position->topic, start, &options, &result);
-    if (code) {
-        const int rc =
-            dtctl_fail_topic (self, self->command->name, position->topic, false, code, result);
-        dt_result_free (&result);
-        return rc;
-    }
-    const bool is_readable = dt_result_topic_page (result, &page);
+    const int rc = code ? dtctl_fail_topic (self, name, position->topic, false, code, result)
+                   : dt_result_topic_page (result, &page) ? 0
+                                                          : dtctl_fail_answer (name);
     dt_result_free (&result);
-    if (!is_readable) {
-        return dtctl_fail_answer (self->command->name);
-    }
     position->offset = page.offset;
     position->topic_id = page.topic_id;
-    return 0;
+    return rc;
 }
 
 int dtctl_start_find (dtctl_t *self, const char *text, dt_position_t *position)

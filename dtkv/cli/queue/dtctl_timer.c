@@ -223,45 +223,38 @@ static int s_list_topic (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void 
     return code ? dtctl_fail_free ("timer list", path, code, &result) : 0;
 }
 
-static int s_list (const s_timer_t *self)
-{
-    dtctl_partitions_t topics;
-    int rc = dtctl_partitions_open (&topics, self->dtctl, self->path);
-    rc = rc ? rc : dtctl_partitions_each (&topics, self->dtctl, s_list_topic, NULL);
-    dtctl_partitions_close (&topics);
-    return rc;
-}
-
 typedef struct {
     dtctl_action_t base;
-    int (*run) (const s_timer_t *self);
-    bool has_name;
+    int (*run) (const s_timer_t *self); // For one timer. NULL for list.
     bool writes;
 } s_action_t;
 
 static int s_run (dtctl_t *dtctl, const s_action_t *action)
 {
-    const bool sets = action->run == s_set;
+    const bool sets = action->run == s_set, lists = !action->run;
     const size_t count = dtctl->args.arguments_count;
-    if ((count > 2) != action->has_name || (count > 3 && !sets)) {
+    if ((count > 2) == lists || (count > 3 && !sets)) {
         return dtctl_usage (dtctl, "give timer %s PATH%s", action->base.name,
-                            sets               ? " NAME [VALUE]"
-                            : action->has_name ? " NAME"
-                                               : "");
+                            sets    ? " NAME [VALUE]"
+                            : lists ? ""
+                                    : " NAME");
     }
     s_timer_t self = {.dtctl = dtctl,
                       .name = dt_text (count > 2 ? dtctl->args.arguments[2] : NULL)};
     dtctl->session_ttl_ms = action->writes && !dtctl->owner_session ? DTCTL_QUEUE_SESSION_MS : 0;
-    int rc = action->has_name ? dtctl_check_name (dtctl, "timer", self.name) : 0;
+    int rc = lists ? 0 : dtctl_check_name (dtctl, "timer", self.name);
     rc = rc ? rc : dtctl_connect (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[1], false, &self.path);
     const dt_bytes_t key = dt_text (dtctl_args_value (&dtctl->args, "message-key"));
     dtctl_partitions_t topics = {0};
-    rc = rc || !key.data ? rc : dtctl_partitions_open (&topics, dtctl, self.path);
-    if (topics.partitioned) {
+    rc = rc || !(key.data || lists) ? rc : dtctl_partitions_open (&topics, dtctl, self.path);
+    if (topics.partitioned && key.data) {
         self.path = dt_partitioned_path_for (topics.partitioned, key);
     }
-    rc = rc ? rc : action->run (&self);
+    if (rc == 0) {
+        rc = lists ? dtctl_partitions_each (&topics, dtctl, s_list_topic, NULL)
+                   : action->run (&self);
+    }
     dtctl_partitions_close (&topics);
     return rc;
 }
@@ -269,12 +262,12 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
 static int dtctl_timer (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {{"set", NULL}, s_set, true, true},
-        {{"move", "message-key delay at"}, s_move, true, true},
-        {{"cancel", "message-key"}, s_cancel, true, true},
-        {{"show", "message-key"}, s_show, true, false},
-        {{"list", ""}, s_list, false, false},
-        {{"ls", ""}, s_list, false, false},
+        {{"set", NULL}, s_set, true},
+        {{"move", "message-key delay at"}, s_move, true},
+        {{"cancel", "message-key"}, s_cancel, true},
+        {{"show", "message-key"}, s_show, false},
+        {{"list", ""}, NULL, false},
+        {{"ls", ""}, NULL, false},
         {.base.name = NULL},
     };
     const s_action_t *action = dtctl_take_action (

@@ -1,11 +1,69 @@
-// dtctl_topic_show - topic show and topic list. Both print the same record for a topic.
+// dtctl_topic_show - show and list, for topics and for queues. Both actions print the same records.
 
 #include <inttypes.h>
 
-#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
+
+// A number that is a field of the record, and a line of `show`. A table ends at a row without a field.
+typedef struct {
+    const char *field;
+    const char *label;
+    uint64_t value;
+    void (*write) (dt_buffer_t *text, uint64_t value);
+    bool zero_is_none;
+} s_figure_t;
+
+static void s_digits (dt_buffer_t *text, uint64_t number)
+{
+    dt_buffer_printf (text, "%" PRIu64, number);
+}
+
+static void s_yes (dt_buffer_t *text, uint64_t number)
+{
+    dt_buffer_printf (text, "%s", number ? "yes" : "no");
+}
+
+// `width` is that of the labels. With 0, there are no lines.
+static void s_print_figures (dtctl_output_t *out, const s_figure_t *row, int width)
+{
+    dt_buffer_t text = {0};
+    for (; row->field; row++) {
+        if (row->write == s_yes) {
+            dtctl_output_bool (out, row->field, row->value);
+        } else if (row->write == dtctl_text_time) {
+            dtctl_output_time (out, row->field, row->value);
+        } else {
+            dtctl_output_number (out, row->field, row->value);
+        }
+        dt_buffer_printf (&text, "%-*s", width, row->label);
+        if (row->value == 0 && row->zero_is_none) {
+            dt_buffer_printf (&text, "-");
+        } else {
+            row->write (&text, row->value);
+        }
+        dt_buffer_printf (&text, "\n");
+    }
+    dtctl_output_simple_raw (out, text.data, width ? text.bytes : 0);
+    dt_buffer_deinit (&text);
+}
+
+static int s_list (dtctl_t *self, const char *action, dt_bytes_t path,
+                   bool (*visit) (void *self, dt_bytes_t path, const dt_topic_t *topic))
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_topic_list (self->client, path, visit, self, &options, &result);
+    if (code) {
+        return dtctl_fail_free (action, path, code, &result);
+    }
+    // A listing of topics does not tell whether the path exists.
+    const dt_call_options_t later = dtctl_call_options (self, 0);
+    const bool is_missing =
+        path.bytes > 0 && dt_client_get (self->client, path, &later, NULL) == DT_NOT_FOUND;
+    return is_missing ? dtctl_fail (action, path, DT_NOT_FOUND, NULL) : 0;
+}
 
 static void s_json_number (dt_buffer_t *json, const char *name, uint64_t number)
 {
@@ -41,76 +99,34 @@ static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
     dt_buffer_deinit (&text);
 }
 
-static void s_record (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic)
+static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic, bool is_long)
 {
-    dtctl_output_t *out = self->out;
-    dtctl_output_begin (out);
-    dtctl_output_bytes (out, "topic", path.data, path.bytes);
-    dtctl_output_number (out, "id", topic->id);
-    dtctl_output_number (out, "first", topic->first);
-    dtctl_output_number (out, "end", topic->end);
-    dtctl_output_number (out, "messages", topic->end - topic->first);
-    dtctl_output_number (out, "bytes", topic->bytes);
-    dtctl_output_time (out, "time", topic->time_ms);
-    dtctl_output_number (out, "keep_ms", topic->settings.keep_ms);
-    dtctl_output_number (out, "max_bytes", topic->settings.max_bytes);
-    dtctl_output_number (out, "max_messages", topic->settings.max_messages);
-    dtctl_output_bool (out, "until_consumed", topic->settings.until_consumed);
-    dtctl_output_bool (out, "refuse_when_full", topic->settings.refuse_when_full);
-    dtctl_output_number (out, "timers", topic->timers);
-    dtctl_output_number (out, "producers", topic->producers);
-    dtctl_message_field (out, "source", topic->source, !topic->source.data);
-    s_record_consumers (self, topic);
-    dtctl_output_end (out);
-}
-
-static void s_digits (dt_buffer_t *text, uint64_t number)
-{
-    dt_buffer_printf (text, "%" PRIu64, number);
-}
-
-static void s_yes (dt_buffer_t *text, uint64_t number)
-{
-    dt_buffer_printf (text, "%s", number ? "yes" : "no");
-}
-
-static void s_print_fields (dtctl_output_t *out, const dt_topic_t *topic)
-{
-    const struct {
-        const char *name;
-        uint64_t value;
-        void (*write) (dt_buffer_t *text, uint64_t value);
-        bool zero_is_none;
-    } rows[] = {
-        {"id", topic->id, s_digits, false},
-        {"first", topic->first, s_digits, false},
-        {"end", topic->end, s_digits, false},
-        {"messages", topic->end - topic->first, s_digits, false},
-        {"size", topic->bytes, dtctl_text_size, false},
-        {"newest", topic->time_ms, dtctl_text_time, true},
-        {"keep", topic->settings.keep_ms, dtctl_text_duration, true},
-        {"max-bytes", topic->settings.max_bytes, dtctl_text_size, true},
-        {"max-messages", topic->settings.max_messages, s_digits, true},
-        {"until-consumed", topic->settings.until_consumed, s_yes, false},
-        {"refuse-when-full", topic->settings.refuse_when_full, s_yes, false},
-        {"timers", topic->timers, s_digits, false},
-        {"producers", topic->producers, s_digits, false},
+    const dt_topic_settings_t *settings = &topic->settings;
+    const s_figure_t figures[] = {
+        {"id", "id", topic->id, s_digits, false},
+        {"first", "first", topic->first, s_digits, false},
+        {"end", "end", topic->end, s_digits, false},
+        {"messages", "messages", topic->end - topic->first, s_digits, false},
+        {"bytes", "size", topic->bytes, dtctl_text_size, false},
+        {"time", "newest", topic->time_ms, dtctl_text_time, true},
+        {"keep_ms", "keep", settings->keep_ms, dtctl_text_duration, true},
+        {"max_bytes", "max-bytes", settings->max_bytes, dtctl_text_size, true},
+        {"max_messages", "max-messages", settings->max_messages, s_digits, true},
+        {"until_consumed", "until-consumed", settings->until_consumed, s_yes, false},
+        {"refuse_when_full", "refuse-when-full", settings->refuse_when_full, s_yes, false},
+        {"timers", "timers", topic->timers, s_digits, false},
+        {"producers", "producers", topic->producers, s_digits, false},
+        {0},
     };
-    dt_buffer_t text = {0};
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        dt_buffer_printf (&text, "%-18s", rows[i].name);
-        if (rows[i].value == 0 && rows[i].zero_is_none) {
-            dt_buffer_printf (&text, "-");
-        } else {
-            rows[i].write (&text, rows[i].value);
-        }
-        dt_buffer_printf (&text, "\n");
-    }
-    dtctl_output_simple_raw (out, text.data, text.bytes);
-    dt_buffer_deinit (&text);
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
+    s_print_figures (self->out, figures, is_long ? 18 : 0);
+    dtctl_message_field (self->out, "source", topic->source, !topic->source.data);
+    s_record_consumers (self, topic);
+    dtctl_output_end (self->out);
 }
 
-static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
+static int s_show_topic (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 {
     (void) user;
     dt_topic_t topic;
@@ -119,10 +135,9 @@ static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
     if (rc) {
         return rc;
     }
-    s_record (self, path, &topic);
     dtctl_output_simple_raw (self->out, "\n", number > 0);
     dtctl_partitions_label (self, path, ":\n");
-    s_print_fields (self->out, &topic);
+    s_print_topic (self, path, &topic, true);
     if (topic.source.data) {
         dtctl_output_simple (self->out, "%-18s", "source");
         dtctl_output_simple_bytes (self->out, topic.source.data, topic.source.bytes);
@@ -147,10 +162,10 @@ static int s_show (dtctl_t *self, dt_bytes_t path, uint32_t number, void *user)
 
 int dtctl_topic_show (dtctl_t *self, const dtctl_partitions_t *topics)
 {
-    return dtctl_partitions_each (topics, self, s_show, NULL);
+    return dtctl_partitions_each (topics, self, s_show_topic, NULL);
 }
 
-static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
+static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
 {
     dtctl_t *self = user;
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
@@ -164,24 +179,119 @@ static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
         dtctl_output_simple_bytes (self->out, topic->source.data, topic->source.bytes);
     }
     dtctl_output_simple (self->out, "%s\n", topic->id == 0 ? "\trestore not finished" : "");
-    s_record (self, path, topic);
+    s_print_topic (self, path, topic, false);
     return !dtctl_output_is_unread (self->out);
-}
-
-int dtctl_check_listed (dtctl_t *self, const char *action, dt_bytes_t path)
-{
-    const dt_call_options_t options = dtctl_call_options (self, 0);
-    const bool is_missing =
-        path.bytes > 0 && dt_client_get (self->client, path, &options, NULL) == DT_NOT_FOUND;
-    return is_missing ? dtctl_fail (action, path, DT_NOT_FOUND, NULL) : 0;
 }
 
 int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below)
 {
-    const dt_bytes_t path = below->path;
+    return s_list (self, "topic list", below->path, s_list_topic);
+}
+
+// A word, and its explanation.
+static const char *const *s_state (const dt_topic_t *topic, const dt_queue_t *queue)
+{
+    static const char *const restoring[] = {"restoring",
+                                            ": the restore of its topic is not finished"};
+    if (topic->id == 0) {
+        return restoring;
+    }
+    static const char *const states[][2] = {
+        {"running", ""},
+        {"paused", ": dtctl queue resume continues"},
+        {"max-open", ": no new job starts until an open one is finished"},
+        {"dead-limit", ": no new job starts until dead letters are redriven or discarded"},
+        {"group-limit",
+         ": no new job starts, because the group has too many jobs and dead letters"},
+        {"blocked", ""},
+    };
+    return states[queue->blocked <= DT_BLOCKED_GROUP ? queue->blocked : DT_BLOCKED_GROUP + 1];
+}
+
+static void s_print_queue (dtctl_output_t *out, dt_bytes_t path, const dt_topic_t *topic,
+                           const dt_consumer_t *consumer, bool is_long)
+{
+    const dt_queue_t *queue = &consumer->queue;
+    const dt_queue_settings_t *settings = &queue->settings;
+    const char *const *state = s_state (topic, queue);
+    const s_figure_t figures[] = {
+        {"id", "id", queue->id, s_digits, false},
+        {"position", "position", consumer->position, s_digits, false},
+        {"next", "next", queue->next, s_digits, false},
+        {"unfinished", "unfinished", topic_lag (topic, consumer), s_digits, false},
+        {"held", "held", queue->held, s_digits, false},
+        {"delayed", "delayed", queue->delayed, s_digits, false},
+        {"ready", "ready", queue->ready, s_digits, false},
+        {"dead", "dead", queue->dead, s_digits, false},
+        {"acknowledged", "acknowledged", queue->acknowledged, s_digits, false},
+        {"failures", "failures", queue->failures, s_digits, false},
+        {"missed", "missed", queue->missed, s_digits, false},
+        {"idle_workers", "idle-workers", queue->waiting_takes, s_digits, false},
+        {"copied_bytes", "copies", queue->copied_bytes, dtctl_text_size, false},
+        {"lease_ms", "lease", settings->lease_ms, dtctl_text_duration, false},
+        {"max_attempts", "max-attempts", settings->max_attempts, s_digits, false},
+        {"backoff_ms", "backoff", settings->backoff_ms, dtctl_text_duration, false},
+        {"max_backoff_ms", "max-backoff", settings->max_backoff_ms, dtctl_text_duration, false},
+        {"max_open", "max-open", settings->max_open, s_digits, false},
+        {"order_by_key", "order-by-key", settings->order_by_key, s_yes, false},
+        {0},
+    };
+    if (is_long) {
+        dtctl_output_simple (out, "%-14s%s%s\n", "state", state[0], state[1]);
+    }
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", path.data, path.bytes);
+    dtctl_output_bytes (out, "consumer", consumer->name.data, consumer->name.bytes);
+    dtctl_output_text (out, "state", state[0]);
+    s_print_figures (out, figures, is_long ? 14 : 0);
+    dtctl_output_end (out);
+}
+
+static int s_show_queue (dtctl_t *self, dt_bytes_t path, uint32_t number, void *name)
+{
+    const dt_queue_name_t queue = {path, *(dt_bytes_t *) name};
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
-    const int code = dt_client_topic_list (self->client, path, s_list_one, self, &options, &result);
-    return code ? dtctl_fail_free ("topic list", path, code, &result)
-                : dtctl_check_listed (self, "topic list", path);
+    dt_topic_t topic = {0};
+    dt_consumer_t consumer;
+    const int code = dt_client_queue_get (self->client, &queue, &options, &consumer, &result);
+    const int rc = code ? dtctl_queue_fail ("queue", &queue, code, result)
+                   : dt_result_topic (result, &topic) ? 0
+                                                      : dtctl_fail_answer ("queue");
+    if (rc == 0) {
+        dtctl_output_simple_raw (self->out, "\n", number > 0);
+        dtctl_partitions_label (self, path, ":\n");
+        s_print_queue (self->out, path, &topic, &consumer, true);
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+int dtctl_queue_show (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
+{
+    return dtctl_partitions_each (topics, self, s_show_queue, &name);
+}
+
+static bool s_list_queues (void *user, dt_bytes_t path, const dt_topic_t *topic)
+{
+    dtctl_output_t *out = ((dtctl_t *) user)->out;
+    dt_iterator_t consumers = topic->consumers;
+    for (dt_consumer_t each; dt_consumer_next (&consumers, &each);) {
+        if (each.is_queue) {
+            dtctl_output_simple_bytes (out, path.data, path.bytes);
+            dtctl_output_simple (out, "\t");
+            dtctl_output_simple_bytes (out, each.name.data, each.name.bytes);
+            dtctl_output_simple (
+                out, "\t%s\t%" PRIu64 " unfinished\t%" PRIu64 " dead\t%" PRIu64 " missed\n",
+                s_state (topic, &each.queue)[0], topic_lag (topic, &each), each.queue.dead,
+                each.queue.missed);
+            s_print_queue (out, path, topic, &each, false);
+        }
+    }
+    return !dtctl_output_is_unread (out);
+}
+
+int dtctl_queue_list (dtctl_t *self, const dt_queue_name_t *below)
+{
+    return s_list (self, "queue ls", below->topic, s_list_queues);
 }

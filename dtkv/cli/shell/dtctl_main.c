@@ -62,21 +62,11 @@ static char *s_bare (const char *value)
     return bare;
 }
 
-static int s_take_variable (dtctl_t *self, const dtctl_flag_t *flag, const char *name,
-                            const char *value)
-{
-    if (flag->value || strcmp (value, "1") == 0 || strcmp (value, "true") == 0) {
-        dtctl_args_default (&self->args, flag->name, value);
-    } else if (strcmp (value, "0") != 0 && strcmp (value, "false") != 0) {
-        return dtctl_usage (self, "environment variable %s is '%s': give 1 or 0", name, value);
-    }
-    return 0;
-}
-
 // Give the global flags that the command line left out their values from the environment.
 static int s_take_environment (dtctl_t *self)
 {
-    for (const dtctl_flag_t *flag = dtctl_global_flags; flag->name; flag++) {
+    int rc = 0;
+    for (const dtctl_flag_t *flag = dtctl_global_flags; rc == 0 && flag->name; flag++) {
         char name[64] = "DTCTL_";
         for (size_t i = 0; flag->name[i] && i < 40; i++) {
             name[6 + i] = flag->name[i] == '-' ? '_' : (char) toupper (flag->name[i]);
@@ -85,40 +75,31 @@ static int s_take_environment (dtctl_t *self)
         if (!value && strcmp (flag->name, "endpoint") == 0) {
             value = getenv ("DTCTL_ENDPOINTS"); // as the flag may be written, too
         }
-        char *bare = s_bare (value ? value : "");
-        int rc = 0;
-        if (*bare && strcmp (flag->name, "help") != 0) {
-            rc = s_take_variable (self, flag, name, bare);
+        char *bare = s_bare (value && strcmp (flag->name, "help") != 0 ? value : "");
+        if (*bare && (flag->value || strcmp (bare, "1") == 0 || strcmp (bare, "true") == 0)) {
+            dtctl_args_default (&self->args, flag->name, bare);
+        } else if (*bare && strcmp (bare, "0") != 0 && strcmp (bare, "false") != 0) {
+            rc = dtctl_usage (self, "environment variable %s is '%s': give 1 or 0", name, bare);
         }
         free (bare);
-        if (rc != 0) {
-            return rc;
-        }
     }
-    return 0;
+    return rc;
 }
 
-// Read a choice of words; *choice is its place.
-static int s_take_choice (dtctl_t *self, const char *flag, const char *const *words,
+// Read a choice of three words; *choice is its place.
+static int s_take_choice (dtctl_t *self, const char *flag, const char *const words[3],
                           uint32_t *choice)
 {
     const char *text = dtctl_args_value (&self->args, flag);
-    if (!text) {
-        return 0;
-    }
-    dt_buffer_t all = {0};
-    for (uint32_t i = 0; words[i]; i++) {
+    for (uint32_t i = 0; text && i < 3; i++) {
         if (strcmp (text, words[i]) == 0) {
             *choice = i;
-            dt_buffer_deinit (&all);
             return 0;
         }
-        dt_buffer_printf (&all, "%s%s", i ? ", " : "", words[i]);
     }
-    int rc = dtctl_usage (self, "--%s %s: give one of %.*s", flag, text, (int) all.bytes,
-                          (char *) all.data);
-    dt_buffer_deinit (&all);
-    return rc;
+    return text ? dtctl_usage (self, "--%s %s: give one of %s, %s, %s", flag, text, words[0],
+                               words[1], words[2])
+                : 0;
 }
 
 static int s_take_guards (dtctl_t *self)
@@ -144,7 +125,7 @@ static int s_take_guards (dtctl_t *self)
 // How old what is read may be: a mode of reads, or an age, which means stale ones.
 static int s_take_consistency (dtctl_t *self)
 {
-    static const char *const modes[] = {"linearizable", "readindex", "stale", NULL};
+    static const char *const modes[] = {"linearizable", "readindex", "stale"};
     const char *text = dtctl_args_value (&self->args, "max-age");
     uint64_t age_ms = 0;
     int rc = s_take_choice (self, "consistency", modes, &self->read_mode);
@@ -166,11 +147,10 @@ static int s_take_consistency (dtctl_t *self)
 // Whether the command works without a node, and therefore without a client key.
 static bool s_needs_no_node (const dtctl_t *self)
 {
+    const char *action = self->args.arguments_count > 0 ? self->args.arguments[0] : "";
     return self->offline || dtctl_is (self, "key") || dtctl_is (self, "audit") ||
-           (dtctl_is (self, "snapshot") && self->args.arguments_count > 0 &&
-            strcmp (self->args.arguments[0], "status") == 0) ||
-           (dtctl_is (self, "backup") && self->args.arguments_count > 0 &&
-            strcmp (self->args.arguments[0], "verify") == 0);
+           (dtctl_is (self, "snapshot") && strcmp (action, "status") == 0) ||
+           (dtctl_is (self, "backup") && strcmp (action, "verify") == 0);
 }
 
 // The key that connections need, and where the nodes are: what --endpoint says, else the file of a
@@ -196,29 +176,17 @@ static int s_take_secret (dtctl_t *self)
 
 static int s_take_globals (dtctl_t *self, uint32_t *format)
 {
-    static const char *const formats[] = {"simple", "table", "json", NULL};
+    static const char *const formats[] = {"simple", "table", "json"};
     uint64_t group = 0;
     uint64_t timeout_ms = 5000;
     s_take_shell (self);
     int rc = s_take_environment (self);
-    if (rc == 0) {
-        rc = s_take_choice (self, "output", formats, format);
-    }
-    if (rc == 0) {
-        rc = s_take_consistency (self);
-    }
-    if (rc == 0) {
-        rc = dtctl_take_number (self, "group", UINT32_MAX, &group);
-    }
-    if (rc == 0) {
-        rc = dtctl_take_number (self, "min-index", UINT64_MAX, &self->min_index);
-    }
-    if (rc == 0) {
-        rc = dtctl_take_number (self, "session", UINT64_MAX, &self->owner_session);
-    }
-    if (rc == 0) {
-        rc = s_take_guards (self);
-    }
+    rc = rc ? rc : s_take_choice (self, "output", formats, format);
+    rc = rc ? rc : s_take_consistency (self);
+    rc = rc ? rc : dtctl_take_number (self, "group", UINT32_MAX, &group);
+    rc = rc ? rc : dtctl_take_number (self, "min-index", UINT64_MAX, &self->min_index);
+    rc = rc ? rc : dtctl_take_number (self, "session", UINT64_MAX, &self->owner_session);
+    rc = rc ? rc : s_take_guards (self);
     const char *timeout = dtctl_args_value (&self->args, "timeout");
     if (rc == 0 && timeout &&
         (dt_quantity_duration (timeout, &timeout_ms) != 0 || timeout_ms == 0 ||
@@ -226,9 +194,7 @@ static int s_take_globals (dtctl_t *self, uint32_t *format)
         rc = dtctl_usage (
             self, "--timeout %s: give a duration from 1ms to 10m, such as 500ms or 5s", timeout);
     }
-    if (rc == 0) {
-        rc = s_take_secret (self);
-    }
+    rc = rc ? rc : s_take_secret (self);
     self->group = (uint32_t) group;
     self->timeout_ms = (uint32_t) timeout_ms;
     self->hex = dtctl_args_has (&self->args, "hex");
@@ -324,8 +290,7 @@ static int s_check_arguments (dtctl_t *self)
         return dtctl_usage (self, "%s: too many arguments: %s", self->command->name,
                             self->args.arguments[self->command->arguments_max]);
     }
-    bool import = dtctl_is (self, "import");
-    if (import && !dtctl_args_has (&self->args, "to")) {
+    if (dtctl_is (self, "import") && !dtctl_args_has (&self->args, "to")) {
         return dtctl_usage (self, "import needs --to PATH; --to . is the root");
     }
     return 0;
@@ -433,7 +398,7 @@ int dtctl_begin_line (dtctl_t *line, dtctl_t *self, int count, char *const *word
 
 void dtctl_end_line (dtctl_t *line)
 {
-    if (line->client != line->shell->client) {
+    if (!line->shell || line->client != line->shell->client) {
         dt_client_close (&line->client);
     }
     dtctl_args_deinit (&line->args);
@@ -447,13 +412,10 @@ void dtctl_end_line (dtctl_t *line)
 static int s_exit_unavailable (const dtctl_t *self, uint64_t writes_before)
 {
     // These end with the code of what they ran.
-    static const char *const others[] = {"lock", "elect", "watch", "shell"};
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
-        if (dtctl_is (self, others[i])) {
-            return DTCTL_EXIT_UNAVAILABLE;
-        }
-    }
-    if (self->read_failed || !self->client || dt_client_writes (self->client) == writes_before) {
+    const bool runs_others = dtctl_is (self, "lock") || dtctl_is (self, "elect") ||
+                             dtctl_is (self, "watch") || dtctl_is (self, "shell");
+    if (runs_others || self->read_failed || !self->client ||
+        dt_client_writes (self->client) == writes_before) {
         return DTCTL_EXIT_UNAVAILABLE;
     }
     dtctl_complain ("%s: any work that was completed before this error stays done",
@@ -484,20 +446,12 @@ int dtctl_run (dtctl_t *shell, int count, char **arguments)
     } else if (rc == DTCTL_EXIT_UNAVAILABLE && self.command) {
         rc = s_exit_unavailable (&self, writes_before);
     }
-    if (!shell || self.client != shell->client) {
-        dt_client_close (&self.client);
+    dtctl_end_line (&self);
+    // A reader that has enough is no failure.
+    if (dtctl_output_destroy (&self.out, &error) != 0 && error != EPIPE) {
+        dtctl_complain ("cannot write the output: %s", strerror (error));
+        rc = rc ? rc : DTCTL_EXIT_ERROR;
     }
-    if (dtctl_output_destroy (&self.out, &error) != 0) {
-        // A reader that has enough is no failure.
-        if (error != EPIPE) {
-            dtctl_complain ("cannot write the output: %s", strerror (error));
-            rc = rc ? rc : DTCTL_EXIT_ERROR;
-        }
-    }
-    dtctl_args_deinit (&self.args);
-    json_decref (self.writers);
-    free (self.endpoints);
-    dtctl_secret_deinit (&self.secret);
     return rc;
 }
 
