@@ -244,7 +244,7 @@ static int s_send (mirror_t *self)
     return code;
 }
 
-// Have a key changed over there. value NULL: removed.
+// Have a key changed or removed over there.
 static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, int64_t lease)
 {
     int code = 0;
@@ -252,10 +252,8 @@ static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, in
         code = s_send (self);
     }
     mirror_change_t *item = mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value);
-    if (!remove) {
-        item->lease = lease;
-        item->version = s_version (self, kv);
-    }
+    item->lease = remove ? 0 : lease;
+    item->version = remove ? 0 : s_version (self, kv);
     return code;
 }
 

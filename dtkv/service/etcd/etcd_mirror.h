@@ -31,9 +31,9 @@ typedef struct {
 
 typedef struct {
     service_caller_t *caller; // Borrowed. Only `note` and `is_interrupted` are used.
-    void (*show) (service_caller_t *caller, uint64_t keys,
-                  uint64_t bytes); // Progress, after each key.
-    etcd_remote_t *from, *to;      // borrowed
+    // Shows the progress, after each key.
+    void (*show) (service_caller_t *caller, uint64_t keys, uint64_t bytes);
+    etcd_remote_t *from, *to; // borrowed
     const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_revisions_t revisions;
     mirror_leases_t leases;
@@ -42,9 +42,8 @@ typedef struct {
     mirror_witness_t witness;
     mirror_receipt_t receipt;
     bool is_in_doubt; // The receipt has failed, and no copy has been completed since.
-    bool
-        replaces; // The next copy overwrites what others have written. It clears this when complete.
-    bool has_import;       // The destination has the method Move/Import.
+    bool replaces;    // The next copy overwrites what others have written, and then clears this.
+    bool has_import;  // The destination has the method Move/Import.
     bool has_missed_check; // A check for overwritten keys has failed, which was reported.
     uint64_t overwritten;  // The writes of others that followed changes have replaced.
     uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the overwritten keys that were reported.

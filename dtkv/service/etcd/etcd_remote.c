@@ -210,42 +210,44 @@ static size_t s_on_data (char *data, size_t one, size_t bytes, void *user)
     return bytes;
 }
 
-// The value of a header line, if it is the one of this name.
-static bool s_header (const char *line, size_t bytes, const char *name, const char **value,
-                      size_t *value_bytes)
+// The value of a header line. It has no data unless the line begins with `name`, which has the colon.
+static dt_bytes_t s_header (const char *line, size_t bytes, const char *name)
 {
-    size_t name_bytes = strlen (name);
-    if (bytes <= name_bytes || strncasecmp (line, name, name_bytes) != 0 ||
-        line[name_bytes] != ':') {
-        return false;
+    if (bytes < strlen (name) || strncasecmp (line, name, strlen (name)) != 0) {
+        return dt_bytes (NULL, 0);
     }
-    const char *begin = line + name_bytes + 1, *end = line + bytes;
+    const char *begin = line + strlen (name), *end = line + bytes;
     while (begin < end && *begin == ' ') {
         begin++;
     }
     while (end > begin && (end[-1] == '\r' || end[-1] == '\n')) {
         end--;
     }
-    *value = begin;
-    *value_bytes = (size_t) (end - begin);
-    return true;
+    return dt_bytes (begin, (size_t) (end - begin));
 }
 
 static size_t s_on_header (char *line, size_t one, size_t bytes, void *user)
 {
     s_exchange_t *self = user;
-    const char *value;
-    size_t value_bytes;
+    const dt_bytes_t status = s_header (line, bytes, "grpc-status:");
+    const dt_bytes_t message = s_header (line, bytes, "grpc-message:");
     (void) one;
-    if (s_header (line, bytes, "grpc-status", &value, &value_bytes)) {
+    if (status.data) {
         char digits[8] = "";
-        memcpy (digits, value, value_bytes < 7 ? value_bytes : 7);
+        memcpy (digits, status.data, status.bytes < 7 ? status.bytes : 7);
         self->status = atoi (digits);
-    } else if (s_header (line, bytes, "grpc-message", &value, &value_bytes)) {
+    } else if (message.data) {
         free (self->message);
-        self->message = s_unescape (&self->owner->curl, value, value_bytes);
+        self->message = s_unescape (&self->owner->curl, message.data, message.bytes);
     }
     return bytes;
+}
+
+// Say what has gone wrong at the endpoint that is asked now. Returns `code`.
+static int s_fail (etcd_remote_t *self, int code, const char *text)
+{
+    snprintf (self->error, S_ERROR_BYTES, "%s %s", self->endpoints[self->at].url, text);
+    return code;
 }
 
 // Add a request, whose type selects the method.
@@ -283,10 +285,8 @@ static ProtobufCMessage *s_take_message (s_exchange_t *self, int *code)
             ? protobuf_c_message_unpack (self->method->answer, NULL, bytes, frame + S_FRAME_BYTES)
             : NULL;
     if (!message) {
-        snprintf (self->owner->error, S_ERROR_BYTES,
-                  "%s sent a reply that is not valid in etcd's v3 API",
-                  self->owner->endpoints[self->owner->at].url);
-        *code = ETCD_REMOTE_INVALID;
+        *code = s_fail (self->owner, ETCD_REMOTE_INVALID,
+                        "sent a reply that is not valid in etcd's v3 API");
         return NULL;
     }
     self->taken += S_FRAME_BYTES + bytes;
@@ -448,12 +448,10 @@ static int s_login (etcd_remote_t *self)
     request.password = endpoint->password;
     s_add_message (&exchange, &request.base);
     int code = s_perform (&exchange);
-    if (code == 0) {
-        ProtobufCMessage *message = s_take_message (&exchange, &code);
-        if (message) {
-            self->token = dt_strdup (((Etcdserverpb__AuthenticateResponse *) message)->token);
-            protobuf_c_message_free_unpacked (message, NULL);
-        }
+    ProtobufCMessage *message = code ? NULL : s_take_message (&exchange, &code);
+    if (message) {
+        self->token = dt_strdup (((Etcdserverpb__AuthenticateResponse *) message)->token);
+        protobuf_c_message_free_unpacked (message, NULL);
     } else if (code == ETCD_REMOTE_PRECONDITION) {
         code = 0; // logins are not enabled there, and not needed
     }
@@ -469,9 +467,7 @@ static int s_send (s_exchange_t *self)
     int code = 0;
     for (size_t tries = owner->count + 1; tries > 0; tries--) {
         code = s_login (owner);
-        if (code == 0) {
-            code = s_perform (self);
-        }
+        code = code ? code : s_perform (self);
         if (code == ETCD_REMOTE_UNAVAILABLE) {
             owner->at = (owner->at + 1) % owner->count;
         } else if (code == ETCD_REMOTE_UNAUTHENTICATED && owner->token) {
@@ -507,13 +503,9 @@ int etcd_remote_call (etcd_remote_t *self, const ProtobufCMessage *request)
     s_exchange_t exchange = {.owner = self, .easy = self->easy};
     s_add_message (&exchange, request);
     int code = s_send (&exchange);
-    if (code == 0) {
-        self->answer = s_take_message (&exchange, &code);
-        if (!self->answer && code == 0) {
-            snprintf (self->error, S_ERROR_BYTES, "%s sent an empty reply",
-                      self->endpoints[self->at].url);
-            code = ETCD_REMOTE_UNAVAILABLE;
-        }
+    self->answer = code ? NULL : s_take_message (&exchange, &code);
+    if (code == 0 && !self->answer) {
+        code = s_fail (self, ETCD_REMOTE_UNAVAILABLE, "sent an empty reply");
     }
     s_exchange_deinit (&exchange);
     return code;
@@ -575,11 +567,7 @@ int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, Protobu
         }
         if (self->ended) {
             code = s_outcome (exchange, self->outcome);
-            if (code == 0) {
-                snprintf (owner->error, S_ERROR_BYTES, "%s ended the stream",
-                          owner->endpoints[owner->at].url);
-            }
-            return code ? code : ETCD_REMOTE_UNAVAILABLE;
+            return code ? code : s_fail (owner, ETCD_REMOTE_UNAVAILABLE, "ended the stream");
         }
         uint64_t now_ms = service_now_ms ();
         if (turned && (now_ms >= deadline_ms || owner->options.caller->is_interrupted ())) {

@@ -35,10 +35,11 @@ static size_t s_place (const mirror_lease_set_t *self, int64_t id)
     return low;
 }
 
-static bool s_has (const mirror_lease_set_t *self, int64_t id)
+// NULL if the set lacks the lease.
+static mirror_lease_t *s_find (const mirror_lease_set_t *self, int64_t id)
 {
     size_t place = s_place (self, id);
-    return place < self->count && self->items[place].id == id;
+    return place < self->count && self->items[place].id == id ? &self->items[place] : NULL;
 }
 
 static void s_add (mirror_lease_set_t *self, mirror_lease_t lease)
@@ -54,11 +55,10 @@ static void s_add (mirror_lease_set_t *self, mirror_lease_t lease)
     self->count++;
 }
 
-static void s_remove (mirror_lease_set_t *self, size_t place)
+static void s_remove (mirror_lease_set_t *self, mirror_lease_t *lease)
 {
     self->count--;
-    memmove (&self->items[place], &self->items[place + 1],
-             (self->count - place) * sizeof *self->items);
+    memmove (lease, lease + 1, (size_t) (self->items + self->count - lease) * sizeof *lease);
 }
 
 int mirror_lease_ask (etcd_remote_t *etcd, int64_t id, mirror_lease_t *lease)
@@ -80,9 +80,9 @@ int mirror_lease_ask (etcd_remote_t *etcd, int64_t id, mirror_lease_t *lease)
 }
 
 // Ask the source what has become of a lease. One that has expired is left to the destination.
-static int s_look (mirror_leases_t *self, size_t place)
+static int s_look (mirror_leases_t *self, mirror_lease_t *lease)
 {
-    mirror_lease_t *lease = &self->kept.items[place], now;
+    mirror_lease_t now;
     const int code = mirror_lease_ask (self->from, lease->id, &now);
     if (code != 0) {
         return code;
@@ -93,11 +93,11 @@ static int s_look (mirror_leases_t *self, size_t place)
     } else if (lease->is_revoked || service_now_ms () < lease->safe_until_ms) {
         lease->is_revoked = true;
     } else {
-        if (!s_has (&self->left, lease->id)) {
+        if (!s_find (&self->left, lease->id)) {
             const uint64_t end_ms = service_now_ms () + (uint64_t) lease->ttl_s * 1000;
             s_add (&self->left, (mirror_lease_t){.id = lease->id, .safe_until_ms = end_ms});
         }
-        s_remove (&self->kept, place);
+        s_remove (&self->kept, lease);
         self->has_expired = true;
     }
     return 0;
@@ -128,7 +128,7 @@ static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
 
 int mirror_lease_need (mirror_leases_t *self, int64_t *id)
 {
-    if (*id == 0 || s_has (&self->kept, *id)) {
+    if (*id == 0 || s_find (&self->kept, *id)) {
         return 0;
     }
     mirror_lease_t lease = {0};
@@ -152,7 +152,7 @@ int mirror_leases_take_snapshot (mirror_leases_t *self)
                                       .ttl_s = self->db->leases[i].ttl_s};
         const uint64_t due_ms = service_now_ms () + s_period_ms (lease.ttl_s);
         self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
-        code = s_has (&self->kept, lease.id) ? 0 : s_grant (self, lease);
+        code = s_find (&self->kept, lease.id) ? 0 : s_grant (self, lease);
         code = code ? code : mirror_leases_renew (self);
     }
     return code;
@@ -160,24 +160,17 @@ int mirror_leases_take_snapshot (mirror_leases_t *self)
 
 int mirror_leases_of_source (const mirror_leases_t *self, int64_t **ids, size_t *count)
 {
-    if (self->db) {
-        *count = self->db->lease_count;
-        *ids = dt_zalloc (*count + 1, sizeof **ids);
-        for (size_t i = 0; i < *count; i++) {
-            (*ids)[i] = self->db->leases[i].id;
-        }
-        return 0;
-    }
     Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
-    int code = etcd_remote_call (self->from, &request.base);
+    const int code = self->db ? 0 : etcd_remote_call (self->from, &request.base);
     if (code != 0) {
         return code;
     }
-    const Etcdserverpb__LeaseLeasesResponse *leases = etcd_remote_answer (self->from);
-    *count = leases->n_leases;
+    const Etcdserverpb__LeaseLeasesResponse *answer =
+        self->db ? NULL : etcd_remote_answer (self->from);
+    *count = self->db ? self->db->lease_count : answer->n_leases;
     *ids = dt_zalloc (*count + 1, sizeof **ids);
     for (size_t i = 0; i < *count; i++) {
-        (*ids)[i] = leases->leases[i]->id;
+        (*ids)[i] = self->db ? self->db->leases[i].id : answer->leases[i]->id;
     }
     return 0;
 }
@@ -188,40 +181,30 @@ int mirror_lease_compare_ids (const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-// Take over what is new of these, and look at the leases that have ended or may expire soon.
-static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        int64_t id = ids[i];
-        int code = mirror_lease_need (self, &id);
-        if (code != 0) {
-            return code;
-        }
-    }
-    qsort (ids, count, sizeof *ids, mirror_lease_compare_ids);
-    const uint64_t now_ms = service_now_ms ();
-    int code = 0;
-    for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
-        const mirror_lease_t *lease = &self->kept.items[i - 1];
-        const bool is_listed =
-            bsearch (&lease->id, ids, count, sizeof *ids, mirror_lease_compare_ids) != NULL;
-        const bool is_due = lease->safe_until_ms < now_ms + s_period_ms (lease->ttl_s);
-        if (is_listed ? is_due && service_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
-            code = s_look (self, i - 1);
-        }
-    }
-    return code;
-}
-
+// Take over the source's new leases, and look at those that have ended or may expire soon.
 static int s_compare (mirror_leases_t *self)
 {
     int64_t *ids;
     size_t count;
     int code = mirror_leases_of_source (self, &ids, &count);
-    if (code == 0) {
-        code = s_compare_to (self, ids, count);
-        free (ids);
+    if (code != 0) {
+        return code;
     }
+    for (size_t i = 0; i < count && code == 0; i++) {
+        code = mirror_lease_need (self, &(int64_t){ids[i]});
+    }
+    qsort (ids, count, sizeof *ids, mirror_lease_compare_ids);
+    const uint64_t now_ms = service_now_ms ();
+    for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
+        mirror_lease_t *lease = &self->kept.items[i - 1];
+        const bool is_listed =
+            bsearch (&lease->id, ids, count, sizeof *ids, mirror_lease_compare_ids) != NULL;
+        const bool is_due = lease->safe_until_ms < now_ms + s_period_ms (lease->ttl_s);
+        if (is_listed ? is_due && service_now_ms () < now_ms + S_LOOK_MS : !lease->is_revoked) {
+            code = s_look (self, lease);
+        }
+    }
+    free (ids);
     return code;
 }
 
@@ -229,10 +212,10 @@ static void s_on_renewed (void *context, const ProtobufCMessage *message)
 {
     mirror_leases_t *self = context;
     const Etcdserverpb__LeaseKeepAliveResponse *answer = (const void *) message;
-    size_t place = s_place (&self->kept, answer->id);
-    if (answer->ttl <= 0 && place < self->kept.count && self->kept.items[place].id == answer->id) {
+    mirror_lease_t *lease = s_find (&self->kept, answer->id);
+    if (answer->ttl <= 0 && lease) {
         self->lost = true;
-        s_remove (&self->kept, place);
+        s_remove (&self->kept, lease);
     }
 }
 
@@ -268,19 +251,15 @@ int mirror_leases_renew (mirror_leases_t *self)
 
 bool mirror_lease_is_kept_since (const mirror_leases_t *self, int64_t id, uint64_t grants)
 {
-    return s_has (&self->kept, id) && self->kept.items[s_place (&self->kept, id)].grant <= grants;
+    const mirror_lease_t *lease = s_find (&self->kept, id);
+    return lease && lease->grant <= grants;
 }
 
 int mirror_lease_has_expired (mirror_leases_t *self, int64_t id, bool *has_expired)
 {
-    int code = 0;
-    if (!self->db && s_has (&self->kept, id)) {
-        const size_t place = s_place (&self->kept, id);
-        if (service_now_ms () >= self->kept.items[place].safe_until_ms) {
-            code = s_look (self, place);
-        }
-    }
-    *has_expired = !s_has (&self->kept, id);
+    mirror_lease_t *lease = self->db ? NULL : s_find (&self->kept, id);
+    const int code = lease && service_now_ms () >= lease->safe_until_ms ? s_look (self, lease) : 0;
+    *has_expired = !s_find (&self->kept, id);
     return code;
 }
 
@@ -305,7 +284,7 @@ int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
         if (code == 0 && there.ttl_s > 0) {
             lease->safe_until_ms = there.safe_until_ms + S_ROUNDING_MS;
         } else if (code == 0) {
-            s_remove (&self->left, i - 1);
+            s_remove (&self->left, lease);
             *has_ended = true;
         }
     }
@@ -316,7 +295,7 @@ int mirror_leases_check_left (mirror_leases_t *self, bool *has_ended)
 
 bool mirror_lease_may_live (const mirror_leases_t *self, int64_t id)
 {
-    return s_has (&self->kept, id) || s_has (&self->left, id);
+    return s_find (&self->kept, id) || s_find (&self->left, id);
 }
 
 int mirror_lease_revoke (etcd_remote_t *etcd, int64_t id)
@@ -337,11 +316,11 @@ int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t appli
         if (!lease->is_revoked || lease->revoked_by > applied) {
             continue;
         }
-        code = s_look (self, i - 1); // The source may have granted the same id again.
+        code = s_look (self, lease); // The source may have granted the same id again.
         if (code == 0 && lease->is_revoked) {
             code = mirror_lease_revoke (self->to, lease->id);
             if (code == 0 || code == ETCD_REMOTE_NOT_FOUND) {
-                s_remove (&self->kept, i - 1);
+                s_remove (&self->kept, lease);
                 code = 0;
             }
         }

@@ -23,7 +23,7 @@ typedef enum { KIND_KEY, KIND_VALUE, KIND_LEASE, KIND_TOTAL, KINDS } s_kind_t;
 typedef struct {
     mirror_t *mirror;
     const Dongtingpb__LimitsResponse *limits; // Valid, because only the source is called meanwhile.
-    uint64_t findings[KINDS];
+    uint64_t findings[KINDS], total;
     uint64_t keys, bytes; // Of the source, so far.
     dt_buffer_t attached; // An int64_t for each key that has a lease: the lease's id.
 } s_check_t;
@@ -31,6 +31,7 @@ typedef struct {
 static __attribute__ ((format (printf, 3, 4))) void s_find (s_check_t *self, s_kind_t kind,
                                                             const char *format, ...)
 {
+    self->total++;
     if (self->findings[kind]++ >= NAMED_MAX) {
         return;
     }
@@ -148,30 +149,6 @@ static void s_check_quota (s_check_t *self, uint64_t used, uint64_t limit, const
     }
 }
 
-static int s_check (s_check_t *self)
-{
-    int code = s_check_keys (self);
-    code = code ? code : s_check_leases (self);
-    if (code != 0) {
-        return code;
-    }
-    s_check_attached (self);
-    s_check_quota (self, self->keys, self->limits->quota_keys_max, "keys");
-    s_check_quota (self, self->bytes, self->limits->quota_bytes_max, "bytes of keys and values");
-    uint64_t findings = 0;
-    for (size_t kind = 0; kind < KINDS; kind++) {
-        findings += self->findings[kind];
-    }
-    if (findings == 0) {
-        return 0;
-    }
-    snprintf (self->mirror->refusal, sizeof self->mirror->refusal,
-              "nothing was copied, because the source exceeds the destination's limits in %" PRIu64
-              " %s; raise the limits, or remove the data from the source",
-              findings, findings == 1 ? "case" : "cases");
-    return ETCD_REMOTE_EXHAUSTED;
-}
-
 // Read all keys and leases of the source, and name those that are over a limit of the destination.
 static int s_check_limits (mirror_t *mirror)
 {
@@ -183,9 +160,22 @@ static int s_check_limits (mirror_t *mirror)
     s_check_t self = {.mirror = mirror, .limits = etcd_remote_answer (mirror->to)};
     mirror->batch.request_bytes_max = self.limits->request_bytes_max;
     mirror->has_import = self.limits->has_import;
-    code = s_check (&self);
+    code = s_check_keys (&self);
+    code = code ? code : s_check_leases (&self);
+    if (code == 0) {
+        s_check_attached (&self);
+        s_check_quota (&self, self.keys, self.limits->quota_keys_max, "keys");
+        s_check_quota (&self, self.bytes, self.limits->quota_bytes_max, "bytes of keys and values");
+    }
     dt_buffer_deinit (&self.attached);
-    return code;
+    if (code != 0 || self.total == 0) {
+        return code;
+    }
+    snprintf (mirror->refusal, sizeof mirror->refusal,
+              "nothing was copied, because the source exceeds the destination's limits in %" PRIu64
+              " %s; raise the limits, or remove the data from the source",
+              self.total, self.total == 1 ? "case" : "cases");
+    return ETCD_REMOTE_EXHAUSTED;
 }
 
 // Is the other side the same etcd, by whatever address? Then it would follow its own changes for ever. It is
