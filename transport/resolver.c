@@ -57,12 +57,6 @@ static void s_print (const struct sockaddr *address, char text[RESOLVER_ADDRESS_
     snprintf (text, RESOLVER_ADDRESS_BYTES, "[%s%s]", number, zone);
 }
 
-// Small containers have no file of hosts, and no name server need know this one [RFC 6761 6.3].
-static bool s_is_this_machine (const char *host)
-{
-    return strcasecmp (host, "localhost") == 0;
-}
-
 static void s_ask (s_lookup_t *self, int family)
 {
     const struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
@@ -73,7 +67,8 @@ static void s_ask (s_lookup_t *self, int family)
     int cause = errno;
     pthread_setcancelstate (PTHREAD_CANCEL_DISABLE, &state);
     resolver_answer_t *answer = &self->answer;
-    if (rc != 0 && s_is_this_machine (self->host)) {
+    // Small containers have no file of hosts, and no name server need know this one [RFC 6761 6.3].
+    if (rc != 0 && strcasecmp (self->host, "localhost") == 0) {
         snprintf (answer->addresses[answer->count++], RESOLVER_ADDRESS_BYTES, "%s",
                   family == AF_INET ? "127.0.0.1" : "[::1]");
         return;

@@ -27,7 +27,8 @@ static bool s_wants_memory (const net_requests_t *requests)
     return protocol_number_read (body, &in_memory) == 0 && in_memory == 1;
 }
 
-static void s_take_unless_bad (raft_group_t *self, net_requests_t *requests, raft_index_t bad_index)
+// The snapshot at `bad_index` is not used again. 0: none is bad.
+static void s_take (raft_group_t *self, net_requests_t *requests, raft_index_t bad_index)
 {
     const size_t before = self->effects.count;
     raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE,
@@ -38,15 +39,10 @@ static void s_take_unless_bad (raft_group_t *self, net_requests_t *requests, raf
     }
 }
 
-static void s_take (raft_group_t *self, net_requests_t *requests)
-{
-    s_take_unless_bad (self, requests, 0);
-}
-
 void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests)
 {
     if (s_accepts_stale (requests)) {
-        s_take (self, requests);
+        s_take (self, requests, 0);
         return;
     }
     // Half of the request's time is left for writing the snapshot.
@@ -87,7 +83,7 @@ bool raft_group_take_queued_snapshots (raft_group_t *self)
         if (self->drained || self->lost) {
             raft_group_refuse_all (self, requests, DT_ERR_STOPPING, NULL);
         } else {
-            s_take (self, requests);
+            s_take (self, requests, 0);
         }
     }
     return any;
@@ -146,7 +142,7 @@ void raft_group_on_snapshot_unusable (raft_group_t *self, snapshot_reuse_t *reus
         raft_group_refuse_all (self, requests, DT_ERR_STOPPING, NULL);
         return;
     }
-    s_take_unless_bad (self, requests, reuse->index);
+    s_take (self, requests, reuse->index);
 }
 
 void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)

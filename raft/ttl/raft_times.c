@@ -3,13 +3,13 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "actors/actor_host.h"
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "base/dt_sorted.h"
 
 #define MS INT64_C (1000000)
 
@@ -19,9 +19,9 @@ enum {
 };
 
 typedef struct {
-    time_record_t record;
-    uint64_t entry_ms; // The time that the group's log has.
-    uint64_t change;   // The number of the change that made the record; 0 if there is no record.
+    time_record_t record; // First, because it begins with the id for dt_sorted.
+    uint64_t entry_ms;    // The time that the group's log has.
+    uint64_t change;      // The number of the change that made the record; 0 if there is no record.
 } s_group_t;
 
 struct raft_times {
@@ -48,26 +48,9 @@ typedef struct {
     bool looks_again;
 } s_copy_t;
 
-// The position of the first group whose id is not lower than group_id.
-static size_t s_position (const raft_times_t *self, uint32_t group_id)
-{
-    size_t low = 0;
-    for (size_t high = self->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (self->groups[middle].record.group_id < group_id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
 static s_group_t *s_find (const raft_times_t *self, uint32_t group_id)
 {
-    const size_t at = s_position (self, group_id);
-    return at < self->count && self->groups[at].record.group_id == group_id ? &self->groups[at]
-                                                                            : NULL;
+    return dt_sorted_find (self->groups, self->count, sizeof *self->groups, group_id);
 }
 
 static void s_take_saved (void *argument, const time_record_t *record)
@@ -206,13 +189,7 @@ actor_t *raft_times_actor (raft_times_t *self)
 void raft_times_add_group (raft_times_t *self, uint32_t group_id)
 {
     pthread_mutex_lock (&self->lock);
-    if (!s_find (self, group_id)) {
-        const size_t at = s_position (self, group_id);
-        self->groups = dt_realloc (self->groups, (self->count + 1) * sizeof *self->groups);
-        memmove (&self->groups[at + 1], &self->groups[at],
-                 (self->count++ - at) * sizeof *self->groups);
-        self->groups[at] = (s_group_t){.record.group_id = group_id};
-    }
+    (void) dt_sorted_put (&self->groups, &self->count, sizeof *self->groups, group_id);
     pthread_mutex_unlock (&self->lock);
 }
 

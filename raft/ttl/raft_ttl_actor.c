@@ -9,6 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "base/dt_sorted.h"
 
 #define LOOK_NS INT64_C (1000000000) // Between two looks at the wall clock.
 
@@ -16,9 +17,13 @@ enum { SHIFT_MS = 250 }; // The wall clock may move so much against the monotoni
 
 typedef struct {
     fiber_timer_t timer; // First, so that a timer that is due leads to its group.
-    uint32_t group_id;
-    actor_t *actor; // Borrowed.
+    actor_t *actor;      // Borrowed.
 } s_group_t;
+
+typedef struct {
+    uint32_t group_id;
+    s_group_t *group; // Owned. An armed timer must not move.
+} s_entry_t;
 
 typedef struct {
     actor_message_t message;
@@ -29,7 +34,7 @@ typedef struct {
 struct raft_ttl {
     actor_t *actor;           // Owned by its host.
     const dt_env_t *env;      // Borrowed.
-    s_group_t **groups;       // Owned, and sorted by id.
+    s_entry_t *groups;        // Owned, and sorted by id.
     size_t count;             // The number of groups.
     fiber_timers_t deadlines; // The timers of the groups that have a deadline.
     int64_t wall_lead_ms;     // The wall clock minus the monotonic one, when all were last asked.
@@ -49,33 +54,18 @@ static void *s_new_message (uint16_t type, size_t bytes)
     return message;
 }
 
-// The position of the first group whose id is not lower than group_id.
-static size_t s_position (const raft_ttl_t *self, uint32_t group_id)
+static s_entry_t *s_find (const raft_ttl_t *self, uint32_t group_id)
 {
-    size_t low = 0;
-    for (size_t high = self->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (self->groups[middle]->group_id < group_id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-static s_group_t *s_find (const raft_ttl_t *self, uint32_t group_id)
-{
-    const size_t at = s_position (self, group_id);
-    return at < self->count && self->groups[at]->group_id == group_id ? self->groups[at] : NULL;
+    return dt_sorted_find (self->groups, self->count, sizeof *self->groups, group_id);
 }
 
 static void s_on_deadline (raft_ttl_t *self, const s_deadline_t *deadline)
 {
-    s_group_t *group = s_find (self, deadline->group_id);
-    if (!group) {
+    const s_entry_t *entry = s_find (self, deadline->group_id);
+    if (!entry) {
         return;
     }
+    s_group_t *group = entry->group;
     if (fiber_timer_armed (&group->timer) &&
         (fiber_timers_deadline_ns (&self->deadlines, &group->timer) <= deadline->due_ns ||
          dt_planted (DT_PLANTED_TTL_KEEPS_LATER))) {
@@ -149,8 +139,8 @@ void raft_ttl_destroy (raft_ttl_t **self_p)
         return;
     }
     for (size_t i = 0; i < self->count; i++) {
-        fiber_timers_disarm (&self->deadlines, &self->groups[i]->timer);
-        free (self->groups[i]);
+        fiber_timers_disarm (&self->deadlines, &self->groups[i].group->timer);
+        free (self->groups[i].group);
     }
     fiber_timers_deinit (&self->deadlines);
     free (self->groups);
@@ -165,23 +155,18 @@ actor_t *raft_ttl_actor (raft_ttl_t *self)
 void raft_ttl_add_group (raft_ttl_t *self, uint32_t group_id, actor_t *group)
 {
     dt_assert (!s_find (self, group_id));
-    const size_t at = s_position (self, group_id);
-    self->groups = dt_realloc (self->groups, (self->count + 1) * sizeof (s_group_t *));
-    memmove (&self->groups[at + 1], &self->groups[at], (self->count - at) * sizeof (s_group_t *));
-    self->groups[at] =
-        dt_memdup (&(s_group_t){.group_id = group_id, .actor = group}, sizeof (s_group_t));
-    self->count++;
+    s_entry_t *entry = dt_sorted_put (&self->groups, &self->count, sizeof *entry, group_id);
+    entry->group = dt_memdup (&(s_group_t){.actor = group}, sizeof (s_group_t));
 }
 
 void raft_ttl_remove_group (raft_ttl_t *self, uint32_t group_id)
 {
-    s_group_t *group = s_find (self, group_id);
-    dt_assert (group);
-    const size_t at = s_position (self, group_id);
+    s_entry_t *entry = s_find (self, group_id);
+    dt_assert (entry);
+    fiber_timers_disarm (&self->deadlines, &entry->group->timer);
+    free (entry->group);
     self->count--;
-    memmove (&self->groups[at], &self->groups[at + 1], (self->count - at) * sizeof (s_group_t *));
-    fiber_timers_disarm (&self->deadlines, &group->timer);
-    free (group);
+    memmove (entry, entry + 1, (size_t) (self->groups + self->count - entry) * sizeof *entry);
 }
 
 void raft_ttl_send_deadline (actor_t *group, actor_t *ttl, uint32_t group_id, int64_t due_ns)

@@ -95,7 +95,7 @@ static bool s_wants_default_group (const net_t *self, msgpack_slice_t client_nam
            memcmp (client_name.data, name, strlen (name)) == 0;
 }
 
-void net_hello (net_t *self, const net_client_t *client, const protocol_request_t *request)
+static void s_hello (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     protocol_hello_request_t hello;
     if (protocol_hello_request_read (request->body, &hello) != 0) {
@@ -184,45 +184,23 @@ bool net_may (net_t *self, const net_client_t *client, const protocol_request_t 
     return rc == 0;
 }
 
-void net_tell_slow (net_t *self, const net_client_t *client, const protocol_request_t *request)
+// Answer slow, report or usage. An empty body is sent as nil.
+static void s_tell (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     uint64_t items_max = 0;
-    if (!net_may (self, client, request)) {
-        return;
-    }
-    if (protocol_number_read (request->body, &items_max) != 0) {
+    if (request->operation == PROTOCOL_SLOW &&
+        protocol_number_read (request->body, &items_max) != 0) {
         net_refuse (self, client, request->id, DT_ERR_MALFORMED,
                     "the body of a `slow` request must be [ items-max ? ]");
         return;
     }
-    dt_buffer_t body = {0};
-    net_common_write_slow (self->common, items_max ? items_max : UINT64_MAX, &body);
-    net_reply (self, client,
-               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
-    dt_buffer_deinit (&body);
-}
-
-void net_tell_report (net_t *self, const net_client_t *client, const protocol_request_t *request)
-{
-    if (!net_may (self, client, request)) {
-        return;
-    }
-    dt_buffer_t body = {0}; // empty: nil
-    net_common_report (self->common, &body);
-    net_reply (self, client,
-               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
-    dt_buffer_deinit (&body);
-}
-
-static void s_tell_usage (net_t *self, const net_client_t *client,
-                          const protocol_request_t *request)
-{
-    if (!net_may (self, client, request)) {
-        return;
-    }
     const net_pools_t *pools = &self->common->pools;
     dt_buffer_t body = {0};
-    if (pools->write_usage) {
+    if (request->operation == PROTOCOL_SLOW) {
+        net_common_write_slow (self->common, items_max ? items_max : UINT64_MAX, &body);
+    } else if (request->operation == PROTOCOL_REPORT) {
+        net_common_report (self->common, &body);
+    } else if (pools->write_usage) {
         pools->write_usage (pools->argument, self->common, &body);
     }
     net_reply (self, client,
@@ -234,16 +212,14 @@ void net_answer_here (net_t *self, const net_client_t *client, const protocol_re
 {
     switch (request->operation) {
     case PROTOCOL_HELLO:
-        net_hello (self, client, request);
+        s_hello (self, client, request);
         break;
     case PROTOCOL_SLOW:
-        net_tell_slow (self, client, request);
-        break;
     case PROTOCOL_REPORT:
-        net_tell_report (self, client, request);
-        break;
     case PROTOCOL_USAGE:
-        s_tell_usage (self, client, request);
+        if (net_may (self, client, request)) {
+            s_tell (self, client, request);
+        }
         break;
     default: // PROTOCOL_PING
         net_reply (self, client, &(protocol_reply_t){.id = request->id});

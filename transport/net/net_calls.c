@@ -35,6 +35,10 @@ net_call_t *net_call_new (actor_t *from, uint32_t node_id)
 static void s_hand_on (net_t *self, net_served_t *group, uint16_t kind,
                        const protocol_request_t *request)
 {
+    if (group->closing || atomic_load (&self->draining)) {
+        net_refuse (self, &s_caller, request->id, DT_ERR_STOPPING, NULL);
+        return;
+    }
     net_batch_t batch = {0};
     uint32_t group_id = group->group.group_id ? group->group.group_id : request->group;
     net_batch_add (&batch, &(net_batch_place_t){kind, group_id, NULL}, &s_caller, request);
@@ -51,8 +55,6 @@ static void s_on_own_entry (net_t *self, const protocol_request_t *request)
     net_served_t *group = net_find_any_group (self, request->group);
     if (!group) {
         net_refuse (self, &s_caller, request->id, DT_ERR_UNKNOWN_GROUP, NULL);
-    } else if (group->closing || atomic_load (&self->draining)) {
-        net_refuse (self, &s_caller, request->id, DT_ERR_STOPPING, NULL);
     } else {
         s_hand_on (self, group, NET_WRITE, request);
     }
@@ -91,8 +93,6 @@ static void s_on_request (net_t *self, const protocol_request_t *request)
                                    request->body.data, request->body.bytes, &kind, &text);
     if (code != 0 && code != PROTOCOL_HAS_UNKNOWN) {
         net_refuse_body (self, &s_caller, request, code, text);
-    } else if (group->closing || atomic_load (&self->draining)) {
-        net_refuse (self, &s_caller, request->id, DT_ERR_STOPPING, NULL);
     } else {
         s_hand_on (self, group, kind, request);
     }

@@ -146,11 +146,6 @@ bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_re
 // Judge the right to a request about nodes and groups, and its form. False: it was refused.
 bool net_may (net_t *self, const net_client_t *client, const protocol_request_t *request);
 
-// Answer, or refuse, the operations hello, slow and report.
-void net_hello (net_t *self, const net_client_t *client, const protocol_request_t *request);
-void net_tell_slow (net_t *self, const net_client_t *client, const protocol_request_t *request);
-void net_tell_report (net_t *self, const net_client_t *client, const protocol_request_t *request);
-
 // Free all groups, with the requests that have gathered for them.
 void net_free_groups (net_t *self);
 

@@ -79,11 +79,6 @@ static net_share_t *s_share (net_shares_t *self, uint64_t client, int64_t now_ns
     return share;
 }
 
-net_share_answer_t net_shares_take (net_shares_t *self, uint64_t client, bool write, int64_t now_ns)
-{
-    return net_shares_take_within (self, client, write, now_ns, &self->limits);
-}
-
 net_share_answer_t net_shares_take_within (net_shares_t *self, uint64_t client, bool write,
                                            int64_t now_ns, const net_share_limits_t *limits)
 {

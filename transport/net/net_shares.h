@@ -42,10 +42,6 @@ static inline bool net_shares_limit (const net_shares_t *self)
 }
 
 // A client, by a number that is not 0, wants to have a request carried out.
-net_share_answer_t net_shares_take (net_shares_t *self, uint64_t client, bool write,
-                                    int64_t now_ns);
-
-// The same with other limits than those of all clients.
 net_share_answer_t net_shares_take_within (net_shares_t *self, uint64_t client, bool write,
                                            int64_t now_ns, const net_share_limits_t *limits);
 

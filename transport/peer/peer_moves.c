@@ -18,7 +18,8 @@ enum {
     ENTRIES_PER_TIMEOUT = 16, // A larger book is repeated less often.
 };
 
-uint64_t peer_moves_directory (const peer_link_t *peer)
+// The data directory that is on record for a node; 0 if none is.
+static uint64_t s_directory (const peer_link_t *peer)
 {
     const uint64_t listed = peer->listing.directory_id;
     if (peer->directory_id != 0) {
@@ -56,7 +57,7 @@ static void s_read_book (peer_link_t *peer)
     peer_book_t *book = peer->links->book;
     peer_search_t *search = &peer->search;
     const uint64_t serial = search->newest.serial;
-    search->newest = peer_book_find (book, peer->node_id, peer_moves_directory (peer));
+    search->newest = peer_book_find (book, peer->node_id, s_directory (peer));
     search->rounds = search->newest.serial == serial ? search->rounds : 0;
 }
 
@@ -166,7 +167,7 @@ static void s_watch (peer_table_t *table, peer_link_t *peer, int64_t now_ns)
 
 bool peer_moves_is_impostor (const peer_link_t *peer, uint64_t directory_id)
 {
-    const uint64_t recorded = peer_moves_directory (peer);
+    const uint64_t recorded = s_directory (peer);
     return peer->open && recorded != 0 && directory_id != 0 && directory_id != recorded &&
            !peer_search_is_recorded (&peer->search, peer->endpoint);
 }
@@ -234,7 +235,7 @@ void peer_moves_take_offers (peer_link_t *peer, const peer_part_t *part, uint64_
 {
     msgpack_cursor_t cursor;
     peer_whereabouts_t told;
-    const uint64_t recorded = peer_moves_directory (peer);
+    const uint64_t recorded = s_directory (peer);
     // The groups of a new member record its data directory a moment before its key.
     const bool is_keyless = peer->memberships > 0 && !peer_known_any (&peer->known);
     if (!s_read (peer->links, part, &cursor, &told) || (!s_has_key (peer) && !is_keyless) ||
@@ -262,7 +263,7 @@ static bool s_next (const peer_table_t *table, msgpack_cursor_t *cursor,
 {
     peer_announcement_read (announcement, cursor);
     const peer_link_t *peer = peer_table_find (table, announcement->node_id);
-    *directory_id = peer ? peer_moves_directory (peer) : 0;
+    *directory_id = peer ? s_directory (peer) : 0;
     return cursor->rc == 0;
 }
 
@@ -275,7 +276,7 @@ void peer_moves_take_news (peer_table_t *table, peer_link_t *peer, const peer_pa
     if (!s_read (links, part, &cursor, &told)) {
         return;
     }
-    const uint64_t recorded = peer_moves_directory (peer);
+    const uint64_t recorded = s_directory (peer);
     const bool is_for_us = told.reach.boot_id == links->boot_id;
     // The members of a new group meet before they are on record. The node must learn right then whether
     // it is behind a proxy, and a report without a failure can only confirm its own settings.
@@ -351,7 +352,7 @@ static void s_check_member (peer_nodes_t **moved, const peer_group_t *group,
     }
     if (peer->moves.is_found && !peer_address_equals (&address, recorded)) {
         const peer_announcement_t who = {.node_id = peer->node_id,
-                                         .directory_id = peer_moves_directory (peer)};
+                                         .directory_id = s_directory (peer)};
         s_add_move (moved, group, &who, &address);
     }
 }

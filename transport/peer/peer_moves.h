@@ -9,9 +9,6 @@
 
 #include "transport/peer/peer_table.h"
 
-// The data directory that is on record for a node; 0 if none is.
-uint64_t peer_moves_directory (const peer_link_t *peer);
-
 // Open a link, or lead it elsewhere if its address no longer counts. Call it when the records change.
 void peer_moves_review (peer_link_t *peer, int64_t now_ns);
 

@@ -49,7 +49,8 @@ void peer_records_deinit (peer_records_t *self)
     *self = (peer_records_t){0};
 }
 
-const char *peer_search_resolve (const peer_search_t *self, uint32_t place)
+// The endpoint that a record stands for.
+static const char *s_resolve (const peer_search_t *self, uint32_t place)
 {
     const peer_records_t *records = &self->records;
     return place < records->count && records->items[place].references > 0
@@ -79,10 +80,10 @@ static void s_add (s_candidates_t *list, const char *endpoint)
 static s_candidates_t s_list (const peer_search_t *self)
 {
     s_candidates_t list = {0};
-    s_add (&list, peer_search_resolve (self, self->preferred));
+    s_add (&list, s_resolve (self, self->preferred));
     for (uint32_t i = 0; i < self->records.count && list.count + 2 <= RECORDED_MAX; i++) {
         const peer_record_t *record = &self->records.items[i];
-        s_add (&list, peer_search_resolve (self, i));
+        s_add (&list, s_resolve (self, i));
         // The announcement may be that of a former node with the same id.
         s_add (&list, record->references > 0 && record->is_unbound ? record->address.peer : "");
     }
@@ -133,7 +134,7 @@ void peer_search_begin (peer_search_t *self)
 const char *peer_search_fail (peer_search_t *self, const char *endpoint)
 {
     for (uint32_t i = 0; self->is_seeking && i < self->records.count; i++) {
-        if (strcmp (peer_search_resolve (self, i), endpoint) == 0) {
+        if (strcmp (s_resolve (self, i), endpoint) == 0) {
             self->records.items[i].failed = s_hash (endpoint);
         }
     }
@@ -151,7 +152,7 @@ void peer_search_succeed (peer_search_t *self, const char *endpoint)
     self->is_seeking = false;
     self->rounds = 0;
     for (uint32_t i = 0; i < self->records.count; i++) {
-        if (strcmp (peer_search_resolve (self, i), endpoint) == 0) {
+        if (strcmp (s_resolve (self, i), endpoint) == 0) {
             self->records.items[i].failed = 0;
             self->preferred = i;
         }

@@ -46,9 +46,6 @@ typedef struct {
     bool is_seeking; // A new incarnation is running, and has not been found yet.
 } peer_search_t;
 
-// The endpoint that a record stands for.
-const char *peer_search_resolve (const peer_search_t *self, uint32_t place);
-
 // The endpoint to try first; empty if there is none.
 const char *peer_search_first (const peer_search_t *self);
 

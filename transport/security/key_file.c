@@ -155,10 +155,9 @@ static int s_read_own_key (reading_t *self, const char *name, const char *value)
 }
 
 // Only the pairs need their part: lines of the metadata are known wherever they were put.
-static int s_read_line (const reading_t *self, const char *name, const char *value, bool *is_known)
+static int s_read_line (reading_t *self, const char *name, const char *value)
 {
     key_file_t *file = self->file;
-    *is_known = true;
     if (strcmp (name, "kind") == 0) {
         return s_read_kind (self, value);
     }
@@ -176,8 +175,7 @@ static int s_read_line (const reading_t *self, const char *name, const char *val
     if (strcmp (name, "cluster-key") == 0) {
         return s_read_cluster_keys (self, name, value);
     }
-    *is_known = false;
-    return 0;
+    return s_read_own_key (self, name, value);
 }
 
 static int s_finish (const reading_t *self)
@@ -234,9 +232,7 @@ static int s_read_lines (reading_t *self, char *text, size_t bytes)
             s_begin_part (self, lines.name);
             continue;
         }
-        bool is_known;
-        int rc = s_read_line (self, lines.name, lines.value, &is_known);
-        rc = is_known ? rc : s_read_own_key (self, lines.name, lines.value);
+        const int rc = s_read_line (self, lines.name, lines.value);
         if (rc != 0) {
             return rc;
         }

@@ -42,11 +42,10 @@ static int s_load (key_file_t *self, int fd, key_file_kind_t wanted, const char 
     size_t bytes = 0;
     int failed = fstat (fd, &file) == 0 ? s_read (fd, data, sizeof data, &bytes) : errno;
     key_file_complaint_t reason;
-    int rc = failed
-                 ? key_file_complain (why, "cannot read the key in %s: %s", path, strerror (failed))
-                 : key_file_parse (self, data, bytes, &reason);
+    int rc = failed ? 0 : key_file_parse (self, data, bytes, &reason);
     curve_wipe (data, sizeof data);
     if (failed) {
+        (void) key_file_complain (why, "cannot read the key in %s: %s", path, strerror (failed));
         return DT_ERR_PERMISSION;
     }
     rc = rc ? rc : key_file_check (self, wanted, &reason);

@@ -16,20 +16,15 @@ void key_table_deinit (key_table_t *self)
 static size_t s_place (const key_table_t *self, const curve_key_t *key, bool *found)
 {
     size_t low = 0, high = self->count;
-    *found = false;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        int order = curve_key_compare (&self->entries[middle].key, key);
-        if (order == 0) {
-            *found = true;
-            return middle;
-        }
-        if (order < 0) {
+        if (curve_key_compare (&self->entries[middle].key, key) < 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
+    *found = low < self->count && curve_key_compare (&self->entries[low].key, key) == 0;
     return low;
 }
 

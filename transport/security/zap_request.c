@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_quantity.h"
 
 enum { VERSION, ID, DOMAIN, ADDRESS, ROUTING_ID, MECHANISM, CREDENTIALS };
 
@@ -48,16 +49,9 @@ bool zap_request_user (const zap_request_t *self, uint32_t *uid)
     static const char local[] = "localhost:";
     uint64_t number = 0;
     const char *at = self->address + sizeof local - 1;
-    if (strncmp (self->address, local, sizeof local - 1) != 0 || *at == ':') {
-        return false;
-    }
-    for (; *at >= '0' && *at <= '9'; at++) {
-        number = number * 10 + (uint64_t) (*at - '0');
-        if (number > UINT32_MAX) {
-            return false;
-        }
-    }
-    if (*at != ':') { // a TCP address has no second colon
+    // A TCP address has no second colon.
+    if (strncmp (self->address, local, sizeof local - 1) != 0 ||
+        dt_quantity_digits (&at, UINT32_MAX, &number) != 0 || *at != ':') {
         return false;
     }
     *uid = (uint32_t) number;
