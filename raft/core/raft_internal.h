@@ -255,7 +255,7 @@ typedef struct {
     int64_t busy_ns;       // LEADER: when there was something to do last
     int64_t asking_ns;     // LEADER: since when it asks
     int64_t woke_ns;       // LEADER: when it woke up last; INT64_MIN: never
-    int64_t look_ns;       // FOLLOWER: asleep: when it looks after the leader
+    int64_t look_ns;       // asleep: when a follower checks on the leader, a leader on lost members
     int64_t call_ns;       // FOLLOWER: awake: when it calls the leader; RAFT_NEVER_NS: no need
     int64_t seek_ns;       // FOLLOWER: when it asks who leads, if it has to
     raft_node_list_t lost; // members whose node the host does not hear
@@ -662,7 +662,7 @@ int64_t raft_sleep_since_ns (const raft_core_t *self);
 bool raft_sleep_is_rested (const raft_core_t *self);
 // Whether a leader's message asks a peer to sleep.
 bool raft_sleep_asks (const raft_core_t *self, const raft_peer_t *peer);
-// Whether a sleeping leader leaves a peer alone that is not there.
+// Whether a peer is not there, so that a sleeping leader sends it only the heartbeats it is owed.
 bool raft_sleep_spares (const raft_core_t *self, const raft_peer_t *peer);
 // Whether a peer that has not been heard is silent because it slept.
 bool raft_sleep_vouches (const raft_core_t *self, const raft_peer_t *peer);

@@ -415,6 +415,9 @@ void raft_replicate_settle (raft_core_t *self, raft_effects_t *effects)
     for (uint32_t i = 0; self->role == RAFT_LEADER && i < self->lead.peers_count; i++) {
         raft_peer_t *peer = &self->lead.peers[i];
         if (raft_sleep_spares (self, peer)) {
+            if (peer->owed) {
+                s_send_heartbeat (self, peer, effects);
+            }
             continue;
         }
         s_send_entries (self, peer, effects);

@@ -19,6 +19,11 @@
 // may be lost, followers look after their leader now and then. A follower that is woken by
 // anything but its leader calls it until it is heard; a sleeping leader answers so that it goes on
 // sleeping. One that does not know who leads, and may not campaign, calls all voters.
+//
+// A member that was away when the leader joined has no address for it, so the leader's host cannot
+// hear that it is back. Only a heartbeat tells it the address. A sleeping leader therefore sends one
+// to each lost member whenever a follower calls, which followers do when such a member campaigns or
+// asks for the leader, and after a long time without a call.
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
@@ -327,6 +332,15 @@ static bool s_all_sleep (const raft_core_t *self)
     return true;
 }
 
+static void s_look_for_lost (raft_core_t *self)
+{
+    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
+        raft_peer_t *peer = &self->lead.peers[i];
+        peer->owed = peer->owed || s_is_lost (self, peer->id);
+    }
+    self->sleep.look_ns = self->now_ns + LOOK_TIMEOUTS_MAX * raft_core_promise_ns (self);
+}
+
 static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
 {
     raft_sleep_t *sleep = &self->sleep;
@@ -334,6 +348,9 @@ static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
     if (!s_is_idle (self)) {
         raft_sleep_wake (self, "the group is no longer idle");
     } else if (sleep->asleep) {
+        if (self->now_ns >= sleep->look_ns) {
+            s_look_for_lost (self);
+        }
         return;
     } else if (!sleep->asking && self->now_ns - sleep->busy_ns >= idle_ns) {
         sleep->asking = true;
@@ -344,6 +361,7 @@ static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
     if (sleep->asking && s_all_sleep (self) && !self->proving) {
         sleep->asking = false;
         sleep->asleep = true;
+        sleep->look_ns = self->now_ns + LOOK_TIMEOUTS_MAX * raft_core_promise_ns (self);
         raft_trace (self, DT_LOG_DEBUG, "sleep term=%lu last=%lu", self->hard_state.term,
                     raft_log_last (self->log));
         s_fall_asleep (self, effects);
@@ -362,10 +380,15 @@ void raft_sleep_on_wake (raft_core_t *self, const raft_message_t *message, raft_
         return; // it will be told by whoever leads there
     }
     raft_peer_t *peer = self->role == RAFT_LEADER ? raft_peers_find (self, message->from) : NULL;
+    const raft_config_t *config = raft_core_config_now (self);
     if (peer) {
         peer->owed = true;
+        self->sleep.look_ns = self->now_ns;
     } else if (self->role == RAFT_FOLLOWER && message->from == self->leader) {
         raft_sleep_wake (self, "the leader asked this node to wake up");
+    } else if (self->role == RAFT_FOLLOWER && config &&
+               raft_config_is_member (config, message->from)) {
+        raft_sleep_wake (self, "a member is looking for the leader");
     }
 }
 
@@ -411,8 +434,11 @@ int64_t raft_sleep_deadline_ns (const raft_core_t *self)
         bool calls = self->leader != 0 && sleep->call_ns > self->now_ns;
         return sleep->asleep ? sleep->look_ns : calls ? sleep->call_ns : RAFT_NEVER_NS;
     }
-    if (self->role != RAFT_LEADER || sleep->asleep) {
+    if (self->role != RAFT_LEADER) {
         return RAFT_NEVER_NS;
+    }
+    if (sleep->asleep) {
+        return sleep->lost.count > 0 ? sleep->look_ns : RAFT_NEVER_NS;
     }
     return sleep->asking ? sleep->asking_ns + raft_core_promise_ns (self)
                          : sleep->busy_ns + s_after_ns (self);

@@ -31,6 +31,7 @@ dt_test (test_sim_unloadable
     LINK dt_sim_few)
 target_compile_definitions (test_sim_unloadable PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_calls SOURCES test_sim_calls.c calls_world.c LINK dt_sim dt_base_posix dt_raft)
+dt_test (test_sim_sleep SOURCES test_sim_sleep.c LINK dt_sim dt_raft)
 
 dt_library (dt_sim_world
     SOURCES sim_check.c sim_client.c sim_rules.c sim_shrink.c sim_tenant.c sim_watcher.c sim_world.c
