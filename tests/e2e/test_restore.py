@@ -120,6 +120,77 @@ def test_types_come_back_although_removals_change_them(workspace: lib.Workspace)
         check_equal(listed(node, "app"), keys, f"with {items} items in a transaction")
 
 
+def _apply(node: lib.Node, document: object, to: str) -> None:
+    node.ctl("apply", "-", "--format", "json", "--to", to, stdin=json.dumps(document).encode())
+
+
+def _holds(node: lib.Node, path: str, document: object) -> None:
+    found = json.loads(node.ctl("export", path, "--format", "json").text)
+    check_equal(json.dumps(found, sort_keys=True), json.dumps(document, sort_keys=True))
+
+
+def test_a_single_key_comes_back_with_its_type(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    document = {"n": 1, "flag": True, "text": "5"}
+    _apply(node, document, "b")
+    restore = ("snapshot", "restore", saved(node))
+    node.ctl("rm", "b.n")
+    check_equal(node.ctl(*restore, "b.n", "--dry-run").lines, ["+ b.n", "~ b.%types"])
+    check("1 created, 1 changed" in node.ctl(*restore, "b.n").text, "it needs no --yes")
+    _holds(node, "b", document)
+    node.ctl(*restore, "b.flag", "--to", "c.d.on")
+    _holds(node, "c", {"d": {"on": True}})
+    _apply(node, {"text": 5}, "e")
+    node.ctl(*restore, "b.text", "--to", "e.text", code=2)
+    node.ctl(*restore, "b.text", "--to", "e.text", "--yes")
+    check_equal(listed(node, "e"), ["text\t5"])
+
+
+def test_keys_that_stay_keep_their_types(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    before = {"n": 1, "plain": {"s": "5"}, "bare": {"s": "5"}}
+    _apply(node, before, "b")
+    restore = ("snapshot", "restore", saved(node), "b", "--yes")
+    many = {f"k{number}": number for number in range(80)}
+    _apply(node, {"n": "1", "plain": {"s": 5, "on": True}, "bare": {"s": 5}, "l": [1], **many}, "b")
+    node.ctl(*restore, "--keep-new")
+    _holds(node, "b", {**before, "plain": {"s": "5", "on": True}, "l": [1], **many})
+    check_equal(node.ctl(*restore, "--keep-new", "--dry-run").lines, [])
+    for key, value in (("b.k7", "7"), ("b.l.0", "1")):
+        node.ctl("put", "--convert", "--ttl", "1h", key, value)
+    node.ctl("group", "set", "1", "batch-items-max=100")
+    node.ctl(*restore)
+    check_equal(node.ctl("get", "b.%types").text, '{"number":["k7","n"]}')
+    check_equal(node.ctl("get", "b.l.%types").text, '{"list":true,"number":["0"]}')
+    check_equal(node.ctl(*restore, "--dry-run").lines, [])
+
+
+def test_an_import_merges_types(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    _apply(node, {"n": 1, "s": "5", "plain": {"s": "5"}, "l": [2], "long": 10**70}, "o")
+    files = os.path.join(workspace.path, "files")
+    node.ctl("export", "o", files)
+    _apply(node, {"flag": False, "s": 5, "plain": {"s": 5, "k": 8}, "long": "3"}, "i")
+    ran = node.ctl("import", files, "--to", "i", "--max-file-size", "64", "--skip-ok")
+    check("imported 6 keys" in ran.text, ran.text)
+    merged = {"flag": False, "n": 1, "s": "5", "plain": {"s": "5", "k": 8}, "l": [2], "long": "3"}
+    _holds(node, "i", merged)
+
+
+def test_it_says_when_rights_keep_a_type_from_coming_back(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("put", "-p", "b.%types", '{"number":["n"]}')
+    guarded.admin("put", "b.n", "1")
+    backup = os.path.join(workspace.path, "backup.snapshot")
+    guarded.admin("snapshot", "save", backup)
+    for name, rules in (("read", ["all b.n"]), ("write", ["all b.n", "read b"])):
+        principal = guarded.add(name, *rules)
+        guarded.admin("rm", "b.n")
+        ran = guarded.ask(principal, "snapshot", "restore", backup, "b.n")
+        check(f"you may not {name} %types" in ran.err, ran.err)
+        check("1 created, 0 changed" in ran.text, ran.text)
+
+
 def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Workspace) -> None:
     node = workspace.node(groups="1,2")
     node.ctl("put", "-p", "app.a", "1")

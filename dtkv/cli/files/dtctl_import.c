@@ -20,11 +20,13 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/files/dtctl_walk.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/tree/document_import.h"
 
 enum { S_REFUSALS_PRINTED = 20 };
 
@@ -55,6 +57,7 @@ typedef struct {
     int refused_exit; // exit code of the first refusal
     FILE *acked;      // log of acknowledged keys, NULL: none
     bool acked_failed;
+    document_import_t *types;
     pthread_mutex_t lock;
     pthread_cond_t changed;
     s_counts_t counts;
@@ -100,17 +103,26 @@ static void s_stopped (s_import_t *self, const s_write_t *write, const dt_result
     }
 }
 
-static void s_acknowledged (s_import_t *self, const s_write_t *write)
+static void s_key_acknowledged (void *user, dt_bytes_t key, size_t bytes)
 {
-    self->counts.keys += !write->directory;
-    self->counts.directories += write->directory;
-    self->counts.bytes += write->bytes;
-    if (self->acked && !write->directory) {
+    s_import_t *self = user;
+    self->counts.keys++;
+    self->counts.bytes += bytes;
+    if (self->acked) {
         dt_buffer_t line = {0};
-        dtctl_text_escape (&line, write->key, write->key_bytes);
+        dtctl_text_escape (&line, key.data, key.bytes);
         dt_buffer_append (&line, "\n", 1);
         self->acked_failed |= fwrite (line.data, 1, line.bytes, self->acked) != line.bytes;
         dt_buffer_deinit (&line);
+    }
+}
+
+static void s_acknowledged (s_import_t *self, const s_write_t *write)
+{
+    self->counts.directories += write->directory;
+    if (!write->directory) {
+        document_import_wrote (self->types, dt_bytes (write->key, write->key_bytes));
+        s_key_acknowledged (self, dt_bytes (write->key, write->key_bytes), write->bytes);
     }
 }
 
@@ -184,17 +196,23 @@ static void s_skip (s_import_t *self, const char *path, const char *why)
     self->skipped++;
 }
 
-// Make the key of an entry in self->key. False, after saying so, if the node would not take it.
-static bool s_make_key (s_import_t *self, const dtctl_walk_entry_t *entry)
+static dt_bytes_t s_key (s_import_t *self, const dtctl_walk_entry_t *entry)
 {
-    const dt_limits_t *limits = &self->dtctl->limits;
-    char why[128];
     dt_buffer_clear (&self->key);
     dt_buffer_append (&self->key, self->to.data, self->to.bytes);
     if (self->key.bytes > 0) {
         dt_buffer_append (&self->key, ".", 1);
     }
     dt_buffer_append (&self->key, entry->key, entry->key_bytes);
+    return dt_bytes (self->key.data, self->key.bytes);
+}
+
+// Make the key of an entry in self->key. False, after saying so, if the node would not take it.
+static bool s_make_key (s_import_t *self, const dtctl_walk_entry_t *entry)
+{
+    const dt_limits_t *limits = &self->dtctl->limits;
+    char why[128];
+    s_key (self, entry);
     switch (dtctl_path_check (self->key.data, self->key.bytes, limits->key_bytes_max,
                               limits->depth_max)) {
     case DTCTL_PATH_TOO_LONG:
@@ -272,6 +290,10 @@ static bool s_read_link (s_import_t *self, const dtctl_walk_entry_t *entry)
 // Submit the current key, with the current value or as a directory. False if no more should be.
 static bool s_submit (s_import_t *self, bool directory)
 {
+    if (!directory && document_import_hold (self->types, dt_bytes (self->key.data, self->key.bytes),
+                                            dt_bytes (self->value.data, self->value.bytes))) {
+        return true;
+    }
     s_write_t *write = dt_malloc (sizeof *write + self->key.bytes);
     write->import = self;
     write->bytes = directory ? 0 : self->value.bytes;
@@ -436,13 +458,32 @@ static int s_exit (s_import_t *self)
                                                                             : DTCTL_EXIT_OK;
 }
 
+// Show the source to self->types, in a walk of its own. Returns an exit code.
+static int s_look (s_import_t *self)
+{
+    dtctl_walk_t *walk = dtctl_walk_new (self->root[0] ? self->root : "/", self->follow);
+    dtctl_walk_entry_t entry;
+    bool going = document_import_look (self->types, self->to, true);
+    while (going && walk && !dtctl_interrupted () && dtctl_walk_next (walk, &entry)) {
+        if (entry.kind == DTCTL_WALK_DIRECTORY || entry.kind == DTCTL_WALK_FILE) {
+            going = document_import_look (self->types, s_key (self, &entry),
+                                          entry.kind == DTCTL_WALK_DIRECTORY);
+        }
+    }
+    dtctl_walk_destroy (&walk);
+    dt_buffer_clear (&self->key);
+    return document_import_begin (self->types);
+}
+
 static void s_run (s_import_t *self, dtctl_walk_t *walk)
 {
     dtctl_walk_entry_t entry;
     dtctl_progress_init (&self->progress, "imported");
     dtctl_catch_signals ();
-    bool going = true;
-    if (self->to.bytes > 0) {
+    self->types = document_import_new (DTCTL_CALLER (self->dtctl));
+    self->counts.stop_exit = s_look (self);
+    bool going = self->counts.stop_exit == 0;
+    if (going && self->to.bytes > 0) {
         // Even an empty source leaves its directory.
         dt_buffer_append (&self->key, self->to.data, self->to.bytes);
         going = s_submit (self, true);
@@ -451,6 +492,13 @@ static void s_run (s_import_t *self, dtctl_walk_t *walk)
         going = s_take (self, &entry) && s_counts (self).stop_exit == 0;
     }
     s_drain (self);
+    if (self->counts.stop_exit == 0 || self->counts.stop_exit == DTCTL_EXIT_DENIED) {
+        const int rc = document_import_finish (self->types, s_key_acknowledged, self);
+        self->counts.unknown += rc == DTCTL_EXIT_UNKNOWN;
+        self->counts.unserved += rc != 0 && rc != DTCTL_EXIT_UNKNOWN;
+        self->counts.stop_exit = rc ? rc : self->counts.stop_exit;
+    }
+    document_import_destroy (&self->types);
 }
 
 static int dtctl_import (dtctl_t *dtctl)

@@ -136,7 +136,8 @@ static int s_permit (const s_command_t *command)
 {
     const restore_t *self = &command->restore;
     const uint64_t replaced = self->replaced;
-    if (self->set + self->removed + replaced == 0 || dtctl_args_has (&command->ctl->args, "yes")) {
+    if (self->set + self->removed + replaced == self->implied ||
+        dtctl_args_has (&command->ctl->args, "yes")) {
         return 0;
     }
     dt_buffer_t question = {0};

@@ -24,6 +24,7 @@ typedef struct {
     bool names_group; // The path alone does not say where the subtree is.
     dt_buffer_t path; // Of the subtree in the cluster.
     restore_plan_t plan;
+    size_t beside; // So many last steps give a single key its type. Their paths are not relative.
     dt_buffer_t values; // The steps point into this, so that the backup need not stay in memory.
 } restore_part_t;
 
@@ -70,7 +71,10 @@ typedef struct {
     restore_part_t *parts; // Owned. A parent comes before its child.
     size_t parts_count;
     uint64_t created, set, removed, same; // What all parts plan.
-    uint64_t done;                        // The changes that have been made.
+    uint64_t
+        implied; // Those that set or remove `%types` only for keys that are written or removed.
+    uint64_t emptied;     // The removals of `%types` keys that an edit has left empty.
+    uint64_t done;        // The changes that have been made.
     uint32_t other_group; // If not 0, a snapshot file replaces keys of this group, not of its own.
 
     restore_topic_t *items; // Owned.

@@ -44,6 +44,9 @@ int restore_refuse (const restore_t *self, service_fault_t fault, dt_bytes_t pat
 int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_node_t *top);
 int restore_topics_add (restore_t *self, const restore_piece_t *piece);
 
+// Correct the steps of a part so that every key ends with the right type.
+int restore_types_plan (restore_t *self, restore_part_t *part, const restore_piece_t *piece);
+
 // Count the planned changes of keys towards the quotas.
 void restore_keys_count (restore_t *self, restore_quotas_t *quotas);
 

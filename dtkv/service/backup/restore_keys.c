@@ -46,7 +46,8 @@ dt_bytes_t restore_step_path (restore_t *self, const restore_part_t *part,
                               const restore_step_t *step)
 {
     dt_buffer_clear (&self->path);
-    restore_join (&self->path, restore_bytes (&part->path),
+    const bool is_beside = step >= part->plan.steps + part->plan.count - part->beside;
+    restore_join (&self->path, is_beside ? dt_text ("") : restore_bytes (&part->path),
                   dt_bytes (part->plan.paths.data + step->path_at, step->path_bytes));
     return restore_bytes (&self->path);
 }
@@ -99,6 +100,7 @@ int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_
     restore_plan_init (&part->plan, top, piece->from.bytes == 0 || piece->to.bytes == 0,
                        self->keeps_new);
     int rc = s_compare (self, part);
+    rc = rc ? rc : restore_types_plan (self, part, piece);
     s_keep_values (part);
     if (rc == 0 && part->plan.topics > 0 && !self->is_keys_only &&
         backup_reader_is_file (self->reader)) {
@@ -140,6 +142,8 @@ typedef struct {
     size_t actions;
     uint64_t items;   // Conditions and operations, as batch-items-max counts them.
     uint64_t changes; // Those that the user is told about.
+    bool is_optional; // It has the type of a single key, and is not to fail for that.
+    bool is_denied;   // Such a batch was denied.
 } s_batch_t;
 
 static void s_push (dt_buffer_t *actions, const restore_step_t *step, bool checks, bool writes)
@@ -149,22 +153,24 @@ static void s_push (dt_buffer_t *actions, const restore_step_t *step, bool check
 
 // Removals come before the writes, from the leaves up, because they may free space. They also change the
 // `%types` keys next to them, so those are checked, or removed, before everything else.
-static void s_order (const restore_plan_t *plan, dt_buffer_t *actions)
+static void s_order (const restore_part_t *part, dt_buffer_t *actions)
 {
-    for (size_t i = 0; i < plan->count; i++) {
+    const restore_plan_t *plan = &part->plan;
+    const size_t inside = plan->count - part->beside;
+    for (size_t i = 0; i < inside; i++) {
         const restore_step_t *step = &plan->steps[i];
         if (step->is_rewritten || (step->is_types && step->kind == RESTORE_REMOVE)) {
             s_push (actions, step, true, !step->is_rewritten);
         }
     }
-    for (size_t i = plan->count; i-- > 0;) {
+    for (size_t i = inside; i-- > 0;) {
         if (plan->steps[i].kind == RESTORE_REMOVE && !plan->steps[i].is_types) {
             s_push (actions, &plan->steps[i], true, true);
         }
     }
     for (size_t i = 0; i < plan->count; i++) {
         const restore_step_t *step = &plan->steps[i];
-        if (step->is_rewritten || step->kind > RESTORE_REMOVE) {
+        if (step->is_rewritten || step->kind > RESTORE_REMOVE || i >= inside) {
             s_push (actions, step, !step->is_rewritten, true);
         }
     }
@@ -231,6 +237,9 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
         }
         *items_max = batch->items / 2;
         batch->actions = 0;
+    } else if (code == DT_DENIED && batch->is_optional) {
+        batch->is_denied = true;
+        batch->actions = 0;
     } else if (!dt_code_is_success (code)) {
         rc = caller->fail (caller, restore_bytes (&part->path), code, result);
     } else if (!dt_result_txn (result, &held, &iterator)) {
@@ -245,23 +254,43 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
     return rc;
 }
 
+// Take the steps that give a single key its type out of the counts.
+static void s_forgo_type (restore_t *self, const restore_part_t *part)
+{
+    for (size_t i = part->plan.count - part->beside; i < part->plan.count; i++) {
+        self->removed -= part->plan.steps[i].kind == RESTORE_REMOVE;
+        self->set -= part->plan.steps[i].kind == RESTORE_SET;
+        self->created -= part->plan.steps[i].kind == RESTORE_CREATE;
+    }
+}
+
 static int s_write_part (restore_t *self, const restore_part_t *part)
 {
     dt_buffer_t order = {0};
-    s_order (&part->plan, &order);
+    s_order (part, &order);
     const s_action_t *actions = (const s_action_t *) order.data;
-    const size_t count = order.bytes / sizeof *actions;
+    const size_t all = order.bytes / sizeof *actions, needed = all - part->beside;
+    size_t count = all;
     uint64_t items_max = self->caller->limits.batch_items_max;
     int rc = restore_interruption (self);
     for (size_t next = 0; rc == 0 && next < count;) {
         s_batch_t batch = s_gather (self, part, actions + next, actions + count, items_max);
+        batch.is_optional = next + batch.actions > needed;
         rc = s_send (self, part, &batch, &items_max);
+        if (batch.is_denied) {
+            s_forgo_type (self, part);
+            count = needed;
+        }
         dt_txn_destroy (&batch.txn);
         next += batch.actions;
         if (rc == 0 && next < count) {
             self->progress (self->caller, self->done, 0);
             rc = restore_interruption (self);
         }
+    }
+    if (rc == 0 && count < all) {
+        service_note_at (self->caller, restore_bytes (&part->path),
+                         "has another type than in the backup, because you may not write %types");
     }
     dt_buffer_deinit (&order);
     return rc;

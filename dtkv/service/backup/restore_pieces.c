@@ -35,6 +35,12 @@ typedef struct {
     size_t count;
 } s_job_t;
 
+// The removals for which the backup must cover the path.
+static uint64_t s_removals (const restore_t *restore)
+{
+    return restore->removed - restore->emptied;
+}
+
 // --- the cluster ---------------------------------------------------------------------------------
 
 // Where a path is now, whether or not a key is there.
@@ -278,7 +284,7 @@ static int s_check_removals (const s_job_t *self, dt_bytes_t from, s_owner_t own
         "the restore would remove %" PRIu64
         " keys that this backup does not cover; keep them with --keep-new, or restore "
         "to another path with --to",
-        self->restore->removed);
+        s_removals (self->restore));
 }
 
 static int s_check_file (const s_job_t *self, const restore_piece_t *piece)
@@ -289,7 +295,7 @@ static int s_check_file (const s_job_t *self, const restore_piece_t *piece)
         dtkv_bytes_compare (from.data, from.bytes, piece->to.data, piece->to.bytes) == 0;
     restore->other_group =
         restore->is_to_named && piece->group != self->saved_root ? piece->group : 0;
-    if (restore->removed == 0 && !in_place) {
+    if (s_removals (restore) == 0 && !in_place) {
         return 0;
     }
     // With --to the principal needs no permission on the path that the file names.
@@ -298,7 +304,7 @@ static int s_check_file (const s_job_t *self, const restore_piece_t *piece)
     if (rc == 0 && owner.group != self->saved_root && in_place) {
         rc = s_check_below (self, from, owner.group);
     }
-    return rc || restore->removed == 0 ? rc : s_check_removals (self, from, owner);
+    return rc || s_removals (restore) == 0 ? rc : s_check_removals (self, from, owner);
 }
 
 // --- planning ------------------------------------------------------------------------------------
@@ -330,7 +336,7 @@ static int s_plan_keys (s_job_t *self, const restore_piece_t *piece)
         return restore_refuse (restore, SERVICE_IN_THE_WAY, to,
                                "has just been moved or mounted; run the command again");
     }
-    const uint64_t removed = restore->removed;
+    const uint64_t removed = s_removals (restore);
     backup_queue_push (&self->covered, piece->group);
     const int rc = restore_keys_add (
         restore, piece, piece->top ? piece->top : &dtkv_store_tree (self->empty)->root->node);
@@ -341,7 +347,7 @@ static int s_plan_keys (s_job_t *self, const restore_piece_t *piece)
     // in a group that was mounted later.
     bool is_doubtful = !backup_reader_has_manifest (restore->reader) && !restore->is_to_named &&
                        (!piece->top || piece->saved->id != piece->group);
-    return is_doubtful && restore->removed > removed
+    return is_doubtful && s_removals (restore) > removed
                ? restore_refuse (
                      restore, SERVICE_IN_THE_WAY, from,
                      "has moved to another group, and a backup without a manifest may not cover "

@@ -32,20 +32,6 @@ static bool s_is_own (const restore_plan_t *self, const uint8_t *path, size_t by
     return own;
 }
 
-// Where the last name of a path begins.
-static size_t s_name_at (const uint8_t *path, size_t bytes)
-{
-    const uint8_t *dot = bytes ? memrchr (path, '.', bytes) : NULL;
-    return dot ? (size_t) (dot - path) + 1 : 0;
-}
-
-static bool s_is_types (dt_bytes_t path, const dt_node_t *node)
-{
-    const size_t at = s_name_at (path.data, path.bytes);
-    return path.bytes > 0 && !(node->flags & DT_NODE_DIRECTORY) &&
-           protocol_types_is_segment ((const char *) path.data + at, path.bytes - at);
-}
-
 // --- the backup ----------------------------------------------------------------------------------
 
 static bool s_is_left_out (restore_plan_t *self)
@@ -81,8 +67,8 @@ static void s_next (restore_plan_t *self)
 
 // --- steps ---------------------------------------------------------------------------------------
 
-static restore_step_t *s_add (restore_plan_t *self, restore_kind_t kind, const uint8_t *path,
-                              size_t bytes)
+restore_step_t *restore_plan_add (restore_plan_t *self, restore_kind_t kind, const uint8_t *path,
+                                  size_t bytes)
 {
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 64;
@@ -94,11 +80,26 @@ static restore_step_t *s_add (restore_plan_t *self, restore_kind_t kind, const u
     return step;
 }
 
+static bool s_is_types (dt_bytes_t path, const dt_node_t *node)
+{
+    return node->flags == 0 && protocol_types_is_path (path.data, path.bytes);
+}
+
+// Record in a step what is there.
+static void s_see (restore_step_t *step, dt_bytes_t path, const dt_node_t *node)
+{
+    step->index = node->meta.modify_index;
+    step->old_bytes = node->value.bytes;
+    step->is_types = s_is_types (path, node);
+    step->owned = step->is_types ? dt_memdup (node->value.data, node->value.bytes) : NULL;
+}
+
 // Have the node of the backup read last come to be, or be changed.
 static restore_step_t *s_bring (restore_plan_t *self, restore_kind_t kind)
 {
     const dtkv_node_t *node = self->wanted;
-    restore_step_t *step = s_add (self, kind, self->wanted_path.data, self->wanted_path.bytes);
+    restore_step_t *step =
+        restore_plan_add (self, kind, self->wanted_path.data, self->wanted_path.bytes);
     step->directory = dtkv_node_is_directory (node);
     if (!step->directory) {
         step->value = dt_bytes (dtkv_node_value (node), node->value_bytes);
@@ -117,10 +118,8 @@ static void s_bring_missing (restore_plan_t *self)
 
 static void s_remove (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
 {
-    restore_step_t *step = s_add (self, RESTORE_REMOVE, path.data, path.bytes);
-    step->index = node->meta.modify_index;
-    step->old_bytes = node->value.bytes;
-    step->is_types = s_is_types (path, node);
+    restore_step_t *step = restore_plan_add (self, RESTORE_REMOVE, path.data, path.bytes);
+    s_see (step, path, node);
     step->directory = node->flags & DT_NODE_DIRECTORY;
     if (step->directory) {
         if (self->above_count == self->above_capacity) {
@@ -145,8 +144,12 @@ static void s_leave (restore_plan_t *self, dt_bytes_t path)
 }
 
 // Something stays, and so do the directories it is in.
-static void s_stay (restore_plan_t *self, dt_bytes_t path)
+static void s_stay (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
 {
+    restore_step_t *step = restore_plan_add (self, RESTORE_NOTHING, path.data, path.bytes);
+    s_see (step, path, node);
+    step->stays = true;
+    step->value = dt_bytes (step->owned, step->is_types ? step->old_bytes : 0);
     s_note (&self->stays, path.data, path.bytes, &self->has_stays);
     while (self->above_count > 0) {
         size_t at = self->above[--self->above_count];
@@ -175,10 +178,7 @@ static void s_compare (restore_plan_t *self, dt_bytes_t path, const dt_node_t *n
                                   dtkv_node_value (self->wanted), self->wanted->value_bytes) == 0;
     self->same += is_same;
     if (!is_same || s_is_types (path, node)) {
-        restore_step_t *step = s_bring (self, is_same ? RESTORE_NOTHING : RESTORE_SET);
-        step->index = node->meta.modify_index;
-        step->old_bytes = node->value.bytes;
-        step->is_types = s_is_types (path, node);
+        s_see (s_bring (self, is_same ? RESTORE_NOTHING : RESTORE_SET), path, node);
     }
 }
 
@@ -203,9 +203,10 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
     }
     s_leave (self, path);
     if (both && dtkv_node_is_mount (self->wanted)) {
-        s_stay (self, path); // it lived in another group then, so the backup says nothing about it
+        s_stay (self, path,
+                node); // it lived in another group then, so the backup says nothing about it
     } else if (!lasts) {
-        s_stay (self, path);
+        s_stay (self, path, node);
         self->blocked += both;
         self->blocked_by_mounts += both && (node->flags & DT_NODE_MOUNT);
         if (both) {
@@ -221,40 +222,10 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
     }
 }
 
-// Whether a removal in the directory of a `%types` key can spoil it: a node drops the type of what it
-// removes. A key that is as it was is at risk only where something takes the place of what is removed,
-// or if another `%types` key of the directory differs, because the node then deals the types out again.
-// `direction` is 1 for the steps after the key, and -1 for those before it.
-static bool s_is_disturbed (const restore_plan_t *self, size_t at, int direction)
-{
-    const restore_step_t *types = &self->steps[at];
-    const uint8_t *directory = self->paths.data + types->path_at;
-    const size_t name_at = s_name_at (directory, types->path_bytes);
-    for (at += (size_t) direction; at < self->count; at += (size_t) direction) {
-        const restore_step_t *step = &self->steps[at];
-        const uint8_t *path = self->paths.data + step->path_at;
-        if (step->path_bytes <= name_at || memcmp (path, directory, name_at) != 0) {
-            break;
-        }
-        const bool removes = types->kind == RESTORE_SET ? step->kind == RESTORE_REMOVE
-                                                        : step->kind != RESTORE_NOTHING &&
-                                                              (step->replaces || step->is_types);
-        if (removes && s_name_at (path, step->path_bytes) == name_at) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void restore_plan_end (restore_plan_t *self)
 {
     while (self->wanted) {
         s_bring_missing (self);
-    }
-    for (size_t i = 0; i < self->count; i++) {
-        restore_step_t *step = &self->steps[i];
-        step->is_rewritten = step->is_types && step->kind != RESTORE_REMOVE &&
-                             (s_is_disturbed (self, i, 1) || s_is_disturbed (self, i, -1));
     }
 }
 
@@ -278,6 +249,9 @@ void restore_plan_deinit (restore_plan_t *self)
     dt_buffer_deinit (&self->out);
     dt_buffer_deinit (&self->stays);
     dt_buffer_deinit (&self->paths);
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->steps[i].owned);
+    }
     free (self->steps);
     free (self->above);
 }

@@ -16,7 +16,7 @@
 #include "dtkv/core/tree/dtkv_walk.h"
 
 typedef enum {
-    RESTORE_NOTHING, // what was planned cannot be
+    RESTORE_NOTHING, // What is there is left as it is.
     RESTORE_REMOVE,
     RESTORE_SET,
     RESTORE_CREATE,
@@ -24,15 +24,17 @@ typedef enum {
 
 typedef struct {
     restore_kind_t kind;
-    bool directory; // that comes or goes
-    bool replaces;  // comes in the place of what the step before removes
-    bool is_types; // It is about a `%types` key that is there. The kind NOTHING: that is as it was.
+    bool directory;    // that comes or goes
+    bool replaces;     // comes in the place of what the step before removes
+    bool stays;        // What is there is not compared with the backup.
+    bool is_types;     // It is about a `%types` key that is there.
     bool is_rewritten; // Such a key may be changed by a removal next to it, so it is written later.
     size_t path_at;    // in paths
     size_t path_bytes;
     uint64_t index;   // at which what is there was changed last; 0: nothing is
     dt_bytes_t value; // in the backup
     size_t old_bytes; // Of the value that is there.
+    uint8_t *owned;   // That value of a `%types` key, until an edit replaces it.
 } restore_step_t;
 
 typedef struct {
@@ -66,5 +68,9 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
 
 // There are no more.
 void restore_plan_end (restore_plan_t *self);
+
+// Append a step. It is valid until the next one is added.
+restore_step_t *restore_plan_add (restore_plan_t *self, restore_kind_t kind, const uint8_t *path,
+                                  size_t bytes);
 
 #endif // RESTORE_PLAN_H

@@ -19,10 +19,9 @@ enum {
 typedef struct {
     document_move_t *move;
     dt_txn_t *txn;
-    dt_buffer_t path;              // Scratch space.
-    const document_types_t *types; // Those that are being added to the transaction.
-    bool skips_types;              // An earlier attempt with them was refused.
-    bool has_types;                // The transaction changes some.
+    dt_buffer_t path; // Scratch space.
+    bool skips_types; // An earlier attempt with them was refused.
+    bool has_types;   // The transaction changes some.
 } s_attempt_t;
 
 // `name` is relative to the source, and empty for the source itself.
@@ -113,37 +112,6 @@ static void s_set_type (document_types_t *types, dt_bytes_t path, protocol_type_
     }
 }
 
-static void s_write_part (void *user, size_t part, const void *json, size_t bytes)
-{
-    s_attempt_t *self = user;
-    const dt_bytes_t path = document_types_path (&self->path, self->types->prefix, part);
-    if (bytes > 0) {
-        dt_txn_put (self->txn, path, dt_bytes (json, bytes), 0);
-    } else {
-        dt_txn_remove (self->txn, path, 0);
-    }
-}
-
-// Add the changed parts, and the condition that no other write has changed any.
-static void s_write_types (s_attempt_t *self, const document_types_t *types)
-{
-    if (!types->table.has_changed) {
-        return;
-    }
-    const size_t count = types->table.parts.bytes;
-    for (size_t part = 0; part < count; part++) {
-        uint64_t index;
-        memcpy (&index, types->indexes.data + part * sizeof index, sizeof index);
-        dt_txn_if_modify_index (self->txn, document_types_path (&self->path, types->prefix, part),
-                                index);
-    }
-    dt_txn_if_absent (self->txn, document_types_path (&self->path, types->prefix, count));
-    self->types = types;
-    self->has_types = true;
-    protocol_types_write (&types->table, self->move->caller->limits.value_bytes_max, false,
-                          s_write_part, self);
-}
-
 static int s_plan_types (s_attempt_t *self, uint32_t group)
 {
     document_move_t *move = self->move;
@@ -164,8 +132,9 @@ static int s_plan_types (s_attempt_t *self, uint32_t group)
                 type); // A removed key may have left its type.
     if (code == DT_SUCCESS && (source.table.has_changed || other.table.has_changed) &&
         (move->copies || !s_node_moves_types (move->caller, group))) {
-        s_write_types (self, &source);
-        s_write_types (self, &other);
+        document_types_write (&source, move->caller->limits.value_bytes_max, self->txn);
+        document_types_write (&other, move->caller->limits.value_bytes_max, self->txn);
+        self->has_types = true;
     }
     document_types_deinit (&source);
     document_types_deinit (&other);

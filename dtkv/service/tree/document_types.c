@@ -27,6 +27,17 @@ dt_bytes_t document_types_path (dt_buffer_t *buffer, dt_bytes_t prefix, size_t p
     return dt_bytes (buffer->data, buffer->bytes);
 }
 
+dt_bytes_t document_types_subject (dt_buffer_t *buffer, dt_bytes_t prefix, dt_bytes_t name)
+{
+    if (name.bytes == 1 && memcmp (name.data, PROTOCOL_TYPES_SELF, 1) == 0) {
+        return document_directory (prefix);
+    }
+    dt_buffer_clear (buffer);
+    dt_buffer_append (buffer, prefix.data, prefix.bytes);
+    dt_buffer_append (buffer, name.data, name.bytes);
+    return dt_bytes (buffer->data, buffer->bytes);
+}
+
 int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p)
 {
     protocol_types_t *table = &self->table;
@@ -34,7 +45,8 @@ int document_types_read (document_types_t *self, service_caller_t *caller, dt_re
     int code = DT_SUCCESS;
     while (code == DT_SUCCESS && !protocol_types_is_too_large (table)) {
         const dt_bytes_t path = document_types_path (&buffer, self->prefix, table->parts.bytes);
-        const dt_call_options_t options = caller->options (caller, DT_META);
+        dt_call_options_t options = caller->options (caller, DT_META);
+        options.group = self->group ? self->group : options.group;
         dt_node_t node;
         dt_result_free (result_p);
         code = dt_client_get (caller->client, path, &options, result_p);
@@ -58,6 +70,61 @@ void document_types_deinit (document_types_t *self)
     protocol_types_deinit (&self->table);
     dt_buffer_deinit (&self->indexes);
     dt_buffer_deinit (&self->malformed);
+}
+
+typedef struct {
+    dt_bytes_t prefix;
+    dt_txn_t *txn;
+    dt_buffer_t path; // Scratch space.
+} s_writing_t;
+
+static void s_write_part (void *user, size_t part, const void *json, size_t bytes)
+{
+    s_writing_t *self = user;
+    const dt_bytes_t path = document_types_path (&self->path, self->prefix, part);
+    if (bytes > 0) {
+        dt_txn_put (self->txn, path, dt_bytes (json, bytes), 0);
+    } else {
+        dt_txn_remove (self->txn, path, 0);
+    }
+}
+
+void document_types_write (const document_types_t *self, size_t bytes_max, dt_txn_t *txn)
+{
+    if (!self->table.has_changed) {
+        return;
+    }
+    s_writing_t writing = {.prefix = self->prefix, .txn = txn};
+    const size_t count = self->table.parts.bytes;
+    for (size_t part = 0; part < count; part++) {
+        uint64_t index;
+        memcpy (&index, self->indexes.data + part * sizeof index, sizeof index);
+        dt_txn_if_modify_index (txn, document_types_path (&writing.path, self->prefix, part),
+                                index);
+    }
+    dt_txn_if_absent (txn, document_types_path (&writing.path, self->prefix, count));
+    protocol_types_write (&self->table, bytes_max, false, s_write_part, &writing);
+    dt_buffer_deinit (&writing.path);
+}
+
+bool document_types_merge (protocol_types_t *table, const protocol_types_t *source,
+                           size_t bytes_max, document_takes_fn *takes, void *user)
+{
+    const size_t count = table->count;
+    for (size_t i = 0; i < count + source->count; i++) {
+        const protocol_types_t *listing = i < count ? table : source;
+        const size_t item = i < count ? i : i - count;
+        const dt_bytes_t name =
+            dt_bytes (protocol_types_name (listing, item), listing->items[item].bytes);
+        const protocol_type_t type = protocol_types_get (source, name.data, name.bytes);
+        if (type != protocol_types_get (table, name.data, name.bytes) && takes (user, name)) {
+            protocol_types_set (table, name.data, name.bytes, type);
+        }
+    }
+    const dt_buffer_t *others = &source->others; // The members of later versions cannot be merged.
+    return !source->is_irregular && protocol_types_is_editable (table, 0, bytes_max) &&
+           (others->bytes == 0 || (others->bytes == table->others.bytes &&
+                                   memcmp (others->data, table->others.data, others->bytes) == 0));
 }
 
 typedef struct {

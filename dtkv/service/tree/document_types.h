@@ -23,9 +23,13 @@ bool document_is_types (dt_bytes_t path);
 // Replace the buffer's content by the path of a directory's `%types` key, and return that.
 dt_bytes_t document_types_path (dt_buffer_t *buffer, dt_bytes_t prefix, size_t part);
 
-// The present types of a directory. Set `prefix`, and leave the rest zero.
+// The same for the key that has a name in `%types`, or for the directory if it is PROTOCOL_TYPES_SELF.
+dt_bytes_t document_types_subject (dt_buffer_t *buffer, dt_bytes_t prefix, dt_bytes_t name);
+
+// The present types of a directory. Set `prefix`, perhaps `group`, and leave the rest zero.
 typedef struct {
     dt_bytes_t prefix;
+    uint32_t group; // If not 0, this group is asked.
     protocol_types_t table;
     dt_buffer_t indexes;   // The modify index of each part, as uint64_t.
     dt_buffer_t malformed; // The path of the first malformed or excess part, or empty.
@@ -35,6 +39,18 @@ typedef struct {
 // Returns a code of the client. *result_p is replaced, and explains a failure.
 int document_types_read (document_types_t *self, service_caller_t *caller, dt_result_t **result_p);
 void document_types_deinit (document_types_t *self);
+
+// Add the changed parts to a transaction, with the condition that no other write has changed any.
+void document_types_write (const document_types_t *self, size_t bytes_max, dt_txn_t *txn);
+
+// Ask `takes` about each name whose types differ. If it agrees, the name gets the type of the source.
+// False if the result cannot be written without loss.
+typedef bool (document_takes_fn) (void *user, dt_bytes_t name);
+bool document_types_merge (protocol_types_t *table, const protocol_types_t *source,
+                           size_t bytes_max, document_takes_fn *takes, void *user);
+
+// What to say after the path of `%types` then.
+#define DOCUMENT_TYPES_UNMERGED "cannot be merged, so the keys beside it may get other types"
 
 // What a change says about types, for those who show it.
 typedef struct {
