@@ -82,7 +82,12 @@ static const struct {
     {BOTH, PROTOCOL_BATCH_REMOVE, 0, "[['a.x' 'a.none' 'a.y']]", "-", "-"},
     {BOTH, PROTOCOL_BATCH_REMOVE, DTKV_NOT_FOUND, "[['a.x' 'a.none'] 32]", BOTH, "-"},
     {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' 'y' nil]", NUMBER ("x"), "-"},
-    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' nil 'y']", "-", "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' nil 'y']", NUMBER ("y"), "-"},
+    {NUMBER ("gone"), PROTOCOL_RANGE_REMOVE, 0, "['a' nil nil]", "-", "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' '%' '&']", BOTH, "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' '%types' 'y']", NUMBER ("y"), "-"},
+    {BOTH, PROTOCOL_RANGE_REMOVE, 0, "['a' '%types' '%typet']", "-", "-"},
+    {"{\"list\":true}", PROTOCOL_RANGE_REMOVE, 0, "['a' nil nil]", "{\"list\":true}", "-"},
     {BOTH, PROTOCOL_COMPARE_AND_SET, 0, "['a.x' 0 '1' nil]", NUMBER ("y"), "-"},
     {BOTH, PROTOCOL_PATCH, 0, "['a' nil nil [[2 'x'] [0 'x' '5']]]", NUMBER ("y"), "-"},
     // What the node does not know stays.
@@ -212,20 +217,76 @@ static void s_check_directory (int directory, const int model[NAMES])
     protocol_types_deinit (&types);
 }
 
-// The restores of older releases write `%types` in a later step, on the condition that it is unchanged.
-START_TEST (a_step_of_a_large_restore_leaves_types_alone)
+START_TEST (a_range_is_removed_around_the_types)
 {
-    const int conditions = 31 + _i;
-    dt_buffer_t body = {0};
-    dt_buffer_printf (&body, "[[");
-    for (int i = 0; i < conditions; i++) {
-        dt_buffer_printf (&body, "[%d 'a.new%d']", DTKV_IF_ABSENT, i);
+    static const char *const gone[] = {"a.!", "a.%types1", "a.%types2x", "a.t", "a.x"};
+    for (size_t i = 0; i < sizeof gone / sizeof *gone; i++) {
+        s_put (gone[i], "1");
     }
-    dt_buffer_printf (&body, "] [[70 ['a.x']]]]%c", 0);
+    s_put ("a.%types2", NUMBER ("z"));
+    s_put ("a.z", "1");
+    EXPECT (TRANSACTION, NOT_FOUND, "[[] [[109 ['a' nil 'y']] [70 ['none']]]]");
+    EXPECT (RANGE_REMOVE, SUCCESS, "['a' nil 'y' 2]");
+    ck_assert_uint_eq (s_kv.reply.data[s_kv.reply.bytes - 1], 5);
+    ck_assert_ptr_nonnull (memmem (s_kv.reply.data, s_kv.reply.bytes, "%types2x", 8));
+    ck_assert_ptr_null (memmem (s_kv.reply.data, s_kv.reply.bytes, "number", 6));
+    for (size_t i = 0; i < sizeof gone / sizeof *gone; i++) {
+        ck_assert_ptr_null (s_find (gone[i]));
+    }
+    ck_assert_str_eq (s_value ("a.%types"), NUMBER ("y"));
+    ck_assert_str_eq (s_value ("a.%types2"), NUMBER ("z"));
+    EXPECT (TRACK, SUCCESS, "['a' 0]");
+    EXPECT (RANGE_REMOVE, SUCCESS, "['a' nil 'y']");
+    ck_assert_ptr_null (s_find ("a.%types"));
+}
+END_TEST
+
+START_TEST (children_that_are_moved_one_by_one_keep_their_types)
+{
+    EXPECT (MOVE, SUCCESS, "['a.%types' 'b.%types' 1]");
+    EXPECT (MOVE, SUCCESS, "['a.x' 'b.x']");
+    ck_assert_str_eq (s_value ("b.%types"), BOTH);
+}
+END_TEST
+
+// The restores of older releases write `%types` in a later step, on the condition that it is unchanged.
+static const struct {
+    int removals, first, step, flags; // Of the keys `a.kNN`.
+    const char *conditions, *rest;    // What follows theirs.
+    bool is_restore;
+} s_steps[] = {
+    {32, 41, -1, 0, "", "]", true},
+    {31, 41, -1, 0, "", "]", false},
+    {32, 10, 1, 0, "", "]", false},
+    {32, 41, -1, PROTOCOL_FLAG_ABSENT_OK, "", "]", false},
+    {32, 41, -1, 0, "[1 'b']", "]", false},
+    {32, 41, -1, 0, "", "] [[70 ['a.x']]]", false},
+    {32, 41, -1, 0, "", "[70 ['a.!']]]", false},
+    {31, 41, -1, 0, "[1 'c']", "[6 ['b' '']] [6 ['c' '']]]", true},
+    {31, 41, -1, 0, "[1 'c']", "[6 ['c' '']] [6 ['b' '']]]", false},
+};
+
+START_TEST (only_a_step_of_a_large_restore_leaves_types_alone)
+{
+    dt_buffer_t body = {0}, removals = {0};
+    s_put ("a.!", "");
+    s_put ("a.%types", NUMBER ("k20"));
+    dt_buffer_printf (&body, "[[");
+    for (int i = 0; i < s_steps[_i].removals; i++) {
+        char path[16];
+        snprintf (path, sizeof path, "a.k%d", s_steps[_i].first + i * s_steps[_i].step);
+        s_put (path, "1");
+        dt_buffer_printf (&body, "[%d '%s' %d]", DTKV_IF_MODIFY_INDEX, path,
+                          (int) s_find (path)->modify_index);
+        dt_buffer_printf (&removals, "[70 ['%s' %d]]", path, s_steps[_i].flags);
+    }
+    dt_buffer_printf (&body, "%s] [%.*s %s]%c", s_steps[_i].conditions, (int) removals.bytes,
+                      (const char *) removals.data, s_steps[_i].rest, 0);
     EXPECT (TRANSACTION, SUCCESS, (const char *) body.data);
     dt_buffer_deinit (&body);
-    ck_assert_ptr_null (s_find ("a.x"));
-    ck_assert_str_eq (s_value ("a.%types"), conditions == 32 ? BOTH : NUMBER ("y"));
+    dt_buffer_deinit (&removals);
+    ck_assert_ptr_null (s_find ("a.k20"));
+    ck_assert_str_eq (s_value ("a.%types"), s_steps[_i].is_restore ? NUMBER ("k20") : "-");
 }
 END_TEST
 
@@ -286,7 +347,10 @@ int main (void)
     tcase_add_test (tcase, a_key_that_ends_takes_its_type_along);
     tcase_add_test (tcase, a_directory_with_only_valid_types_is_empty);
     tcase_add_test (tcase, a_type_needs_space);
-    tcase_add_loop_test (tcase, a_step_of_a_large_restore_leaves_types_alone, 0, 2);
+    tcase_add_test (tcase, a_range_is_removed_around_the_types);
+    tcase_add_test (tcase, children_that_are_moved_one_by_one_keep_their_types);
+    tcase_add_loop_test (tcase, only_a_step_of_a_large_restore_leaves_types_alone, 0,
+                         sizeof s_steps / sizeof *s_steps);
     tcase_add_test (tcase, one_write_reads_a_bounded_amount_of_types);
     tcase_add_loop_test (tcase, random_transactions_agree_with_a_model, 0, 3);
     Suite *suite = suite_create ("dtkv_types");

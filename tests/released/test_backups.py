@@ -1,5 +1,6 @@
 """A backup has every acknowledged write, also when only the nodes or only dtctl are of today's version."""
 
+import json
 import os
 import subprocess
 
@@ -170,6 +171,21 @@ def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -
     release.ctl(node.endpoint, "backup", "verify", new)
     release.ctl(node.endpoint, "backup", "save", old)
     node.ctl("backup", "verify", old, code=6)
+
+
+@release.only_if(release.since("0.2.0"))
+def test_the_released_restore_removes_thousands_of_typed_keys(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    path = os.path.join(workspace.path, "backup")
+    many = {f"{start}{number}": number for start in "!k" for number in range(800)}
+    before = {"a": {"n": 1}, "b": many, "c": {"t": "x"}, "d": 1}
+    after = {"a": {"n": 1, **many}, "b": {"z": 1}, "c": many, "d": many}
+    apply = ("apply", "-", "--format", "json", "--to", "s", "--prune")
+    node.ctl(*apply, stdin=json.dumps(before).encode())
+    node.ctl("snapshot", "save", path)
+    node.ctl(*apply, stdin=json.dumps(after).encode())
+    release.ctl(node.endpoint, "snapshot", "restore", path, "s", "--yes")
+    check_equal(json.loads(node.ctl("export", "s", "--format", "json").out), before)
 
 
 if __name__ == "__main__":

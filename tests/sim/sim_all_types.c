@@ -102,10 +102,9 @@ static void s_check (sim_all_t *all, const dtkv_tree_t *tree, const dt_entry_t *
         memcpy (to, move.to.data, move.to.bytes);
         s_expect (all, tree, to, key->type);
     }
-    // A range can take `%types` along without naming it, and a transaction can move another key here.
-    const bool is_simple = entry->operation != PROTOCOL_TRANSACTION &&
-                           entry->operation != PROTOCOL_GUARDED &&
-                           entry->operation != PROTOCOL_RANGE_REMOVE;
+    // A transaction can move another key here.
+    const bool is_simple =
+        entry->operation != PROTOCOL_TRANSACTION && entry->operation != PROTOCOL_GUARDED;
     if (!node || is_simple) {
         s_expect (all, tree, key->path, stays ? key->type : '-');
     }

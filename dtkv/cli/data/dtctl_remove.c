@@ -11,12 +11,16 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_walk.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/tree/document_move.h"
+#include "transport/protocol/protocol_types.h"
 
 enum { S_PAGE_ITEMS = 1000 };
 
@@ -301,16 +305,25 @@ static int s_remove_recursive (dtctl_t *self, dt_bytes_t path)
 
 // --- values between two names --------------------------------------------------------------------
 
-// How many there are; directories between them stay.
-static int s_count_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *range, uint64_t *count)
+// How many there are. Directories between them stay, and so do the `%types` keys counted in *spared.
+static int s_count_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *range, uint64_t *count,
+                           uint64_t *spared)
 {
+    const bool names_types = dtkv_types_are_named (&(dtkv_range_t){
+        {range->from.data, range->from.bytes}, {range->to.data, range->to.bytes}, range->to_end});
+    dtctl_caller_t caller = dtctl_caller (self);
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_list_t *list = dt_list_range_open (self->client, path, range, &options);
     dt_list_item_t item;
     int code;
     *count = 0;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        *count += !(item.node.flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT));
+        if (!(item.node.flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT))) {
+            const bool stays = !names_types &&
+                               protocol_types_is_segment (item.name.data, item.name.bytes) &&
+                               document_node_keeps_types (&caller.base, dt_list_result (list)->group);
+            ++*(stays ? spared : count);
+        }
     }
     int rc = dt_list_done (list) ? 0 : dtctl_fail ("rm", path, code, dt_list_result (list));
     dt_list_close (&list);
@@ -388,12 +401,13 @@ static int s_remove_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *ra
 static int s_remove_range (dtctl_t *self, dt_bytes_t path, const dt_range_t *range)
 {
     uint64_t count = 0;
+    uint64_t spared = 0;
     uint64_t removed = 0;
     uint64_t index = 0;
     const bool dry_run = dtctl_args_has (&self->args, "dry-run");
     // Counting fetches the values, and takes the right to read them.
     const bool counts = dry_run || !dtctl_args_has (&self->args, "yes");
-    int rc = counts ? s_count_values (self, path, range, &count) : 0;
+    int rc = counts ? s_count_values (self, path, range, &count, &spared) : 0;
     if (rc == 0 && dry_run) {
         s_print (self, path, count, "would remove", 0);
         return 0;
@@ -408,7 +422,8 @@ static int s_remove_range (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
             rc = DTCTL_EXIT_USAGE;
         }
     }
-    if (rc == 0) {
+    // In the etcd gateway's directory, `%types` would go although nothing was confirmed.
+    if (rc == 0 && (count > 0 || spared == 0)) {
         dtctl_catch_signals ();
         rc = s_remove_values (self, path, range, &removed, &index);
     }

@@ -423,11 +423,14 @@ static bool s_note_values (dtkv_audit_t *self, const dtkv_path_t *directory,
 }
 
 void dtkv_audit_note_range (dtkv_audit_t *self, const dtkv_path_t *directory,
-                            const dtkv_order_t *children, dtkv_range_span_t span,
-                            uint64_t values_max)
+                            const dtkv_order_t *children, const dtkv_range_span_t *spans,
+                            size_t count, bool names_values)
 {
     const size_t before = self->ranges.bytes;
-    if (span.values > values_max || !s_note_values (self, directory, children, span)) {
+    for (size_t i = 0; names_values && i < count; i++) {
+        names_values = s_note_values (self, directory, children, spans[i]);
+    }
+    if (!names_values) {
         self->ranges.bytes = before;
         if (directory->bytes > 0) {
             s_note_path (&self->ranges, directory->data, directory->bytes);

@@ -82,13 +82,13 @@ void dtkv_audit_deinit (dtkv_audit_t *self);
 // Something ended by itself, or with its session.
 void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes);
 
-// The values of a span of a directory's children are being removed. The line lists the directory
-// instead of them if they are more than `values_max`, or if the paths of the entry's ranges would
+// The values in `count` spans of a directory's children are being removed. The line lists the directory
+// instead of them without `names_values`, or if the paths of the entry's ranges would
 // exceed DTKV_AUDIT_RANGE_BYTES_MAX.
 enum { DTKV_AUDIT_RANGE_BYTES_MAX = 128 * 1024 * 1024 };
 void dtkv_audit_note_range (dtkv_audit_t *self, const dtkv_path_t *directory,
-                            const dtkv_order_t *children, dtkv_range_span_t span,
-                            uint64_t values_max);
+                            const dtkv_order_t *children, const dtkv_range_span_t *spans,
+                            size_t count, bool names_values);
 
 // The entry that is being applied is an administrative act.
 void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act);

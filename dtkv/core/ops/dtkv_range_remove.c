@@ -1,5 +1,8 @@
 // range_remove: the values among the children of a directory between two names, all or none.
 
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_types.h"
@@ -21,20 +24,21 @@ static int s_may_remove (const dtkv_context_t *self, const dtkv_node_t *node)
     return dtkv_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
 }
 
-// Find the values of a range, and how many of them count against the request's limit. Returns 0, or the
+// Find the values of a range, and add how many count against the request's limit. Returns 0, or the
 // first reason in the order of names why they cannot go. Plain values can always go, so this does not
 // look at them.
-static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
+static int s_survey (const dtkv_context_t *self, const dtkv_range_t *range,
                      const dtkv_order_t *children, dtkv_range_span_t *span, uint64_t *cost)
 {
-    if (dtkv_range_find (&request->scan.range, children, &span->begin, &span->end) == 0) {
+    if (dtkv_range_find (range, children, &span->begin, &span->end) == 0) {
         return 0;
     }
+    const uint64_t cost_before = *cost;
     uint64_t marked = 0;
     dtkv_marks_t marks = {children, span->begin, span->end, 0};
     for (;;) {
         const dtkv_node_t *node = dtkv_marks_next (&marks);
-        *cost = self->removes_any_number ? 0 : marked + marks.plain;
+        *cost = self->removes_any_number ? 0 : cost_before + marked + marks.plain;
         if (*cost > self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }
@@ -53,17 +57,30 @@ static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
     return 0;
 }
 
+// What goes: the range, in pieces around the `%types` keys that stay.
+typedef struct {
+    const dtkv_range_t *ranges;
+    dtkv_range_span_t *spans; // One for each range.
+    size_t count;
+    uint64_t values; // In all spans.
+} s_pieces_t;
+
 // [ [ [ name, node ] ... ], nil, count ]: what goes, if that is asked for. False: it is too much.
-static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, dtkv_range_span_t span,
+static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, const s_pieces_t *pieces,
                      uint32_t flags)
 {
-    const uint64_t count = span.values;
+    const uint64_t count = pieces->values;
+    const dtkv_range_span_t *next = pieces->spans;
+    dtkv_range_span_t span = {0};
     dt_buffer_t *reply = self->body;
     size_t start = reply->bytes;
     uint64_t shown = flags & PROTOCOL_FLAG_PREVIOUS ? count : 0;
     msgpack_write_array (reply, 3);
     msgpack_write_array (reply, (uint32_t) shown);
     for (uint64_t i = 0; i < shown && reply->bytes <= self->body_bytes_max; i++) {
+        while (span.values == 0) {
+            span = *next++;
+        }
         const dtkv_node_t *node = dtkv_range_span_take (&span, children);
         msgpack_write_array (reply, 2);
         msgpack_write_bin (reply, dtkv_node_name (node), node->name_bytes);
@@ -79,9 +96,45 @@ static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, dtkv_ra
     return true;
 }
 
-int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
+static int s_remove (dtkv_context_t *self, const dtkv_request_t *request,
+                     dtkv_directory_t *directory, s_pieces_t *pieces)
 {
     static const dtkv_order_t none;
+    const dtkv_path_t *path = &request->path;
+    const dtkv_order_t *children = directory ? &directory->children : &none;
+    uint64_t cost = 0;
+    int code = 0;
+    for (size_t i = 0; !code && i < pieces->count; i++) {
+        code = s_survey (self, &pieces->ranges[i], children, &pieces->spans[i], &cost);
+        pieces->values += pieces->spans[i].values;
+    }
+    dtkv_bound_reply (self);
+    if (!code && (dtkv_types_is_exhausted (self->types) ||
+                  !s_reply (self, children, pieces, request->flags))) {
+        code = DTKV_BATCH_TOO_LARGE;
+    }
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    self->ranged_left -= cost;
+    if (self->tree->audit) {
+        dtkv_audit_note_range (self->tree->audit, path, children, pieces->spans, pieces->count,
+                               pieces->values <= self->limits->range_items_max);
+    }
+    dtkv_types_remove_range (pieces->values > 0 ? self->types : NULL, directory, path,
+                             &request->scan.range);
+    for (size_t i = 0; i < pieces->count; i++) {
+        dtkv_range_span_t *span = &pieces->spans[i];
+        if (i > 0) { // The removals so far have shifted the positions.
+            (void) dtkv_range_find (&pieces->ranges[i], children, &span->begin, &span->end);
+        }
+        dtkv_tree_remove_span (self->tree, &self->change, directory, path, span);
+    }
+    return DTKV_SUCCESS;
+}
+
+int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
+{
     const dtkv_path_t *path = &request->path;
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     if (node && !dtkv_node_is_directory (node)) {
@@ -91,27 +144,15 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
         return dtkv_reply_nil (self, DTKV_NOT_FOUND);
     }
     dtkv_directory_t *directory = node ? dtkv_node_directory (node) : NULL;
-    const dtkv_order_t *children = directory ? &directory->children : &none;
-    dtkv_range_span_t span = {0};
-    uint64_t cost = 0;
-    int code = s_survey (self, request, children, &span, &cost);
-    dtkv_bound_reply (self);
-    if (!code && (dtkv_types_is_exhausted (self->types) ||
-                  !s_reply (self, children, span, request->flags))) {
-        code = DTKV_BATCH_TOO_LARGE;
-    }
-    if (code) {
-        return dtkv_reply_nil (self, code);
-    }
-    self->ranged_left -= cost;
-    if (self->tree->audit) {
-        dtkv_audit_note_range (self->tree->audit, path, children, span,
-                               self->limits->range_items_max);
-    }
-    dtkv_types_remove_range (span.values > 0 ? self->types : NULL, directory, path,
-                             &request->scan.range);
-    dtkv_tree_remove_span (self->tree, &self->change, directory, path, &span);
-    return DTKV_SUCCESS;
+    dt_buffer_t ranges = {0};
+    dtkv_types_split_range (self->types, directory, path, request->scan.range, &ranges);
+    s_pieces_t pieces = {.ranges = (const dtkv_range_t *) ranges.data,
+                         .count = ranges.bytes / sizeof (dtkv_range_t)};
+    pieces.spans = dt_zalloc (pieces.count, sizeof *pieces.spans);
+    const int code = s_remove (self, request, directory, &pieces);
+    free (pieces.spans);
+    dt_buffer_deinit (&ranges);
+    return code;
 }
 
 // A large removal visits the leaves, and at worst the directories and temporary keys (ADR 0041).

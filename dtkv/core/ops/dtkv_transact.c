@@ -269,23 +269,48 @@ int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context)
     return DTKV_SUCCESS;
 }
 
-// Whether a transaction has the form of one step of a large restore. A restore writes `%types` itself, in
-// a later step, and those of older releases stop if that key has changed meanwhile (ADR 0073).
-static bool s_is_restore_step (msgpack_cursor_t cursor)
+// Whether a transaction is one step of a large restore by release 0.2.0 or 0.3.0. Those write `%types` in
+// a later step, and stop if that key has changed meanwhile (ADR 0073). A step has removals without flags in
+// descending order, and then writes in ascending order. The conditions name the same paths in the same
+// order. Only a write can lack one, because it may replace what was removed.
+static bool s_is_restore_step (msgpack_cursor_t conditions)
 {
     enum { CONDITIONS_MIN = 32 };
-    uint32_t count = msgpack_cursor_array (&cursor);
-    bool fits = count >= CONDITIONS_MIN;
-    for (; fits && count > 0; count--) {
-        const dtkv_if_t kind = dtkv_compare_read (&cursor).kind;
-        fits = kind == DTKV_IF_MODIFY_INDEX || kind == DTKV_IF_ABSENT;
+    msgpack_cursor_t items = conditions;
+    uint32_t left = msgpack_cursor_array (&conditions);
+    if (left < CONDITIONS_MIN) {
+        return false;
     }
-    for (count = fits ? msgpack_cursor_array (&cursor) : 0; fits && count > 0; count--) {
-        const uint16_t operation = dtkv_transaction_item (&cursor).operation;
-        fits = operation == PROTOCOL_REMOVE || operation == PROTOCOL_PUT ||
-               operation == PROTOCOL_MKDIR;
+    msgpack_cursor_skip (&items, MSGPACK_REQUEST_DEPTH_MAX - 2);
+    msgpack_cursor_t otherwise = items;
+    bool fits = dtkv_transaction_choose (&otherwise, false) == 0, has_written = false;
+    dtkv_compare_t condition = dtkv_compare_read (&conditions);
+    msgpack_slice_t last = {0};
+    for (uint32_t count = dtkv_transaction_choose (&items, true); fits && count > 0; count--) {
+        const dtkv_transaction_item_t item = dtkv_transaction_item (&items);
+        msgpack_cursor_t body = dtkv_cursor_of (item.body.data, item.body.bytes);
+        const uint32_t fields = msgpack_cursor_array (&body);
+        const msgpack_slice_t path = msgpack_cursor_bytes (&body);
+        const int order = dtkv_path_compare (path.data, path.bytes, last.data, last.bytes);
+        const bool is_guarded =
+            left > 0 &&
+            (condition.kind == DTKV_IF_MODIFY_INDEX || condition.kind == DTKV_IF_ABSENT) &&
+            dtkv_bytes_compare (path.data, path.bytes, condition.path.data, condition.path.bytes) ==
+                0;
+        if (item.operation == PROTOCOL_REMOVE) {
+            fits = !has_written && (last.bytes == 0 || order < 0) && is_guarded &&
+                   (fields < 2 || msgpack_cursor_uint (&body) == 0);
+        } else {
+            fits = (item.operation == PROTOCOL_PUT || item.operation == PROTOCOL_MKDIR) &&
+                   (!has_written || order > 0);
+            has_written = true;
+        }
+        if (is_guarded && --left > 0) {
+            condition = dtkv_compare_read (&conditions);
+        }
+        last = path;
     }
-    return fits;
+    return fits && left == 0;
 }
 
 int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)

@@ -100,6 +100,13 @@ static protocol_types_t *s_read (dtkv_types_t *self, const dtkv_directory_t *dir
     return table;
 }
 
+// Only the etcd gateway tracks a directory, and for its clients `%types` is a key like any other.
+static bool s_has_types (const dtkv_types_t *self, const uint8_t *path, size_t bytes)
+{
+    return (bytes == 0 || *path != '@') &&
+           dtkv_tracks_find (self->tree->tracks, protocol_changed_id (path, bytes)).index == 0;
+}
+
 // The types of the directory with the first `bytes` of a path, which need not exist yet. NULL if they are
 // left alone, or if there are none and `adds` is false.
 static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *directory,
@@ -108,9 +115,7 @@ static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *dir
     if (!self || (!adds && self->open.bytes == 0 && !s_part (directory, 0))) {
         return NULL;
     }
-    // Only the etcd gateway tracks a directory, and for its clients `%types` is a key like any other.
-    if ((bytes > 0 && *path == '@') ||
-        dtkv_tracks_find (self->tree->tracks, protocol_changed_id (path, bytes)).index > 0) {
+    if (!s_has_types (self, path, bytes)) {
         return NULL;
     }
     dt_buffer_t key = {0};
@@ -196,14 +201,58 @@ void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_
     }
 }
 
+// The names that begin with `%types`.
+static const dtkv_range_t s_names = {
+    .from = {(const uint8_t *) PROTOCOL_TYPES_SEGMENT, sizeof PROTOCOL_TYPES_SEGMENT - 1},
+    .to = {(const uint8_t *) "%typet", sizeof "%typet" - 1}};
+
+bool dtkv_types_are_named (const dtkv_range_t *range)
+{
+    return !range->to_end && dtkv_range_has (&s_names, range->from.data, range->from.bytes) &&
+           dtkv_bytes_compare (range->to.data, range->to.bytes, s_names.to.data,
+                               s_names.to.bytes) <= 0;
+}
+
+void dtkv_types_split_range (dtkv_types_t *self, const dtkv_directory_t *directory,
+                             const dtkv_path_t *path, dtkv_range_t range, dt_buffer_t *pieces)
+{
+    dtkv_position_t at, end;
+    uint64_t left =
+        self && directory ? dtkv_range_find (&s_names, &directory->children, &at, &end) : 0;
+    if (left > 0 &&
+        (dtkv_types_are_named (&range) || !s_has_types (self, path->data, path->bytes))) {
+        left = 0;
+    }
+    for (; left > 0 && !dtkv_types_is_exhausted (self); left--) {
+        const dtkv_node_t *node = dtkv_order_at (&directory->children, at);
+        const msgpack_slice_t name = {dtkv_node_name (node), node->name_bytes};
+        at = dtkv_order_next (&directory->children, at);
+        s_charge (self, DIRECTORY_WORK);
+        if (protocol_types_is_segment (name.data, name.bytes) &&
+            dtkv_range_has (&range, name.data, name.bytes)) {
+            dt_buffer_append (pieces, &(dtkv_range_t){.from = range.from, .to = name},
+                              sizeof range);
+            const dtkv_node_t *next = dtkv_order_at (&directory->children, at);
+            if (!next) {
+                return;
+            }
+            range.from = (msgpack_slice_t){dtkv_node_name (next), next->name_bytes};
+        }
+    }
+    dt_buffer_append (pieces, &range, sizeof range);
+}
+
 void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *directory,
                               const dtkv_path_t *path, const dtkv_range_t *range)
 {
     protocol_types_t *table = s_open (self, directory, path->data, path->bytes, false);
+    // A range that includes `%types` also clears the types of keys that were gone before.
+    const bool clears = dtkv_range_has (range, s_names.from.data, s_names.from.bytes);
     for (size_t i = 0; table && i < table->count; i++) {
         const uint8_t *name = protocol_types_name (table, i);
         const size_t bytes = table->items[i].bytes;
-        if (dtkv_range_has (range, name, bytes) && s_child (directory, name, bytes)) {
+        if (dtkv_range_has (range, name, bytes) && table->items[i].type != PROTOCOL_TYPE_LIST &&
+            (clears || s_child (directory, name, bytes))) {
             protocol_types_set (table, name, bytes, PROTOCOL_TYPE_TEXT);
         }
         s_charge (self, bytes + 1);
@@ -246,6 +295,10 @@ void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_pa
         return;
     }
     const protocol_type_t type = s_get (self, node, from);
+    // A client that moves all children one by one has moved `%types` first, so that stays as it is.
+    if (type == PROTOCOL_TYPE_TEXT && (!self || !s_part (node->parent, 0))) {
+        return;
+    }
     s_set (self, node->parent, from, PROTOCOL_TYPE_TEXT);
     s_set (self, parent, to, dt_planted (DT_PLANTED_TYPE_STAYS_BEHIND) ? PROTOCOL_TYPE_TEXT : type);
 }

@@ -27,6 +27,14 @@ bool dtkv_types_is_exhausted (const dtkv_types_t *self);
 bool dtkv_types_are_all (dtkv_types_t *self, const dtkv_directory_t *directory,
                          const dtkv_path_t *path);
 
+// Whether all names in a range begin with `%types`. Only the removal of such a range removes those keys.
+bool dtkv_types_are_named (const dtkv_range_t *range);
+
+// Append the dtkv_range_t pieces of a range that lie around the `%types` keys which its removal leaves.
+// They borrow names from the directory, which may be NULL. Each is valid until it has been removed.
+void dtkv_types_split_range (dtkv_types_t *self, const dtkv_directory_t *directory,
+                             const dtkv_path_t *path, dtkv_range_t range, dt_buffer_t *pieces);
+
 // Call these before a node, or the values in a range of a directory, are removed.
 void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *path);
 void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *directory,

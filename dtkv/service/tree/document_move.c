@@ -73,8 +73,7 @@ static int s_copy_children (s_attempt_t *self)
     return code;
 }
 
-// False if the level is not known. It does no harm to write the types at any level.
-static bool s_node_moves_types (service_caller_t *caller, uint32_t group)
+bool document_node_keeps_types (service_caller_t *caller, uint32_t group)
 {
     enum { STATUS_MS = 2000 };
     admin_node_t state = {0};
@@ -131,7 +130,7 @@ static int s_plan_types (s_attempt_t *self, uint32_t group)
     s_set_type (is_same ? &source : &other, move->to,
                 type); // A removed key may have left its type.
     if (code == DT_SUCCESS && (source.table.has_changed || other.table.has_changed) &&
-        (move->copies || !s_node_moves_types (move->caller, group))) {
+        (move->copies || !document_node_keeps_types (move->caller, group))) {
         document_types_write (&source, move->caller->limits.value_bytes_max, self->txn);
         document_types_write (&other, move->caller->limits.value_bytes_max, self->txn);
         self->has_types = true;

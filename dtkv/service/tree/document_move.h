@@ -25,4 +25,7 @@ typedef struct {
 // Returns a code of the client, and reports nothing, because a front end has its own words for these.
 int document_move (document_move_t *self);
 
+// Whether the nodes of a group keep types with their keys. False if its level is not known.
+bool document_node_keeps_types (service_caller_t *caller, uint32_t group);
+
 #endif // DOCUMENT_MOVE_H
