@@ -50,6 +50,34 @@ def test_a_type_moves_and_goes_with_its_key(workspace: Workspace) -> None:
     check_equal(run(node, "log s -n 1").lines[1:], ["~ s.l.%types"])
 
 
+def test_the_keys_that_stay_keep_their_types(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, {"a": 1, "b": 2, "t": 3, "d": {"t": 4}})
+    check_equal(run(node, "rm s --to b -n").lines, ["would remove 1"])
+    check_equal(field(node, "rm s --to b -y", "nodes"), [1])
+    check_equal(run(node, "rm s --prefix %types -n").lines, ["would remove 1"])
+    holds(node, {"b": 2, "t": 3, "d": {"t": 4}})
+    run(node, "put --convert --ttl 1h s.t 3")
+    run(node, "put --convert --ttl 1h s.d.t 4")
+    for flags in "", "--prune":
+        apply(node, {"b": True}, flags)
+        check_equal(run(node, "get s.%types").lines, ['{"number":["t"],"boolean":["b"]}'])
+        check_equal(run(node, "get s.d.%types").lines, ['{"number":["t"]}'])
+    diff(node, {"b": True})
+
+
+def test_a_diff_of_indexes_shows_a_type_on_its_key(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, {"a": 1, "b": 2, "l": {"0": "x"}})
+    index = field(node, "put other 1", "index")[0]
+    apply(node, {"l": ["x"], "a": 1, "b": 2}, "--prune")
+    check_equal(run(node, f"diff s {index}").lines, ["~ s.l.%types"])
+    apply(node, {"a": "1", "b": "3", "c": 4})
+    shown = ["~ s.a\t1\t1\t(number -> text)", "~ s.b\t2\t3\t(number -> text)", "+ s.c\t4"]
+    check_equal(sorted(run(node, f"diff s {index}").lines), sorted(shown))
+    check("s.%types" in field(node, f"diff s {index}", "path"), "the records have all keys")
+
+
 def test_a_restore_in_several_transactions_removes_typed_keys(workspace: Workspace) -> None:
     node = workspace.node()
     before = {"a": {"t": "x"}, "b": {"n": 1}}

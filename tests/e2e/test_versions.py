@@ -125,6 +125,8 @@ def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> N
         guarded.ask(alice, *line.split(), code=5)
     guarded.admin("put", "app.open", "2")
     _says(guarded.ask(alice, "revert", "app.open", index), "any types stay")
+    guarded.ask(alice, "rm", "app.open")
+    _says(guarded.ask(alice, "revert", "app.open", index, code=1), "may have lost their type")
     _says(guarded.admin("log", "app"), "hunter2")
     guarded.admin("forget", "--versions", "app.secret")
     guarded.cluster.nodes[guarded.leader()].kill()
@@ -152,6 +154,11 @@ def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
     _says(_run(node, f"revert v {index} --undo -n"), "not undone (1 skipped): out")
     _run(node, f"forget {_put(node, 'v.other 2')}")
     _says(_run(node, f"revert v {index} --undo"), "the other end of the move is not undone")
+    index = _run(node, "mv v.k v.l -o json").record()["index"]
+    _run(node, f"forget {_put(node, 'v.other 3')}")
+    check_equal(_run(node, f"revert v {index} --undo").err, "")
+    index = _run(node, "mv out v.in -o json").record()["index"]
+    _says(_run(node, f"revert v {index} --undo -m why", 4), "also writes outside the path")
 
 
 def test_an_undo_moves_keys_back_or_refuses(workspace: Workspace) -> None:

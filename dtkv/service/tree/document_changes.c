@@ -9,6 +9,7 @@
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/config/config_keys.h"
+#include "dtkv/service/tree/document_types.h"
 
 enum { PATH_SHOWN_MAX = 200 };
 
@@ -124,6 +125,77 @@ static int s_flatten (document_changes_t *self, document_entries_t *stored,
     return rc;
 }
 
+// Adds the types of temporary keys to the wanted `%types` keys.
+typedef struct {
+    document_changes_t *changes;
+    dt_buffer_t prefix; // Of the present directory.
+    dt_buffer_t path;   // Scratch space.
+    bool fits;
+} s_retyping_t;
+
+static dt_bytes_t s_part_path (s_retyping_t *self, size_t part)
+{
+    return document_types_path (&self->path, dt_bytes (self->prefix.data, self->prefix.bytes),
+                                part);
+}
+
+static void s_read_types (s_retyping_t *self, const document_entries_t *entries,
+                          protocol_types_t *table)
+{
+    for (const document_entry_t *part;
+         (part = document_entries_find (entries, s_part_path (self, table->parts.bytes)));) {
+        (void) protocol_types_add_part (table, part->value.data, part->value.bytes);
+    }
+}
+
+static void s_add_part (void *user, size_t part, const void *json, size_t bytes)
+{
+    s_retyping_t *self = user;
+    const document_entry_t entry = {s_part_path (self, part), dt_bytes (json, bytes),
+                                    .type = CONFIG_TEXT};
+    self->fits &= document_entries_put (&self->changes->wanted, entry, self->changes->room);
+}
+
+static void s_retype (s_retyping_t *self, const document_entries_t *stored, dt_bytes_t directory)
+{
+    protocol_types_t before = {0}, after = {0};
+    dt_buffer_clear (&self->prefix);
+    dt_buffer_append (&self->prefix, directory.data, directory.bytes);
+    dt_buffer_append (&self->prefix, ".", directory.bytes > 0);
+    s_read_types (self, stored, &before);
+    s_read_types (self, &self->changes->wanted, &after);
+    for (size_t i = 0; i < before.count; i++) {
+        const uint8_t *name = protocol_types_name (&before, i);
+        dt_buffer_clear (&self->path);
+        dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
+        dt_buffer_append (&self->path, name, before.items[i].bytes);
+        const document_entry_t *key =
+            document_entries_find (stored, dt_bytes (self->path.data, self->path.bytes));
+        if (key && key->is_foreign) {
+            protocol_types_set (&after, name, before.items[i].bytes, before.items[i].type);
+        }
+    }
+    if (after.has_changed) {
+        protocol_types_write (&after, SIZE_MAX, true, s_add_part, self);
+    }
+    protocol_types_deinit (&before);
+    protocol_types_deinit (&after);
+}
+
+// Temporary keys stay, so their types must stay too.
+static int s_keep_foreign_types (document_changes_t *self, const document_entries_t *stored)
+{
+    s_retyping_t retyping = {.changes = self, .fits = true};
+    for (size_t i = 0; i < stored->count; i++) {
+        if (stored->items[i].holds_foreign) {
+            s_retype (&retyping, stored, stored->items[i].path);
+        }
+    }
+    dt_buffer_deinit (&retyping.prefix);
+    dt_buffer_deinit (&retyping.path);
+    return retyping.fits ? 0 : DT_ERR_TOO_BIG;
+}
+
 static bool s_has_same_value (const document_entry_t *one, const document_entry_t *other)
 {
     return one->value.bytes == other->value.bytes &&
@@ -227,7 +299,8 @@ int document_changes_init (document_changes_t *self, document_entries_t *stored,
     int rc = s_flatten (self, stored, document, prune, error);
     if (rc == 0) {
         document_entries_sort (&self->wanted);
-        rc = s_compare (self, stored, error);
+        rc = s_keep_foreign_types (self, stored);
+        rc = rc ? rc : s_compare (self, stored, error);
     }
     if (rc == 0) {
         s_make_items (self);

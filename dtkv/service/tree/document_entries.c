@@ -66,6 +66,27 @@ document_entry_t *document_entries_find (const document_entries_t *self, dt_byte
                : NULL;
 }
 
+bool document_entries_put (document_entries_t *self, document_entry_t entry,
+                           const service_room_t *room)
+{
+    if (!document_entries_add (self, entry, room)) {
+        return false;
+    }
+    entry = self->items[--self->count];
+    document_entry_t *place = document_entries_find (self, entry.path);
+    if (place) {
+        self->bytes -= place->path.bytes + place->value.bytes;
+        free ((void *) place->path.data);
+    } else {
+        place = &self->items[self->count++];
+        for (; place > self->items && document_entry_compare (place - 1, &entry) > 0; place--) {
+            *place = place[-1];
+        }
+    }
+    *place = entry;
+    return true;
+}
+
 document_entry_t *document_entries_parent (const document_entries_t *self, dt_bytes_t path)
 {
     return path.bytes > 0

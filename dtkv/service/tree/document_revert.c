@@ -91,7 +91,6 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     self->changes[self->count++] = (document_revert_change_t){
         s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
         s_copy_state (item->has_before, &item->before, true)};
-    self->may_be_move |= item->has_before && !item->has_after && !self->sources;
     // A patch cannot remove its own directory, so it must begin above one that becomes a key.
     const bool becomes_key = is & DT_NODE_DIRECTORY && item->has_before;
     while (!dtkv_path_is_below (path.data, path.bytes, self->top.data, self->top.bytes) ||
@@ -298,8 +297,12 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
     }
     if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
         client_result_set_reason (result, DT_REASON_MUST_BE_ONE_GROUP);
-        result->message = dt_text ("revert it without a message, or revert the subtrees beside the "
-                                   "mount point one by one");
+        result->message = dt_text (
+            self->top.bytes < self->options.path.bytes && self->options.is_undo
+                ? "the undo also writes outside the path that you named, and with a message it "
+                  "needs one group for all of this directory; undo it without a message"
+                : "revert it without a message, or revert the subtrees beside the mount point one "
+                  "by one");
     }
     int rc = 0;
     if (result && code == DT_SUCCESS) {
@@ -330,6 +333,7 @@ static void s_clear (document_revert_t *self)
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->unmounted.names);
     dt_buffer_deinit (&self->lost.names);
+    dt_buffer_deinit (&self->recreated.names);
     dt_buffer_deinit (&self->mount);
 }
 
@@ -367,7 +371,7 @@ static int s_collect (document_revert_t *self)
         rc = document_diff_each (self->caller, path, DT_META, &range, s_admit, self);
     }
     self->keeps_versions = keeps_versions;
-    if (rc == 0 && diff.is_undo && self->count > 0 && !self->options.removes_moved) {
+    if (rc == 0 && diff.is_undo && self->count > 0) {
         rc = document_revert_moves_restore (self);
     }
     rc = rc == 0 ? document_revert_types_finish (self) : rc;

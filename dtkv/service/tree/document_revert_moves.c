@@ -64,8 +64,11 @@ static bool s_goes_back (const document_revert_t *self, dt_bytes_t path)
 static int s_move_back (document_revert_t *self, const dt_version_t *version)
 {
     const dt_bytes_t source = version->moved_from, top = self->options.path;
-    if (source.bytes == 0 || !s_goes_back (self, version->path) ||
-        dtkv_path_is_below (source.data, source.bytes, top.data, top.bytes)) {
+    if (source.bytes > 0 && dtkv_path_is_below (source.data, source.bytes, top.data, top.bytes)) {
+        document_map_set (&self->sources, source, json_true ()); // It is among the differences.
+        return 0;
+    }
+    if (source.bytes == 0 || self->options.removes_moved || !s_goes_back (self, version->path)) {
         return 0;
     }
     int rc = s_check_source (self, version);

@@ -36,9 +36,8 @@ struct document_revert {
     size_t steps;        // conditions and operations of the transaction
     bool is_kept;        // The changes come from kept versions.
     bool keeps_versions; // The path does, even if the changes come from the history.
-    bool may_be_move;    // Something comes back, which may have been moved away.
     dt_bytes_t top;      // All changes are at or below this path.
-    json_t *sources;     // The paths outside to which an undo moves keys back.
+    json_t *sources;     // The paths to which an undo moves keys back.
 
     // What stays as it is.
     document_skipped_t left;      // Locks and temporary nodes.
@@ -56,11 +55,12 @@ struct document_revert {
     // The prefixes to merge: true if the write changed their types, and null if they are only on the
     // way to a key, or the source of a move.
     json_t *directories;
-    json_t *children;   // For each of those, whether each child that is written exists afterwards.
-    json_t *missing;    // Those that the revert creates on the way to a key.
-    json_t *moved;      // For each source directory, the types that the move took out of it.
-    bool needs_no_type; // The path itself goes back to being a directory, or absent.
-    bool has_lost_type; // The path is a key whose earlier type is no longer kept.
+    json_t *children; // For each of those, whether each child that is written exists afterwards.
+    json_t *missing;  // Those that the revert creates on the way to a key.
+    json_t *moved;    // For each source directory, the types that the move took out of it.
+    document_skipped_t recreated; // Keys that come back where the types cannot be read.
+    bool needs_no_type;           // The path itself goes back to being a directory, or absent.
+    bool has_lost_type;           // The path is a key whose earlier type is no longer kept.
 };
 
 // Put a value, which is consumed, into a map with any bytes as names. *map may be NULL.

@@ -113,6 +113,18 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
     return is_known;
 }
 
+// Whether something comes back that is not known to have been moved to a place in the path.
+static bool s_may_be_move (const document_revert_t *self)
+{
+    bool may_be = false;
+    for (size_t i = 0; !may_be && i < self->count; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        may_be = change->present.kind == DT_STATE_ABSENT && !document_is_types (change->path) &&
+                 !document_map_get (self->sources, change->path);
+    }
+    return may_be;
+}
+
 bool document_revert_say_rest (const document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
@@ -126,10 +138,19 @@ bool document_revert_say_rest (const document_revert_t *self)
         caller->note (caller, "where %types was skipped, keys keep their present types; "
                               "check them, and set them with apply");
     }
-    const bool has_types = !self->has_lost_type && !self->untyped;
+    const bool may_be_text = self->recreated.count > 0;
+    if (may_be_text) {
+        service_note (
+            caller,
+            "the earlier %%types cannot be read, so keys that come back may have lost their "
+            "type; check them, and set them with apply%.*s%s",
+            (int) self->recreated.names.bytes, (const char *) self->recreated.names.data,
+            self->recreated.count > NAMES_MAX ? ", ..." : "");
+    }
+    const bool has_types = !self->has_lost_type && !self->untyped && !may_be_text;
     if (self->options.is_undo) {
         document_skipped_t outside = {0};
-        if (!s_find_outside (self, &outside) && self->may_be_move) {
+        if (!s_find_outside (self, &outside) && s_may_be_move (self)) {
             caller->note (caller, DOCUMENT_MOVE_NOTE);
         }
         (void) s_say (self, &outside, "what that write changed outside this path is not undone");

@@ -186,9 +186,9 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name)
     return 0;
 }
 
-static bool s_is_parent (const document_revert_t *revert, dt_bytes_t prefix)
+static bool s_is_in (dt_bytes_t path, dt_bytes_t prefix)
 {
-    const dt_bytes_t parent = document_prefix (revert->options.path);
+    const dt_bytes_t parent = document_prefix (path);
     return dtkv_bytes_compare (parent.data, parent.bytes, prefix.data, prefix.bytes) == 0;
 }
 
@@ -203,7 +203,7 @@ static int s_merge_listed (s_merge_t *self, const protocol_types_t *types)
 
 static int s_merge_names (s_merge_t *self)
 {
-    if (s_is_parent (self->revert, self->prefix)) {
+    if (s_is_in (self->revert->options.path, self->prefix)) {
         return s_merge_name (self, document_segment (self->revert->options.path));
     }
     const dt_bytes_t path = self->revert->options.path;
@@ -300,6 +300,21 @@ static bool s_is_out_of_reach (int code)
     return code == DT_COMPACTED || code == DT_DENIED;
 }
 
+// Note the keys that come back into a directory. The node dropped their types when they went. Returns
+// false if there are none.
+static bool s_note_recreated (document_revert_t *revert, dt_bytes_t prefix)
+{
+    const size_t count = revert->recreated.count;
+    for (size_t i = 0; i < revert->count; i++) {
+        const document_revert_change_t *change = &revert->changes[i];
+        if (change->earlier.kind == DT_STATE_KEY && change->present.kind != DT_STATE_KEY &&
+            !document_is_types (change->path) && s_is_in (change->path, prefix)) {
+            document_skipped_add (&revert->recreated, change->path);
+        }
+    }
+    return revert->recreated.count > count;
+}
+
 // `need` is the directory's value in the revert's `directories`.
 static int s_merge (document_revert_t *revert, dt_bytes_t prefix, const json_t *need)
 {
@@ -326,9 +341,10 @@ static int s_merge (document_revert_t *revert, dt_bytes_t prefix, const json_t *
     } else if (self.is_malformed && is_needed) {
         rc = service_refuse_at (revert->caller, SERVICE_BAD_TYPES, s_part (&self, 0),
                                 "is or was malformed; revert that key by itself");
-    } else if (code && self.is_trimmed && s_is_parent (revert, prefix) && !revert->needs_no_type) {
+    } else if (code && self.is_trimmed && s_is_in (revert->options.path, prefix) &&
+               !revert->needs_no_type) {
         revert->has_lost_type = true;
-    } else if (!is_read && is_missed) {
+    } else if (!is_read && is_missed && !(code && s_note_recreated (revert, prefix))) {
         service_note_at (revert->caller, s_part (&self, 0),
                          "cannot be read, so any types stay as they are now");
     }
