@@ -25,7 +25,7 @@
 struct backup_reader {
     backup_reader_options_t options;
     backup_dir_t dir;     // Not open for a snapshot file.
-    backup_spool_t spool; // Holds a snapshot file that has come from standard input.
+    backup_spool_t spool; // Holds a snapshot file that has come through a pipe.
     backup_manifest_t manifest;
     bool has_manifest;    // Otherwise `manifest` was made up, and has no checksums.
     backup_key_t key;     // Valid if the backup is encrypted and not locked.
@@ -62,7 +62,7 @@ static int s_fail (const backup_reader_t *self, int rc, const char *name, const 
     }
     const char *advice = rc == DT_ERR_CORRUPT ? backup_file_advice (s_file_path (self)) : NULL;
     dt_log_error (env, BACKUP_LOG_PART, "%s: %s%s%s",
-                  self->spool.fd < 0 ? self->options.file : "standard input",
+                  strcmp (self->options.file, "-") != 0 ? self->options.file : "standard input",
                   advice ? advice : dt_error_text (rc), advice ? "" : ": ", advice ? "" : why);
     return rc;
 }
@@ -293,10 +293,13 @@ static int s_read_manifest (backup_reader_t *self)
 static int s_open_snapshot (backup_reader_t *self)
 {
     const backup_reader_options_t *options = &self->options;
-    const int rc =
-        strcmp (options->file, "-") == 0
-            ? backup_spool_open (&self->spool, "-", "/tmp", options->env, options->is_interrupted)
-            : 0;
+    // A device is not copied, because it may have no end.
+    struct stat status;
+    const bool is_pipe = strcmp (options->file, "-") == 0 ||
+                         (stat (options->file, &status) == 0 && S_ISFIFO (status.st_mode));
+    const int rc = is_pipe ? backup_spool_open (&self->spool, options->file, "/tmp", options->env,
+                                                options->is_interrupted)
+                           : 0;
     return rc ? rc
               : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
 }

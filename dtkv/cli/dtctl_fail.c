@@ -93,6 +93,12 @@ static const char *s_advice (int code, int reason, const dt_result_t *result)
     if (result && result->operation == DT_OPERATION_VERSIONS_DIFF && code == DT_COMPACTED) {
         return "";
     }
+    // The library refuses what exceeds a frame, so a node has met the limit of its log.
+    if (code == DT_TOO_BIG && result && result->node_id != 0 &&
+        protocol_is (result->operation, PROTOCOL_KIND_WRITE)) {
+        return "one write must fit in one log segment; raise segment-size on the group's nodes, or "
+               "write less at once";
+    }
     if (reason && protocol_code (reason)->advice) {
         return protocol_code (reason)->advice;
     }

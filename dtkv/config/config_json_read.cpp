@@ -66,6 +66,22 @@ class s_input_t : public std::streambuf {
     }
 };
 
+// True, with the error set: the reader is outside a string, at a character that is not ASCII.
+bool s_has_foreign_character (config_reader_t *reader)
+{
+    if (static_cast<unsigned char> (*reader->at) < 0x80) {
+        return false;
+    }
+    config_span_t rest = {reader->at, strlen (reader->at)};
+    const uint32_t code = config_take_character (&rest);
+    const char *name = code == 0xA0                       ? " (a non-breaking space)"
+                       : code >= 0x2018 && code <= 0x201F ? " (a curly quote)"
+                                                          : "";
+    (void) CONFIG_SYNTAX (reader, "JSON does not allow the character U+%04X%s outside a string",
+                          code, name);
+    return true;
+}
+
 // The parser's callbacks, which return false to stop it.
 class s_json_t {
   public:
@@ -188,12 +204,20 @@ class s_json_t {
             return CONFIG_SYNTAX (reader, "expected %s, but the file ends",
                                   open ? "the rest of a map or list" : "a JSON value");
         }
+        if (s_has_foreign_character (reader)) {
+            return DT_ERR_INVALID;
+        }
         if (needs_comma && !has_comma) {
             return CONFIG_SYNTAX (reader, "expected ',' or '%c' after a value",
                                   open->type == CONFIG_MAP ? '}' : ']');
         }
         if (*reader->at == '"' && has_bad_unicode ()) {
             return DT_ERR_INVALID;
+        }
+        if (message.find ("- invalid literal") != std::string_view::npos) {
+            return CONFIG_SYNTAX (
+                reader, "%.*s is not valid in JSON; names and texts need double quotes",
+                config_shown (strcspn (reader->at, SPACE ",:[]{}")), reader->at);
         }
         // Leave out the position and the quotation, which describe the shortened input.
         message = message.substr (0, message.find ("; last read"));
@@ -228,5 +252,8 @@ int config_json_read (config_reader_t *reader)
         return DT_ERR_INVALID;
     }
     config_reader_skip (reader, SPACE);
+    if (s_has_foreign_character (reader)) {
+        return DT_ERR_INVALID;
+    }
     return *reader->at ? CONFIG_SYNTAX (reader, "expected the end of the file") : 0;
 }

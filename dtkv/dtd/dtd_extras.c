@@ -99,9 +99,11 @@ void dtd_extras_watch (dtd_extras_t *self)
         node_set_setting_alarm (self->node, i, is_raised ? setting : NULL);
         if (is_raised) {
             dt_log_error (self->env, "dtd",
-                          "alarm: the setting %s cannot be used, for the reason above. The node "
-                          "serves without it, and keeps trying",
-                          setting);
+                          "alarm: the setting %s %s, for the reason above. The node serves "
+                          "anyway, and keeps trying",
+                          setting,
+                          s_extras[i].tend == s_tend_backup ? "asks for backups, but they fail"
+                                                            : "cannot be used");
         } else {
             dt_log_info (self->env, "dtd", "the setting %s works now, so its alarm has ended",
                          setting);

@@ -88,6 +88,13 @@ def test_a_restore_stays_within_transaction_work_max(workspace: lib.Workspace) -
     check("only after you have fixed the cause" in ran.err, ran.err)
 
 
+def test_a_write_that_exceeds_a_log_segment_names_the_setting(workspace: lib.Workspace) -> None:
+    node = workspace.node(segment_size="1MiB")
+    file = workspace.file("big.env", b"a=%s\nb=%s\n" % (b"x" * 600_000, b"y" * 600_000))
+    said = node.ctl("apply", file, "--to", "app", code=8).err
+    check("raise segment-size" in said, said)
+
+
 def test_a_refused_revert_lists_no_changes(workspace: lib.Workspace) -> None:
     node = workspace.node()
     index = str(node.ctl("put", "-p", "app.first", "v", "-o", "json").record()["index"])

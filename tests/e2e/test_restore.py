@@ -221,6 +221,57 @@ def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Worksp
     check(holder.poll() is None, "the lock is still held")
 
 
+def test_what_is_in_the_way_stays_and_is_named(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    fill(node, "app.d", 3)
+    node.ctl("put", "app.k", "1")
+    node.ctl("mount", "app.d.far", "2")
+    node.ctl("put", "app.d.far.x", "1")
+    node.ctl("topic", "add", "app.d.jobs")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    restore = ("backup", "restore", folder, "app", "--yes", "-ojson", "--to")
+
+    node.ctl("put", "-p", "new.d", "precious")
+    node.ctl("put", "-p", "new.k.x", "precious")
+    before = listed(node, "new")
+    ran = node.ctl(*restore, "new", "--keep-new")
+    check_equal([listed(node, "new"), ran.record()["left_out"]], [before, 8])
+    check("new.d (6 keys, 1 topics), because a key that --keep-new" in ran.err, ran.err)
+    check("new.k (1 keys, 0 topics), because a directory that --keep-new" in ran.err, ran.err)
+
+    node.ctl("topic", "add", "topic.d")
+    ran = node.ctl(*restore, "topic", code=1)
+    check_equal([node.ctl("get", "topic.k").text, ran.record()["left_out"]], ["1", 7])
+    check("because a topic is there now" in ran.err, ran.err)
+
+    node.ctl("put", "-p", "short.k", "2", "--ttl", "1h")
+    check_equal(node.ctl(*restore, "short").record()["left_out"], 1)
+
+    # The path of a topic must be free before the first key is written.
+    node.ctl("put", "-p", "one.d.jobs", "x")
+    node.ctl("put", "-p", "two.d.jobs.x", "x", "--ttl", "1h")
+    for path, *flags in (("one", "--keep-new"), ("two",)):
+        before = listed(node, path)
+        said = node.ctl(*restore, path, *flags, code=4).err
+        check(f"nothing was done: {path}.d.jobs" in said and "topic rm" not in said, said)
+        check_equal(listed(node, path), before)
+    check_equal(node.ctl(*restore, "one").record()["topics"], 1)
+
+
+def test_a_snapshot_file_may_be_a_pipe(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    node.ctl("put", "k", "1")
+    backup = saved(node)
+    with open(backup, "rb") as file:
+        content = file.read()
+    node.ctl("snapshot", "status", "/dev/stdin", stdin=content)
+    node.ctl("snapshot", "status", "/dev/stdin", stdin=content[:-1], code=9)
+    node.ctl("snapshot", "restore", "/dev/stdin", "k", "--to", "copy", stdin=content)
+    check_equal(node.ctl("get", "copy").text, "1")
+    check("dtctl snapshot status" in node.ctl("backup", "verify", backup, code=1).err, "the advice")
+
+
 def test_a_large_one_goes_in_steps_and_says_so_when_it_ends_half_way(
     workspace: lib.Workspace,
 ) -> None:

@@ -72,7 +72,7 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
 
     # A restore that stops halfway leaves nothing that looks finished, and can be repeated.
     node.ctl("group", "set", "1", "value-bytes-max=1KiB")
-    node.ctl(*restore, "app", "--yes", code=8)
+    check("dtctl topic rm" in node.ctl(*restore, "app", "--yes", code=8).err, "a topic was begun")
     for path in TOPICS:
         check("being restored" in node.ctl("read", path, code=4).err, path)
     check("restore not finished" in node.ctl("topic", "list", "app.jobs").text, "the list")
@@ -116,6 +116,19 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     check_equal(job.lines, ["4 "], "the job that was held")
     node.ctl("backup", "save", folder + "2")
     check_equal(node.ctl("backup", "verify", folder + "2").err, "")
+
+
+def test_a_topic_that_is_being_moved_stops_a_restore_at_once(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("topic", "add", "app.jobs")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    node.ctl("put", "app.key", "new")
+    node.ctl("group", "set", "2", "read-only=yes")  # So the move waits.
+    node.ctl("move-subtree", "app", "--to", "2", "--wait", "1ms", code=7)
+    said = node.ctl("backup", "restore", folder, "app", "--yes", code=4).err
+    check("being moved" in said and "nothing was done" in said and "topic rm" not in said, said)
+    check_equal(node.ctl("get", "app.key").text, "new")
 
 
 def test_a_restore_that_cannot_fit_its_quota_changes_nothing(workspace: Workspace) -> None:

@@ -126,7 +126,7 @@ def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> N
     guarded.admin("put", "app.open", "2")
     _says(guarded.ask(alice, "revert", "app.open", index), "any types stay")
     guarded.ask(alice, "rm", "app.open")
-    _says(guarded.ask(alice, "revert", "app.open", index, code=1), "may have lost their type")
+    _says(guarded.ask(alice, "revert", "app.open", index), "may have lost their type")
     _says(guarded.admin("log", "app"), "hunter2")
     guarded.admin("forget", "--versions", "app.secret")
     guarded.cluster.nodes[guarded.leader()].kill()

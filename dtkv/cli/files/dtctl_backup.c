@@ -3,11 +3,13 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/dt_calendar.h"
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
@@ -214,6 +216,14 @@ static int s_save_to (dtctl_t *self, const char *directory)
 int dtctl_backup_open (dtctl_t *self, const char *name, bool is_file, const dt_env_t *env,
                        backup_reader_t **reader_p)
 {
+    struct stat status;
+    if (!is_file && stat (name, &status) == 0 && !S_ISDIR (status.st_mode)) {
+        dt_log_error (env, BACKUP_LOG_PART,
+                      "%s is not a directory. For a snapshot file, use dtctl snapshot status or "
+                      "dtctl snapshot restore",
+                      name);
+        return DTCTL_EXIT_ERROR;
+    }
     const backup_reader_options_t options = {
         .directory = is_file ? NULL : name,
         .file = is_file ? name : NULL,

@@ -176,6 +176,7 @@ static void s_report (dtctl_output_t *out, const restore_t *self)
     dtctl_output_number (out, "changed", self->set);
     dtctl_output_number (out, "removed", self->removed);
     dtctl_output_number (out, "same", self->same);
+    dtctl_output_number (out, "left_out", self->left_out);
     if (self->topics > 0) {
         const restore_old_messages_t old = restore_topics_old (self->items, self->count);
         dtctl_output_simple (out,
@@ -252,6 +253,23 @@ static int s_write_keys (s_command_t *self)
     return rc;
 }
 
+static void s_tell_unfinished (const restore_t *self)
+{
+    dtctl_complain ("%s: %sthe topics are not all restored; remove the cause and run the same "
+                    "command again",
+                    self->caller->action, self->done ? "the keys were restored, but " : "");
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->items[i].id) {
+            dtctl_complain ("%s: a topic that dtctl topic list shows with `restore not finished`, "
+                            "such as %.*s, cannot be used until then. To give one up, use dtctl "
+                            "topic rm",
+                            self->caller->action, (int) self->items[i].to.bytes,
+                            (const char *) self->items[i].to.data);
+            return;
+        }
+    }
+}
+
 // The topics are written by a second client, which has a session.
 static int s_write_topics (s_command_t *self)
 {
@@ -271,10 +289,7 @@ static int s_write_topics (s_command_t *self)
     ctl->session_ttl_ms = 0;
     ctl->group = group;
     if (rc != 0) {
-        dtctl_complain ("%s: the topics are not all restored. Those that were begun cannot be used "
-                        "until you remove the cause and run the same command again. To give one "
-                        "up, use dtctl topic rm",
-                        self->caller.base.action);
+        s_tell_unfinished (&self->restore);
     }
     return rc;
 }

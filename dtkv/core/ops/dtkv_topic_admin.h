@@ -15,6 +15,9 @@ int dtkv_topic_create (dtkv_context_t *self, const dtkv_request_t *request);
 // Put an empty topic in the place of one that is not open.
 void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path);
 
+// 0, or why no restore can begin at the request's path now (dtkv_topic_restore.c).
+int dtkv_topic_judge_restore (const dtkv_context_t *self, const dtkv_request_t *request);
+
 // Open the unfinished topic that has this path and restore id. Returns 0 or DTKV_NOT_FOUND
 // (dtkv_topic_restore.c).
 int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, uint64_t restore_id,

@@ -531,8 +531,9 @@ int dtkv_topic_fill (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_cursor_skip (&page.items, DTKV_INNER_DEPTH);
     page.count = msgpack_cursor_array (&page.items);
     if (request->fill.kind == PROTOCOL_FILL_NOTHING) {
-        return page.count > 0 ? dtkv_reply_nil (self, s_refuse (&page, "an item"))
-                              : s_tell_quotas (self, &request->path);
+        const int code =
+            page.count > 0 ? s_refuse (&page, "an item") : dtkv_topic_judge_restore (self, request);
+        return code ? dtkv_reply_nil (self, code) : s_tell_quotas (self, &request->path);
     }
     int code =
         dtkv_topic_open_unfinished (self, &request->path, request->fill.restore_id, &page.topic);

@@ -17,8 +17,7 @@ static void s_decode_begin (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->flags = PROTOCOL_FLAG_PARENTS;
 }
 
-static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *request,
-                          const dtkv_topic_t *old)
+int dtkv_topic_judge_restore (const dtkv_context_t *self, const dtkv_request_t *request)
 {
     // The target of a move may be at a level that does not know unfinished topics.
     const dtkv_departure_t *departure = &self->tree->migration.departure;
@@ -29,10 +28,6 @@ static int s_judge_begin (const dtkv_context_t *self, const dtkv_request_t *requ
                             "the path is being moved to another group; try again when the "
                             "move has ended");
     }
-    if (old && !dtkv_topic_is_unfinished (old) && old->id != request->topic.id) {
-        return dtkv_refuse (self->why, DTKV_CAS_MISMATCH,
-                            "the path has a topic, and not the one that was to be replaced");
-    }
     return 0;
 }
 
@@ -41,7 +36,11 @@ int dtkv_topic_begin (dtkv_context_t *self, const dtkv_request_t *request)
     dtkv_topics_t *topics = self->tree->topics;
     const dtkv_path_t *path = &request->path;
     const dtkv_topic_t *old = dtkv_topics_find (topics, path->data, path->bytes);
-    int code = s_judge_begin (self, request, old);
+    int code = dtkv_topic_judge_restore (self, request);
+    if (code == 0 && old && !dtkv_topic_is_unfinished (old) && old->id != request->topic.id) {
+        code = dtkv_refuse (self->why, DTKV_CAS_MISMATCH,
+                            "the path has a topic, and not the one that was to be replaced");
+    }
     code = code || old ? code : dtkv_topic_create (self, request);
     if (code) {
         return dtkv_reply_nil (self, code);

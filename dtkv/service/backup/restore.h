@@ -46,7 +46,7 @@ typedef struct {
     uint64_t old_id;             // Of the topic that is replaced, or 0.
     uint64_t old_first, old_end; // The offsets of that topic.
     bool is_same_topic;          // It is known to have the same message at an offset as the backup.
-    uint64_t id;                 // Of the restore, once it has begun.
+    uint64_t id;                 // Of the restore, from its beginning until it is finished.
 } restore_topic_t;
 
 // The front end sets the members up to `warn`, which are borrowed, and leaves the others zero.
@@ -82,7 +82,8 @@ typedef struct {
     uint64_t topics, replaced; // How many items are topics, and how many of those exist.
     uint64_t messages;         // The sum over the items.
 
-    bool is_incomplete; // A group, a topic or the source of a feed is left out, as a note has said.
+    uint64_t left_out;  // Saved keys and topics that something in the cluster is in the way of.
+    bool is_incomplete; // A group, subtree, topic or feed's source is left out, as a note has said.
     dt_buffer_t path;   // For restore_step_path.
 } restore_t;
 

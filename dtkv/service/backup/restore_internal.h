@@ -44,6 +44,16 @@ int restore_refuse (const restore_t *self, service_fault_t fault, dt_bytes_t pat
 int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_node_t *top);
 int restore_topics_add (restore_t *self, const restore_piece_t *piece);
 
+// The obstacle at or above a path in a group, among the parts so far; or NULL. Mount points do not count.
+restore_obstacle_t *restore_obstacles_find (restore_t *self, uint32_t group, dt_bytes_t path);
+
+// Tell the user what the obstacles leave out, and set `left_out` and `is_incomplete`.
+void restore_obstacles_tell (restore_t *self);
+
+// Refuse unless the path of a topic, or of the key that counts partitions, will be free after the last
+// part has been written, or has what the item replaces.
+int restore_obstacles_check_item (restore_t *self, const restore_topic_t *item, bool is_topic);
+
 // Correct the steps of a part so that every key ends with the right type.
 int restore_types_plan (restore_t *self, restore_part_t *part, const restore_piece_t *piece);
 

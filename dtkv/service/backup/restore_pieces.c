@@ -406,8 +406,14 @@ static int s_plan_piece (s_job_t *self, size_t number)
         piece = &self->pieces[number];
         piece->mounts = &live.found.mounts;
     }
-    rc = rc ? rc : s_plan_keys (self, piece);
-    rc = rc ? rc : s_plan_topics (self, piece);
+    restore_obstacle_t *obstacle =
+        restore_obstacles_find (self->restore, piece->group, restore_bytes (&piece->to));
+    if (obstacle && piece->top) {
+        restore_obstacle_count (obstacle, piece->top);
+    } else {
+        rc = rc ? rc : s_plan_keys (self, piece);
+        rc = rc ? rc : s_plan_topics (self, piece);
+    }
     rc = rc ? rc : s_check_cuts (self, piece, &live.found);
     piece->mounts = NULL;
     backup_group_deinit (&live.found);
@@ -499,14 +505,13 @@ static int s_plan_other_groups (s_job_t *self, uint32_t first)
 static void s_tell_left (const s_job_t *self)
 {
     const restore_t *restore = self->restore;
-    uint64_t temporary = 0, locks = 0, mounts = 0, topics = 0, blocked = 0;
+    uint64_t temporary = 0, locks = 0, mounts = 0, topics = 0;
     for (size_t i = 0; i < restore->parts_count; i++) {
         const restore_plan_t *plan = &restore->parts[i].plan;
         temporary += plan->temporary;
         locks += plan->locks;
         topics += restore->is_keys_only ? plan->topics : 0;
         mounts += self->is_file ? plan->mounts : 0;
-        blocked += plan->blocked - (self->is_file ? 0 : plan->blocked_by_mounts);
     }
     if (temporary + locks > 0) {
         service_note (self->caller,
@@ -525,13 +530,6 @@ static void s_tell_left (const s_job_t *self)
                       "left out: %" PRIu64
                       " topics, with their messages, consumers, timers and producers",
                       topics);
-    }
-    if (blocked > 0) {
-        service_note (
-            self->caller,
-            "left out: %" PRIu64
-            " keys whose paths are now occupied by topics, locks, temporary keys or mount points",
-            blocked);
     }
 }
 
@@ -552,6 +550,7 @@ int restore_plan (restore_t *self)
     rc = rc || !self->wants_all ? rc : s_plan_other_groups (&job, first);
     if (rc == 0) {
         s_tell_left (&job);
+        restore_obstacles_tell (self);
     }
     free (job.pieces);
     dtkv_store_destroy (&job.store);

@@ -130,6 +130,41 @@ static void s_remove (restore_plan_t *self, dt_bytes_t path, const dt_node_t *no
     }
 }
 
+static restore_obstacle_t *s_add_obstacle (restore_plan_t *self, restore_obstacle_t obstacle)
+{
+    self->obstacles = dt_realloc (self->obstacles, (self->obstacles_count + 1) * sizeof obstacle);
+    self->obstacles[self->obstacles_count] = obstacle;
+    return &self->obstacles[self->obstacles_count++];
+}
+
+void restore_obstacle_count (restore_obstacle_t *self, const dtkv_node_t *saved)
+{
+    restore_plan_t plan;
+    restore_plan_init (&plan, saved, false, false);
+    restore_plan_end (&plan);
+    self->keys += plan.count;
+    self->topics += plan.topics;
+    restore_plan_deinit (&plan);
+}
+
+// Leave out the node of the backup read last, because one with these flags stays at its path.
+static void s_block (restore_plan_t *self, dt_bytes_t path, uint32_t flags)
+{
+    const restore_obstacle_t obstacle = {.path_at = self->paths.bytes,
+                                         .path_bytes = path.bytes,
+                                         .what = flags & DT_NODE_MOUNT       ? "a mount point"
+                                                 : flags & DT_NODE_TOPIC     ? "a topic"
+                                                 : flags & DT_NODE_LOCK      ? "a lock"
+                                                 : flags & DT_NODE_TEMPORARY ? "a temporary key"
+                                                 : flags & DT_NODE_DIRECTORY
+                                                     ? "a directory that --keep-new keeps"
+                                                     : "a key that --keep-new keeps",
+                                         .is_mount = flags & DT_NODE_MOUNT};
+    dt_buffer_append (&self->paths, path.data, path.bytes);
+    restore_obstacle_count (s_add_obstacle (self, obstacle), self->wanted);
+    s_note (&self->out, path.data, path.bytes, &self->has_out);
+}
+
 // Forget directories that what is read now does not stand in.
 static void s_leave (restore_plan_t *self, dt_bytes_t path)
 {
@@ -156,7 +191,11 @@ static void s_stay (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node
         self->steps[at].kind = RESTORE_NOTHING;
         if (at + 1 < self->count && self->steps[at + 1].replaces) {
             self->steps[at + 1].kind = RESTORE_NOTHING;
-            self->blocked++;
+            (void) s_add_obstacle (
+                self,
+                (restore_obstacle_t){self->steps[at].path_at, self->steps[at].path_bytes,
+                                     "a directory with a topic, lock, temporary key or mount point",
+                                     .keys = 1});
         }
     }
 }
@@ -198,8 +237,8 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
     bool lasts =
         (node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_MOUNT | DT_NODE_TOPIC)) == 0 &&
         !s_is_own (self, path.data, path.bytes);
-    if (self->keeps) { // a directory would go with what is new in it
-        lasts = lasts && both && (!is_directory || dtkv_node_is_directory (self->wanted));
+    if (self->keeps) { // To replace a key by a directory, or the reverse, is to remove it.
+        lasts = lasts && both && is_directory == dtkv_node_is_directory (self->wanted);
     }
     s_leave (self, path);
     if (both && dtkv_node_is_mount (self->wanted)) {
@@ -207,10 +246,8 @@ void restore_plan_take (restore_plan_t *self, dt_bytes_t path, const dt_node_t *
                 node); // it lived in another group then, so the backup says nothing about it
     } else if (!lasts) {
         s_stay (self, path, node);
-        self->blocked += both;
-        self->blocked_by_mounts += both && (node->flags & DT_NODE_MOUNT);
         if (both) {
-            s_note (&self->out, path.data, path.bytes, &self->has_out);
+            s_block (self, path, node->flags);
         }
     } else if (both) {
         s_compare (self, path, node);
@@ -254,4 +291,5 @@ void restore_plan_deinit (restore_plan_t *self)
     }
     free (self->steps);
     free (self->above);
+    free (self->obstacles);
 }

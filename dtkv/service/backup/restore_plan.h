@@ -37,6 +37,17 @@ typedef struct {
     uint8_t *owned;   // That value of a `%types` key, until an edit replaces it.
 } restore_step_t;
 
+// Something stays at a path, so what the backup has at and below that path is left out.
+typedef struct {
+    size_t path_at, path_bytes; // As in a step.
+    const char *what;           // Static text that names what stays.
+    bool is_mount;
+    uint64_t keys, topics; // Those that are left out. Directories count as keys.
+} restore_obstacle_t;
+
+// Count a node of the backup, and what is below it, as left out.
+void restore_obstacle_count (restore_obstacle_t *self, const dtkv_node_t *saved);
+
 typedef struct {
     const dtkv_node_t *top; // borrowed: of the backup
     bool whole;             // it is the whole tree: rules and quotas are left alone
@@ -55,8 +66,8 @@ typedef struct {
     size_t above_count, above_capacity;
     uint64_t temporary, locks, mounts; // left out of the backup
     uint64_t topics;                   // likewise
-    uint64_t blocked;                  // of the backup, whose places are taken by such things
-    uint64_t blocked_by_mounts;        // those of them whose places are taken by mount points
+    restore_obstacle_t *obstacles;     // Owned.
+    size_t obstacles_count;            //
     uint64_t same;                     // as they were
 } restore_plan_t;
 

@@ -200,9 +200,11 @@ static int s_plan (restore_t *self, const restore_piece_t *piece, const dtkv_nod
     restore_join (&item.to, restore_bytes (&piece->to), name);
     const dt_bytes_t to = restore_bytes (&item.to);
     int rc = self->check (self->caller, &to, dt_bytes (NULL, 0));
-    if (rc == 0) {
-        rc = dtkv_node_is_directory (node) ? s_plan_topic (self, &item, piece)
-                                           : s_plan_partitions (self, &item, node);
+    if (rc == 0 && !restore_obstacles_find (self, item.group, to)) {
+        rc = restore_obstacles_check_item (self, &item, dtkv_node_is_directory (node));
+        rc = rc                              ? rc
+             : dtkv_node_is_directory (node) ? s_plan_topic (self, &item, piece)
+                                             : s_plan_partitions (self, &item, node);
     }
     restore_topic_deinit (&item);
     return rc;

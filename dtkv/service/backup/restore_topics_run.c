@@ -98,6 +98,10 @@ static int s_check_group (s_run_t *self)
     if (rc == 0 && !restore_quotas_add (self->quotas, &load, self->result->body)) {
         return service_refuse_reply (self->caller);
     }
+    if (code == DT_DENIED) {
+        self->caller->note (self->caller,
+                            "to restore the keys without the topics, give --keys-only");
+    }
     if (code != DT_UNKNOWN_OPERATION) {
         return rc;
     }
@@ -257,7 +261,7 @@ static int s_fill_all (s_run_t *self)
 
 static int s_send_finish (s_run_t *self)
 {
-    const restore_topic_t *item = self->item;
+    restore_topic_t *item = self->item;
     if (item->source.bytes > 0) {
         msgpack_write_bin (&self->body, item->source.data, (uint32_t) item->source.bytes);
     } else {
@@ -268,7 +272,9 @@ static int s_send_finish (s_run_t *self)
     for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         msgpack_write_uint (&self->body, item->settings[i]);
     }
-    return s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, 3, item->group));
+    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, 3, item->group));
+    item->id = rc ? item->id : 0;
+    return rc;
 }
 
 // Whether the reply to topic_finish may be about the source.

@@ -250,5 +250,5 @@ int restore_types_plan (restore_t *self, restore_part_t *part, const restore_pie
 {
     s_plan_subtree (self, part);
     const bool is_plain_key = piece->top && piece->top->flags == 0;
-    return is_plain_key && part->plan.blocked == 0 ? s_plan_key (self, part, piece) : 0;
+    return is_plain_key && part->plan.obstacles_count == 0 ? s_plan_key (self, part, piece) : 0;
 }

@@ -121,6 +121,11 @@ static int s_fail_request (const s_visit_t *self)
     backup_why_t cause;
     if (result->code == DT_NO_MEMORY) {
         (void) backup_why (&cause, 0, "neither its disk nor its memory has space for a snapshot");
+    } else if (self->link->client && result->code == DT_UNKNOWN_GROUP &&
+               result->leader_address.bytes > 0) { // The client was sent on to another node.
+        (void) backup_why (&cause, 0,
+                           "no node that hosts the group has served the request, so the group may "
+                           "have no quorum");
     } else if (!self->link->client && result->message.bytes > 0) {
         (void) backup_why (&cause, 0, "%.*s", (int) result->message.bytes,
                            (const char *) result->message.data);

@@ -89,8 +89,8 @@ static bool s_tell_settings (service_caller_t *caller, uint32_t id, const admin_
 {
     if (state->setting_alarms[0]) {
         service_warn (caller,
-                      "alarm: node %u serves, but cannot use these settings: %s. Its log says "
-                      "why, and it recovers by itself once the cause is gone",
+                      "alarm: node %u serves, but fails to do what these settings ask for: %s. "
+                      "Its log says why, and it recovers by itself once the cause is gone",
                       id, state->setting_alarms);
     }
     return state->setting_alarms[0];

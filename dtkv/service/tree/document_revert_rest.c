@@ -138,8 +138,7 @@ bool document_revert_say_rest (const document_revert_t *self)
         caller->note (caller, "where %types was skipped, keys keep their present types; "
                               "check them, and set them with apply");
     }
-    const bool may_be_text = self->recreated.count > 0;
-    if (may_be_text) {
+    if (self->recreated.count > 0) { // Only a warning, because most keys are text.
         service_note (
             caller,
             "the earlier %%types cannot be read, so keys that come back may have lost their "
@@ -147,7 +146,7 @@ bool document_revert_say_rest (const document_revert_t *self)
             (int) self->recreated.names.bytes, (const char *) self->recreated.names.data,
             self->recreated.count > NAMES_MAX ? ", ..." : "");
     }
-    const bool has_types = !self->has_lost_type && !self->untyped && !may_be_text;
+    const bool has_types = !self->has_lost_type && !self->untyped;
     if (self->options.is_undo) {
         document_skipped_t outside = {0};
         if (!s_find_outside (self, &outside) && s_may_be_move (self)) {
