@@ -246,9 +246,16 @@ START_TEST (fields_that_exclude_each_other_are_refused)
     s_refuse (s_json ("{'then': [{'verb': 'renew', 'path': 'a', 'ttl': 5}]}"), "must be a string", 0,
               0);
     s_refuse (s_json ("{'then': [{'do': 'get', 'path': 'a'}, {'verb': 'get', 'path': 'a'}]}"),
-              "then, item 2: expected an object whose field", 0, 0);
+              "then, item 2: the two spellings are mixed", 0, 0);
     s_refuse (s_json ("{'if': [{'path': 'a', 'exists': true}], 'then': [{'verb': 'get'}]}"),
-              "if, item 1: an item must be an object with a `verb`", 0, 0);
+              "if, item 1: the two spellings are mixed", 0, 0);
+    s_refuse (s_json ("{'if': [{'verb': 'exists', 'path': 'a'}], 'then': [{'do': 'get'}]}"),
+              "if, item 1: the two spellings are mixed", 0, 0);
+    s_refuse (s_json ("{'then': [{'verb': 'get', 'path': 'a'}, {'do': 'get', 'path': 'a'}]}"),
+              "then, item 2: the two spellings are mixed", 0, 0);
+    s_refuse (s_json ("{'then': [{'verb': 'ack', 'queue': 'q'}]}"),
+              "no field `queue`; it takes: verb, path, consumer, number, token, count", 0, 0);
+    s_refuse (s_json ("{'then': [{'verb': 'get', 'path': {'text': 'a', 'txt': 'a'}}]}"), "agree", 0, 0);
 }
 END_TEST
 
@@ -262,6 +269,7 @@ START_TEST (only_dtctl_overlooks_text_beside_base64)
     reader.native = TXN_SPELLING_VERB;
     ck_assert (txn_json_read (&reader, root));
     ck_assert_mem_eq (txn_bytes (reader.txn, &reader.txn->items[0], TXN_PATH).data, "a", 1);
+    ck_assert_str_eq (reader.txn->items[0].overlooked, "path");
     json_decref (root);
 }
 END_TEST

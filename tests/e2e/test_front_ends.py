@@ -100,6 +100,16 @@ CASES = {
                  verb("timer-set", "$.t", name="n", delay="1h", value="v")]}),
     "verb: a key selects the partition": transaction(
         "topic add $.p --partitions 3", {"then": [verb("publish", "$.p", key="k", value="v")]}),
+    "verb: a value as HTTP returns it": transaction("", {"then": [verb("put", "$.a", value={"text": "x"})]}),
+    "do: keys select the partition": transaction(
+        "topic add $.p --partitions 3", {"then": [do("publish", "$/p", messages=[MESSAGES[0]] * 2)]}),
+    "do: keys of several partitions": transaction("topic add $.p --partitions 3", {
+        "then": [do("publish", "$/p", messages=[{"key": key, "value": ""} for key in "kab"])]}, CONFLICT),
+    "do: a message without a key": transaction(
+        "topic add $.p --partitions 1", {"then": [do("publish", "$/p", messages=MESSAGES)]}, CONFLICT),
+    "do: an empty else": transaction("", {"then": [do("put", "$/a", value="")], "else": []}),
+    "do: no then": transaction(KEYS, {"if": [{"path": "$/a", "exists": False}], "else": [do("delete", "$/a")]}, ELSE),
+    "do: only a condition": transaction(KEYS, {"if": [{"path": "$/a", "exists": False}]}, (10, (412,))),
     "do: keys": transaction(KEYS, {
         "if": [{"path": "$/a", "value": "1"}, {"path": "$/z", "exists": False}],
         "then": [do("put", "$/n/%62", value=BINARY), do("increment", "$/m/n", by=-3),

@@ -111,6 +111,11 @@ static int s_check (dtctl_t *self, const txn_t *txn)
         const txn_statement_t *item = &txn->items[i];
         char where[64];
         s_name (item, where, sizeof where);
+        if (item->overlooked) {
+            dtctl_complain ("warning: %s: `%s` has fields that are unknown or do not agree; only its "
+                            "base64, or else its hex, is used",
+                            where, item->overlooked);
+        }
         int rc = dtctl_check_key (self, where, txn_bytes (txn, item, TXN_PATH), item->verb < TXN_PUT);
         if (rc == 0 && txn_has (item, TXN_NAME)) {
             rc = dtctl_check_name (self, where, txn_bytes (txn, item, TXN_NAME));
@@ -330,8 +335,11 @@ static int s_send (dtctl_t *self, txn_t *txn)
     if (failed) {
         char action[64];
         s_name (failed, action, sizeof action);
-        rc = dtctl_fail_topic (self, action, txn_bytes (txn, failed, TXN_PATH),
-                               txn_takes (failed, TXN_KEY), code, result);
+        // Neither a list of messages nor the `do` spelling goes with -k.
+        const bool takes_key =
+            txn_takes (failed, TXN_KEY) && !txn_has (failed, TXN_MESSAGES) && !txn->has_slashes;
+        rc = dtctl_fail_topic (self, action, txn_bytes (txn, failed, TXN_PATH), takes_key, code,
+                               result);
     } else if (!done) {
         rc = dtctl_fail ("txn", dt_bytes (NULL, 0), code, result);
     } else if (!readable) {
@@ -400,8 +408,9 @@ const dtctl_command_t dtctl_command_txn = {
     "  version KEY N        index KEY N            create-index KEY N\n"
     "  owner KEY SESSION    child-version KEY N    lock KEY TOKEN\n"
     "  topic-end TOPIC OFFSET                      position TOPIC CONSUMER OFFSET\n"
-    "To compare, write =, !=, < or > before VALUE, N or SESSION. In a comparison with N, a missing\n"
-    "key counts as 0. Write --children before KEY to test all children of a directory.\n"
+    "To compare, write =, !=, < or > before VALUE, N or SESSION. Values are compared as bytes, so\n"
+    "9 < 10 is false. A missing key's N is 0 only with such a sign: `version KEY = 0` is true, but\n"
+    "`version KEY 0` is false. Write --children before KEY to test all children of a directory.\n"
     "\n"
     "Operations:\n"
     "  get KEY              put [-p] [--previous] [--attach=ID|--ttl DURATION|--keep-ttl] KEY VALUE\n"
@@ -413,14 +422,16 @@ const dtctl_command_t dtctl_command_txn = {
     "  timer-move DUE [-k MESSAGE-KEY] TOPIC NAME  timer-cancel [-k MESSAGE-KEY] TOPIC NAME\n"
     "In a partitioned topic, -k selects the partition, which must be in the group of the other paths.\n"
     "DUE is --delay DURATION or --at TIME. A missing timer fails timer-move, but not timer-cancel.\n"
-    "In place of -k and VALUE, --messages JSON gives several messages, as in the HTTP API.\n"
+    "In place of -k and VALUE, --messages JSON gives several messages, as in the HTTP API. Their\n"
+    "keys select the partition if all of them belong to the same one.\n"
     "\n"
     "`ls` returns one page: at most 10,000 keys, or 1 MiB with their values. If there are more,\n"
     "dtctl says so on standard error, and the JSON field `truncated` is true.\n"
     "\n"
     "The transaction may also be JSON: {\"if\": [...], \"then\": [...], \"else\": [...]}. An item looks\n"
-    "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Its other fields are number,\n"
-    "to, consumer, name, relation, key, parents, recursive, and the long flags, such as keep_ttl.\n"
+    "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. `path` is KEY, FROM or TOPIC;\n"
+    "`consumer` is CONSUMER or QUEUE; `number` is N, OFFSET, SESSION or TOKEN. The other fields are to,\n"
+    "name, relation, key (-k), parents (-p), recursive (-r), and the long flags, such as keep_ttl.\n"
     "The HTTP API's spelling works too: {\"do\": \"put\", \"path\": \"app/a\", \"value\": \"1\"}.\n"
     "\n"
     "The exit code is 0 if the conditions held, and 10 if they did not and the `else` section ran.\n"

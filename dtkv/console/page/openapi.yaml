@@ -1227,11 +1227,10 @@ components:
         items: {type: array, items: {$ref: '#/components/schemas/Item'}}
     Transaction:
       type: object
-      required: [then]
       properties:
         if: {type: array, items: {$ref: '#/components/schemas/Condition'}}
-        then: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Operation'}}
-        else: {type: array, minItems: 1, items: {$ref: '#/components/schemas/Operation'}}
+        then: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+        else: {type: array, items: {$ref: '#/components/schemas/Operation'}}
     Condition:
       type: object
       description: A path, as in a URL, and one other field.

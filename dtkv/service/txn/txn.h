@@ -93,7 +93,8 @@ typedef struct {
     uint64_t line;  // From 1. In JSON, its place in its list.
     uint64_t values[TXN_PARENTS]; // A number, or where the bytes begin in txn_t.words.
     size_t bytes[TXN_NUMBER];
-    topic_batch_t batch; // Owned: TXN_MESSAGES.
+    topic_batch_t batch;    // Owned: TXN_MESSAGES.
+    const char *overlooked; // A JSON field with more than its bytes, which dtctl must warn of.
 } txn_statement_t;
 
 // Start with all zero.
@@ -170,8 +171,8 @@ dt_bytes_t txn_sent_path (const txn_t *self, const txn_statement_t *item);
 dt_txn_t *txn_build (const txn_t *self);
 
 // Call this with the transaction's result, which may be NULL. After a refusal, it directs each statement
-// with a message key and a partitioned topic to the key's partition. True if there was one: build
-// and send the transaction again. Ordinary topics thus cost no extra request.
+// with a partitioned topic to the partition of its message keys, if they all have the same. True if
+// there was one: build and send the transaction again. Ordinary topics thus cost no extra request.
 bool txn_route (txn_t *self, dt_client_t *client, uint32_t group, const dt_result_t *result);
 
 // Build, send and route. Returns a code, and the caller frees *result_p.

@@ -1,15 +1,32 @@
 #include "dtkv/service/txn/txn_json.h"
 
-// The first operation decides, or the first condition if there is no operation.
+// The first operation decides. If it does not tell, the first condition does.
 static txn_spelling_t s_spelling (const json_t *root, txn_spelling_t native)
 {
-    static const char *const lists[] = {"then", "else", "if"};
-    const json_t *first = NULL;
-    for (size_t i = 0; !first && i < TXN_SECTIONS; i++) {
-        first = json_array_get (json_object_get (root, lists[i]), 0);
-    }
+    const json_t *condition = json_array_get (json_object_get (root, "if"), 0);
+    const json_t *first = json_array_get (json_object_get (root, "then"), 0);
+    first = first ? first : json_array_get (json_object_get (root, "else"), 0);
     const bool has_do = json_object_get (first, "do"), has_verb = json_object_get (first, "verb");
-    return has_do == has_verb ? native : has_do ? TXN_SPELLING_DO : TXN_SPELLING_VERB;
+    if (has_do != has_verb) {
+        return has_do ? TXN_SPELLING_DO : TXN_SPELLING_VERB;
+    }
+    return json_object_get (condition, "verb")   ? TXN_SPELLING_VERB
+           : json_object_get (condition, "path") ? TXN_SPELLING_DO
+                                                 : native;
+}
+
+static bool s_read_item (txn_reader_t *self, bool is_do, json_t *object, txn_statement_t *item)
+{
+    const bool has_verb = json_object_get (object, "verb");
+    const bool looks_like_do =
+        json_object_get (object, "do") ||
+        (self->section == TXN_IF && !has_verb && json_object_get (object, "path"));
+    if (is_do ? has_verb : looks_like_do) {
+        return service_json_fail (&self->problem,
+                                  "the two spellings are mixed; give every condition and operation "
+                                  "a `verb`, or use only `do` and no `verb`");
+    }
+    return (is_do ? txn_json_do_item : txn_json_verb_item) (self, object, item);
 }
 
 bool txn_json_read (txn_reader_t *self, json_t *root)
@@ -25,7 +42,7 @@ bool txn_json_read (txn_reader_t *self, json_t *root)
         for (self->place = 1; self->place <= json_array_size (list); self->place++) {
             txn_statement_t item = {.section = self->section, .line = self->place};
             json_t *object = json_array_get (list, self->place - 1);
-            if (!(is_do ? txn_json_do_item : txn_json_verb_item) (self, object, &item)) {
+            if (!s_read_item (self, is_do, object, &item)) {
                 topic_batch_deinit (&item.batch);
                 return false;
             }

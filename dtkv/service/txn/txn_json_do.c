@@ -167,17 +167,17 @@ bool txn_json_do_item (txn_reader_t *self, json_t *object, txn_statement_t *item
 bool txn_json_do_outline (txn_reader_t *self, json_t *root)
 {
     static const char *const names[] = {"if", "then", "else", NULL};
-    const json_t *conditions = json_object_get (root, "if");
     if (!service_json_allow (root, names, NULL, 0, &self->problem)) {
         return false;
     }
-    if ((conditions && !json_is_array (conditions)) ||
-        json_array_size (json_object_get (root, "then")) == 0) {
-        return service_json_fail (&self->problem, "\"then\" must be an array of at least one "
-                                                  "operation, and \"if\" an array of conditions");
+    size_t count = 0;
+    for (txn_section_t section = TXN_IF; section < TXN_SECTIONS; section++) {
+        const json_t *list = json_object_get (root, names[section]);
+        if (list && !json_is_array (list)) {
+            self->section = section;
+            return service_json_fail (&self->problem, "\"%s\" must be an array", names[section]);
+        }
+        count += json_array_size (list);
     }
-    self->section = TXN_ELSE;
-    return !self->txn->has_else || json_array_size (json_object_get (root, "else")) > 0 ||
-           service_json_fail (&self->problem,
-                              "\"else\" must be an array of at least one operation");
+    return count > 0 || service_json_fail (&self->problem, "the transaction is empty");
 }

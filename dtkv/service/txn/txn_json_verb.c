@@ -36,18 +36,20 @@ static const struct {
     [TXN_ABSENT_OK] = {"absent_ok", NULL},
 };
 
-// A string, or an object with base64 or hex.
+// A string, or an object with base64, hex or text.
 static bool s_bytes (txn_reader_t *self, json_t *value, txn_statement_t *item, txn_field_t field)
 {
     dt_buffer_t *words = &self->txn->words;
     const char *name = s_fields[field].name;
     const bool is_base64 = json_is_string (json_object_get (value, "base64"));
-    const char *encoding = json_is_string (value) ? "text" : is_base64 ? "base64" : "hex";
+    const bool is_text = !is_base64 && !json_object_get (value, "hex");
+    const char *encoding = is_text ? "text" : is_base64 ? "base64" : "hex";
     const json_t *string = json_is_string (value) ? value : json_object_get (value, encoding);
     const size_t at = words->bytes;
     if (!json_is_string (string)) {
-        return service_json_fail (&self->problem,
-                                  "`%s` must be a string, {\"base64\":...} or {\"hex\":...}", name);
+        return service_json_fail (
+            &self->problem,
+            "`%s` must be a string, {\"base64\":...}, {\"hex\":...} or {\"text\":...}", name);
     }
     if (!service_json_decode (words, encoding, string)) {
         return service_json_fail (&self->problem, "the field `%s` is not valid %s", name,
@@ -55,10 +57,13 @@ static bool s_bytes (txn_reader_t *self, json_t *value, txn_statement_t *item, t
     }
     txn_set (item, field, at);
     item->bytes[field] = words->bytes - at;
-    // dtctl was released without a look at the object's other fields. Elsewhere they must agree.
-    const bool agrees = self->native == TXN_SPELLING_VERB || json_object_size (value) < 2 ||
-                        service_json_bytes (words, value);
+    const bool agrees = json_object_size (value) < 2 || service_json_bytes (words, value);
     words->bytes = at + item->bytes[field];
+    // dtctl was released without a look at the fields beside base64 or hex.
+    if (!agrees && !is_text && self->native == TXN_SPELLING_VERB) {
+        item->overlooked = name;
+        return true;
+    }
     return agrees || service_json_fail (&self->problem,
                                         "`%s` may only have base64, hex and text that agree", name);
 }
@@ -99,6 +104,21 @@ static bool s_field (txn_reader_t *self, json_t *value, txn_statement_t *item, t
            service_json_fail (&self->problem, "`%s` must be true or false", name);
 }
 
+static bool s_refuse_field (txn_reader_t *self, const txn_statement_t *item, const char *name)
+{
+    dt_buffer_t valid = {0};
+    for (txn_field_t field = TXN_PATH; field < TXN_FIELDS; field++) {
+        if (txn_takes (item, field)) {
+            dt_buffer_printf (&valid, ", %s", s_fields[field].name);
+        }
+    }
+    (void) service_json_fail (&self->problem, "%s has no field `%.40s`; it takes: verb%.*s",
+                              txn_verbs[item->verb].name, name, (int) valid.bytes,
+                              (char *) valid.data);
+    dt_buffer_deinit (&valid);
+    return false;
+}
+
 // Whatever an item's verb does not take must not be there: it would be lost silently.
 static bool s_read_fields (txn_reader_t *self, json_t *object, txn_statement_t *item)
 {
@@ -110,8 +130,7 @@ static bool s_read_fields (txn_reader_t *self, json_t *object, txn_statement_t *
             field++;
         }
         if (field == TXN_FIELDS && strcmp (name, "verb") != 0) {
-            return service_json_fail (&self->problem, "%s has no field `%.40s`",
-                                      txn_verbs[item->verb].name, name);
+            return s_refuse_field (self, item, name);
         }
         if (field < TXN_FIELDS && !s_field (self, json_object_iter_value (at), item, field)) {
             return false;

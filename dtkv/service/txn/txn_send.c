@@ -144,6 +144,26 @@ dt_txn_t *txn_build (const txn_t *self)
     return txn;
 }
 
+static dt_bytes_t s_first_key (const txn_t *self, const txn_statement_t *item)
+{
+    return item->batch.count ? item->batch.messages[0].key : txn_bytes (self, item, TXN_KEY);
+}
+
+// The path of the one partition to which all of a statement's message keys belong. Else its data is NULL.
+static dt_bytes_t s_partition (const txn_t *self, const txn_statement_t *item,
+                               const dt_partitioned_t *topic)
+{
+    const uint32_t count = dt_partitioned_count (topic);
+    const uint32_t first = dt_partition_of (s_first_key (self, item), count);
+    for (size_t i = 1; i < item->batch.count; i++) {
+        const dt_bytes_t key = item->batch.messages[i].key;
+        if (!key.data || dt_partition_of (key, count) != first) {
+            return dt_bytes (NULL, 0);
+        }
+    }
+    return dt_partitioned_path (topic, first);
+}
+
 bool txn_route (txn_t *self, dt_client_t *client, uint32_t group, const dt_result_t *result)
 {
     // A partition can have another group and other permissions than its directory.
@@ -158,7 +178,7 @@ bool txn_route (txn_t *self, dt_client_t *client, uint32_t group, const dt_resul
     bool has_changed = false;
     for (size_t i = 0; i < self->count && !service_may_pass (self->lookup_code); i++) {
         txn_statement_t *item = &self->items[i];
-        if (!txn_has (item, TXN_KEY)) {
+        if (!s_first_key (self, item).data) {
             continue;
         }
         const dt_bytes_t path = txn_bytes (self, item, TXN_PATH);
@@ -170,9 +190,9 @@ bool txn_route (txn_t *self, dt_client_t *client, uint32_t group, const dt_resul
             self->lookup = item;
             self->lookup_code = dt_partitioned_open (client, path, &options, &topic, NULL);
         }
-        if (topic) {
-            txn_set_bytes (self, item, TXN_PATH,
-                           dt_partitioned_path_for (topic, txn_bytes (self, item, TXN_KEY)));
+        const dt_bytes_t partition = topic ? s_partition (self, item, topic) : dt_bytes (NULL, 0);
+        if (partition.data) {
+            txn_set_bytes (self, item, TXN_PATH, partition);
             has_changed = true;
         }
     }
