@@ -87,20 +87,14 @@ static bool s_is_revoked (const console_call_t *call)
 // Set call->client, or answer why the caller has none.
 static bool s_authenticate (console_call_t *call)
 {
-    char error[CONSOLE_ERROR_BYTES] = "";
-    const char *authorization = http_request_header (call->request, "Authorization");
-    int code = console_clients_take (call->clients, authorization, NULL, &call->client, error);
-    if (code == DT_SUCCESS && s_is_revoked (call)) {
+    if (!console_call_take_client (call, NULL, &call->client)) {
+        return false;
+    }
+    if (s_is_revoked (call)) {
         console_clients_give_back (call->clients, call->client);
-        snprintf (error, sizeof error, CONSOLE_REVOKED_TEXT);
-        code = DT_DENIED;
+        return console_refuse (call, 401, DT_REASON_KEY_REFUSED, CONSOLE_REVOKED_TEXT);
     }
-    if (code == DT_DENIED || code == DT_INVALID) {
-        console_refuse (call, 401, DT_DENIED, "%s", error);
-    } else if (code != DT_SUCCESS) {
-        console_refuse (call, 503, code, "%s", error);
-    }
-    return code == DT_SUCCESS;
+    return true;
 }
 
 // A request holds several copies of its values while it runs, so all connections at once would take
@@ -118,7 +112,7 @@ static void s_run_in_turn (console_call_t *call, const console_route_t *route)
         console_call_leave_turn (call);
     }
     if (call->answer->status == 403 && s_is_revoked (call)) { // It was revoked in the meantime.
-        console_refuse (call, 401, DT_DENIED, CONSOLE_REVOKED_TEXT);
+        console_refuse (call, 401, DT_REASON_KEY_REFUSED, CONSOLE_REVOKED_TEXT);
     }
     console_clients_give_back (call->clients, call->client);
 }

@@ -930,6 +930,10 @@ def test_rights_are_those_of_who_asks(workspace: lib.Workspace) -> None:
     watch = Events(http_, "/v1/watch/", Authorization=alice)
     ended = watch.until("ended")
     check_equal((ended["error"], ended["detail"]), ("DENIED", "needs watch on it or above"))
+    usage = http_.get("/v1/usage", Authorization=alice).json()
+    check_equal([ended["reason"], usage["reason"]], ["NO_PERMISSION"] * 2)
+    overview = http_.get("/v1/cluster/overview", Authorization=bearer(guarded.add("bob")))
+    check_equal((overview.status, overview.json()["reason"]), (403, "NO_PERMISSION"))
     check_equal(
         http_.ask("GET", "/v1/slow", None, {"Authorization": alice}).json()["detail"],
         "needs operate",

@@ -32,7 +32,7 @@ try {
     await store.close();
   }
 } catch (error) {
-  console.log(error.message);
+  console.log(error.code, error.reason, error.message);
 }
 """
 
@@ -53,6 +53,12 @@ def limit(guarded: Guarded, pool: str, value: str) -> None:
         return limits == [int(value)] * len(guarded.cluster.nodes)
 
     until(is_in_force, "every node has the limit")
+
+
+def unknown_key(guarded: Guarded) -> str:
+    path = os.path.join(guarded.workspace.path, "stranger.key")
+    guarded.run("key", "new", path, "--cluster", guarded.cluster_key)
+    return path
 
 
 def error_of(action: Callable[[], Any]) -> str:
@@ -146,6 +152,7 @@ def test_a_refused_connection_names_the_limit(workspace: lib.Workspace) -> None:
     check("its limit `connections`" in text, text)
     answer = Http(guarded.cluster.nodes[1]).get("/v1/keys/a", Authorization=bearer(key))
     check(answer.status == 503 and b"its limit `connections`" in answer.body, answer)
+    check_equal((answer.json()["error"], answer.json()["reason"]), ("TIMEOUT", "CONNECTION_LIMIT"))
 
     # A client that stays is refused whatever it asks, and loses the connection.
     surplus = connect(guarded, key, timeout=2)
@@ -161,6 +168,19 @@ def test_a_refused_connection_names_the_limit(workspace: lib.Workspace) -> None:
             return False
 
     until(is_served, "its next connection is served")
+
+
+def test_an_unknown_key_has_its_reason(workspace: lib.Workspace) -> None:
+    guarded, _ = start(workspace, "connections", "9")
+    key, endpoints = unknown_key(guarded), guarded.cluster.endpoints
+    answer = Http(guarded.cluster.nodes[1]).get("/v1/keys/a", Authorization=bearer(key))
+    check_equal((answer.status, answer.json()["reason"]), (401, "KEY_REFUSED"))
+    reason = 0
+    try:
+        dongting.connect(endpoints, key=key)
+    except dongting.Denied as error:
+        reason = error.reason
+    check_equal(reason, dongting.reasons.KEY_REFUSED)
 
 
 def test_dtctl_cluster_does_not_blame_nodes_for_the_limit(workspace: lib.Workspace) -> None:
@@ -180,7 +200,7 @@ def test_javascript_names_limits_and_frees_watches(workspace: lib.Workspace) -> 
     guarded, key = start(workspace, "watch-bytes", "100000")
     index = os.path.join(lib.ROOT, "dtkv/client/js/src/index.js")
 
-    def watch(count: int) -> str:
+    def watch(count: int, key: str = key) -> str:
         arguments = [index, guarded.cluster.endpoints, key, str(count)]
         return str(lib.run(["node", "--input-type=module", "-e", JS, *arguments]).text)
 
@@ -196,6 +216,8 @@ def test_javascript_names_limits_and_frees_watches(workspace: lib.Workspace) -> 
     until(lambda: row(guarded, "alice", "connections")["used"] == 1, "it is counted")
     text = watch(1)
     check("`connections`" in text, text)
+    text = watch(0, unknown_key(guarded))
+    check(text.startswith(f"TIMEOUT {dongting.reasons.KEY_REFUSED} "), text)
 
 
 if __name__ == "__main__":

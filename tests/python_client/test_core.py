@@ -357,6 +357,15 @@ class Words(unittest.TestCase):
             reply = dongting.operations.Reply(46, 0, None, extras)
             self.assertEqual(dongting.operations.refusal(reply, "t").reason, reason)
 
+    def test_a_call_without_a_connection_has_the_reason_of_the_refusal(self) -> None:
+        reason, world = dongting.reasons.CONNECTION_LIMIT, World("a")
+        world._greet = lambda asked: [70, 0, None, {MESSAGE: "too many", 8: reason}]
+        engine = world.engine
+        for work in engine.connect(1), engine.do(do.get("k")), engine.do(do.put("k", "v")):
+            with self.assertRaises(dongting.Timeout) as raised:
+                world.result(work)
+            self.assertEqual(raised.exception.reason, reason)
+
     def test_replies_of_the_protocols_page_are_read(self) -> None:
         with open(os.path.join(ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
             vectors = re.findall(r"kind: reply\nhex: ([0-9a-f \n]*)\nread: (.*)", page.read())
@@ -462,6 +471,7 @@ class UnreadItems(unittest.TestCase):
         *values, error = done.results[1].results[0]
         self.assertEqual(values, [b"1", None])
         self.assertIsInstance(error, dongting.BatchTooLarge)
+        self.assertEqual(error.reason, dongting.reasons.REPLY_TOO_LARGE)
 
 
 if __name__ == "__main__":

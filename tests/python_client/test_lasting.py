@@ -212,8 +212,9 @@ class Watches(unittest.TestCase):
     def test_a_path_that_may_not_be_watched_is_an_error(self) -> None:
         self.added = [76]
         watch = Watch(self.world.engine, "x")
-        with self.assertRaises(dongting.Denied):
+        with self.assertRaises(dongting.Denied) as raised:
             self.world.result(watch.begun())
+        self.assertEqual(raised.exception.reason, dongting.reasons.NO_PERMISSION)
         with self.assertRaises(dongting.Denied):
             self.world.result(watch.take())
 

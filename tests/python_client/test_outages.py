@@ -220,8 +220,9 @@ class Tunnels(unittest.TestCase):
                     with self.assertRaisesRegex(
                         dongting.DongtingError,
                         rf"node 2 leads the group at {leader}, which cannot be reached from here \({why}\)",
-                    ):
+                    ) as raised:
                         world.result(work)
+                    self.assertEqual(raised.exception.reason, dongting.reasons.UNREACHABLE)
 
     def test_a_redirect_leads_straight_to_the_endpoint_that_has_the_leaders_id(self) -> None:
         for named in ("tcp://unreachable:9332", A):

@@ -995,7 +995,7 @@ export class DongtingError extends Error {
   /** The name of the result code, such as NOT_FOUND, PARENT_DIR_NOT_EXISTS, FENCED or TIMEOUT. */
   readonly code: string;
   readonly number: number;
-  /** The number that tells the causes of one code apart; 0 if the node gave none. */
+  /** Tells the causes of one code apart: one of `reasons`, or 0. */
   readonly reason: number;
 }
 
@@ -1015,3 +1015,6 @@ export class TrimmedError extends DongtingError {
 
 /** The numbers of the result codes, by name. */
 export const codes: Readonly<Record<string, number>>;
+
+/** The values of `DongtingError.reason`, by name. */
+export * as reasons from './src/reasons.js';

@@ -275,7 +275,7 @@ void console_answer_index (console_call_t *self, uint64_t index)
     }
 }
 
-static bool s_fail (console_call_t *self, int status, int code, dt_outcome_t outcome,
+static bool s_fail (console_call_t *self, int status, int code, int reason, dt_outcome_t outcome,
                     dt_bytes_t detail)
 {
     if (status == 503) {
@@ -283,7 +283,7 @@ static bool s_fail (console_call_t *self, int status, int code, dt_outcome_t out
     } else if (status == 401) {
         http_answer_header (self->answer, "WWW-Authenticate", "Bearer");
     }
-    json_t *error = console_json_error (code, outcome, detail);
+    json_t *error = console_json_error (code, reason, outcome, detail);
     json_object_update (error, self->error_fields);
     console_answer_json (self, status, error);
     return false;
@@ -293,14 +293,6 @@ void console_error_field (console_call_t *self, const char *name, json_t *value)
 {
     self->error_fields = self->error_fields ? self->error_fields : json_object ();
     json_object_set_new (self->error_fields, name, value);
-}
-
-static void s_name_reason (console_call_t *self, int reason)
-{
-    const char *name = reason ? protocol_code (reason)->name : NULL;
-    if (name) {
-        console_error_field (self, "reason", json_string (name));
-    }
 }
 
 static void s_hint_quorum (console_call_t *self)
@@ -313,7 +305,7 @@ static void s_hint_quorum (console_call_t *self)
 bool console_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    s_name_reason (self, dt_result_reason (result));
+    const int reason = dt_result_reason (result);
     if (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER ||
         code == DT_NOT_READY) {
         s_hint_quorum (self);
@@ -325,11 +317,11 @@ bool console_fail (console_call_t *self, int code, const dt_result_t *result)
         strncmp (target, "/v1/cluster", 11) != 0 && strncmp (target, "/v1/sessions", 12) != 0) {
         s_hint_quorum (self);
         return s_fail (
-            self, 503, code, outcome,
+            self, 503, code, reason, outcome,
             dt_text ("no node that hosts the path's group has served the request; the group "
                      "may have lost its quorum"));
     }
-    return s_fail (self, console_status (code, outcome), code, outcome,
+    return s_fail (self, console_status (code, outcome), code, reason, outcome,
                    result ? result->message : dt_bytes (NULL, 0));
 }
 
@@ -379,8 +371,20 @@ bool console_refuse (console_call_t *self, int status, int code, const char *for
     va_start (arguments, format);
     vsnprintf (text, sizeof text, format, arguments);
     va_end (arguments);
-    s_name_reason (self, protocol_take_reason (&code));
-    return s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
+    const int reason = protocol_take_reason (&code);
+    return s_fail (self, status, code, reason, DT_OUTCOME_NOT_DONE, dt_text (text));
+}
+
+bool console_call_take_client (console_call_t *self, const char *endpoint, dt_client_t **client)
+{
+    char error[CONSOLE_ERROR_BYTES] = "";
+    int reason;
+    const int code =
+        console_clients_take (self->clients, http_request_header (self->request, "Authorization"),
+                              endpoint, client, &reason, error);
+    const bool is_denied = code == DT_DENIED || code == DT_INVALID;
+    return code == DT_SUCCESS || s_fail (self, is_denied ? 401 : 503, is_denied ? DT_DENIED : code,
+                                         reason, DT_OUTCOME_NOT_DONE, dt_text (error));
 }
 
 // The group that requests without a group reach. The last hello is only a fallback, because it may be

@@ -195,4 +195,7 @@ bool console_refuse (console_call_t *self, int status, int code, const char *for
     __attribute__ ((format (printf, 4, 5)));
 #define console_invalid(self, ...) console_refuse (self, 400, DT_INVALID, __VA_ARGS__)
 
+// Borrow the caller's client as console_clients_take does, or answer why it has none and return false.
+bool console_call_take_client (console_call_t *self, const char *endpoint, dt_client_t **client);
+
 #endif // CONSOLE_CALL_H

@@ -44,6 +44,7 @@ static int s_refuse (service_caller_t *base, service_fault_t fault, const char *
     }
     const int code = fault == SERVICE_BAD_RANGE   ? DT_INVALID
                      : fault == SERVICE_BAD_TYPES ? DT_BAD_CHANGE
+                     : fault == SERVICE_DENIED    ? DT_REASON_NO_PERMISSION
                                                   : fault;
     int refined = code;
     (void) protocol_take_reason (&refined);

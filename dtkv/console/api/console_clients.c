@@ -177,9 +177,10 @@ static int s_open (console_clients_t *self, const dt_buffer_t *key, dt_client_t 
 }
 
 int console_clients_take (console_clients_t *self, const char *authorization, const char *endpoint,
-                          dt_client_t **client, char error[CONSOLE_ERROR_BYTES])
+                          dt_client_t **client, int *reason, char error[CONSOLE_ERROR_BYTES])
 {
     dt_buffer_t key = {0};
+    *reason = 0;
     endpoint = endpoint ? endpoint : "";
     dt_buffer_append (&key, endpoint, strlen (endpoint) + 1);
     const plain_access_t *plain = self->options.plain;
@@ -200,6 +201,7 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     if (!*client) {
         dt_client_t *opened = NULL;
         code = s_open (self, &key, &opened, error);
+        *reason = dt_client_open_reason ();
         if (code == DT_DENIED && credential.expires_ms > 0) {
             snprintf (error, CONSOLE_ERROR_BYTES, CONSOLE_REVOKED_TEXT);
         }

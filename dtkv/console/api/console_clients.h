@@ -26,9 +26,9 @@ void console_clients_destroy (console_clients_t **self_p);
 
 // Borrow the client of who sent this header Authorization (NULL: none), until it is given back.
 // endpoint: of the node that is to answer; NULL: any. A code, with the reason in `error`: DT_DENIED: a key is needed, or this one is not known; DT_BUSY:
-// too many different ones are in use; others of dt_client_open.
+// too many different ones are in use; others of dt_client_open, whose DT_REASON_* is in *reason.
 int console_clients_take (console_clients_t *self, const char *authorization, const char *endpoint,
-                          dt_client_t **client, char error[CONSOLE_ERROR_BYTES]);
+                          dt_client_t **client, int *reason, char error[CONSOLE_ERROR_BYTES]);
 
 // Open a client that is not shared, with the key in this header Authorization. The caller closes it.
 // Any thread. Returns a code.

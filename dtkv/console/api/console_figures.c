@@ -119,7 +119,7 @@ void console_figures (console_call_t *call)
             console_answer_json (call, 200, answer);
         } else {
             json_decref (answer);
-            console_refuse (call, 403, DT_DENIED, "needs operate");
+            console_refuse (call, 403, DT_REASON_NO_PERMISSION, "needs operate");
         }
     }
     admin_cluster_deinit (&view);

@@ -138,7 +138,7 @@ void console_json_name_writer (json_t *node, const json_t *names)
     }
 }
 
-json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail)
+json_t *console_json_error (int code, int reason, dt_outcome_t outcome, dt_bytes_t detail)
 {
     json_t *self = json_object ();
     const char *text = dt_code_text (code);
@@ -151,6 +151,9 @@ json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail)
     json_object_set_new (self, "detail", news ? console_json_text (detail) : json_null ());
     json_object_set_new (self, "outcome",
                          json_string (outcome == DT_OUTCOME_UNCERTAIN ? "unknown" : "not done"));
+    if (protocol_code (reason)->refines) {
+        json_object_set_new (self, "reason", json_string (protocol_code (reason)->name));
+    }
     return self;
 }
 

@@ -34,8 +34,8 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
 // Add "writer_name", a text or null, to such a node. `names` is from access_writers, or NULL.
 void console_json_name_writer (json_t *node, const json_t *names);
 
-// Why something was not done. detail: what the node added; may be empty.
-json_t *console_json_error (int code, dt_outcome_t outcome, dt_bytes_t detail);
+// Why something was not done. detail: what the node added; may be empty. reason: may be 0.
+json_t *console_json_error (int code, int reason, dt_outcome_t outcome, dt_bytes_t detail);
 
 // The HTTP status for a code that is no success.
 int console_status (int code, dt_outcome_t outcome);

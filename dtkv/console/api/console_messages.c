@@ -155,7 +155,8 @@ static void s_answer (console_call_t *call, s_reading_t *self)
     }
     json_t *shown = code == DT_SUCCESS
                         ? s_show_messages (page)
-                        : console_json_error (code, DT_OUTCOME_NOT_DONE, call->result->message);
+                        : console_json_error (code, dt_result_reason (call->result),
+                                              DT_OUTCOME_NOT_DONE, call->result->message);
     if (page->messages.malformed) {
         json_decref (shown);
         console_fail (call, DT_MALFORMED, NULL);

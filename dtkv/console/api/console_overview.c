@@ -238,7 +238,9 @@ bool console_overview_view (console_call_t *call, admin_cluster_t *view)
     const console_asker_t asker = console_call_asker (call);
     const admin_cluster_source_t source = console_view_source (&asker);
     const int code = admin_cluster_view (view, &source);
-    if (code != DT_SUCCESS) {
+    if (code == DT_DENIED) {
+        console_refuse (call, 403, DT_REASON_NO_PERMISSION, "%s", "");
+    } else if (code != DT_SUCCESS) {
         console_fail (call, code, NULL);
     }
     return code == DT_SUCCESS;

@@ -59,7 +59,7 @@ void console_slow (console_call_t *call)
         denied = admin_slow_ask (&found, &source, &config->members[i]) == DT_DENIED || denied;
     }
     if (denied) {
-        console_refuse (call, 403, DT_DENIED, "needs operate");
+        console_refuse (call, 403, DT_REASON_NO_PERMISSION, "needs operate");
     } else if (!dt_code_is_success (code)) {
         console_fail (call, code, result);
     } else {

@@ -52,18 +52,13 @@ void console_stale_run (console_call_t *call, console_handler_fn *read)
         return;
     }
     // The usual client follows the leader, which may be the node that has failed.
-    const console_asker_t asker = console_call_asker (call);
-    char error[CONSOLE_ERROR_BYTES] = "";
-    dt_client_t *local;
-    const int code = console_clients_take (asker.clients, asker.authorization,
-                                           console_clients_endpoint (asker.clients), &local, error);
-    if (code != DT_SUCCESS) {
-        console_refuse (call, code == DT_DENIED ? 401 : 503, code, "%s", error);
+    dt_client_t *local, *usual = call->client;
+    if (!console_call_take_client (call, console_clients_endpoint (call->clients), &local)) {
         return;
     }
     dt_client_read_at (local, s_own_node (local));
     call->client = local;
     read (call);
-    call->client = asker.client;
-    console_clients_give_back (asker.clients, local);
+    call->client = usual;
+    console_clients_give_back (call->clients, local);
 }

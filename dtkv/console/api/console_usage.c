@@ -53,7 +53,7 @@ void console_usage (console_call_t *call)
     if (code == DT_SUCCESS) {
         console_answer_json (call, 200, s_show (&usage));
     } else if (code == DT_DENIED) {
-        console_refuse (call, 403, DT_DENIED, "needs operate");
+        console_refuse (call, 403, DT_REASON_NO_PERMISSION, "needs operate");
     } else {
         console_fail (call, code, NULL);
     }

@@ -28,8 +28,9 @@ static int s_take (void *context, dt_client_t **client_p, const dt_client_option
 {
     const console_asker_t *asker = context;
     char error[CONSOLE_ERROR_BYTES] = "";
+    int reason;
     const int code = console_clients_take (asker->clients, asker->authorization, options->endpoints,
-                                           client_p, error);
+                                           client_p, &reason, error);
     snprintf (why, ADMIN_WHY_BYTES, "%s", code == DT_DENIED ? error : "");
     return code;
 }

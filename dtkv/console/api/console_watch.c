@@ -105,11 +105,13 @@ static json_t *s_show_error (const s_stream_t *self, int code)
 {
     if (code == DT_TOO_MANY_WATCHES) {
         char text[DT_WATCH_MESSAGE_BYTES];
-        return console_json_error (code, DT_OUTCOME_NOT_DONE,
+        return console_json_error (code, 0, DT_OUTCOME_NOT_DONE,
                                    dt_text (dt_watch_message (self->watch, text, sizeof text)));
     }
     const char *needs = self->names ? "needs list on it or above" : "needs watch on it or above";
-    return console_json_error (code, DT_OUTCOME_NOT_DONE, dt_text (code == DT_DENIED ? needs : ""));
+    const bool is_denied = code == DT_DENIED;
+    return console_json_error (code, is_denied ? DT_REASON_NO_PERMISSION : 0, DT_OUTCOME_NOT_DONE,
+                               dt_text (is_denied ? needs : ""));
 }
 
 static void s_find_group (s_stream_t *self)
@@ -201,7 +203,7 @@ static bool s_next (void *argument, uint32_t wait_ms, dt_buffer_t *piece)
     int code = dt_watch_next (self->watch, wait_ms, &event);
     const char *why = s_check_token (self);
     if (why) {
-        s_say (self, "ended", console_json_error (DT_DENIED, DT_OUTCOME_NOT_DONE, dt_text (why)),
+        s_say (self, "ended", console_json_error (DT_DENIED, 0, DT_OUTCOME_NOT_DONE, dt_text (why)),
                piece);
         return false;
     }

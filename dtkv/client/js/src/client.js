@@ -103,8 +103,7 @@ export class Client {
    */
   limit(timeout, signal, paths) {
     const late = new AbortController();
-    const end = () =>
-      late.abort(new DongtingError(codes.TIMEOUT, this.core.troubleOf(this.core.locate(paths))));
+    const end = () => late.abort(this.core.timedOut(this.core.locate(paths)));
     const alarm = this.enter((core) => core.alarms.after(timeout, end));
     const first = firstOf([signal, late.signal, this.#closing.signal]);
     const forget = () => {

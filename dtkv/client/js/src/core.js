@@ -71,11 +71,11 @@ export class Call {
 }
 
 /** @param {Reply} reply @param {string} [subject] what it is about, if the node does not say */
-export function refusal({ code, message, reason = 0, body }, subject) {
+export function refusal({ code, message, reason, body }, subject) {
   const paths =
     code === codes.SPANS_GROUPS &&
     body?.map((/** @type {any[]} */ [path]) => toText(path) || 'the root').join(' and ');
-  return Object.assign(new DongtingError(code, message || paths || subject), { reason });
+  return new DongtingError(code, message || paths || subject, { reason });
 }
 
 export class Core {
@@ -135,8 +135,7 @@ export class Core {
     call.due = this.alarms.now + timeout;
     call.limit = this.alarms.after(timeout, () => {
       const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
-      const why = this.troubleOf(call.group, limit ?? call.refused);
-      const error = new DongtingError(codes.TIMEOUT, why);
+      const error = this.timedOut(call.group, limit ?? call.refused);
       if (call.request.persists?.()) {
         if (first) this.warn?.(`still trying to settle or extend a job: ${error.message}`);
         this.#limit(call, Math.max(timeout, PROLONG_MIN_MS));
@@ -144,8 +143,14 @@ export class Core {
     });
   }
 
-  /** Why a call has timed out; empty if no reason is known. @param {number} group @param {Reply} [refused] its last answer */
-  troubleOf(group, refused) {
+  /** The error of a call that has timed out. @param {number} group @param {Reply} [refused] its last answer */
+  timedOut(group, refused) {
+    const reason = this.nodes.reasonOf(group) || refused?.reason;
+    return new DongtingError(codes.TIMEOUT, this.#troubleOf(group, refused), { reason });
+  }
+
+  /** Why a call has timed out; empty if no cause is known. @param {number} group @param {Reply} [refused] */
+  #troubleOf(group, refused) {
     const why = this.nodes.troubleOf(group) || (refused && refusal(refused).message);
     if (why) return why;
     const reply = [...this.open].find((each) => each.group === group && each.refusal)?.refusal;
@@ -155,7 +160,8 @@ export class Core {
   /** Give up a call. @param {Call} call @param {Error} why */
   cancel(call, why) {
     const unknown = call.request.write && (call.maybe || call.link?.flight.has(call.id));
-    this.settle(call, unknown ? new OutcomeUnknownError(why?.message, { cause: why }) : why);
+    const options = { cause: why, reason: why instanceof DongtingError ? why.reason : 0 };
+    this.settle(call, unknown ? new OutcomeUnknownError(why?.message, options) : why);
   }
 
   /** @param {Call} call @param {Error | undefined} error @param {Reply} [reply] */

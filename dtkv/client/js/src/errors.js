@@ -22,7 +22,7 @@ export class DongtingError extends Error {
   /**
    * @param {number} number of the code
    * @param {string} [details] what was wrong in this case
-   * @param {ErrorOptions} [options]
+   * @param {ErrorOptions & { reason?: number }} [options]
    */
   constructor(number, details, options) {
     const { name, text } = byNumber.get(number) ?? {
@@ -34,13 +34,13 @@ export class DongtingError extends Error {
     this.name = 'DongtingError';
     this.code = name;
     this.number = number;
-    this.reason = 0;
+    this.reason = options?.reason ?? 0;
   }
 }
 
 /** A write that may or may not have happened. Read, to know. */
 export class OutcomeUnknownError extends DongtingError {
-  /** @param {string} [details] @param {ErrorOptions} [options] */
+  /** @param {string} [details] @param {ErrorOptions & { reason?: number }} [options] */
   constructor(details, options) {
     super(codes.OUTCOME_UNKNOWN, details, options);
     this.name = 'OutcomeUnknownError';

@@ -3,6 +3,7 @@
 import { isMainThread } from 'node:worker_threads';
 import { dial as dialHere } from './dealer.js';
 import { Host } from './host.js';
+import { KEY_REFUSED, UNKNOWN_HOST } from './reasons.js';
 import { dial as dialByRelay } from './relay.js';
 import { replies } from './wire.js';
 
@@ -46,6 +47,7 @@ export class Sockets {
     this.#attempts.set(link, attempt);
     if (host.name) {
       link.stalled = `the lookup of host "${host.name}" has not finished`;
+      link.stalledReason = UNKNOWN_HOST;
       void host.refresh().then(() => this.#resolved(attempt));
     }
     if (host.endpoint) this.#dial(attempt, host.endpoint);
@@ -56,7 +58,7 @@ export class Sockets {
     const { link, route, connection } = attempt;
     if (this.#attempts.get(link) !== attempt || connection) return;
     if (route.host.endpoint) this.#dial(attempt, route.host.endpoint);
-    else this.#drop(link, route.host.why);
+    else this.#drop(link, route.host.why, UNKNOWN_HOST);
   }
 
   /** @param {Attempt} attempt @param {string} endpoint */
@@ -72,6 +74,7 @@ export class Sockets {
     const addresses = route.host.endpoints.length;
     const connectTimeout = addresses > 1 && link.failures < addresses ? ADDRESS_MS : 0;
     link.stalled = 'no answer';
+    link.stalledReason = 0;
     attempt.publicKey = key?.publicKey;
     attempt.connection = dial({ endpoint, connectTimeout, curve }, (news) => {
       if (this.#attempts.get(link) === attempt) this.#take(attempt, news);
@@ -90,9 +93,10 @@ export class Sockets {
       this.#drop(link, 'nothing accepts connections at this address');
     } else {
       const unusable = this.keys?.reload();
-      const why =
-        news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
-      this.#drop(link, unusable ? `${why} (reading the key file again failed: ${unusable})` : why);
+      const denied = news.type === 'denied';
+      const why = denied ? "the node does not know this client's key" : mismatch(this.keys);
+      const more = unusable ? ` (reading the key file again failed: ${unusable})` : '';
+      this.#drop(link, why + more, denied ? KEY_REFUSED : 0);
     }
   }
 
@@ -105,9 +109,9 @@ export class Sockets {
       .map(({ link }) => link);
   }
 
-  /** @param {Link} link @param {string} why */
-  #drop(link, why) {
-    this.enter((core) => core.nodes.disconnected(link, why));
+  /** @param {Link} link @param {string} why @param {number} [reason] */
+  #drop(link, why, reason) {
+    this.enter((core) => core.nodes.disconnected(link, why, reason));
   }
 
   /** What is asked for until the event loop turns travels in one frame. @param {Link} link */

@@ -5,6 +5,7 @@
 import { refusal } from './core.js';
 import { codes } from './errors.js';
 import * as protocol from './protocol.js';
+import { CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE } from './reasons.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
@@ -17,6 +18,7 @@ const SILENCE_MS = 1500; // a ping is answered at once, or the node is left
 const SILENCE_MAX_MS = 60000;
 const REDIRECT_MS = 3000; // a redirect explains a timeout for so long; a call that waits is redirected more often
 const REFRESH_MS = 30000; // between questions who the members are
+const CAUSES = [KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST]; // the first that applies wins
 
 /**
  * What `net` is told of a connection: open and close it; there is something in its outbox.
@@ -33,8 +35,10 @@ export class Link {
   failures = 0; // in a row
   patience = SILENCE_MS; // for the answer to a ping, which may stand behind a large message
   why = ''; // it is not up
+  reason = 0; // that goes with `why`
   limited = false; // the node refused the last connection for a limit, which `why` names
   stalled = 'no answer'; // why not, if the attempt to connect takes too long
+  stalledReason = 0;
   /** @type {Set<Call>} */ outbox = new Set();
   /** @type {Map<number, Call>} */ flight = new Map();
   /** @type {Alarm | undefined} */ alarm = undefined;
@@ -71,7 +75,9 @@ export class Nodes {
 
   /** @param {Link} link */
   #dial(link) {
-    link.alarm = this.#core.alarms.after(DIAL_MS, () => this.disconnected(link, link.stalled));
+    link.alarm = this.#core.alarms.after(DIAL_MS, () =>
+      this.disconnected(link, link.stalled, link.stalledReason),
+    );
     this.#core.net.open(link);
   }
 
@@ -87,10 +93,11 @@ export class Nodes {
     this.#core.proceed();
   }
 
-  /** The connection is gone, or is to be. @param {Link} link @param {string} why */
-  disconnected(link, why) {
+  /** The connection is gone, or is to be. @param {Link} link @param {string} why @param {number} [reason] */
+  disconnected(link, why, reason = 0) {
     if (this.links.get(link.address) !== link) return;
     link.why = why;
+    link.reason = reason;
     link.limited = false;
     this.#core.net.close(link);
     this.#core.alarms.cancel(link.alarm);
@@ -150,7 +157,7 @@ export class Nodes {
     const done = (error, reply) => {
       if (!reply) return;
       if (reply.code) {
-        this.disconnected(link, refusal(reply).message);
+        this.disconnected(link, refusal(reply).message, reply.reason);
         link.limited = reply.code === codes.BUSY;
         return;
       }
@@ -166,7 +173,7 @@ export class Nodes {
         return;
       }
       link.node = Number(node);
-      link.failures = 0;
+      link.failures = link.reason = 0;
       link.limited = false;
       this.#ask(link);
       core.ready?.();
@@ -255,6 +262,16 @@ export class Nodes {
       `node ${leaderId} ${role} group ${group} at ${address}, which cannot be reached from here (${why}); ` +
       'if you connect through a tunnel, add an endpoint for that node'
     );
+  }
+
+  /** The reason that goes with `troubleOf`, or 0. @param {number} group */
+  reasonOf(group) {
+    if (!this.troubleOf(group)) return 0;
+    const leader = this.links.get(this.#redirects.get(group)?.reply.leader ?? '');
+    const found = this.trouble
+      ? [...this.links.values()].map((link) => (link.why ? link.reason : link.stalledReason))
+      : [leader?.reason, leader?.limited ? 0 : UNREACHABLE];
+    return CAUSES.find((cause) => found.includes(cause)) ?? 0;
   }
 
   /** Whom to ask. @param {number} group */

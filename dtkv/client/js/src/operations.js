@@ -17,6 +17,7 @@ import {
   unlessIndex,
 } from './options.js';
 import * as protocol from './protocol.js';
+import { REPLY_TOO_LARGE } from './reasons.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, PathLike as Path, Condition, Expected, Range } from '../index.js' */
@@ -484,8 +485,10 @@ export function getMany(paths, options = {}) {
     read: (body, code, index, encoding, applied) =>
       body.map((/** @type {any[]} */ [each, item], /** @type {number} */ i) => {
         if (!each || each === codes.NOT_FOUND) return item ? value(item[1], encoding) : undefined;
-        const details = each === codes.BATCH_TOO_LARGE ? `${all[i]}: ${REPLY_LIMIT}` : all[i];
-        const error = new DongtingError(each, details);
+        const error =
+          each === codes.BATCH_TOO_LARGE
+            ? new DongtingError(each, `${all[i]}: ${REPLY_LIMIT}`, { reason: REPLY_TOO_LARGE })
+            : new DongtingError(each, all[i]);
         if (applied) return error;
         throw error;
       }),

@@ -151,8 +151,7 @@ export class Reader extends ClosingIterator {
     const request = { operation, body: encode(body), paths: [this.#path], timeout, options };
     const reply = await this.#client.request(request, this.#closed.signal);
     if (reply.code !== codes.SUCCESS && reply.code !== codes.TRIMMED) {
-      const { code, reason = 0 } = reply;
-      throw Object.assign(new DongtingError(code, this.#details(reply)), { reason });
+      throw new DongtingError(reply.code, this.#details(reply), { reason: reply.reason });
     }
     // A replica that lags behind this reply would deny the topic or the offset.
     if (this.#options.stale) this.#options.minIndex = reply.index;

@@ -13,6 +13,7 @@ import { DongtingError, codes } from './errors.js';
 import { refusal } from './core.js';
 import { movePause } from './places.js';
 import * as protocol from './protocol.js';
+import { NO_PERMISSION } from './reasons.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Call, Core, Request } from './core.js' */
@@ -159,6 +160,8 @@ export class Watch {
 
   /** @param {Error} error */
   #fail(error) {
+    // Nodes tell a watch only the code.
+    if (error instanceof DongtingError && error.code === 'DENIED') error.reason ||= NO_PERMISSION;
     this.error = error;
     this.close();
   }

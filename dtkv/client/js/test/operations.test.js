@@ -113,5 +113,5 @@ test('a value that does not fit fails a read, but not a write that has been appl
   const writing = op.transaction({ then: [op.put('x', '1'), reading] });
   const { results } = writing.read([true, [null, body].map((each) => [0, each])], 0, 7);
   const [absent, error] = results[1].results[0];
-  assert.deepEqual([absent, error.code], [undefined, 'BATCH_TOO_LARGE']);
+  assert.deepEqual([absent, error.code, error.reason], [undefined, 'BATCH_TOO_LARGE', 265]);
 });

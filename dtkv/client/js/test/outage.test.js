@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeMulti } from '@msgpack/msgpack';
 import { codes } from '../src/errors.js';
+import { CONNECTION_LIMIT, UNREACHABLE } from '../src/reasons.js';
 import { Session } from '../src/session.js';
 import { Store } from '../src/store.js';
 import { encode } from '../src/wire.js';
@@ -34,6 +35,24 @@ test('after hours without a node the client still tries every two seconds', () =
   world.core.nodes.connected(world.link(A));
   world.answer(world.asked(A)[0], 0);
   assert.equal(outcome.code, 0);
+});
+
+test('a timeout has the reason why no node has served the call', () => {
+  const limited = new World([A]);
+  const link = limited.link(A);
+  limited.core.nodes.connected(link);
+  const [[{ id }]] = limited.frames(A);
+  const busy = { id, code: codes.BUSY, index: 0, body: null, message: '', leader: '' };
+  limited.core.received(link, { ...busy, reason: CONNECTION_LIMIT });
+  const refused = limited.submit({ timeout: 100 }).outcome;
+  limited.pass(100);
+  assert.deepEqual([refused.error.code, refused.error.reason], ['TIMEOUT', CONNECTION_LIMIT]);
+
+  const world = new World([A]).up(A);
+  const { outcome } = world.submit({ write: false, timeout: 1 });
+  world.answer(world.asked(A)[0], codes.NOT_LEADER, { leader: B });
+  world.pass(1);
+  assert.deepEqual([outcome.error.code, outcome.error.reason], ['TIMEOUT', UNREACHABLE]);
 });
 
 test('a write that persists keeps its number while the hosts of its group are down', () => {

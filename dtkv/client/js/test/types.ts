@@ -1,6 +1,6 @@
 // What TypeScript makes of the package. Checked by tsc, never run.
 
-import { connect, op, type Lock, type Stat } from '../index.js';
+import { connect, op, reasons, type Lock, type Stat } from '../index.js';
 
 const store = await connect('a:1');
 const value: Buffer | null | undefined = await store.get('a');
@@ -64,4 +64,8 @@ await events.work('q').run(async (job) => {
 // @ts-expect-error: a delay or a time
 await store.timerMove('t', 'x', { delay: 1, at: new Date() });
 
-export { stat, sum, text, value };
+const quota: number = reasons.KEY_QUOTA;
+// @ts-expect-error: no such reason
+void reasons.KEYS_QUOTA;
+
+export { quota, stat, sum, text, value };

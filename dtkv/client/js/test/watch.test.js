@@ -309,4 +309,5 @@ test('a watch that is not allowed ends with why', () => {
   served.world.answer(add, 0, { body: [[1, codes.DENIED]] });
   assert(served.watch.over);
   assert.equal(/** @type {any} */ (served.watch.error).code, 'DENIED');
+  assert.equal(/** @type {any} */ (served.watch.error).reason, 256);
 });

@@ -1,6 +1,6 @@
 """The Python client of Dongting, a replicated key-value store. Start with `connect`; README.md has examples."""
 
-from . import errors, operations as do
+from . import errors, operations as do, reasons
 from .errors import *  # noqa: F401,F403  an exception for each code
 from .names import join_path, split_path
 from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
@@ -59,6 +59,7 @@ __all__ = [
     "connect",
     "do",
     "join_path",
+    "reasons",
     "split_path",
 ]
 __all__ += errors.__all__

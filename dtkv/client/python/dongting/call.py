@@ -173,7 +173,9 @@ class Call:
         self.link = link
         if link is None:
             refused, text = engine.links.trouble()
-            return Reply.own(CLOSED if engine.closed else DENIED if refused else TIMEOUT, text)
+            if engine.closed:
+                return Reply.own(CLOSED, text)
+            return Reply.own(DENIED if refused else TIMEOUT, text, engine.links.reason(self.group))
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
         patience = ATTEMPT_S + self.options.wait
@@ -303,8 +305,9 @@ class Call:
         if code in (NOT_LEADER, TIMEOUT) or is_referral(reply):
             if cause := self.engine.links.unreachable_leader(self.group):
                 reply = reply.saying(cause)
+            reply = reply.because(self.engine.links.reason(self.group))
         unsure = not self.request.reads and not is_known(code) and code >= 64
         if unsure or (self.perhaps and (code >= 64 or code in OF_SESSION)):
             why = reply.message or str(error_of(code))
-            return Reply.own(OUTCOME_UNKNOWN, f"{error_of(OUTCOME_UNKNOWN)} ({why})")
+            return Reply.own(OUTCOME_UNKNOWN, f"{error_of(OUTCOME_UNKNOWN)} ({why})", reply.reason)
         return reply

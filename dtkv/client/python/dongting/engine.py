@@ -231,7 +231,8 @@ class Engine:
         """Wait until a node answers."""
         if not await self.links.choose(self.group, self.kernel.now + timeout):
             refused, text = self.links.trouble()
-            raise error_of(codes.DENIED if refused else codes.TIMEOUT, f"cannot connect: {text}")
+            code = codes.DENIED if refused else codes.TIMEOUT
+            raise error_of(code, f"cannot connect: {text}", reason=self.links.reason(self.group))
 
     async def close(self) -> None:
         """Return jobs and flush publishers. Then end what is under way, the watches, and the sessions with all they own."""

@@ -15,7 +15,7 @@ class DongtingError(Exception):
     code = ERROR
     name = "ERROR"
     text = "error"
-    reason = 0  # the number that tells the causes of one code apart; 0 if the node gave none
+    reason = 0  # tells the causes of one code apart: one of `dongting.reasons`, or 0
     missed = 0  # for Trimmed: how many messages were deleted before the reader got them
 
     def __init__(self, message: str = "") -> None:

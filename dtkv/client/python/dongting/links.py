@@ -19,6 +19,7 @@ import msgpack
 from .codes import DENIED, PROTOCOL_VERSION, SESSION_UNKNOWN, TOO_BIG
 from .kernel import Kernel, Promise, backoff
 from .operations import CONFIG_GET, HELLO, Reply, to_text
+from .reasons import CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE
 
 IDLE, OPENING, GREETING, READY = range(4)
 OPEN_S = 5.0  # for a connection, and again for its greeting
@@ -29,6 +30,7 @@ PAUSE_S = (0.05, 2.0)  # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
 REDIRECT_S = 5.0  # a node's word on who leads explains a failure for this long
 REVOKED = (SESSION_UNKNOWN, DENIED)  # what a revoked key gets on a connection that stays open
+CAUSES = (KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST)  # the first that applies wins
 CLIENT_ID, STRICT = 1, 4  # in the frame header; STRICT: refuse what is not understood
 
 
@@ -78,6 +80,7 @@ class Link:
         self.due = 0.0  # no new attempt before
         self.heard = 0.0  # when it last said something
         self.trouble = ""  # why there is no connection
+        self.reason = 0  # that goes with `trouble`
         self.refusals = 0  # in a row: the node turned us away
         self.waiting: Dict[int, Promise[Optional[Reply]]] = {}
         self.streams: Dict[int, Callable[[Optional[Reply]], None]] = {}
@@ -222,6 +225,13 @@ class Links:
         ]
         return all(link.is_hopeless() for link in self._links.values()), "; ".join(texts)
 
+    def reason(self, group: int) -> int:
+        """The reason why requests for a group do not get through, or 0."""
+        found = [] if self.ready() else [link.reason for link in self._links.values()]
+        if self.unreachable_leader(group):
+            found += [self._redirects[group].link.reason, UNREACHABLE]
+        return next((cause for cause in CAUSES if cause in found), 0)
+
     # --- connections ---
 
     def _start(self, link: Link) -> bool:
@@ -234,16 +244,17 @@ class Links:
             self.network.open(link.address, link.attempt)
         return link.state != IDLE
 
-    def expect(self, address: str, seconds: float, waits_for: str = "") -> None:
-        """Set a new time limit for the connection that is being made. waits_for: the reason to report meanwhile."""
+    def expect(self, address: str, seconds: float, waits_for: str = "", reason: int = 0) -> None:
+        """Set a new time limit for the connection that is being made. waits_for: the trouble to report meanwhile."""
         link = self._links[address]
         link.limit = self.kernel.now + seconds
-        link.trouble = waits_for or link.trouble
+        if waits_for:
+            link.trouble, link.reason = waits_for, reason
         attempt, limit = link.attempt, link.limit
 
         def expire() -> None:
             if (link.attempt, link.limit) == (attempt, limit) and link.state in (OPENING, GREETING):
-                self.closed_by(link, waits_for or "no answer")
+                self.closed_by(link, waits_for or "no answer", reason=reason)
 
         self.kernel.sleep(seconds).then(expire)
 
@@ -262,12 +273,12 @@ class Links:
         if reply.code != 0:
             why = reply.message or "check that this is a node's client endpoint"
             failure = f"the handshake failed with code {reply.code}: {why}"
-            self.closed_by(link, failure, refused=reply.code == PROTOCOL_VERSION)
+            self.closed_by(link, failure, reply.code == PROTOCOL_VERSION, reply.reason)
             return
         link.state = READY
         link.node = reply.body[3]
         link.failures = 0
-        link.trouble = ""
+        link.trouble, link.reason = "", 0
         link.refusals = 0
         self.limits = dict(reply.body[5])
         self._tell()
@@ -288,13 +299,13 @@ class Links:
                 if old.state == IDLE and not is_wanted:
                     del self._links[old.address]
 
-    def closed_by(self, link: Link, why: str, refused: bool = False) -> None:
+    def closed_by(self, link: Link, why: str, refused: bool = False, reason: int = 0) -> None:
         """A connection has ended, or is to be."""
         if link.state == IDLE:
             return
         self.network.close(link.address)
         link.state = IDLE
-        link.trouble = why
+        link.trouble, link.reason = why, reason
         link.refusals = link.refusals + 1 if refused else 0
         pause = backoff(PAUSE_S, link.failures)
         link.due = self.kernel.now + (pause * random.uniform(0.5, 1.0) if link.failures else 0.0)
@@ -310,8 +321,8 @@ class Links:
             tell(None)
         self._tell()
 
-    def lost(self, address: str, why: str, refused: bool = False) -> None:
-        self.closed_by(self._links[address], why, refused)
+    def lost(self, address: str, why: str, refused: bool = False, reason: int = 0) -> None:
+        self.closed_by(self._links[address], why, refused, reason)
 
     def key_changed(self) -> None:
         """The client has a new key, so earlier refusals say nothing any more: every node may be tried at once."""

@@ -71,7 +71,8 @@ class Mirror:
                 raise self.status.error or Closed()
             if not await self.wait(self.status, deadline):
                 late = (path for path, part in self._parts.items() if not part.watch.is_current())
-                raise error_of(TIMEOUT, "the mirror was not loaded in time", next(late, self.path))
+                path, reason = next(late, self.path), self._engine.links.reason(self._engine.group)
+                raise error_of(TIMEOUT, "the mirror was not loaded in time", path, reason)
 
     async def wait(self, seen: Status, deadline: float = FOREVER) -> bool:
         """Wait for another status. False: the deadline came first."""
@@ -110,6 +111,7 @@ class Mirror:
                     await self._engine.kernel.sleep(RELOAD_S)
         except Denied as error:
             denied = Denied(f"{error}; a mirror needs the permission watch")
+            denied.reason = error.reason
             self._report(error=denied, stale=True, ended=True)
         except DongtingError as error:
             self._report(error=error, stale=True, ended=True)

@@ -46,6 +46,7 @@ from .arguments import (
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 from .names import Path as Path, join_path
 from .queues import BLOCKS, Claim, Claimed, Queue
+from .reasons import REPLY_TOO_LARGE
 from .topics import Consumer, Message, ProducerInfo, Timer, TimerSet, Topic
 
 T = TypeVar("T")
@@ -188,13 +189,21 @@ class Reply(NamedTuple):
     applied: bool = False  # it is part of a transaction that writes, and that has been applied
 
     @classmethod
-    def own(cls, code: int, message: str = "") -> "Reply":
+    def own(cls, code: int, message: str = "", reason: int = 0) -> "Reply":
         """An outcome that the client has found itself."""
-        return cls(code, 0, None, {3: message} if message else {})
+        return cls(code, 0, None, {3: message} if message else {}).because(reason)
 
     @property
     def message(self) -> str:
         return to_text(self.extras.get(3) or "")
+
+    @property
+    def reason(self) -> int:
+        return self.extras.get(8) or 0
+
+    def because(self, reason: int) -> "Reply":
+        """The same reply with this reason, unless it has one already."""
+        return self._replace(extras={8: reason, **self.extras}) if reason else self
 
     def saying(self, message: str) -> "Reply":
         return self._replace(extras={**self.extras, 3: message})
@@ -540,7 +549,8 @@ def _value_of_item(key: bytes, code: int, found: Any, applied: bool) -> Any:
     """An error is returned if raising it would tell the caller that an applied write did not happen."""
     if code in (0, NOT_FOUND):
         return to_value(found[1]) if found and found[1] is not None else None
-    error = errors.error_of(code, _REPLY_LIMIT if code == BATCH_TOO_LARGE else "", to_text(key))
+    why, reason = (_REPLY_LIMIT, REPLY_TOO_LARGE) if code == BATCH_TOO_LARGE else ("", 0)
+    error = errors.error_of(code, why, to_text(key), reason)
     if applied:
         return error
     raise error
@@ -1416,9 +1426,10 @@ def is_referral(reply: Reply) -> bool:
 
 
 def refusal(reply: Reply, path: Text) -> errors.DongtingError:
-    error = errors.error_of(reply.code, reply.message, to_text(path), reply.extras.get(8) or 0)
+    error = errors.error_of(reply.code, reply.message, to_text(path), reply.reason)
     if is_referral(reply):
-        return errors.GroupUnavailable(str(error))
+        error = errors.GroupUnavailable(str(error))
+        error.reason = reply.reason
     return error
 
 

@@ -14,6 +14,7 @@ from .hosts import Host
 from .key_text import Key
 from .keys import KeyFile, refusal
 from .links import FRAME_BYTES_MAX, OPEN_S, Links
+from .reasons import KEY_REFUSED, UNKNOWN_HOST
 
 EVENTS = (
     zmq.EVENT_HANDSHAKE_SUCCEEDED
@@ -82,7 +83,7 @@ class Sockets:
         else:
             route.needs_address = True
             why = f"the name server has not answered the lookup of host {host.name!r}"
-            self.links.expect(address, OPEN_S, why)
+            self.links.expect(address, OPEN_S, why, UNKNOWN_HOST)
 
     def _looked_up(self, address: str, found: List[str], why: str) -> None:
         route = self._routes[address]
@@ -92,7 +93,8 @@ class Sockets:
         if route.needs_address and target:
             self._connect(address, target)
         elif route.needs_address:
-            self.links.lost(address, f"host {route.host.name!r} is unknown: {why}")
+            why = f"host {route.host.name!r} is unknown: {why}"
+            self.links.lost(address, why, reason=UNKNOWN_HOST)
         elif route.connecting and target != before:
             route.connecting = False  # the new address has not failed
             self.links.lost(address, f"host {route.host.name!r} has a new address")
@@ -224,13 +226,14 @@ class Sockets:
             event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else ""
         )
         why, final = refusal(self._key_file is not None, kind, value)
+        reason = KEY_REFUSED if final and kind == "auth" else 0
         # After CLOSED, no TCP connection came about.
         if self._key_file and route.connecting and event != zmq.EVENT_CLOSED:
             self._choose_next_key(route, self._key_file, refused=final)
             # A refusal is not final while the key is being replaced.
             final = final and route.key == self._key_file.key and not self._key_file.trouble
             why = f"{why} ({self._key_file.trouble})" if self._key_file.trouble else why
-        self.links.lost(address, why, final)
+        self.links.lost(address, why, final, reason)
 
     def _choose_next_key(self, route: Route, key_file: KeyFile, refused: bool) -> None:
         """A handshake failed. Every key is tried at the same IP address before the host's next address gets its turn."""

@@ -21,6 +21,7 @@ from .links import READY, Link
 from .names import Path
 from .operations import Node, Range, Reply, to_ends, to_node, to_path, to_text
 from .places import move_pause
+from .reasons import NO_PERMISSION
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -173,9 +174,9 @@ class Watch:
         """Wait until a node serves it: what is written from then on will come."""
         kernel = self._engine.kernel
         if not await kernel.wait(self._ready, kernel.now + timeout):
-            raise error_of(
-                codes.TIMEOUT, f"no node is serving the watch: {self._cause()}", to_text(self._path)
-            )
+            why = f"no node is serving the watch: {self._cause()}"
+            reason = self._engine.links.reason(self._group)
+            raise error_of(codes.TIMEOUT, why, to_text(self._path), reason)
         if self._error:
             raise self._error
 
@@ -251,7 +252,7 @@ class Watch:
             else:
                 refused, text = engine.links.trouble()
                 if refused:
-                    self._end(error_of(codes.DENIED, text))
+                    self._end(error_of(codes.DENIED, text, reason=engine.links.reason(self._group)))
                 failures += 1
             if failures == WARN_AFTER or (hopped and self._hops == WARN_AFTER_HOPS):
                 log.warning(
@@ -280,6 +281,7 @@ class Watch:
         if do.is_referral(reply):
             self._trouble += f" (node {reply.extras.get(2)} at {to_text(reply.extras[4])})"
         if code == codes.DENIED:
+            reply = reply.because(NO_PERMISSION)  # nodes tell a watch only the code
             links.network.reload_key()
             if link.state != READY:  # the key was replaced: the new one may have the permission
                 return
