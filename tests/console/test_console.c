@@ -195,10 +195,10 @@ END_TEST
 
 START_TEST (errors_have_the_words_of_the_client)
 {
-    s_expect_json (console_json_error (DT_NOT_FOUND, DT_OUTCOME_NOT_DONE, dt_text ("not found")),
+    s_expect_json (console_json_error (DT_NOT_FOUND, 0, DT_OUTCOME_NOT_DONE, dt_text ("not found")),
                    "{\"error\":\"NOT_FOUND\",\"code\":2,\"text\":\"not found\",\"detail\":null,"
                    "\"outcome\":\"not done\"}");
-    s_expect_json (console_json_error (DT_TIMEOUT, DT_OUTCOME_UNCERTAIN, dt_text ("late")),
+    s_expect_json (console_json_error (DT_TIMEOUT, 0, DT_OUTCOME_UNCERTAIN, dt_text ("late")),
                    "{\"error\":\"TIMEOUT\",\"code\":71,\"text\":\"the request timed out\","
                    "\"detail\":\"late\",\"outcome\":\"unknown\"}");
     ck_assert_int_eq (console_status (DT_NOT_FOUND, DT_OUTCOME_NOT_DONE), 404);
