@@ -53,32 +53,3 @@ bool cluster_guard_founding (const cluster_catalog_t *catalog, uint32_t group_id
                      "members with dtctl --group %u member",
                      group_id, group_id);
 }
-
-bool cluster_guard_removal (const cluster_catalog_t *catalog, uint32_t group_id, uint32_t node_id,
-                            char why[CLUSTER_TEXT_BYTES])
-{
-    const cluster_group_t *group = cluster_catalog_group (catalog, group_id);
-    if (!group || !cluster_group_has (group, node_id)) {
-        return false;
-    }
-    for (size_t i = 0; i < catalog->mounts_count; i++) {
-        const cluster_mount_t *mount = &catalog->mounts[i];
-        if (mount->group == group_id && mount->parent != group_id) {
-            return s_forbid (why,
-                             "group %u has mounted group %u; find the mount point with dtctl "
-                             "--group %u mounts, and unmount it first",
-                             mount->parent, group_id, mount->parent);
-        }
-    }
-    for (size_t i = 0; i < catalog->plans_count; i++) {
-        const cluster_subtree_t *subtree = &catalog->plans[i].goal.subtree;
-        if (!cluster_plan_has_ended (&catalog->plans[i]) &&
-            (subtree->source == group_id || subtree->target == group_id)) {
-            return s_forbid (why,
-                             "a subtree is being moved from group %u to group %u; wait for that "
-                             "plan, or cancel it",
-                             subtree->source, subtree->target);
-        }
-    }
-    return false;
-}

@@ -23,8 +23,4 @@ bool cluster_guard_joining (const cluster_catalog_t *catalog, uint32_t group_id,
 bool cluster_guard_founding (const cluster_catalog_t *catalog, uint32_t group_id, uint32_t node_id,
                              char why[CLUSTER_TEXT_BYTES]);
 
-// Removing a member's replica. Forbidden while the group is mounted, or takes part in a move.
-bool cluster_guard_removal (const cluster_catalog_t *catalog, uint32_t group_id, uint32_t node_id,
-                            char why[CLUSTER_TEXT_BYTES]);
-
 #endif // CLUSTER_GUARD_H

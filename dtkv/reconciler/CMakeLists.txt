@@ -6,7 +6,8 @@ dt_library (dt_reconciler_plans
 
 # What the cluster actor decides and sends; pure.
 dt_library (dt_reconciler_rules
-    SOURCES cluster_fold.c cluster_fold_nodes.c cluster_founding.c cluster_messages.c cluster_report.c cluster_trust.c
+    SOURCES cluster_fold.c cluster_fold_nodes.c cluster_founding.c cluster_messages.c cluster_removal.c cluster_report.c
+            cluster_trust.c
     LINK dt_addresses dt_cluster dt_protocol dt_base)
 
 dt_library (dt_reconciler

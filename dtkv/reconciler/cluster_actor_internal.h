@@ -66,7 +66,7 @@ struct cluster_actor {
     int64_t adopted_ns;        // When the copy was last replaced as a whole.
     atomic_int_least64_t
         rules_current_until_ns;           // A poll has said that the copy's rules are current.
-    atomic_int_least64_t relies_until_ns; // Until then, new members are judged by the copy.
+    atomic_int_least64_t relies_until_ns; // Until then, the guards go by the copy.
     uint64_t rounds_unconfirmed;          // Since a poll has last shown that the copy is current.
 
     uint32_t poller;          // The reconciler that has polled this node last; 0 if none has.

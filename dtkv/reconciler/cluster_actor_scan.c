@@ -79,7 +79,7 @@ static cluster_config_t *s_config_new (const raft_config_at_t *at)
 }
 
 static void s_read_config (cluster_replica_t *replica, const raft_core_t *core,
-                           const raft_status_t *status)
+                           const raft_status_t *status, uint32_t me)
 {
     const raft_config_at_t *at = raft_core_config (core);
     bool is_changing = at && (at->index > status->commit || raft_config_is_joint (&at->config));
@@ -87,6 +87,9 @@ static void s_read_config (cluster_replica_t *replica, const raft_core_t *core,
         is_changing = is_changing || at->config.nodes[i].succeeds != 0;
     }
     S_SET (replica, is_changing, is_changing);
+    const bool is_alone = at && at->config.voters.count == 1 && at->config.voters.ids[0] == me;
+    replica->can_catch_up =
+        (status->leader != 0 || is_alone) && status->repair_until == 0 && !status->disk_full;
     // A configuration that is not committed may still be rolled back.
     if (at && at->index <= status->commit &&
         (!replica->config || replica->config->index != at->index ||
@@ -156,7 +159,8 @@ static void s_read_status (s_scan_t *scan, cluster_replica_t *replica, const raf
     S_SET (replica, term, status.hard_state.term);
     S_SET (replica, leader, status.leader);
     S_SET (replica, is_current, is_current);
-    s_read_config (replica, seen->core, &status);
+    replica->has_started |= is_current;
+    s_read_config (replica, seen->core, &status, scan->actor->facts.id);
     s_read_peers (replica, seen->core, &status);
     s_read_load (replica, seen->reads + (leads ? status.commit : 0), scan->now_ns);
     if (!replica->is_tree) {
@@ -178,6 +182,7 @@ static void s_set_idle (cluster_replica_t *replica, uint32_t state)
         free (replica->config);
         replica->config = NULL;
         dt_buffer_deinit (&replica->mounts);
+        replica->move_target = 0;
     }
 }
 
@@ -238,6 +243,9 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         const dtkv_store_t *store = dtkv_machine_store (machine);
         s_set_roughly (replica, &replica->bytes, dtkv_store_bytes (store));
         s_read_mounts (replica, &dtkv_store_tree (store)->mounts);
+        const dtkv_departure_t *move = &dtkv_store_tree (store)->migration.departure;
+        replica->move_token = move->token;
+        replica->move_target = protocol_subtree_is_running (move->phase) ? move->target : 0;
     }
 }
 
@@ -266,6 +274,7 @@ static void s_enter_replicas (cluster_actor_t *self)
     const group_entry_t *entries = group_catalog_entries (self->options.catalog, &count);
     for (size_t i = 0; i < count; i++) {
         cluster_replica_t *replica = cluster_report_put (&self->report, entries[i].group_id);
+        replica->has_started |= entries[i].state == GROUP_CREATING;
         if (entries[i].state == GROUP_REMOVING || entries[i].state == GROUP_REMOVED) {
             replica->is_seen = true;
             s_set_idle (replica, CLUSTER_REPLICA_REMOVED);

@@ -153,12 +153,6 @@ static bool s_is_recorded (const cluster_group_t *group, const cluster_config_t 
     return config && config->revival == group->revival && config->index == group->config_index;
 }
 
-// The lost replicas of a revived group may have written more entries than it has since.
-static bool s_is_later (const cluster_config_t *config, uint64_t revival, uint64_t index)
-{
-    return config->revival != revival ? config->revival > revival : config->index > index;
-}
-
 static void s_take_founders (cluster_group_t *group, s_words_t said)
 {
     for (size_t i = 0; i < said.count && group->founders == 0; i++) {
@@ -202,13 +196,14 @@ static const cluster_replica_t *s_newest (const cluster_fold_t *fold,
     for (size_t i = 0; i < said.count; i++) {
         const cluster_replica_t *replica = said.words[i].replica;
         if (s_counts (fold, catalog, stored, said.words[i]) &&
-            (!newest ||
-             s_is_later (replica->config, newest->config->revival, newest->config->index))) {
+            (!newest || cluster_config_is_later (replica->config, newest->config->revival,
+                                                 newest->config->index))) {
             newest = replica;
         }
     }
-    const bool is_outdated = newest && stored && !s_is_recorded (stored, newest->config) &&
-                             !s_is_later (newest->config, stored->revival, stored->config_index);
+    const bool is_outdated =
+        newest && stored && !s_is_recorded (stored, newest->config) &&
+        !cluster_config_is_later (newest->config, stored->revival, stored->config_index);
     return is_outdated ? NULL : newest;
 }
 

@@ -63,14 +63,18 @@ typedef struct {
     dt_buffer_t mounts;       // Owned: the array of mount points in msgpack; empty if it has none.
 
     // Only the reporting node uses the rest.
-    uint64_t changed;   // The report's sequence number when this replica last changed.
-    bool is_seen;       // The scan in progress has found the replica open.
-    bool is_dirty;      // The scan in progress has found a change.
-    bool needs_machine; // The scan in progress has to look at the state machine.
-    uint64_t commit;    // The commit index at the last scan that found a leader.
-    uint64_t applied;   // The applied index at the last scan.
-    uint64_t work;      // The reads and entries that were counted until `work_ns`.
-    int64_t work_ns;    // 0 if counting has to start again.
+    uint64_t changed;     // The report's sequence number when this replica last changed.
+    bool is_seen;         // The scan in progress has found the replica open.
+    bool is_dirty;        // The scan in progress has found a change.
+    bool needs_machine;   // The scan in progress has to look at the state machine.
+    uint64_t commit;      // The commit index at the last scan that found a leader.
+    uint64_t applied;     // The applied index at the last scan.
+    uint64_t work;        // The reads and entries that were counted until `work_ns`.
+    int64_t work_ns;      // 0 if counting has to start again.
+    uint64_t move_token;  // Of the latest move out of the group; 0 if there has been none.
+    uint32_t move_target; // Of that move while it runs; otherwise 0.
+    bool has_started;     // It is new, or has been current since the node started.
+    bool can_catch_up;    // It has a leader or is the only voter, and nothing holds it up.
 } cluster_replica_t;
 
 // All zero is empty.
@@ -93,6 +97,14 @@ cluster_config_t *cluster_config_new (uint32_t count);
 
 // NULL if the configuration does not describe the node. Accepts a NULL configuration.
 const cluster_member_t *cluster_config_member (const cluster_config_t *self, uint32_t node_id);
+
+// Whether a configuration is later than the one with this revival and index. The lost replicas of a
+// revived group may have written more entries than it has since.
+static inline bool cluster_config_is_later (const cluster_config_t *self, uint64_t revival,
+                                            uint64_t index)
+{
+    return self->revival != revival ? self->revival > revival : self->index > index;
+}
 
 // One item of a replica's `mounts`.
 void cluster_report_mount (msgpack_codec_t codec, msgpack_slice_t *path, uint32_t *group);

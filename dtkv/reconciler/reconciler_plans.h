@@ -68,4 +68,12 @@ void reconciler_plans_run (reconciler_plans_t *self);
 int reconciler_plans_answer (reconciler_plans_t *self, uint32_t operation, const void *body,
                              size_t bytes, const char *asked_by, dt_buffer_t *reply);
 
+// The token by which the source knows the move of a plan.
+// A rebuilt catalog may use an id again, and a client may send any token. The parts are mixed as
+// numbers, so that the result does not depend on the byte order.
+static inline uint64_t reconciler_plans_move_token (const cluster_plan_t *plan)
+{
+    return (plan->token ^ plan->created_ms << 20 ^ plan->id << 1) | 1;
+}
+
 #endif // RECONCILER_PLANS_H

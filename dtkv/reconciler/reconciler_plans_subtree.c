@@ -237,9 +237,7 @@ int reconciler_plans_follow_subtree (reconciler_plans_t *plans, reconciler_run_t
     self->plans = plans;
     self->run = run;
     self->plan = *cluster_catalog_plan (reconciler_plans_view (plans), run->id);
-    // A rebuilt catalog may use an id again, and a client may send any token. The parts are mixed as
-    // numbers, so that the result does not depend on the byte order.
-    self->token = (self->plan.token ^ self->plan.created_ms << 20 ^ self->plan.id << 1) | 1;
+    self->token = reconciler_plans_move_token (&self->plan);
     int rc = s_poll (self);
     run->replan_ns = fiber_now_ns () + POLL_NS;
     dt_buffer_deinit (&self->body);

@@ -22,7 +22,7 @@ typedef enum {
 // All zero allows everything.
 typedef struct {
     void *argument;
-    // Any thread; it does not wait. Returns 0, or a refusal with its text in `why`:
+    // Any thread; only DROP may wait, and needs the keeper's. Returns 0, or with a text in `why`:
     // A PROTOCOL_REASON_*, which is positive: it is forbidden for good.
     // DT_ERR_CHANGE_BUSY: it is forbidden by a fact that may have changed in the last seconds.
     // DT_ERR_NOT_READY: the facts will be known within seconds.

@@ -1,5 +1,3 @@
-#include <string.h>
-
 #include "dtkv/cluster/cluster_guard.h"
 #include "tests/cluster/made_cluster.h"
 #include "tests/run_suite.h"
@@ -43,25 +41,6 @@ START_TEST (an_id_is_founded_once_and_gains_no_member_beside_a_rival)
 }
 END_TEST
 
-START_TEST (members_keep_a_group_that_is_mounted_or_in_a_move)
-{
-    cluster_catalog_put_mount (&s_catalog, 1, "m", 1)->group = 7;
-    ck_assert (cluster_guard_removal (&s_catalog, 7, 2, s_why));
-    ck_assert_ptr_nonnull (strstr (s_why, "group 1 has mounted group 7"));
-    ck_assert (!cluster_guard_removal (&s_catalog, 7, 3, s_why));
-    ck_assert (!cluster_guard_removal (&s_catalog, 1, 2, s_why));
-    cluster_catalog_drop_mount (&s_catalog, 1, "m", 1);
-    cluster_plan_t *plan = cluster_catalog_put_plan (&s_catalog, 1);
-    plan->goal =
-        (cluster_goal_t){.kind = CLUSTER_PLAN_SUBTREE, .subtree = {.source = 1, .target = 7}};
-    plan->state = CLUSTER_PLAN_QUEUED;
-    ck_assert (cluster_guard_removal (&s_catalog, 1, 2, s_why));
-    ck_assert (cluster_guard_removal (&s_catalog, 7, 2, s_why));
-    plan->state = CLUSTER_PLAN_CANCELLED;
-    ck_assert (!cluster_guard_removal (&s_catalog, 7, 2, s_why));
-}
-END_TEST
-
 int main (void)
 {
     Suite *suite = suite_create ("cluster_guard");
@@ -69,7 +48,6 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     tcase_add_test (tcase, only_removed_nodes_and_abandoned_groups_are_barred);
     tcase_add_test (tcase, an_id_is_founded_once_and_gains_no_member_beside_a_rival);
-    tcase_add_test (tcase, members_keep_a_group_that_is_mounted_or_in_a_move);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

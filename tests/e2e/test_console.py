@@ -784,6 +784,10 @@ def test_http_and_dtctl_change_members_alike(workspace: lib.Workspace) -> None:
         check_equal(answer.status, 200 if expected else 409, f"{words}: {answer.body!r}")
         wanted = expected or {1: "voter"}
         until(lambda wanted=wanted: roles(5) == roles(6) == wanted, words, period_s=0.1)
+    for change, status in (({"do": "observe"}, 409), ({"do": "replace", "by": 2}, 400)):
+        body = json.dumps({"group": 6, "node": 2, **change}).encode()
+        answer = http_.ask("POST", "/v1/cluster/members", body, {"Content-Type": JSON})
+        check_equal((answer.status, roles(6)), (status, {1: "voter", 2: "voter"}), str(change))
 
 
 def test_the_cluster_is_seen_from_any_node(workspace: lib.Workspace) -> None:

@@ -87,6 +87,44 @@ def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
     check_equal(ask(world, 1, GROUP_REMOVE, 7, None), 0, "the node waits for the news")
 
 
+def test_a_mounted_group_and_its_id_are_kept_without_the_catalog(workspace):
+    world = World(workspace)
+    world.catalog()
+    for group, voter in ((7, 1), (8, 1), (9, 1), (10, 2)):
+        world.add_group(group, "--voters", voter)
+    check_equal(ask(world, 3, GROUP_ADD, 10, sole_voter(world, 3), 500), BAD_CHANGE)
+    world.do("--group", 7, "mount", "old", 8)
+    for number in (2, 3):
+        world.nodes[number].kill()
+    world.nodes[1].stop()
+    world.nodes[1].start(wait=False)
+    check_equal(ask(world, 1, GROUP_REMOVE, 8, None), BAD_CHANGE, "just after the start")
+    check_equal(ask(world, 1, GROUP_ADD, 10, sole_voter(world, 1), 500), BAD_CHANGE)
+
+    # The copy knows of neither change.
+    world.do("--group", 7, "mount", "new", 9)
+    world.do("--group", 7, "unmount", "old")
+    check_equal(ask(world, 1, GROUP_REMOVE, 9, None, 500), BAD_CHANGE)
+    check_equal(ask(world, 1, GROUP_REMOVE, 8, None), 0)
+    check_equal(ask(world, 1, GROUP_ADD, 11, sole_voter(world, 1)), 0)
+
+
+def test_a_single_node_keeps_a_group_that_is_mounted_or_in_a_move(workspace):
+    world = lib.Cluster(workspace, 1).start()
+    for words in ("group add 7", "group add 8 read-only=yes", "mount m 7", "put -p v.a 1"):
+        world.ctl(*words.split())
+    world.ctl("move-subtree", "v", "--to", "8", "--no-wait")
+    world.nodes[1].kill()
+    world.nodes[1].start(wait=False)
+    check_equal(ask(world, 1, GROUP_REMOVE, 7, None, 3000), BAD_CHANGE, "just after the start")
+    for group in (1, 8):
+        check_equal(ask(world, 1, GROUP_REMOVE, group, None, 300), BAD_CHANGE)
+    world.ctl("move-subtree", "v", "--cancel")
+    world.ctl("unmount", "m")
+    for group in (7, 8):
+        check_equal(ask(world, 1, GROUP_REMOVE, group, None), 0)
+
+
 def test_a_lost_group_is_given_up_and_its_node_removed(workspace):
     world = World(workspace)
     world.admit(4)
@@ -125,6 +163,11 @@ def test_a_lost_group_is_given_up_and_its_node_removed(workspace):
     check("node 4 was removed from the cluster" in ran.err and "quorum" not in ran.err, ran.err)
     place = ("--peer", world.cluster.peer[4], "--service", world.cluster.service[4])
     refused(world, "its id cannot be used again", "member", "add", 4, *place)
+    refused(world, "its id cannot be used again", "member", "promote", 4)
+    refused(world, "node 5 does not belong to the group", "member", "demote", 5)
+    move = ("move-subtree", "v", "--to", "new", "--voters", "1,4")
+    world.do("mkdir", "v")
+    refused(world, "its id cannot be used again", *move, code=USAGE)
 
     # The nodes refuse the same to a client that makes no checks.
     leader = world.leader()

@@ -153,12 +153,6 @@ static int s_add (dtctl_t *self, admin_members_t *members, admin_change_t *chang
     const bool stays = dtctl_args_has (&self->args, "observer");
     const bool dry_run = members->work->is_dry_run;
     const bool voter = admin_change_has (&members->config.voters, id);
-    if (voter && stays) {
-        dtctl_complain ("node %" PRIu32 " is a voter: dtctl member demote %" PRIu32
-                        " makes it an observer",
-                        id, id);
-        return DTCTL_EXIT_PRECONDITION;
-    }
     dt_group_node_t member = admin_group_member (&members->config, id);
     bool moves = admin_change_belongs (&members->config, id) &&
                  ((change->peer && strcmp (change->peer, member.peer) != 0) ||

@@ -399,8 +399,8 @@ static bool s_brings_node (const dt_group_t *config, const admin_change_t *chang
 {
     switch (change->kind) {
     case ADMIN_CHANGE_ADD_VOTER:
-        return true;
     case ADMIN_CHANGE_ADD_OBSERVER:
+        return true;
     case ADMIN_CHANGE_REPLACE:
         return !admin_change_has (&config->voters, change->id);
     case ADMIN_CHANGE_DEMOTE:
@@ -410,19 +410,56 @@ static bool s_brings_node (const dt_group_t *config, const admin_change_t *chang
     }
 }
 
+// The usual advice, to add the node first, is of no use if it was removed from the cluster.
+static int s_refuse_outsider (admin_members_t *self, uint32_t id)
+{
+    const service_caller_t *caller = self->work->caller;
+    cluster_catalog_t catalog = {0};
+    char text[TEXT_BYTES];
+    (void) admin_cluster_get (caller->client, caller->timeout_ms, 0, &catalog);
+    const bool was_removed = cluster_guard_node (&catalog, id, text);
+    cluster_catalog_deinit (&catalog);
+    return was_removed ? S_REFUSE (self, DT_REASON_NODE_REMOVED, "%s", text)
+                       : S_REFUSE (self, SERVICE_IN_THE_WAY,
+                                   "node %u does not belong to the group: first add it with dtctl "
+                                   "member add",
+                                   id);
+}
+
+// Refuse a change that does not fit the roles that its nodes have.
+static int s_check_change (admin_members_t *self, const admin_change_t *change)
+{
+    const dt_group_t *config = &self->config;
+    const uint32_t id = change->id;
+    const bool belongs = admin_change_belongs (config, id);
+    if (change->kind == ADMIN_CHANGE_REPLACE && change->replaced == id) {
+        return S_REFUSE (self, SERVICE_BAD_RANGE, "node %u cannot replace itself", id);
+    }
+    if (change->kind == ADMIN_CHANGE_REPLACE && !belongs &&
+        !admin_change_belongs (config, change->replaced)) {
+        return S_REFUSE (self, SERVICE_IN_THE_WAY,
+                         "node %u does not belong to the group: nothing was changed",
+                         change->replaced);
+    }
+    if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_has (&config->voters, id)) {
+        return S_REFUSE (self, SERVICE_IN_THE_WAY,
+                         "node %u is a voter: dtctl member demote %u makes it an observer", id, id);
+    }
+    const bool changes_role =
+        change->kind == ADMIN_CHANGE_PROMOTE || change->kind == ADMIN_CHANGE_DEMOTE;
+    return changes_role && !belongs && !s_brings_node (config, change)
+               ? s_refuse_outsider (self, id)
+               : 0;
+}
+
 int admin_members_change (admin_members_t *self, const admin_change_t *wanted)
 {
     const dt_group_t *config = &self->config;
     const bool by_group = !self->is_forced && !self->only_prepares;
     admin_change_t change = *wanted;
     dt_group_node_t place;
-    if (change.kind == ADMIN_CHANGE_REPLACE && !admin_change_belongs (config, change.replaced) &&
-        !admin_change_belongs (config, change.id)) {
-        return S_REFUSE (self, SERVICE_IN_THE_WAY,
-                         "node %u does not belong to the group: nothing was changed",
-                         change.replaced);
-    }
-    const int rc = s_brings_node (config, &change) ? s_prepare_node (self, &change, &place) : 0;
+    int rc = s_check_change (self, &change);
+    rc = rc == 0 && s_brings_node (config, &change) ? s_prepare_node (self, &change, &place) : rc;
     if (rc != 0) {
         return rc;
     }

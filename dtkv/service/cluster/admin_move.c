@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/cluster/cluster_guard.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_alarms.h"
 #include "dtkv/service/cluster/admin_change.h"
@@ -419,11 +420,15 @@ int admin_move_make_target (admin_move_t *self)
     admin_roster_add_members (&roster, &source);
     const uint32_t unknown = admin_roster_look_up (&roster, &self->voters);
     admin_cluster_t view = {0};
-    int rc = unknown
-                 ? service_complain (caller, SERVICE_BAD_RANGE,
+    int rc = admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    char why[CLUSTER_TEXT_BYTES];
+    if (rc == 0 && unknown != 0) {
+        rc = cluster_guard_node (&view.catalog, unknown, why)
+                 ? service_complain (caller, SERVICE_BAD_RANGE, "%s", why)
+                 : service_complain (caller, SERVICE_BAD_RANGE,
                                      "node %" PRIu32 " is not known; dtctl node ls lists the nodes",
-                                     unknown)
-                 : admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+                                     unknown);
+    }
     rc = rc ? rc : s_create_target (self, &roster, &source, &view);
     admin_cluster_deinit (&view);
     admin_roster_deinit (&roster);

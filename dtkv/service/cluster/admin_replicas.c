@@ -220,7 +220,11 @@ int admin_replicas_create (admin_roster_t *self, dt_group_plan_t *plan)
     plan->flags = 0;
     s_add_on_all (work, self, plan, "is there");
     rc = admin_work_conclude (work);
-    return rc ? rc : s_await_leader (work, self);
+    rc = rc ? rc : s_await_leader (work, self);
+    if (rc == 0) {
+        admin_mounts_update_catalog (work->caller->client); // Other nodes then refuse the id.
+    }
+    return rc;
 }
 
 bool admin_replicas_were_removed (admin_roster_t *self, const dt_group_plan_t *plan)
