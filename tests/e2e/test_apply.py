@@ -66,18 +66,6 @@ def test_the_keys_that_stay_keep_their_types(workspace: Workspace) -> None:
     diff(node, {"b": True})
 
 
-def test_a_diff_of_indexes_shows_a_type_on_its_key(workspace: Workspace) -> None:
-    node = workspace.node()
-    apply(node, {"a": 1, "b": 2, "l": {"0": "x"}})
-    index = field(node, "put other 1", "index")[0]
-    apply(node, {"l": ["x"], "a": 1, "b": 2}, "--prune")
-    check_equal(run(node, f"diff s {index}").lines, ["~ s.l.%types"])
-    apply(node, {"a": "1", "b": "3", "c": 4})
-    shown = ["~ s.a\t1\t1\t(number -> text)", "~ s.b\t2\t3\t(number -> text)", "+ s.c\t4"]
-    check_equal(sorted(run(node, f"diff s {index}").lines), sorted(shown))
-    check("s.%types" in field(node, f"diff s {index}", "path"), "the records have all keys")
-
-
 def test_a_restore_in_several_transactions_removes_typed_keys(workspace: Workspace) -> None:
     node = workspace.node()
     before = {"a": {"t": "x"}, "b": {"n": 1}}

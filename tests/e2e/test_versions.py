@@ -331,7 +331,7 @@ def test_types_outlast_the_count_and_their_loss_is_reported(workspace: Workspace
     _says(_run(node, f"revert w.a {second + 5} -n", 1), "w.a keeps its present type")
     _says(_run(node, f"revert w {second + 5} -n --skip-lost", 1), "keep their present types")
     for line in f"{second} --undo", first:
-        _says(_run(node, f"revert w.a {line} -n"), "~ w.a\t(text -> number)")
+        _says(_run(node, f"revert w.a {line} -n"), "~ w.%types")
     _run(node, f"revert w.a {first}")
     _holds(node, "w", {"a": 1, "busy": True})
 

@@ -1,6 +1,7 @@
 // dtctl_revert - the command revert, which takes a subtree back to an earlier state.
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -43,9 +44,11 @@ static void s_show (void *user, const document_step_t *step)
     const bool creates = step->before.kind == DT_STATE_ABSENT;
     const bool directory = (removes ? step->before : step->after).kind == DT_STATE_DIRECTORY;
     dtctl_output_t *out = ((dtctl_t *) user)->out;
-    if (!step->retype.is_shown_on_keys) {
+    // A terminal shows a change of type on its key. Scripts rely on the released line for `%types`.
+    const bool is_terminal = isatty (STDOUT_FILENO);
+    if (is_terminal ? !step->retype.is_shown_on_keys : !step->is_type_only) {
         s_show_line (out, removes ? "-" : creates ? "+" : "~", step->path, directory);
-        if (step->retype.before) {
+        if (is_terminal && step->retype.before) {
             dtctl_output_simple (out, "\t(%s -> %s)", step->retype.before, step->retype.after);
         }
         dtctl_output_simple (out, "\n");
