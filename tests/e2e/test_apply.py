@@ -43,7 +43,10 @@ def test_a_type_moves_and_goes_with_its_key(workspace: Workspace) -> None:
     index = field(node, "mv s.db.pool s.pool", "index")[0]
     check_equal(run(node, "log s -n 1").lines[1:], ["- s.db.pool\t2", "+ s.pool\t2"])
     check("s.%types" in field(node, "log s -n 1", "path"), "the records have all keys")
-    check_equal(run(node, f"revert s {index} --undo").lines[:-1], ["- s.pool", "+ s.db.pool"])
+    undo = f"revert s {index} --undo"
+    arguments = [workspace.program("dtctl"), "-e", node.endpoint, *undo.split(), "-n"]
+    Terminal(workspace, arguments, {}).wait("- s.pool\r\n+ s.db.pool\r\n")
+    check("~ s.db.%types" in run(node, undo).lines, "a script gets the released lines")
     holds(node, moved)
     apply(node, {"0": "a"}, to="s.l")
     apply(node, ["a"], "--prune", to="s.l")
