@@ -173,8 +173,49 @@ def test_an_import_merges_types(workspace: lib.Workspace) -> None:
     _apply(node, {"flag": False, "s": 5, "plain": {"s": 5, "k": 8}, "long": "3"}, "i")
     ran = node.ctl("import", files, "--to", "i", "--max-file-size", "64", "--skip-ok")
     check("imported 6 keys" in ran.text, ran.text)
-    merged = {"flag": False, "n": 1, "s": "5", "plain": {"s": "5", "k": 8}, "l": [2], "long": "3"}
+    merged = {"flag": False, "n": 1, "s": "5", "plain": {"s": 5, "k": 8}, "l": [2], "long": "3"}
     _holds(node, "i", merged)
+    workspace.file("files/%25types.dtkey", b'{"number":["n"')
+    ran = node.ctl("import", files, "--to", "i", "--max-file-size", "64", "--skip-ok")
+    check("present types are kept" in ran.err and "imported 5 keys" in ran.text, ran.err + ran.text)
+    _holds(node, "i", merged)
+
+
+def test_an_export_removes_the_types_of_an_earlier_one(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    files = os.path.join(workspace.path, "files")
+    for value in (1, "1"):
+        document = {"n": value, "d": {"n": value}, "typed": {"n": 1}}
+        _apply(node, document, "o")
+        node.ctl("export", "o", files)
+    node.ctl("import", files, "--to", "i")
+    _holds(node, "i", document)
+
+
+def test_a_key_does_not_replace_a_mount_point(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    _apply(node, {"n": 1, "k": 2}, "b")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    sources = (("backup", "restore", folder), ("snapshot", "restore", saved(node)))
+    node.ctl("rm", "b.n")
+    node.ctl("mount", "b.n", "2")
+    for restore in (*sources, ("--group", "1", *sources[0])):
+        for words in (("b.n",), ("b.k", "--to", "b.n")):
+            said = node.ctl(*restore, *words, "--yes", code=4).err
+            check("a mount point now" in said, said)
+        node.ctl(*restore, "b.k", "--to", "b.n.k", "--yes")
+    _holds(node, "b.n", {"k": 2})
+
+
+def test_a_key_comes_back_if_its_type_exceeds_a_quota(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    _apply(node, {"n": 1}, "b")
+    _apply(node, {"n": "2"}, "full")
+    node.ctl("quota", "set", "full", "--keys", "1")
+    said = node.ctl("snapshot", "restore", saved(node), "b.n", "--to", "full.n", "--yes").err
+    check("%types would exceed a quota" in said, said)
+    _holds(node, "full", {"n": "1"})
 
 
 def test_it_says_when_rights_keep_a_type_from_coming_back(workspace: lib.Workspace) -> None:
@@ -189,6 +230,11 @@ def test_it_says_when_rights_keep_a_type_from_coming_back(workspace: lib.Workspa
         ran = guarded.ask(principal, "snapshot", "restore", backup, "b.n")
         check(f"you may not {name} %types" in ran.err, ran.err)
         check("1 created, 0 changed" in ran.text, ran.text)
+    guarded.admin("put", "b.n", "2")
+    ran = guarded.ask(principal, "snapshot", "restore", backup, "b", "--yes")
+    check("b.%types was not restored" in ran.err, ran.err)
+    check("0 created, 1 changed" in ran.text, ran.text)
+    check_equal(guarded.admin("get", "b.n").text, "1")
 
 
 def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Workspace) -> None:

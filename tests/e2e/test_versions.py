@@ -306,6 +306,27 @@ def test_a_type_goes_back_with_its_key(workspace: Workspace) -> None:
         _says(_run(node, f"revert v.a {index} --undo", 4), "v.a.x was changed again")
 
 
+def test_a_key_that_revert_skips_keeps_its_type(workspace: Workspace) -> None:
+    node = _keeping(workspace)
+    for path in ("v.a", "plain"):
+        node.ctl(
+            "apply", "-", "--format", "yaml", "--to", path, stdin=b"{n: 1, b: true, m: {x: 1}}"
+        )
+        index = _put(node, f"{path}.s a")
+        _run(node, f"rm {path}.n")
+        _run(node, f"put --ttl 1h {path}.n 9")
+        for reverted in (f"{path}.n", path):
+            _run(node, f"revert {reverted} {index}")
+            check_equal(_run(node, f"get {path}.%types").text, '{"boolean":["b"]}')
+        _run(node, f"rm {path}.b")
+        _run(node, f"revert {path} {index}")
+        check_equal(_run(node, f"get {path}.%types").text, '{"boolean":["b"]}')
+    _run(node, "rm -ry plain.m")
+    _says(_run(node, f"revert plain.m.x {index}", 3), "revert the directory above it")
+    _run(node, f"revert plain.m {index}")
+    _holds(node, "plain.m", {"x": 1})
+
+
 def test_types_outlast_the_count_and_their_loss_is_reported(workspace: Workspace) -> None:
     node = workspace.node()
     _run(node, "versions v --count 2")

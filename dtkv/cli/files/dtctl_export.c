@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <jansson.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
@@ -22,6 +23,7 @@
 #include "dtkv/cli/files/dtctl_name.h"
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/tree/document_types.h"
 
 #define S_TOPIC "a topic; save its messages with dtctl read -o json"
 
@@ -34,6 +36,7 @@ typedef struct {
     dt_buffer_t name;   // of the current entry, ends with NUL; `/` between the parts of a long one
     dt_buffer_t last;   // key of the last entry
     dt_buffer_t files;  // size_t: how many bytes of it are keys that have a file of their name
+    json_t *stale;      // The `%types` keys that have a file, and have not been listed.
     uint64_t drafts;    // names tried
     dtctl_progress_t progress;
     uint64_t written; // files
@@ -286,6 +289,43 @@ static bool s_has_file (s_export_t *self, dt_bytes_t key)
     return key.bytes > 2 && count > 0 && lengths[count - 1] == key.bytes - 2;
 }
 
+// Note the files of `%types` keys that an earlier export has left in a directory.
+static void s_find_types (s_export_t *self, int folder_fd, dt_bytes_t directory)
+{
+    dt_buffer_t key = {0};
+    struct stat st;
+    for (size_t part = 0;; part++) {
+        dt_buffer_clear (&key);
+        dt_buffer_append (&key, directory.data, directory.bytes);
+        dt_buffer_append (&key, ".", directory.bytes > 0);
+        protocol_types_append_segment (&key, part);
+        const dt_bytes_t segment = document_segment (dt_bytes (key.data, key.bytes));
+        s_find_name (self, segment.data, segment.bytes, false);
+        if (fstatat (folder_fd, (char *) self->name.data, &st, AT_SYMLINK_NOFOLLOW) != 0 ||
+            !S_ISREG (st.st_mode)) {
+            break;
+        }
+        (void) json_object_setn_new_nocheck (self->stale, (char *) key.data, key.bytes, json_true ());
+    }
+    dt_buffer_deinit (&key);
+}
+
+// Such a file would give wrong types to a later import.
+static void s_remove_stale (s_export_t *self)
+{
+    json_t *stale = self->stale;
+    for (void *at = json_object_iter (stale); at; at = json_object_iter_next (stale, at)) {
+        const dt_bytes_t key = dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
+        const dt_bytes_t segment = document_segment (key);
+        if (s_enter_parent (self, key, document_directory (document_prefix (key)).bytes)) {
+            s_find_name (self, segment.data, segment.bytes, false);
+            if (unlinkat (self->parent_fd, (char *) self->name.data, 0) != 0) {
+                s_skip_errno (self, key);
+            }
+        }
+    }
+}
+
 static void s_take_directory (s_export_t *self, dt_bytes_t key)
 {
     char *last;
@@ -295,6 +335,7 @@ static void s_take_directory (s_export_t *self, dt_bytes_t key)
         s_skip_errno (self, key);
         return;
     }
+    s_find_types (self, fd, key);
     close (fd);
     self->directories++;
 }
@@ -336,6 +377,9 @@ static void s_take (s_export_t *self, const dt_list_item_t *item)
         }
         return;
     }
+    if (document_is_types (key)) {
+        (void) json_object_deln (self->stale, text, key.bytes);
+    }
     if (!s_enter_parent (self, key, parent_bytes)) {
         return;
     }
@@ -360,6 +404,8 @@ static int s_run (s_export_t *self, dt_bytes_t path)
     int code = DT_SUCCESS;
     int rc = 0;
     dtctl_progress_init (&self->progress, "exported");
+    self->stale = json_object ();
+    s_find_types (self, self->root_fd, dt_text (""));
     dtctl_catch_signals ();
     signal (SIGXFSZ, SIG_IGN); // a file over the user's limit is one that is skipped
     while (!self->disk_error && !dtctl_interrupted () &&
@@ -380,7 +426,10 @@ static int s_run (s_export_t *self, dt_bytes_t path)
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_list_done (list)) {
         rc = dtctl_fail ("export", path, code, dt_list_result (list));
+    } else {
+        s_remove_stale (self);
     }
+    json_decref (self->stale);
     dtctl_note_parts ("export", dt_list_parts (list));
     dt_list_close (&list);
     return rc;
@@ -510,7 +559,8 @@ const dtctl_command_t dtctl_command_export = {
     "copy a subtree into a directory of files, or print it as a document",
     "The reverse of import. DIR is created if it is missing. A file that already exists for a key is\n"
     "overwritten and keeps its permissions; other files are not touched. New files are readable\n"
-    "only by you, because values may be secrets. Nothing is ever written outside DIR.\n"
+    "only by you, because values may be secrets. Nothing is ever written outside DIR. As an exception,\n"
+    "the file %25types.dtkey is removed from a directory that no longer has types.\n"
     "\n"
     "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
     "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"

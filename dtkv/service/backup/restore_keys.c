@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/service/backup/restore_internal.h"
+#include "transport/protocol/protocol_types.h"
 
 // --- the plan ------------------------------------------------------------------------------------
 
@@ -142,8 +143,8 @@ typedef struct {
     size_t actions;
     uint64_t items;   // Conditions and operations, as batch-items-max counts them.
     uint64_t changes; // Those that the user is told about.
-    bool is_optional; // It has the type of a single key, and is not to fail for that.
-    bool is_denied;   // Such a batch was denied.
+    bool is_optional; // The restore is not to fail if it is refused for the sake of types.
+    int refusal;      // The code with which such a batch was refused, or 0.
 } s_batch_t;
 
 static void s_push (dt_buffer_t *actions, const restore_step_t *step, bool checks, bool writes)
@@ -237,8 +238,9 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
         }
         *items_max = batch->items / 2;
         batch->actions = 0;
-    } else if (code == DT_DENIED && batch->is_optional) {
-        batch->is_denied = true;
+    } else if (batch->is_optional &&
+               (code == DT_DENIED || (code == DT_OVER_QUOTA && part->beside > 0))) {
+        batch->refusal = code;
         batch->actions = 0;
     } else if (!dt_code_is_success (code)) {
         rc = caller->fail (caller, restore_bytes (&part->path), code, result);
@@ -254,32 +256,79 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
     return rc;
 }
 
-// Take the steps that give a single key its type out of the counts.
-static void s_forgo_type (restore_t *self, const restore_part_t *part)
+// Whether an action gives keys their types, and may as well come after all others.
+static bool s_sets_types (const restore_part_t *part, const s_action_t *action)
 {
-    for (size_t i = part->plan.count - part->beside; i < part->plan.count; i++) {
-        self->removed -= part->plan.steps[i].kind == RESTORE_REMOVE;
-        self->set -= part->plan.steps[i].kind == RESTORE_SET;
-        self->created -= part->plan.steps[i].kind == RESTORE_CREATE;
+    const restore_step_t *step = action->step;
+    return action->writes && !step->directory && step->path_bytes > 0 &&
+           (step->kind != RESTORE_REMOVE || part->beside > 0) &&
+           protocol_types_is_path (part->plan.paths.data + step->path_at, step->path_bytes) &&
+           (part->beside == 0 || step >= part->plan.steps + part->plan.count - part->beside);
+}
+
+// Move those actions to the end. Returns the number of the others.
+static size_t s_defer_types (const restore_part_t *part, s_action_t *actions, size_t count)
+{
+    dt_buffer_t types = {0};
+    size_t others = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (s_sets_types (part, &actions[i])) {
+            dt_buffer_append (&types, &actions[i], sizeof *actions);
+        } else {
+            actions[others++] = actions[i];
+        }
+    }
+    if (types.bytes > 0) {
+        memcpy (actions + others, types.data, types.bytes);
+    }
+    dt_buffer_deinit (&types);
+    return others;
+}
+
+// Take a refused step out of the counts, and tell the user.
+static void s_forgo_types (restore_t *self, const restore_part_t *part, const restore_step_t *step,
+                           int code)
+{
+    self->removed -= step->kind == RESTORE_REMOVE;
+    self->set -= step->kind == RESTORE_SET;
+    self->created -= step->kind == RESTORE_CREATE;
+    if (part->beside == 0) {
+        service_note_at (self->caller, restore_step_path (self, part, step),
+                         "was not restored, because you may not write it; the keys beside it may "
+                         "have other types than in the backup");
+    } else {
+        service_note_at (
+            self->caller, restore_bytes (&part->path),
+            code == DT_DENIED
+                ? "has another type than in the backup, because you may not write %types"
+                : "has another type than in the backup, because %types would exceed a quota");
     }
 }
 
+// After a refusal, the keys are tried without their types, and then each `%types` key by itself.
 static int s_write_part (restore_t *self, const restore_part_t *part)
 {
     dt_buffer_t order = {0};
     s_order (part, &order);
-    const s_action_t *actions = (const s_action_t *) order.data;
-    const size_t all = order.bytes / sizeof *actions, needed = all - part->beside;
-    size_t count = all;
+    s_action_t *actions = (s_action_t *) order.data;
+    const size_t count = order.bytes / sizeof *actions;
+    size_t needed = count, types = 0;
+    for (size_t i = 0; i < count; i++) {
+        types += s_sets_types (part, &actions[i]);
+    }
+    bool may_defer = types > 0 && (types < count || part->beside > 0);
     uint64_t items_max = self->caller->limits.batch_items_max;
     int rc = restore_interruption (self);
     for (size_t next = 0; rc == 0 && next < count;) {
-        s_batch_t batch = s_gather (self, part, actions + next, actions + count, items_max);
-        batch.is_optional = next + batch.actions > needed;
+        const size_t end = next < needed ? needed : next + 1;
+        s_batch_t batch = s_gather (self, part, actions + next, actions + end, items_max);
+        batch.is_optional = may_defer || next >= needed;
         rc = s_send (self, part, &batch, &items_max);
-        if (batch.is_denied) {
-            s_forgo_type (self, part);
-            count = needed;
+        if (batch.refusal && may_defer) {
+            needed = next + s_defer_types (part, actions + next, count - next);
+            may_defer = false;
+        } else if (batch.refusal) {
+            s_forgo_types (self, part, actions[next++].step, batch.refusal);
         }
         dt_txn_destroy (&batch.txn);
         next += batch.actions;
@@ -287,10 +336,6 @@ static int s_write_part (restore_t *self, const restore_part_t *part)
             self->progress (self->caller, self->done, 0);
             rc = restore_interruption (self);
         }
-    }
-    if (rc == 0 && count < all) {
-        service_note_at (self->caller, restore_bytes (&part->path),
-                         "has another type than in the backup, because you may not write %types");
     }
     dt_buffer_deinit (&order);
     return rc;

@@ -15,6 +15,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/tree/document_types.h"
 
 enum { MOUNT_DEPTH_MAX = 64 }; // Mount points above one path.
 
@@ -47,6 +48,7 @@ static uint64_t s_removals (const restore_t *restore)
 typedef struct {
     uint32_t group;
     bool is_mount_point; // The path is known to be one.
+    bool is_followed;    // The client has followed a mount point, which may be the path.
 } s_owner_t;
 
 // Follow the mount points from the tree's root. The client library would start at the default group
@@ -64,6 +66,7 @@ static int s_find_owner (const s_job_t *self, dt_bytes_t path, bool may_be_denie
         dt_result_free (&result);
         code = dt_client_get (self->caller->client, path, &options, &result);
         owner->group = result && result->group ? result->group : next;
+        owner->is_followed |= owner->group != next;
         if (code == DT_MOVED && !dt_result_moved (result, &mount, &next)) {
             next = 0;
         } else if (code == DT_MOVED && mount.bytes == path.bytes) {
@@ -388,6 +391,12 @@ static int s_locate (s_job_t *self, restore_piece_t *piece)
         piece->store = self->store;
         piece->top = piece->from.bytes ? dtkv_tree_find (tree, piece->from.data, piece->from.bytes)
                                        : &tree->root->node;
+        piece->is_mounted |= owner.is_mount_point;
+    }
+    if (rc == 0 && owner.is_followed && piece->top && !dtkv_node_is_directory (piece->top)) {
+        const dt_bytes_t parent = document_directory (document_prefix (restore_bytes (&piece->to)));
+        rc = s_find_owner (self, parent, true, &owner);
+        piece->is_mounted |= owner.group != piece->group;
     }
     return rc;
 }

@@ -16,7 +16,8 @@ struct document_import {
     pthread_cond_t answered;
     size_t asked;        // Questions without an answer.
     int code;            // Of the first that has failed.
-    bool is_denied;      // One was denied.
+    bool is_denied;      // One about a directory that gets types was denied.
+    bool is_rejected;    // The held keys of the directory that was merged last are not written.
     dtkv_rows_t mixed;   // The path of `%types` in each directory whose types are merged.
     dtkv_rows_t written; // The keys that were written there.
     dtkv_rows_t held;    // The source's `%types` keys there, with their values.
@@ -79,7 +80,7 @@ static void s_answered (void *user, const dt_result_t *result)
     } else if (self->code == DT_SUCCESS && service_may_pass (result->code)) {
         self->code = result->code;
     }
-    self->is_denied |= result->code == DT_DENIED;
+    self->is_denied |= result->code == DT_DENIED && !question->is_about_types;
     self->asked--;
     pthread_cond_signal (&self->answered);
     pthread_mutex_unlock (&self->lock);
@@ -87,7 +88,7 @@ static void s_answered (void *user, const dt_result_t *result)
     free (question);
 }
 
-// Types are merged in a directory that has some, and in one that exists and gets some.
+// Types are merged in a directory that exists and gets some. Either question may show that it exists.
 bool document_import_look (document_import_t *self, dt_bytes_t path, bool is_directory)
 {
     if (!is_directory && !document_is_types (path)) {
@@ -180,17 +181,17 @@ static dt_bytes_t s_bytes (msgpack_slice_t slice)
     return dt_bytes (slice.data, slice.bytes);
 }
 
-// As document_takes_fn. Only a source with `%types` says whether a directory is a list.
+// As document_takes_fn.
 static bool s_is_written (void *user, dt_bytes_t name)
 {
     s_merge_t *merge = user;
     document_import_t *self = merge->import;
     const dt_bytes_t path = document_types_subject (&self->path, merge->now.prefix, name);
-    return path.bytes > merge->now.prefix.bytes ? s_get (&self->written, path) != NULL
-                                                : merge->source.parts.bytes > 0;
+    return path.bytes <= merge->now.prefix.bytes || s_get (&self->written, path);
 }
 
-// Add the writes to `txn`. What cannot be merged is written as it is in the source.
+// Add the writes to `txn`. What cannot be merged is written as it is in the source, unless it is
+// malformed and would replace good types.
 static void s_plan (s_merge_t *merge, msgpack_slice_t types, dt_txn_t *txn)
 {
     document_import_t *self = merge->import;
@@ -204,6 +205,13 @@ static void s_plan (s_merge_t *merge, msgpack_slice_t types, dt_txn_t *txn)
     size_t held = 0;
     for (row = NULL; (row = s_next_held (self, types, row));) {
         held++;
+    }
+    self->is_rejected = (merge->source.is_irregular || held != merge->source.parts.bytes) &&
+                        merge->now.table.parts.bytes > 0 && !merge->now.table.is_irregular;
+    if (self->is_rejected) {
+        service_note_at (self->caller, s_bytes (types),
+                         "is malformed in the source, so the present types are kept");
+        return;
     }
     if (held == merge->source.parts.bytes && !merge->now.is_denied &&
         document_types_merge (&merge->now.table, &merge->source, bytes_max, s_is_written, merge)) {
@@ -258,11 +266,15 @@ int document_import_finish (document_import_t *self, document_import_done_fn *do
                                 (row = dtkv_rows_after (&self->mixed, types, 0));) {
         dt_result_t *result = NULL;
         types = dtkv_row_key (row);
+        if (!s_next_held (self, types, NULL)) {
+            continue; // Plain files say nothing about types.
+        }
         code = s_merge (self, types, &result);
         if (code != DT_SUCCESS) {
             rc = caller->fail (caller, s_bytes (types), code, result);
         }
-        for (row = NULL; code == DT_SUCCESS && (row = s_next_held (self, types, row));) {
+        for (row = NULL;
+             code == DT_SUCCESS && !self->is_rejected && (row = s_next_held (self, types, row));) {
             done (user, s_bytes (dtkv_row_key (row)), dtkv_row_data (row, 0).bytes);
         }
         dt_result_free (&result);

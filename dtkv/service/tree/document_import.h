@@ -1,7 +1,7 @@
 // document_import - keeps types right while single writes bring keys into directories that have others.
 //
 // A key that is written gets the type that the source's `%types` keys give it, and every other key
-// keeps its own. The steps, in their order:
+// keeps its own. So do all keys of a directory for which the source has none. The steps, in their order:
 //
 //     document_import_look     for each directory and key of the source
 //     document_import_begin

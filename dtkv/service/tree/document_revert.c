@@ -45,7 +45,7 @@ static dt_state_t s_copy_state (bool exists, const dt_node_t *node, bool with_va
                : (dt_state_t){DT_STATE_KEY, with_value ? s_copy (node->value) : dt_bytes (NULL, 0)};
 }
 
-static void s_free_change (document_revert_change_t *change)
+void document_revert_change_free (document_revert_change_t *change)
 {
     free ((void *) change->path.data);
     free ((void *) change->present.value.data);
@@ -60,7 +60,7 @@ static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
         document_revert_change_t *change = &self->changes[i];
         if (change->earlier.kind == DT_STATE_ABSENT && change->path.bytes < path.bytes &&
             dtkv_path_is_below (path.data, path.bytes, change->path.data, change->path.bytes)) {
-            s_free_change (change);
+            document_revert_change_free (change);
         } else {
             self->changes[count++] = *change;
         }
@@ -75,6 +75,7 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     const uint32_t is = item->has_after ? item->after.flags : 0;
     if ((was | is) & (DT_NODE_TOPIC | DT_NODE_LOCK | DT_NODE_TEMPORARY)) {
         document_skipped_add ((was | is) & DT_NODE_TOPIC ? &self->topics : &self->left, path);
+        document_map_set (&self->skipped, path, json_true ());
         if (item->has_after) {
             s_keep_parents (self, path);
         }
@@ -125,6 +126,7 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
         }
         document_skipped_add (&self->unmounted, item->path);
     }
+    document_map_set (&self->skipped, item->path, json_true ());
     dt_buffer_clear (mount);
     dt_buffer_append (mount, item->path.data, item->path.bytes);
     dt_buffer_append (mount, ".", 1);
@@ -255,6 +257,11 @@ static int s_send_transaction (const document_revert_t *self, uint64_t *index)
     dt_iterator_t iterator;
     bool held = false;
     const int code = dt_client_transaction (caller->client, self->txn, &options, &result);
+    if (code == DT_PARENT_DIR_NOT_EXISTS) {
+        dt_result_free (&result);
+        return service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
+                                  "has no parent directory now; revert the directory above it");
+    }
     if (!dt_code_is_success (code)) {
         return service_fail_free (caller, self->options.path, code, &result);
     }
@@ -318,14 +325,14 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
 
 static void s_clear (document_revert_t *self)
 {
-    json_t *maps[] = {self->sources,  self->lost_paths, self->lost_parents,
-                      self->untyped,  self->kinds,      self->directories,
-                      self->children, self->missing,    self->moved};
+    json_t *maps[] = {self->sources, self->lost_paths,  self->lost_parents, self->untyped,
+                      self->kinds,   self->directories, self->children,     self->missing,
+                      self->moved,   self->skipped};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }
     for (size_t i = 0; i < self->count; i++) {
-        s_free_change (&self->changes[i]);
+        document_revert_change_free (&self->changes[i]);
     }
     free (self->changes);
     dt_txn_destroy (&self->txn);
@@ -424,7 +431,7 @@ int document_revert_plan (document_revert_t *self)
     if (rc == 0 && self->count > 0 && top->path.bytes == path.bytes &&
         top->present.kind == DT_STATE_DIRECTORY && top->earlier.kind == DT_STATE_ABSENT) {
         caller->note (caller, "the directory itself did not exist then, but it stays");
-        s_free_change (top);
+        document_revert_change_free (top);
         memmove (top, top + 1, --self->count * sizeof *top);
     }
     return rc;

@@ -44,6 +44,7 @@ struct document_revert {
     document_skipped_t topics;    // Topics and consumers that differ.
     document_skipped_t unmounted; // Former mount points.
     dt_buffer_t mount;            // The prefix of the last present or former mount point.
+    json_t *skipped;              // The paths of all the above.
     document_skipped_t lost;      // Keys without the needed version.
     size_t lost_bytes;            // Of their paths.
     json_t *lost_paths;           // Those keys. True if what is below one stays too.
@@ -76,6 +77,9 @@ static inline dt_bytes_t document_map_name (void *at)
 {
     return dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at));
 }
+
+// Free the bytes of a change.
+void document_revert_change_free (document_revert_change_t *change);
 
 // Make a difference a change, unless it has to stay.
 void document_revert_add (document_revert_t *self, const dt_diff_item_t *item);

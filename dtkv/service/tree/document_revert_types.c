@@ -3,6 +3,9 @@
 // One `%types` key describes a whole directory. If only some keys of the directory go back, it must
 // be merged name by name.
 
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
@@ -166,8 +169,9 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name)
     const protocol_type_t after = s_type (&self->after, name);
     const protocol_type_t now = s_type (&self->now, name);
     const json_int_t change = s_find (revert->kinds, path);
-    const bool stays = is_key ? document_revert_is_lost (revert, path)
-                              : !before && document_map_get (revert->lost_parents, path);
+    const bool stays =
+        is_key ? document_revert_is_lost (revert, path) || document_map_get (revert->skipped, path)
+               : !before && document_map_get (revert->lost_parents, path);
     if (stays || before == now || (revert->options.is_undo && before == after && !change)) {
         return 0;
     }
@@ -424,8 +428,61 @@ static int s_note_top (document_revert_t *revert)
     return rc;
 }
 
+// As document_takes_fn.
+static bool s_is_skipped (void *user, dt_bytes_t name)
+{
+    s_merge_t *self = user;
+    return document_map_get (self->revert->skipped, s_child (self, name));
+}
+
+// As protocol_types_part_fn. `user` is the earlier state of the only part.
+static void s_replace (void *user, size_t part, const void *json, size_t bytes)
+{
+    dt_state_t *state = user;
+    if (part == 0) {
+        free ((void *) state->value.data);
+        *state = (dt_state_t){bytes ? DT_STATE_KEY : DT_STATE_ABSENT,
+                              dt_bytes (dt_memdup (json, bytes), bytes)};
+    }
+}
+
+// Where `%types` goes back whole, keep the present types of the keys that are skipped. Returns false if
+// nothing is left of the change. Types that may need several parts go back as they were.
+static bool s_spare_skipped (document_revert_t *revert, document_revert_change_t *change)
+{
+    const dt_bytes_t now = change->present.value, before = change->earlier.value;
+    if (!document_is_types (change->path) ||
+        document_segment (change->path).bytes != strlen (PROTOCOL_TYPES_SEGMENT) ||
+        now.bytes + before.bytes > PROTOCOL_TYPES_PART_BYTES / 2) {
+        return true;
+    }
+    s_merge_t self = {.revert = revert, .prefix = document_prefix (change->path)};
+    const bool is_edited =
+        (change->present.kind == DT_STATE_ABSENT ||
+         protocol_types_add_part (&self.now, now.data, now.bytes)) &&
+        (change->earlier.kind == DT_STATE_ABSENT ||
+         protocol_types_add_part (&self.before, before.data, before.bytes)) &&
+        document_types_merge (&self.before, &self.now, SIZE_MAX, s_is_skipped, &self) &&
+        self.before.has_changed;
+    if (is_edited) {
+        protocol_types_write (&self.before, SIZE_MAX, true, s_replace, &change->earlier);
+    }
+    s_deinit (&self);
+    const dt_bytes_t after = change->earlier.value;
+    return !is_edited || dtkv_bytes_compare (now.data, now.bytes, after.data, after.bytes) != 0;
+}
+
 int document_revert_types_finish (document_revert_t *self)
 {
+    size_t count = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        if (!self->skipped || s_spare_skipped (self, &self->changes[i])) {
+            self->changes[count++] = self->changes[i];
+        } else {
+            document_revert_change_free (&self->changes[i]);
+        }
+    }
+    self->count = count;
     if (self->options.path.bytes == 0 || document_is_types (self->options.path)) {
         return 0;
     }
