@@ -112,6 +112,7 @@ static void s_run (void *argument, raft_calls_t *calls)
 {
     cluster_actor_t *self = argument;
     self->calls = calls;
+    self->fibers = fiber_group_of (fiber_self ());
     self->node = raft_calls_node (calls);
     // The saver reads the file first, and then starts the scanner.
     if (!cluster_actor_spawn ("catalog-file", cluster_actor_run_saver, self)) {

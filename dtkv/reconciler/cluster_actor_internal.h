@@ -69,6 +69,12 @@ struct cluster_actor {
     atomic_int_least64_t relies_until_ns; // Until then, the guards go by the copy.
     uint64_t rounds_unconfirmed;          // Since a poll has last shown that the copy is current.
 
+    // Without a reconciler, a fiber asks whether a group that is to be removed is still mounted.
+    fiber_group_t *fibers;      // The actor's. The keeper starts that fiber in it.
+    uint32_t doubted_group;     // 0 unless the fiber runs.
+    uint32_t unmounted_group;   // The last one that it has found not to be mounted.
+    int64_t unmounted_until_ns; // The answer is too old after this time.
+
     uint32_t poller;          // The reconciler that has polled this node last; 0 if none has.
     int64_t polled_ns;        // When that was.
     uint64_t token;           // See CLUSTER_PROVE. It is 0 until a reconciler has asked for it.

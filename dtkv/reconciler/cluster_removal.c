@@ -44,12 +44,15 @@ static bool s_has_mounted (const cluster_replica_t *replica, uint32_t group_id)
     return target == group_id;
 }
 
-static int s_refuse_mounted (uint32_t parent, uint32_t group_id, char *why)
+static int s_refuse_mounted (uint32_t parent, uint32_t group_id, bool may_be_old, char *why)
 {
     snprintf (why, CLUSTER_TEXT_BYTES,
               "group %u has mounted group %u; find the mount point with dtctl --group %u mounts, "
-              "and unmount it first",
-              parent, group_id, parent);
+              "and unmount it first%s",
+              parent, group_id, parent,
+              may_be_old ? ". While the catalog has no quorum, only that group can confirm an "
+                           "unmount, so it must be reachable"
+                         : "");
     return DT_ERR_CHANGE_BUSY;
 }
 
@@ -66,8 +69,8 @@ static int s_check_copy (const cluster_removal_t *self, uint32_t group_id, char 
     for (size_t i = 0; i < self->copy->mounts_count; i++) {
         const cluster_mount_t *mount = &self->copy->mounts[i];
         if (mount->group == group_id && mount->parent != group_id &&
-            !s_witness (self, mount->parent)) {
-            return s_refuse_mounted (mount->parent, group_id, why);
+            (self->is_kept || !self->is_unmounted) && !s_witness (self, mount->parent)) {
+            return s_refuse_mounted (mount->parent, group_id, !self->is_kept, why);
         }
     }
     for (size_t i = 0; i < self->copy->plans_count; i++) {
@@ -100,7 +103,7 @@ static int s_check_replicas (const cluster_removal_t *self, uint32_t group_id, c
             continue;
         }
         if (is_other && s_has_mounted (replica, group_id)) {
-            return s_refuse_mounted (replica->group, group_id, why);
+            return s_refuse_mounted (replica->group, group_id, false, why);
         }
         if (replica->move_target != 0 && (!is_other || replica->move_target == group_id)) {
             return s_refuse_moving (replica->group, replica->move_target, why);

@@ -11,7 +11,8 @@
 typedef struct {
     const cluster_report_t *report; // The node's own, from a fresh scan.
     const cluster_catalog_t *copy;
-    bool is_kept; // A reconciler updates the copy. If not, a current replica overrules it.
+    bool is_kept;      // A reconciler updates the copy. If not, a current replica overrules it.
+    bool is_unmounted; // So do the groups in which the copy has its mount points, if all say this.
 } cluster_removal_t;
 
 // Returns 0, or with the reason in `why`: DT_ERR_CHANGE_BUSY if the removal is forbidden, and

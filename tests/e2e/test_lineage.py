@@ -2,6 +2,7 @@
 """An id means one group or one node: second groups, lost groups, and removed nodes that return."""
 
 import os
+from pathlib import Path
 
 import lib
 import msgpack
@@ -107,6 +108,27 @@ def test_a_mounted_group_and_its_id_are_kept_without_the_catalog(workspace):
     check_equal(ask(world, 1, GROUP_REMOVE, 9, None, 500), BAD_CHANGE)
     check_equal(ask(world, 1, GROUP_REMOVE, 8, None), 0)
     check_equal(ask(world, 1, GROUP_ADD, 11, sole_voter(world, 1)), 0)
+
+
+def test_without_the_catalog_a_node_asks_the_group_that_had_the_mount_point(workspace):
+    world = World(workspace)
+    world.admit(4)
+    world.catalog()
+    world.add_group(7, "--voters", 1)
+    for group in (8, 9, 10):
+        world.add_group(group, "--voters", 4)
+        world.do("--group", 7, "mount", f"mounted{group}", group)
+    copy = Path(world.nodes[4].data_dir, "cluster_catalog")
+    until(lambda: copy.exists() and b"mounted10" in copy.read_bytes(), "saved", period_s=0.1)
+    for number in (2, 3):
+        world.nodes[number].kill()
+    for group in (8, 9, 10):
+        world.do("--group", 7, "unmount", f"mounted{group}")
+    world.do("--group", 7, "mount", "elsewhere", 9)
+    until(lambda: ask(world, 4, GROUP_REMOVE, 8, None) == 0, "it is removed", period_s=0.1)
+    check_equal(ask(world, 4, GROUP_REMOVE, 9, None, 700), BAD_CHANGE, "at another path")
+    world.nodes[1].kill()
+    check_equal(ask(world, 4, GROUP_REMOVE, 10, None, 1500), BAD_CHANGE, "nobody answers")
 
 
 def test_a_single_node_keeps_a_group_that_is_mounted_or_in_a_move(workspace):

@@ -39,7 +39,8 @@ static cluster_replica_t *s_replica (uint32_t group)
 
 static int s_check (uint32_t group, bool is_kept)
 {
-    return cluster_removal_check (&(cluster_removal_t){&s_report, &s_copy, is_kept}, group, s_why);
+    return cluster_removal_check (&(cluster_removal_t){&s_report, &s_copy, is_kept, false}, group,
+                                  s_why);
 }
 
 START_TEST (the_copy_forbids_until_a_current_replica_knows_better)
@@ -47,6 +48,11 @@ START_TEST (the_copy_forbids_until_a_current_replica_knows_better)
     cluster_catalog_put_mount (&s_copy, 1, "m", 1)->group = 7;
     ck_assert_int_eq (s_check (7, false), FORBIDDEN);
     ck_assert_ptr_nonnull (strstr (s_why, "group 1 has mounted group 7"));
+    ck_assert_ptr_nonnull (strstr (s_why, "the catalog has no quorum"));
+    cluster_removal_t denied = {&s_report, &s_copy, .is_kept = false, .is_unmounted = true};
+    ck_assert_int_eq (cluster_removal_check (&denied, 7, s_why), 0);
+    denied.is_kept = true;
+    ck_assert_int_eq (cluster_removal_check (&denied, 7, s_why), FORBIDDEN);
     ck_assert_int_eq (s_check (1, false), 0);
     s_replica (1)->is_current = true;
     ck_assert_int_eq (s_check (7, true), FORBIDDEN);
