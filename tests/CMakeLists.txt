@@ -4,7 +4,9 @@ add_compile_options ($<$<CONFIG:Release>:-g1>)
 include (CheckLinkerFlag)
 check_linker_flag (C -fuse-ld=mold DT_HAS_MOLD)
 if (DT_HAS_MOLD)
-    add_link_options (-fuse-ld=mold)
+    # If a program's code ends just before a page boundary, mold 1.10 begins RELRO in an unmapped page, and the
+    # program cannot start.
+    add_link_options (-fuse-ld=mold LINKER:-z,norelro)
 endif ()
 
 # What end-to-end tests find by its path in the build directory: the product, the demos, and the helpers that the
