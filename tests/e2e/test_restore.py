@@ -287,7 +287,7 @@ def test_what_is_in_the_way_stays_and_is_named(workspace: lib.Workspace) -> None
     check("new.k (1 keys, 0 topics), because a directory that --keep-new" in ran.err, ran.err)
 
     node.ctl("topic", "add", "topic.d")
-    ran = node.ctl(*restore, "topic", code=1)
+    ran = node.ctl(*restore, "topic")
     check_equal([node.ctl("get", "topic.k").text, ran.record()["left_out"]], ["1", 7])
     check("because a topic is there now" in ran.err, ran.err)
 

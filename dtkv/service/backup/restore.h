@@ -83,7 +83,7 @@ typedef struct {
     uint64_t messages;         // The sum over the items.
 
     uint64_t left_out;  // Saved keys and topics that something in the cluster is in the way of.
-    bool is_incomplete; // A group, subtree, topic or feed's source is left out, as a note has said.
+    bool is_incomplete; // A group, topic or feed's source is left out, as a note has said.
     dt_buffer_t path;   // For restore_step_path.
 } restore_t;
 

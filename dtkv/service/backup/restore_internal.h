@@ -47,7 +47,7 @@ int restore_topics_add (restore_t *self, const restore_piece_t *piece);
 // The obstacle at or above a path in a group, among the parts so far; or NULL. Mount points do not count.
 restore_obstacle_t *restore_obstacles_find (restore_t *self, uint32_t group, dt_bytes_t path);
 
-// Tell the user what the obstacles leave out, and set `left_out` and `is_incomplete`.
+// Tell the user what the obstacles leave out, and set `left_out`.
 void restore_obstacles_tell (restore_t *self);
 
 // Refuse unless the path of a topic, or of the key that counts partitions, will be free after the last

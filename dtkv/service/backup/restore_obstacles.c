@@ -46,7 +46,6 @@ void restore_obstacles_tell (restore_t *self)
             const uint64_t count = obstacle->keys + obstacle->topics;
             const dt_bytes_t path = s_path (self, part, obstacle);
             self->left_out += count;
-            self->is_incomplete |= count > 1 && !obstacle->is_mount && !self->keeps_new;
             if (paths++ < NAMED_MAX) {
                 service_note (self->caller,
                               "left out: %.*s (%" PRIu64 " keys, %" PRIu64
@@ -56,7 +55,13 @@ void restore_obstacles_tell (restore_t *self)
             }
         }
     }
-    if (paths > NAMED_MAX) {
+    if (paths > 0 &&
+        !self->keeps_new) { // Released scripts know this by its words, and get exit code 0.
+        service_note (self->caller,
+                      "left out: %" PRIu64 " keys whose paths are now occupied by topics, locks, "
+                      "temporary keys or mount points",
+                      self->left_out);
+    } else if (paths > NAMED_MAX) {
         service_note (self->caller, "left out in all: %" PRIu64 " keys and topics at %zu paths",
                       self->left_out, paths);
     }
