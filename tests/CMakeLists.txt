@@ -1,13 +1,6 @@
-# Test programs are most of the build. Line numbers are enough debug information for them (the debug preset has all),
-# and mold links them several times faster than the default linker. The product is not affected by either.
+# Test programs are most of the build. Line numbers are enough debug information for them (the debug preset has all).
+# Do not link them with mold 1.10: a program whose code ends just before a page boundary then cannot start.
 add_compile_options ($<$<CONFIG:Release>:-g1>)
-include (CheckLinkerFlag)
-check_linker_flag (C -fuse-ld=mold DT_HAS_MOLD)
-if (DT_HAS_MOLD)
-    # If a program's code ends just before a page boundary, mold 1.10 begins RELRO in an unmapped page, and the
-    # program cannot start.
-    add_link_options (-fuse-ld=mold LINKER:-z,norelro)
-endif ()
 
 # What end-to-end tests find by its path in the build directory: the product, the demos, and the helpers that the
 # folders below add.
