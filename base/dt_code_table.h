@@ -211,6 +211,8 @@
        NULL)                                                                                       \
     X (MOVED_HERE, 277, BAD_CHANGE, "an undo cannot move a key back", SAME, NULL)                  \
     X (NODE_REMOVED, 278, BAD_CHANGE, "the node was removed from the cluster", SAME, NULL)         \
-    X (GROUP_GIVEN_UP, 279, BAD_CHANGE, "the group with this id was given up", SAME, NULL)
+    X (GROUP_GIVEN_UP, 279, BAD_CHANGE, "the group with this id was given up", SAME, NULL)         \
+    X (OVER_SHARE, 280, OVER_QUOTA, "the client has used up its share of a pool", SAME,            \
+       "dtctl usage shows who uses what")
 
 #endif // DT_CODE_TABLE_H

@@ -14,8 +14,8 @@ typedef struct {
 } s_key_t;
 
 struct client_accounts {
-    uint64_t sizes[PROTOCOL_POOLS];
-    atomic_uint_least64_t totals[PROTOCOL_POOLS];
+    uint64_t sizes[PROTOCOL_POOLS_OF_PORTS];
+    atomic_uint_least64_t totals[PROTOCOL_POOLS_OF_PORTS];
     atomic_bool has_rules;       // `anyone` is not NULL. Read without the lock.
     pthread_mutex_t lock;        // Protects the fields below.
     client_account_t **accounts; // Owned, in the order of names.
@@ -25,7 +25,7 @@ struct client_accounts {
     client_account_t *anyone;    // Has the clients whose key is not in `keys`.
 };
 
-client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS])
+client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS])
 {
     client_accounts_t *self = dt_zalloc (1, sizeof *self);
     memcpy (self->sizes, sizes, sizeof self->sizes);
@@ -86,7 +86,7 @@ static client_account_t *s_list (client_accounts_t *self, size_t sorted,
         account->number = self->count;
     }
     account->is_listed = true;
-    for (int pool = 0; pool < PROTOCOL_POOLS; pool++) {
+    for (int pool = 0; pool < PROTOCOL_POOLS_OF_PORTS; pool++) {
         atomic_store (&account->limits[pool], principal->limits.values[pool]);
     }
     return account;

@@ -16,16 +16,16 @@
 typedef struct client_accounts client_accounts_t;
 
 typedef struct client_account {
-    atomic_uint_least64_t used[PROTOCOL_POOLS];
-    atomic_uint_least64_t limits[PROTOCOL_POOLS]; // Those set for this principal; 0: none.
-    uint64_t number;                              // Unique in the table, and never 0.
+    atomic_uint_least64_t used[PROTOCOL_POOLS_OF_PORTS];
+    atomic_uint_least64_t limits[PROTOCOL_POOLS_OF_PORTS]; // Those set for this principal; 0: none.
+    uint64_t number;                                       // Unique in the table, and never 0.
     bool is_listed; // The rules name it. Protected by the table's lock.
     size_t name_bytes;
     uint8_t name[];
 } client_account_t;
 
 // Create a table for pools of these sizes. A size of 0 means that the pool has no limit.
-client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS]);
+client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS]);
 
 // Accepts NULL. Nothing may count in the table any more.
 void client_accounts_destroy (client_accounts_t **self_p);

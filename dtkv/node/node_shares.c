@@ -50,7 +50,7 @@ static uint64_t s_watch_limit (void *argument, uint64_t client)
 
 node_shares_t *node_shares_new (const node_shares_options_t *options)
 {
-    const uint64_t sizes[PROTOCOL_POOLS] = {
+    const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS] = {
         [PROTOCOL_POOL_CONNECTIONS] = options->pools.connection_bytes / options->connection_bytes,
         [PROTOCOL_POOL_REQUEST_BYTES] = options->pools.request_bytes,
         [PROTOCOL_POOL_REPLY_BYTES] = options->pools.reply_bytes,
@@ -210,7 +210,7 @@ static protocol_usage_t s_usage (const s_report_t *report, const client_account_
 static void s_report (void *argument, const client_account_t *account)
 {
     s_report_t *report = argument;
-    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOL_WAITS; pool++) {
         protocol_usage_t row = s_usage (report, account, pool);
         const uint64_t own = account ? atomic_load (&account->limits[pool]) : 0;
         row.is_own_limit = own > 0 && own <= row.limit;

@@ -18,7 +18,8 @@ PROTOCOL_OPERATION_TABLE (CHECK)
 #undef CHECK
 
 const protocol_row_t protocol_rows[PROTOCOL_ROWS] = {
-#define ROW(NAME, number, word, KIND, RIGHT, ENTRY, LEVEL, PATHS, INSIDE, AUDIT, SPACE, ...)       \
+#define ROW(NAME, number, word, KIND, RIGHT, ENTRY, LEVEL, PATHS, INSIDE, AUDIT, SPACE, CHARGE,    \
+            ...)                                                                                   \
     [number] = {.name = #word,                                                                     \
                 .kind = PROTOCOL_KIND_##KIND,                                                      \
                 .right = PROTOCOL_RIGHT_##RIGHT,                                                   \
@@ -28,6 +29,7 @@ const protocol_row_t protocol_rows[PROTOCOL_ROWS] = {
                 .inside = PROTOCOL_INSIDE_##INSIDE,                                                \
                 .audit = PROTOCOL_AUDIT_##AUDIT,                                                   \
                 .space = PROTOCOL_SPACE_##SPACE,                                                   \
+                .charge = PROTOCOL_CHARGE_##CHARGE,                                                \
                 .form = #word " takes " __VA_ARGS__},
     PROTOCOL_OPERATION_TABLE (ROW)
 #undef ROW

@@ -5,7 +5,7 @@
 // operations is made from these rows or checked against them, also the client library's numbers and
 // docs/PROTOCOL.md. README.md in this folder says how to add one.
 //
-// X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, "body", ...)
+// X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, charge, "body", ...)
 //
 //     number   1 .. 255. A number is never used again. 127 is not available: the C libraries of 0.1.0
 //              and 0.2.0 give it to a request that they withdraw, and leave its body as it is.
@@ -20,6 +20,7 @@
 //     inside   Which other requests may contain it: PROTOCOL_INSIDE_...
 //     audit    When it is recorded: PROTOCOL_AUDIT_...
 //     space    How much it may add to memory and disk: PROTOCOL_SPACE_...
+//     charge   The pools of the ledger that it draws on: PROTOCOL_CHARGE_...
 //     body     Its form. After a semicolon: limits on its numbers.
 //     ...      The optional fields of protocol_row_t, by name.
 
@@ -29,6 +30,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "transport/protocol/protocol_ledger.h"
 
 typedef enum {
     PROTOCOL_KIND_PORT,   // the client port itself answers
@@ -97,266 +100,266 @@ typedef enum {
 // A node.
 #define PROTOCOL_NODE_TABLE(X) \
     X (PING,                1, ping,              PORT,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (HELLO,               2, hello,             PORT,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ protocol-version, features, client-name ? ]") \
+       PORT, "[ protocol-version, features, client-name ? ]") \
     X (SLOW,              106, slow,              PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ items-max ? ]") \
+       PORT, "[ items-max ? ]") \
     X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (USAGE,             131, usage,             PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]", \
+       PORT, "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]", \
        .labels = "voters,observers,nodes,flags,settings,term") \
     X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ remove-flags ?, config-index ?, term ? ]", .labels = "flags,configuration") \
+       PORT, "[ remove-flags ?, config-index ?, term ? ]", .labels = "flags,configuration") \
     X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ list-flags ? ]") \
+       PORT, "[ list-flags ? ]") \
     X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ [ name, text or nil ] ... ], keep ? ]", .labels = "settings,keep")
+       PORT, "[ [ [ name, text or nil ] ... ], keep ? ]", .labels = "settings,keep")
 
 // The cluster as a whole. Any node answers, with the help of the reconciler.
 #define PROTOCOL_CLUSTER_TABLE(X) \
     X (CLUSTER_GET,       121, cluster_get,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ flags ? ]") \
+       PORT, "[ flags ? ]") \
     X (PLAN_SUBMIT,       122, plan_submit,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ goal, token, dry-run ]", .labels = "goal,token,dry run") \
+       PORT, "[ goal, token, dry-run ]", .labels = "goal,token,dry run") \
     X (PLAN_CANCEL,       123, plan_cancel,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ plan-id, dry-run ? ]", .labels = "plan,dry run") \
+       PORT, "[ plan-id, dry-run ? ]", .labels = "plan,dry run") \
     X (CLUSTER_SET,       124, cluster_set,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ name, text or nil ] ... ]") \
+       PORT, "[ [ name, text or nil ] ... ]") \
     X (CATALOG_REBUILD,   125, catalog_rebuild,   NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ dry-run ? ]", .labels = "dry run") \
+       PORT, "[ dry-run ? ]", .labels = "dry run") \
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ node ? ]") \
+       PORT, "[ node ? ]") \
     X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
+       PORT, "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
     X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ node ? ]", .labels = "to node") \
+       PORT, "[ node ? ]", .labels = "to node") \
     X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ latencies ? ]") \
+       PORT, "[ latencies ? ]") \
     X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service, succeeds ? ] ... ], change-flags ?, [ ] ?, " \
+       PORT, "[ [ voter ... ], [ observer ... ], [ [ node, peer, service, succeeds ? ] ... ], change-flags ?, [ ] ?, " \
        "made-from ? ]", .labels = "voters,observers,nodes,flags,,made from") \
     X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ joint-index ? ]", .labels = "joint index") \
+       PORT, "[ joint-index ? ]", .labels = "joint index") \
     X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ joint-index ? ]", .labels = "joint index") \
+       PORT, "[ joint-index ? ]", .labels = "joint index") \
     X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "nil") \
+       PORT, "nil") \
     X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ name, number or nil ] ... ]") \
+       PORT, "[ [ name, number or nil ] ... ]") \
     X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ index, offset ]", .labels = "index,offset") \
+       PORT, "[ index, offset ]", .labels = "index,offset") \
     X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks", \
+       PORT, "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks", \
        .labels = "index,topic,first offset,block") \
     X (REPLICA_REVIVE,    190, replica_revive,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]", \
+       PORT, "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]", \
        .labels = "step,revival,from node,commit index,last index") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ in-memory ? ]", .labels = "in memory")
+       PORT, "[ in-memory ? ]", .labels = "in memory")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \
     X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    SMALL,   \
-       "[ ttl-ms ]") \
+       SESSION, "[ ttl-ms ]") \
     X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ session-id ]", .is_upkeep = true) \
+       PORT, "[ session-id ]", .is_upkeep = true) \
     X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          FAILED, NONE,    \
-       "[ session-id ]", .is_upkeep = true) \
+       PORT, "[ session-id ]", .is_upkeep = true) \
     X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ after ?, items-max ? ]") \
+       PORT, "[ after ?, items-max ? ]") \
     X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ session-id, after ?, items-max ? ]") \
+       PORT, "[ session-id, after ?, items-max ? ]") \
     X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, NONE,    NO,          YES,    SMALL,   \
-       "[ session-id, ttl-ms, shared ? ]; the id must be at least 2^63") \
+       SESSION, "[ session-id, ttl-ms, shared ? ]; the id must be at least 2^63") \
     X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ session-id, after ?, items-max ? ]")
+       PORT, "[ session-id, after ?, items-max ? ]")
 
 // The state machine of an application.
 #define PROTOCOL_MACHINE_TABLE(X) \
     X (COMMAND,            68, command,           WRITE,  WRITE,   NO,         FIRST,    NONE,    GUARDED,     YES,    ANY,     \
-       "[ number, bytes ]") \
+       PORT, "[ number, bytes ]") \
     X (QUERY,              69, query,             READ,   READ,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ number, bytes ]")
+       PORT, "[ number, bytes ]")
 
 // The tree. To list names only takes the right LIST; what is guarded, its own right too.
 #define PROTOCOL_TREE_TABLE(X) \
     X (GET,                 5, get,               READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
+       PORT, "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
     X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
-       "[ path, value, flags ? ]") \
+       DATA, "[ path, value, flags ? ]") \
     X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        FIRST,    ONE,     BOTH,        YES,    NONE,    \
-       "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
+       PORT, "[ path, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
     X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
-       "[ path, flags ? ]") \
+       DATA, "[ path, flags ? ]") \
     X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
+       PORT, "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
     X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         FIRST,    ITEMS,   TRANSACTION, NO,     NONE,    \
-       "[ [ path ... ], flags ? ]") \
+       PORT, "[ [ path ... ], flags ? ]") \
     X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    ITEMS,   BOTH,        YES,    ANY,     \
-       "[ [ [ path, value ] ... ], flags ? ]") \
+       DATA, "[ [ [ path, value ] ... ], flags ? ]") \
     X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        FIRST,    ITEMS,   BOTH,        YES,    NONE,    \
-       "[ [ path ... ], flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
+       PORT, "[ [ path ... ], flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK) \
     X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    CONTENT, \
-       "[ path, condition, expected or nil, value or nil, flags ? ]") \
+       DATA, "[ path, condition, expected or nil, value or nil, flags ? ]") \
     X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
-       "[ path, value, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
+       DATA, "[ path, value, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
     X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
-       "[ path, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
+       DATA, "[ path, ttl-ms, flags ? ]", .more_flags = PROTOCOL_FLAG_TAKE_OVER) \
     X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    NONE,    \
-       "[ path, ttl-ms ]") \
+       PORT, "[ path, ttl-ms ]") \
     X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    SMALL,   \
-       "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, flags ? ]; mode 0 to 2") \
+       DATA, "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, flags ? ]; mode 0 to 2") \
     X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    NONE,    \
-       "[ path, token, flags ? ]", .is_upkeep = true) \
+       PORT, "[ path, token, flags ? ]", .is_upkeep = true) \
     X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          FAILED, NONE,    \
-       "[ path, token, lease-ms ? ]", .is_upkeep = true) \
+       PORT, "[ path, token, lease-ms ? ]", .is_upkeep = true) \
     X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    TWO,     BOTH,        YES,    SMALL,   \
-       "[ from, to, flags ? ]") \
+       DATA, "[ from, to, flags ? ]") \
     X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    SMALL,   \
-       "[ path, delta, flags ? ]") \
+       DATA, "[ path, delta, flags ? ]") \
     X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         FIRST,    NESTED,  BOTH,        YES,    CONTENT, \
-       "[ [ condition ... ], [ [ operation, body ] ... ], [ [ operation, body ] ... ] ?, flags ? ]") \
+       INSIDE, "[ [ condition ... ], [ [ operation, body ] ... ], [ [ operation, body ] ... ] ?, flags ? ]") \
     X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         FIRST,    GUARDS,  NO,          YES,    CONTENT, \
-       "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards; the operation must be a write, " \
+       INSIDE, "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards; the operation must be a write, " \
        "but not a session, lock or guarded operation") \
     X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, index, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
+       PORT, "[ path, index, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
     X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, from-index, to-index ?, flags ?, items-max ?, after ? ]") \
+       PORT, "[ path, from-index, to-index ?, flags ?, items-max ?, after ? ]") \
     X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, group, flags ? ]", .labels = "path,group,flags") \
+       MOUNT, "[ path, group, flags ? ]", .labels = "path,group,flags") \
     X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, group ? ]", .labels = "path,group") \
+       PORT, "[ path, group ? ]", .labels = "path,group") \
     X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, items-max ?, after ? ]") \
+       PORT, "[ path, items-max ?, after ? ]") \
     X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         RANGES,   ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]", \
+       PORT, "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]", \
        .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE | PROTOCOL_FLAG_NO_VALUES) \
     X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   ONE,     BOTH,        YES,    NONE,    \
-       "[ path, from or nil, to or nil, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE) \
+       PORT, "[ path, from or nil, to or nil, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE) \
     X (PATCH,             160, patch,             WRITE,  WRITE,   NO,         PATCH,    ONE,     GUARDED,     YES,    CONTENT, \
-       "[ path, message or nil, [ index, count ] or nil, [ [ action, name, value ? ] ... ] ]; action 0 to 3, a value " \
+       DATA, "[ path, message or nil, [ index, count ] or nil, [ [ action, name, value ? ] ... ] ]; action 0 to 3, a value " \
        "only with action 0, a message of at most 1024 bytes") \
     X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
-       "[ path, value, session-id, flags ? ]") \
+       DATA, "[ path, value, session-id, flags ? ]") \
     X (PUT_IMPORTED,      180, put_imported,      WRITE,  WRITE,   SEQUENTIAL, IMPORTED_VERSIONS, ONE, BOTH,   YES,    ANY,     \
-       "[ path, value, session-id, version, flags ? ]; version 1 to 2^52") \
+       DATA, "[ path, value, session-id, version, flags ? ]; version 1 to 2^52") \
     X (HISTORY_SEEK,      181, history_seek,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, writes, time-ms ?, index ? ]") \
+       PORT, "[ path, writes, time-ms ?, index ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
-       "[ index ]", .labels = "up to index") \
+       PORT, "[ index ]", .labels = "up to index") \
     X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
-       "[ index ]; the index is at most 2^52", .labels = "to index") \
+       PORT, "[ index ]; the index is at most 2^52", .labels = "to index") \
     X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years", \
+       VERSIONED, "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years", \
        .labels = "path,count,keep-ms") \
     X (VERSIONS_LIST,     162, versions_list,     READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path ]") \
+       PORT, "[ path ]") \
     X (VERSIONS_LOG,      163, versions_log,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, index ?, after ? ]") \
+       PORT, "[ path, index ?, after ? ]") \
     X (VERSIONS_DIFF,     164, versions_diff,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
+       PORT, "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
     X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, index ?, after ? ]", .labels = "path,from index,from path") \
+       PORT, "[ path, index ?, after ? ]", .labels = "path,from index,from path") \
     X (TRACK,             167, track,             WRITE,  WRITE,   NO,         TRACKS,   ONE,     NO,          YES,    SMALL,   \
-       "[ path, stop ? ]; stop 0 or 1", .labels = "path,stop") \
+       TRACK, "[ path, stop ? ]; stop 0 or 1", .labels = "path,stop") \
     X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
-       "[ path, target, holder, token ]; the token must not be 0", .labels = "path,to group,mounted by group,token") \
+       PORT, "[ path, target, holder, token ]; the token must not be 0", .labels = "path,to group,mounted by group,token") \
     X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
-       "[ token ]; the token must not be 0", .labels = "token") \
+       PORT, "[ token ]; the token must not be 0", .labels = "token") \
     X (SUBTREE_STATUS,    129, subtree_status,    READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
+       PORT, "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
     X (SUBTREE_CHECK,     130, subtree_check,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ path, source, target, holder ]") \
+       PORT, "[ path, source, target, holder ]") \
     X (TOPIC_SET,         132, topic_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
+       TOPIC, "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
        "mode 0 to 3, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536", \
        .labels = "path,mode,settings,flags") \
     X (TOPIC_REMOVE,      133, topic_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, topic-id ? ]", .labels = "path,topic") \
+       PORT, "[ path, topic-id ? ]", .labels = "path,topic") \
     X (TOPIC_TRIM,        134, topic_trim,        WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, offset, topic-id ? ]", .labels = "path,before offset,topic") \
+       PORT, "[ path, offset, topic-id ? ]", .labels = "path,before offset,topic") \
     X (TOPIC_GET,         135, topic_get,         READ,   READ,    NO,         TOPICS,   ONE,     TRANSACTION, NO,     NONE,    \
-       "[ path ]") \
+       PORT, "[ path ]") \
     X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, items-max ?, after ? ]") \
+       PORT, "[ path, items-max ?, after ? ]") \
     X (PUBLISH,           137, publish,           WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
-       "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ?, digest ? ] ? ]; at least one " \
+       MESSAGES, "[ path, [ message ... ], [ producer-name, epoch, sequence, next-sequence, checkpoint ?, digest ? ] ? ]; at least one " \
        "message, each an array of a value, an optional key, and the names and values of at most 128 headers") \
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
+       WAIT, "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
     X (POSITION_SET,      139, position_set,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, SMALL,   \
-       "[ path, offset or nil, topic-id ? ]") \
+       DATA, "[ path, offset or nil, topic-id ? ]") \
     X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
+       QUEUE, "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
        "order-by-key ? ], offset ? ]; mode 0 to 3", .labels = "path,mode,settings,to offset") \
     X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, queue-id ? ]", .labels = "path,queue") \
+       PORT, "[ path, queue-id ? ]", .labels = "path,queue") \
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
-       "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
+       JOB, "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
     X (TAKE_READ,         145, take_read,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000") \
+       WAIT, "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000") \
     X (TAKE_EXTEND,       146, take_extend,       WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
-       "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days") \
+       PORT, "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days") \
     X (TAKE_END,          147, take_end,          WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
-       "[ path, token ]") \
+       PORT, "[ path, token ]") \
     X (SETTLE,            148, settle,            WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
-       "[ path, token, action, offset, count ?, delay-ms ?, reason ? ]; action 0 to 3, count at most 1000, delay-ms at " \
+       JOB, "[ path, token, action, offset, count ?, delay-ms ?, reason ? ]; action 0 to 3, count at most 1000, delay-ms at " \
        "most 7 days and only with action 1 or 3, reason at most 256 bytes and only with action 1 or 2") \
     X (JOB_LIST,          149, job_list,          READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
+       PORT, "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
     X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, action, offset ?, count ? ]; action 0 or 1", .labels = "path,redrive,from offset,count") \
+       PORT, "[ path, action, offset ?, count ? ]; action 0 or 1", .labels = "path,redrive,from offset,count") \
     X (TIMER_SET,         151, timer_set,         WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    ANY,     \
-       "[ path, name or nil, [ message ... ] or nil, delay-ms, time-ms ?, mode ? ]; a name or a message, mode 0 to 3") \
+       MESSAGES, "[ path, name or nil, [ message ... ] or nil, delay-ms, time-ms ?, mode ? ]; a name or a message, mode 0 to 3") \
     X (TIMER_CANCEL,      152, timer_cancel,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        YES,    NONE,    \
-       "[ path, name ]") \
+       PORT, "[ path, name ]") \
     X (TIMER_GET,         153, timer_get,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, name ]") \
+       PORT, "[ path, name ]") \
     X (TIMER_LIST,        154, timer_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, items-max ?, after ? ]") \
+       PORT, "[ path, items-max ?, after ? ]") \
     X (PRODUCER_OPEN,     155, producer_open,     WRITE,  WRITE,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, name ]") \
+       DATA, "[ path, name ]") \
     X (PRODUCER_REMOVE,   156, producer_remove,   WRITE,  WRITE,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
-       "[ path, name ]") \
+       PORT, "[ path, name ]") \
     X (PRODUCER_LIST,     157, producer_list,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       "[ path, items-max ?, after ? ]") \
+       PORT, "[ path, items-max ?, after ? ]") \
     X (TOPIC_SOURCE,      158, topic_source,      WRITE,  ADMIN,   NO,         TOPICS,   SOURCE,  NO,          YES,    SMALL,   \
-       "[ path, source-path or nil ]", .labels = "path,source") \
+       FEED, "[ path, source-path or nil ]", .labels = "path,source") \
     X (PARTITIONS_SET,    159, partitions_set,    WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, count or nil ]; count 1 to 256", .labels = "path,count") \
+       DATA, "[ path, count or nil ]; count 1 to 256", .labels = "path,count") \
     X (TOPIC_BEGIN,       192, topic_begin,       WRITE,  ADMIN,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     YES,    SMALL,   \
-       "[ path, topic-id, first, time-ms ]; first and time-ms at most 2^53", \
+       TOPIC, "[ path, topic-id, first, time-ms ]; first and time-ms at most 2^53", \
        .labels = "path,replaces topic,first offset,time") \
     X (TOPIC_FILL,        193, topic_fill,        WRITE,  WRITE,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     FAILED, ANY,     \
-       "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
+       RESTORE, "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
     X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, SOURCE,  GUARDED,     YES,    SMALL,   \
-       "[ path, source-path or nil, restore-id, retention ]", .labels = "path,source,restore,settings")
+       FEED, "[ path, source-path or nil, restore-id, retention ]", .labels = "path,source,restore,settings")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \
     X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ window-bytes ?, flags ? ] or nil; flags 0") \
+       WATCH, "[ window-bytes ?, flags ? ] or nil; flags 0") \
     X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
+       PORT, "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
     X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         FIRST,    WATCHES, NO,          NO,     NONE,    \
-       "[ stream-id, [ [ watch, path, watch-options ?, from ?, to ? ] ... ] ]; at most 4096 watches, depth 0 to 2, mode " \
+       WATCH, "[ stream-id, [ [ watch, path, watch-options ?, from ?, to ? ] ... ] ]; at most 4096 watches, depth 0 to 2, mode " \
        "0 or 1, initial true or false, filters 0 to 15, overflow 0 or 1") \
     X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "[ stream-id, seq ]") \
+       PORT, "[ stream-id, seq ]") \
     X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "nil")
+       PORT, "nil")
 
 // clang-format on
 
@@ -402,6 +405,7 @@ typedef struct {
     uint8_t inside;   // protocol_inside_t
     uint8_t audit;    // protocol_audit_t
     uint8_t space;    // protocol_space_t
+    protocol_charge_t charge;
     // Optional:
     bool is_upkeep;      // No rate limit refuses it, or its client could lose a session or a lock.
     uint32_t more_flags; // Its flags from ABSENT_OK on. They must follow the required arguments.

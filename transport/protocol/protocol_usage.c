@@ -7,36 +7,15 @@
 
 enum { ROW_ELEMENTS = 5, EXTRA_DEPTH = 4 };
 
-static const char *const s_names[PROTOCOL_POOLS] = {
-    [PROTOCOL_POOL_CONNECTIONS] = "connections",
-    [PROTOCOL_POOL_REQUEST_BYTES] = "request-bytes",
-    [PROTOCOL_POOL_REPLY_BYTES] = "reply-bytes",
-    [PROTOCOL_POOL_WATCH_BYTES] = "watch-bytes",
-    [PROTOCOL_POOL_KEPT_BYTES] = "kept-bytes",
-    [PROTOCOL_POOL_IN_FLIGHT] = "in-flight",
-    [PROTOCOL_POOL_WRITES] = "writes",
-    [PROTOCOL_POOL_UNFINISHED_BYTES] = "unfinished-bytes",
-};
-
 const char *protocol_pool_name (protocol_pool_t pool)
 {
     dt_assert (pool < PROTOCOL_POOLS);
-    return s_names[pool];
-}
-
-protocol_pool_t protocol_pool_find (const void *name, size_t bytes)
-{
-    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
-        if (strlen (s_names[pool]) == bytes && memcmp (s_names[pool], name, bytes) == 0) {
-            return pool;
-        }
-    }
-    return PROTOCOL_POOLS;
+    return protocol_ledger[pool].name;
 }
 
 bool protocol_pool_counts_bytes (protocol_pool_t pool)
 {
-    return strstr (protocol_pool_name (pool), "-bytes") != NULL;
+    return protocol_ledger[pool].unit == PROTOCOL_UNIT_BYTES;
 }
 
 static void s_write_amount (dt_buffer_t *out, uint64_t amount)

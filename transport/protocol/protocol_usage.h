@@ -1,4 +1,4 @@
-// protocol_usage - the pools of which each principal has a share, and the reply to `usage`.
+// protocol_usage - the reply to `usage`, which says how much is used of the pools of the ledger.
 //
 //     reply = [ row ... ]
 //     row   = [ principal or nil, pool, used or nil, limit or nil, is-own-limit ]
@@ -11,21 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "transport/protocol/msgpack_cursor.h"
-
-// Only the names of the pools are stored and sent, never these numbers.
-typedef enum {
-    PROTOCOL_POOL_CONNECTIONS,
-    PROTOCOL_POOL_REQUEST_BYTES,    // Large requests that have not been answered.
-    PROTOCOL_POOL_REPLY_BYTES,      // Replies that the client has not read.
-    PROTOCOL_POOL_WATCH_BYTES,      // Watches and their streams.
-    PROTOCOL_POOL_KEPT_BYTES,       // Replies that sessions keep; counted for each group.
-    PROTOCOL_POOL_IN_FLIGHT,        // Requests of any size that have not been answered.
-    PROTOCOL_POOL_WRITES,           // Writes per second.
-    PROTOCOL_POOL_UNFINISHED_BYTES, // Frames that have only partly arrived.
-    PROTOCOL_POOLS,
-    PROTOCOL_POOLS_LIMITED =
-        PROTOCOL_POOL_UNFINISHED_BYTES, // A principal can have own limits below.
-} protocol_pool_t;
+#include "transport/protocol/protocol_ledger.h"
 
 #define PROTOCOL_POOLS_LIMITED_TEXT                                                                \
     "connections, request-bytes, reply-bytes, watch-bytes, kept-bytes, in-flight or writes"
@@ -34,7 +20,7 @@ typedef enum {
 
 // The limits that were set for one principal. 0: none was set.
 typedef struct {
-    uint64_t values[PROTOCOL_POOLS];
+    uint64_t values[PROTOCOL_POOLS_OF_PORTS];
 } protocol_own_limits_t;
 
 typedef struct {
@@ -46,9 +32,6 @@ typedef struct {
 } protocol_usage_t;
 
 const char *protocol_pool_name (protocol_pool_t pool);
-
-// The pool with a name; PROTOCOL_POOLS if there is none.
-protocol_pool_t protocol_pool_find (const void *name, size_t bytes);
 
 bool protocol_pool_counts_bytes (protocol_pool_t pool);
 

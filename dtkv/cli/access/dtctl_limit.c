@@ -88,7 +88,7 @@ static int s_change (dtctl_t *self, const char *name, const protocol_own_limits_
     access_rule_t rule = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_LIMITS, dt_text (name));
     while (access_rule_change (&rule)) {
         protocol_own_limits_t limits = s_parse (rule.text.data, rule.text.bytes);
-        for (int pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        for (int pool = 0; pool < PROTOCOL_POOLS_OF_PORTS; pool++) {
             limits.values[pool] =
                 change->values[pool] == KEEP ? limits.values[pool] : change->values[pool];
         }
@@ -121,7 +121,7 @@ static int s_take_change (dtctl_t *self, bool sets, protocol_own_limits_t *chang
     if (sets && (count < 4 || count % 2 != 0)) {
         return dtctl_usage (self, "limit set: give a NAME, and then each LIMIT with its VALUE");
     }
-    for (int pool = 0; pool < PROTOCOL_POOLS; pool++) {
+    for (int pool = 0; pool < PROTOCOL_POOLS_OF_PORTS; pool++) {
         change->values[pool] = count > 2 ? KEEP : 0;
     }
     int rc = 0;

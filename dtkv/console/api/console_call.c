@@ -204,6 +204,11 @@ bool console_call_take_turn (console_call_t *self)
     return true;
 }
 
+bool console_call_charge (console_call_t *self, uint64_t bytes)
+{
+    return bytes == 0 || console_call_take_turn (self);
+}
+
 void console_call_leave_turn (console_call_t *self)
 {
     if (self->has_turn) {

@@ -137,6 +137,9 @@ bool console_call_is_unconditional (console_call_t *self);
 // The request has no condition other than either If-Match: * or If-None-Match: *.
 bool console_call_has_no_tag (console_call_t *self);
 
+// Charge the caller for so much memory until the handler returns. Call it before the memory is taken.
+bool console_call_charge (console_call_t *self, uint64_t bytes);
+
 // Wait for one of the turns, unless the request has one or the wait gets too long.
 bool console_call_take_turn (console_call_t *self);
 // Give up the request's turn, if it has one.

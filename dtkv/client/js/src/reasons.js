@@ -48,3 +48,5 @@ export const MOVED_HERE = 277;
 export const NODE_REMOVED = 278;
 /** the group with this id was given up */
 export const GROUP_GIVEN_UP = 279;
+/** the client has used up its share of a pool */
+export const OVER_SHARE = 280;

@@ -51,3 +51,5 @@ MOVED_HERE: Final = 277
 NODE_REMOVED: Final = 278
 # the group with this id was given up
 GROUP_GIVEN_UP: Final = 279
+# the client has used up its share of a pool
+OVER_SHARE: Final = 280
