@@ -23,6 +23,7 @@
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
 //    11  timers for a time of day, revived groups, restored topics, imported versions of keys,
+//        the permissions publish and create, queues that workers declare,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
@@ -53,6 +54,7 @@ enum {
     DT_LEVEL_TRACKS = 10,
     DT_LEVEL_WALL_TIME = 11,
     DT_LEVEL_REVIVAL = 11,
+    DT_LEVEL_NARROW_RIGHTS = 11,
     DT_LEVEL_TOPIC_RESTORE = 11,
     DT_LEVEL_IMPORTED_VERSIONS = 11,
     DT_LEVEL_CORRECTIONS = 11,

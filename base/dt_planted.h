@@ -146,6 +146,8 @@
        "what a directory that is moved holds is not counted where it comes to")                    \
     X (ACCESS_NOT_NESTED, "access-not-nested",                                                     \
        "operations in transactions and behind guards are not judged")                              \
+    X (PUBLISHER_SETTLES, "publisher-settles",                                                     \
+       "the permission publish is enough to acknowledge a job")                                    \
     X (ACCESS_OF_THE_PAST, "access-of-the-past",                                                   \
        "a watch goes on when its client may not watch any more")                                   \
     X (SNAPSHOT_WITHOUT_RULES, "snapshot-without-rules",                                           \

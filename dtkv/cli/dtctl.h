@@ -265,6 +265,9 @@ int dtctl_key_make (dtctl_t *self, const char *path);
 // Check the name of a principal or role. Returns 0, or an exit code after complaining.
 int dtctl_check_principal (dtctl_t *self, const char *name);
 
+// Write a rule's line for a public key that is given as text or as a file. Returns as above.
+int dtctl_key_line (const char *from, char *line, size_t bytes);
+
 // watch --list: who watches at the node that is asked.
 int dtctl_watch_list (dtctl_t *self);
 

@@ -151,6 +151,14 @@ DT_PUBLIC int dt_client_queue_add (dt_client_t *self, const dt_queue_name_t *que
                                    const dt_queue_start_t *start, bool exist_ok,
                                    const dt_call_options_t *options, dt_result_t **result_p);
 
+// Create a queue, or check that it has the given settings. A worker's permissions are enough. If it
+// exists, the code is DT_SUCCESS_OVERWRITE, or DT_VALUE_EXISTS with a message that names the
+// differences. `start` applies only to a new queue. It needs feature level 11.
+DT_PUBLIC int dt_client_queue_declare (dt_client_t *self, const dt_queue_name_t *queue,
+                                       const dt_queue_settings_t *settings,
+                                       const dt_queue_start_t *start,
+                                       const dt_call_options_t *options, dt_result_t **result_p);
+
 // Change, pause or resume an existing queue; the code is then DT_SUCCESS_OVERWRITE.
 DT_PUBLIC int dt_client_queue_set (dt_client_t *self, const dt_queue_name_t *queue,
                                    const dt_queue_settings_t *settings,
@@ -168,9 +176,10 @@ typedef enum {
     DT_QUEUE_CREATE = 1,
     DT_QUEUE_CHANGE = 2,
     DT_QUEUE_CREATE_OR_KEEP = 3,
+    DT_QUEUE_DECLARE = 4,
 } dt_queue_mode_t;
 
-// The request behind the three calls above. `settings` may be NULL, and `offset` DT_UNCHANGED.
+// The request behind the four calls above. `settings` may be NULL, and `offset` DT_UNCHANGED.
 DT_PUBLIC int dt_client_queue_set_async (dt_client_t *self, const dt_queue_name_t *queue,
                                          dt_queue_mode_t mode, const dt_queue_settings_t *settings,
                                          uint64_t offset, const dt_call_options_t *options,

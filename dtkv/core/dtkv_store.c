@@ -51,6 +51,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     s_check_limits (&options->limits);
     dtkv_store_t *self = dt_zalloc (1, sizeof *self);
     self->limits = self->usual = options->limits;
+    self->limits.unknown_rights = self->usual.unknown_rights = PROTOCOL_RIGHTS_NARROW;
     dtkv_tree_init (&self->tree, options->hash_seed);
     dtkv_topics_init (&self->topics, options->outbox);
     self->tree.topics = &self->topics;
@@ -344,10 +345,23 @@ static uint32_t s_either (uint32_t agreed, uint32_t usual)
     return agreed > 0 ? agreed : usual;
 }
 
+// A copy of the rules can arrive before the group has the level for all of their lines.
+static void s_follow_rights (dtkv_store_t *self)
+{
+    _Static_assert(DT_LEVEL_NARROW_RIGHTS == DT_LEVEL_CORRECTIONS, "one flag stands for both");
+    const uint64_t unknown = self->agreed.has_corrections ? 0 : PROTOCOL_RIGHTS_NARROW;
+    const bool differs = unknown != self->usual.unknown_rights;
+    self->limits.unknown_rights = self->usual.unknown_rights = unknown;
+    if (differs && self->access.in_force) {
+        dtkv_access_build (&self->access, &self->tree, &self->usual);
+    }
+}
+
 // Quotas on messages came with the same level as large removals.
 static void s_follow_level (dtkv_store_t *self)
 {
     dtkv_tree_t *tree = &self->tree;
+    s_follow_rights (self);
     tree->quota_changes += tree->quotas.knows_disk != self->agreed.large_removals;
     tree->quotas.knows_disk = self->agreed.large_removals;
     dtkv_store_renew_quotas (self);

@@ -24,7 +24,10 @@ int call_queue_change (call_t *self, dt_bytes_t path)
     const dt_queue_start_t start = {read.from, read.number};
     dt_result_t *result;
     int code;
-    if (s_says (self, "do", "queue_add")) {
+    if (json_is_true (runner_argument (self, "declare"))) {
+        code = dt_client_queue_declare (self->client, &queue, &settings, &start, &self->options,
+                                        &result);
+    } else if (s_says (self, "do", "queue_add")) {
         code = dt_client_queue_add (self->client, &queue, &settings, &start,
                                     json_is_true (runner_argument (self, "exist_ok")),
                                     &self->options, &result);

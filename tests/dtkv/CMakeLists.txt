@@ -100,6 +100,7 @@ add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)
 set_tests_properties (dtkv_planted_access-of-the-past PROPERTIES ENVIRONMENT DT_PLANTED=access-of-the-past)
 dt_schedule ("^dtkv_planted_" LABEL planted)
 dt_test (test_dtkv_permit SOURCES test_dtkv_permit.c permit_fixture.c LINK dt_kv_model)
+dt_test (test_dtkv_permit_narrow SOURCES test_dtkv_permit_narrow.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_permit_rules SOURCES test_dtkv_permit_rules.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_permit_sessions SOURCES test_dtkv_permit_sessions.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_tracks

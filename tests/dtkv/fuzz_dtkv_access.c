@@ -31,6 +31,10 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         dt_assert (text.why || text.left.bytes == 0);
         dt_assert (text.line <= bytes + 1);
     }
+    dt_buffer_t ordered = {0};
+    dtkv_access_text_order ((msgpack_slice_t){copy, bytes}, &ordered);
+    dt_assert (ordered.bytes == bytes);
+    dt_buffer_deinit (&ordered);
     free (copy);
     return 0;
 }

@@ -25,7 +25,9 @@ static bool s_may_make (const kv_model_t *self, const char *verb, msgpack_slice_
          bytes = kv_model_parent_bytes (path.data, bytes)) {
         missing = bytes;
     }
-    return s_may (self, verb, path.data, missing);
+    const bool is_elsewhere =
+        self->agreed.has_corrections && bytes && kv_model_find (self, path.data, bytes)->mount;
+    return s_may (self, verb, path.data, is_elsewhere ? path.bytes : missing);
 }
 
 static bool s_may_write (const kv_model_t *self, uint16_t operation, msgpack_slice_t path,

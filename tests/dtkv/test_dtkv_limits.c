@@ -142,7 +142,7 @@ END_TEST
 
 START_TEST (every_limit_stands_in_the_table)
 {
-    for (size_t place = 0; place < sizeof (dtkv_limits_t);) {
+    for (size_t place = 0; place < offsetof (dtkv_limits_t, unknown_rights);) {
         const s_row_t *row = s_rows;
         while (row < s_rows + ROWS && row->place != place) {
             row++;
@@ -150,6 +150,8 @@ START_TEST (every_limit_stands_in_the_table)
         ck_assert_msg (row < s_rows + ROWS, "no test of the limit at byte %zu", place);
         place += row->bytes;
     }
+    // The last field is not a size. test_dtkv_permit_narrow.c tests it.
+    ck_assert_uint_eq (offsetof (dtkv_limits_t, unknown_rights) + 8, sizeof (dtkv_limits_t));
 }
 END_TEST
 

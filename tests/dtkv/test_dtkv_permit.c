@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
 
@@ -140,20 +141,31 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_MOUNT:
     case PROTOCOL_UNMOUNT:
     case PROTOCOL_RAISE_INDEX:
-    case PROTOCOL_VERSIONS_SET:
     case PROTOCOL_VERSIONS_FORGET:
+    case PROTOCOL_TOPIC_BEGIN:
+    case PROTOCOL_TOPIC_FILL:
+    case PROTOCOL_TOPIC_FINISH:
+        return "admin";
+    case PROTOCOL_PUBLISH:
+    case PROTOCOL_TIMER_SET:
+    case PROTOCOL_TIMER_CANCEL:
+    case PROTOCOL_PRODUCER_OPEN:
+    case PROTOCOL_PRODUCER_REMOVE:
+        return "publish write all admin";
+    case PROTOCOL_MKDIR:
+        return "create write all admin";
+    case PROTOCOL_TOPIC_GET:
+        return "create read watch all admin";
+    case PROTOCOL_VERSIONS_SET:
     case PROTOCOL_TOPIC_SET:
     case PROTOCOL_TOPIC_REMOVE:
     case PROTOCOL_TOPIC_TRIM:
     case PROTOCOL_TOPIC_SOURCE:
-    case PROTOCOL_TOPIC_BEGIN:
-    case PROTOCOL_TOPIC_FILL:
-    case PROTOCOL_TOPIC_FINISH:
     case PROTOCOL_PARTITIONS_SET:
     case PROTOCOL_QUEUE_SET:
     case PROTOCOL_QUEUE_REMOVE:
     case PROTOCOL_DEAD_SETTLE:
-        return "admin";
+        return "create admin";
     default:
         return protocol_is (operation, PROTOCOL_KIND_WRITE) ? "write all admin"
                                                             : "read watch all admin";
@@ -162,9 +174,10 @@ static const char *s_allowing_verbs (uint16_t operation)
 
 START_TEST (only_the_right_verbs_allow_an_operation)
 {
-    static const char *const grants[] = {"list .", "read .",  "watch .", "write .",
-                                         "lock .", "operate", "all .",   "admin ."};
+    static const char *const grants[] = {"list .",  "read .", "watch .", "write .",   "lock .",
+                                         "operate", "all .",  "admin .", "publish .", "create ."};
     char verb[16];
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL);
     ck_assert_int_eq (sscanf (grants[_i], "%15s", verb), 1);
     for (size_t i = 0; i < sizeof s_cases / sizeof *s_cases; i++) {
         const permit_case_t *it = &s_cases[i];
@@ -484,7 +497,7 @@ int main (void)
     tcase_add_test (tcase, a_lock_takes_the_right_to_lock_and_no_other);
     tcase_add_test (tcase, a_writer_is_known_by_the_number_of_his_principal);
     tcase_add_test (tcase, a_number_that_is_only_claimed_means_nothing);
-    tcase_add_loop_test (tcase, only_the_right_verbs_allow_an_operation, 0, 8);
+    tcase_add_loop_test (tcase, only_the_right_verbs_allow_an_operation, 0, 10);
     tcase_add_test (tcase, no_operation_escapes_the_rules_inside_another);
     tcase_add_loop_test (tcase, each_path_of_a_request_needs_its_own_permission, 0,
                          sizeof s_pairs / sizeof *s_pairs);

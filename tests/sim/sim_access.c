@@ -159,17 +159,34 @@ static uint32_t s_some_group (s_world_t *self, uint32_t node_id)
     return node_id == JOINER || s_chance (self, 2) ? SHARED_GROUP : RULES_GROUP;
 }
 
+typedef struct {
+    uint32_t operation;
+    unsigned permissions; // Each of them is enough.
+    const char *path;     // The topic does not exist, which only a permitted client learns.
+    const char *rest;     // The other arguments, as MessagePack.
+    uint32_t arguments;
+} s_probe_t;
+
+static const s_probe_t s_probes[] = {
+    {PROTOCOL_GET, SIM_ACCESS_READ, "key", "", 1},
+    {PROTOCOL_SLOW, SIM_ACCESS_OPERATE, NULL, "", 0},
+    {PROTOCOL_PUT, SIM_ACCESS_WRITE, "key", "\xa1v", 2},
+    {PROTOCOL_PUBLISH, SIM_ACCESS_WRITE | SIM_ACCESS_PUBLISH, "topic", "\x91\x91\xa1v", 2},
+    {PROTOCOL_SETTLE, SIM_ACCESS_WRITE, "topic.queue", "\x01\x01\x01", 4},
+    {PROTOCOL_TOPIC_REMOVE, SIM_ACCESS_CREATE, "topic", "", 1},
+};
+
+enum { PROBES = sizeof s_probes / sizeof *s_probes };
+
 // Have a client ask a node for something that needs a permission.
-static size_t s_probe (s_world_t *self, uint32_t node_id, uint32_t client, unsigned permission)
+static void s_probe (s_world_t *self, uint32_t node_id, uint32_t client, const s_probe_t *probe)
 {
     s_request_t request = {
         .node_id = node_id,
         .client = client,
         .group_id = s_some_group (self, node_id),
-        .operation = permission == SIM_ACCESS_READ    ? PROTOCOL_GET
-                     : permission == SIM_ACCESS_WRITE ? PROTOCOL_PUT
-                                                      : PROTOCOL_SLOW,
-        .permission = permission,
+        .operation = probe->operation,
+        .permission = probe->permissions,
         .oldest = self->oldest,
     };
     bool is_stale = request.operation == PROTOCOL_GET && s_chance (self, 2);
@@ -177,18 +194,13 @@ static size_t s_probe (s_world_t *self, uint32_t node_id, uint32_t client, unsig
         request.oldest = self->judge.acknowledged;
     }
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, request.operation == PROTOCOL_PUT   ? 2
-                                : request.operation == PROTOCOL_GET ? 1
-                                                                    : 0);
-    if (request.operation != PROTOCOL_SLOW) {
-        msgpack_write_text (&body, "key");
+    msgpack_write_array (&body, probe->arguments);
+    if (probe->path) {
+        msgpack_write_text (&body, probe->path);
     }
-    if (request.operation == PROTOCOL_PUT) {
-        msgpack_write_text (&body, "value");
-    }
-    size_t place = s_send (self, &request, &body, is_stale);
+    dt_buffer_append (&body, probe->rest, strlen (probe->rest));
+    s_send (self, &request, &body, is_stale);
     dt_buffer_deinit (&body);
-    return place;
 }
 
 // --- nodes and time ------------------------------------------------------------------------------
@@ -301,7 +313,7 @@ static void s_pass_probing (s_world_t *self, int64_t ms)
             if (self->lan.nodes[id].node) {
                 s_probe (self, id,
                          (uint32_t) dt_random_below (&self->lan.random, SIM_ACCESS_CLIENTS),
-                         1U << dt_random_below (&self->lan.random, 3));
+                         &s_probes[dt_random_below (&self->lan.random, PROBES)]);
             }
         }
         s_pass (self, PROBE_MS);
@@ -462,8 +474,9 @@ static void s_check_at_rest (s_world_t *self)
     for (uint32_t id = 1; id <= NODES; id++) {
         for (uint32_t client = 0; self->lan.nodes[id].node && client < SIM_ACCESS_CLIENTS;
              client++) {
-            s_probe (self, id, client, SIM_ACCESS_READ);
-            s_probe (self, id, client, SIM_ACCESS_OPERATE);
+            for (size_t i = 0; i < PROBES; i++) {
+                s_probe (self, id, client, &s_probes[i]);
+            }
         }
     }
     s_pass (self, RETRY_MS);
@@ -471,6 +484,10 @@ static void s_check_at_rest (s_world_t *self)
         const s_request_t *request = &self->requests[i];
         bool allowed = sim_access_judge_allows (&self->judge, self->judge.sent, request->client,
                                                 request->permission);
+        if (protocol_is (request->operation, PROTOCOL_KIND_WRITE) && !s_is_served (request->code) &&
+            request->code != -DT_ERR_DENIED) {
+            continue; // Only a leader judges a write.
+        }
         if (allowed ? !s_is_served (request->code) : request->code != -DT_ERR_DENIED) {
             s_fail (self, "at rest, node %" PRIu32 " answers %s of client %" PRIu32 " with code %d",
                     request->node_id, protocol_operation_name (request->operation), request->client,

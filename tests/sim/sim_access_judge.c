@@ -7,7 +7,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_access.h"
 
-enum { FIRST_KEY = 2, PERMISSION_SETS = 8 };
+enum { FIRST_KEY = 2, PERMISSION_SETS = 32 };
 
 uint64_t sim_access_who (uint32_t client)
 {
@@ -31,8 +31,10 @@ void sim_access_judge_change (sim_access_judge_t *self, dt_random_t *random)
     memcpy (self->before, self->rules[who], sizeof self->before);
     // The version in a path makes each rule unique, so that a late compare-and-set changes nothing.
     snprintf (self->rules[who], sizeof self->rules[who],
-              "key %016" PRIx64 "%048d\nlist v%" PRIu32 "\n%s%s%s", sim_access_who (who), 0,
-              self->sent, granted & SIM_ACCESS_READ ? "read .\n" : "",
+              "key %016" PRIx64 "%048d\nlist v%" PRIu32 "\n%s%s%s%s%s", sim_access_who (who), 0,
+              self->sent, granted & SIM_ACCESS_PUBLISH ? "publish topic\n" : "",
+              granted & SIM_ACCESS_CREATE ? "create topic\n" : "",
+              granted & SIM_ACCESS_READ ? "read .\n" : "",
               granted & SIM_ACCESS_WRITE ? "write .\n" : "",
               granted & SIM_ACCESS_OPERATE ? "operate\n" : "");
 }

@@ -17,11 +17,17 @@ enum {
     SIM_ACCESS_PRINCIPALS = 2,
     SIM_ACCESS_CLIENTS = 4, // all but the local administrator
     SIM_ACCESS_VERSIONS_MAX = 64,
-    SIM_ACCESS_RULE_BYTES = 160,
+    SIM_ACCESS_RULE_BYTES = 200,
 };
 
 // Permissions, as bits.
-enum { SIM_ACCESS_READ = 1, SIM_ACCESS_WRITE = 2, SIM_ACCESS_OPERATE = 4 };
+enum {
+    SIM_ACCESS_READ = 1,
+    SIM_ACCESS_WRITE = 2,
+    SIM_ACCESS_OPERATE = 4,
+    SIM_ACCESS_PUBLISH = 8,
+    SIM_ACCESS_CREATE = 16,
+};
 
 // Version 0 is the time before there were any rules. Each later one changes one principal.
 typedef struct {
@@ -39,7 +45,7 @@ uint64_t sim_access_who (uint32_t client);
 // Make up the next version. The last one must be acknowledged.
 void sim_access_judge_change (sim_access_judge_t *self, dt_random_t *random);
 
-// Whether some version from `oldest` on gives a client a permission.
+// Whether some version from `oldest` on gives a client one of these permissions.
 bool sim_access_judge_allows (const sim_access_judge_t *self, uint32_t oldest, uint32_t client,
                               unsigned permission);
 

@@ -202,7 +202,8 @@ static void s_write_rule (sim_generator_t *self)
 {
     static const char *const names[] = {"checkout-service", "ann", DTKV_ACCESS_ANYONE};
     static const char *const grants[] = {"admin .\noperate\n", "admin .\noperate\n",
-                                         "role operators\n", "all shop\nread teams\n"};
+                                         "role operators\n",
+                                         "publish .\nall shop\ncreate shop\nread teams\n"};
     uint32_t user = self->request->about.user; // The administrator writes the rule for this user.
     user = user ? user : 1 + (uint32_t) sim_generator_below (self, 3);
     const uint64_t kind = sim_generator_below (self, 6);

@@ -52,6 +52,10 @@ typedef enum {
     PROTOCOL_RIGHT_LOCK = 16,
     PROTOCOL_RIGHT_OPERATE = 32,
     PROTOCOL_RIGHT_ADMIN = 64,
+    // The narrow rights are in no row. Each is enough for some operations instead of the row's right.
+    PROTOCOL_RIGHT_PUBLISH = 128,
+    PROTOCOL_RIGHT_CREATE = 256,
+    PROTOCOL_RIGHTS_NARROW = PROTOCOL_RIGHT_PUBLISH | PROTOCOL_RIGHT_CREATE,
 } protocol_right_t;
 
 typedef enum {
@@ -303,7 +307,7 @@ typedef enum {
        DATA, "[ path, offset or nil, topic-id ? ]") \
     X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        QUEUE, "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
-       "order-by-key ? ], offset ? ]; mode 0 to 3", .labels = "path,mode,settings,to offset") \
+       "order-by-key ? ], offset ? ]; mode 0 to 4", .labels = "path,mode,settings,to offset") \
     X (QUEUE_REMOVE,      143, queue_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
        PORT, "[ path, queue-id ? ]", .labels = "path,queue") \
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \

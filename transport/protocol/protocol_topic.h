@@ -38,6 +38,7 @@ typedef enum {
     PROTOCOL_TOPIC_CREATE = 1,
     PROTOCOL_TOPIC_CHANGE = 2,
     PROTOCOL_TOPIC_CREATE_OR_KEEP = 3,
+    PROTOCOL_TOPIC_DECLARE = 4, // Only for queues: an existing one must have the given settings.
 } protocol_topic_mode_t;
 
 // A topic's settings, in their order on the wire and in snapshots. Each is 0 by default.

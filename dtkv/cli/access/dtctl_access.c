@@ -123,8 +123,7 @@ static int s_key_line_of_file (const char *path, char *line, size_t bytes)
     return 0;
 }
 
-// The line for a public key that is given as text or as a file.
-static int s_key_line (const char *from, char *line, size_t bytes)
+int dtctl_key_line (const char *from, char *line, size_t bytes)
 {
     curve_key_t key;
     char text[CURVE_KEY_TEXT_BYTES];
@@ -468,7 +467,7 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
     const char *why;
     dtkv_access_line_t grant;
     if (strcmp (verb, "key") == 0 && rest) {
-        return s_key_line (rest, line, LINE_BYTES);
+        return dtctl_key_line (rest, line, LINE_BYTES);
     }
     if (snprintf (line, LINE_BYTES, "%s%s%s", verb, rest ? " " : "", rest ? rest : "") >=
         LINE_BYTES) {
@@ -485,7 +484,7 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
     if (!strchr (verb, ' ') && !s_is_permission (verb)) {
         return dtctl_usage (self,
                             "%s is not a permission; use one of list, read, watch, write, lock, "
-                            "all, admin or operate",
+                            "all, publish, create, admin or operate",
                             verb);
     }
     return dtctl_usage (self, "%s", why);
@@ -536,7 +535,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
                             verb);
     }
     if (adds && count > 2) {
-        rc = s_key_line (self->args.arguments[2], line, sizeof line);
+        rc = dtctl_key_line (self->args.arguments[2], line, sizeof line);
     } else if (count > 2) {
         rc = s_join (self, 2, line);
     }
@@ -600,8 +599,9 @@ const dtctl_command_t dtctl_command_access = {
     "access", DTCTL_SECTION_SECURITY, "init|add|grant|revoke|show|rm|check [NAME] [VERB PATH]",
     "manage principals (users), roles and permissions",
     "A principal is a user or service, identified by its client keys. It has roles and permissions.\n"
-    "A permission is a VERB on a subtree: list, read, watch, write, lock, admin or all.\n"
+    "A permission is a VERB on a subtree: list, read, watch, write, lock, all, publish, create or admin.\n"
     "The verb `all` stands for list, read, watch, write and lock. Use . as PATH for the whole tree.\n"
+    "`publish` allows only publishing. `create` allows managing topics, queues and kept versions.\n"
     "The verb `operate` takes no path, and allows the principal to manage nodes and groups.\n"
     "\n"
     "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"

@@ -64,7 +64,7 @@ int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms,
     return 0;
 }
 
-static int s_take_settings (dtctl_t *self, dt_queue_settings_t *settings)
+int dtctl_queue_take_settings (dtctl_t *self, dt_queue_settings_t *settings)
 {
     const uint64_t attempts_max = protocol_queue_range (PROTOCOL_QUEUE_ATTEMPTS_MAX).max;
     const uint64_t open_max = protocol_queue_range (PROTOCOL_QUEUE_OPEN_MAX).max;
@@ -232,7 +232,7 @@ static int s_add (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t na
 {
     s_change_t change = {.name = name, .done = "changed"};
     const char *from = dtctl_args_value (&self->args, "from");
-    int rc = s_take_settings (self, &change.settings);
+    int rc = dtctl_queue_take_settings (self, &change.settings);
     rc = rc ? rc : s_take_start (self, from, &change.start);
     if (rc == 0 && topics->partitioned && change.start.from == DT_FROM_OFFSET) {
         return dtctl_usage (
@@ -254,7 +254,7 @@ static int s_set (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t na
 {
     static const dt_queue_settings_t unchanged = DT_QUEUE_UNCHANGED;
     s_change_t change = {.name = name, .done = "changed"};
-    const int rc = s_take_settings (self, &change.settings);
+    const int rc = dtctl_queue_take_settings (self, &change.settings);
     if (rc == 0 && memcmp (&change.settings, &unchanged, sizeof unchanged) == 0) {
         return dtctl_usage (self, "queue set needs a setting, such as --lease 2m");
     }

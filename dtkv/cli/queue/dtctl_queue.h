@@ -46,6 +46,9 @@ int dtctl_queue_fail (const char *action, const dt_queue_name_t *queue, int code
 // Read a flag of at most 7 days. *ms stays as it is if the flag was not given.
 int dtctl_queue_take_duration (dtctl_t *self, const char *flag, uint64_t min_ms, uint64_t *ms);
 
+// Read the flags for a queue's settings. Those that were not given are DT_UNCHANGED.
+int dtctl_queue_take_settings (dtctl_t *self, dt_queue_settings_t *settings);
+
 // Read a timer's messages as publish does, with VALUE at this argument. The caller clears the outbox.
 int dtctl_publish_collect (dtctl_t *dtctl, size_t argument, dtctl_outbox_t *outbox);
 

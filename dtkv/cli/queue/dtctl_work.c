@@ -10,7 +10,6 @@
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/service/service_retry.h"
-#include "transport/protocol/protocol_queue.h"
 
 enum {
     S_PARALLEL_MAX = 256,
@@ -26,6 +25,7 @@ typedef struct {
 typedef struct {
     dtctl_partitions_t topics;
     dtctl_job_options_t options;
+    dt_queue_settings_t declared;
     uint64_t parallel;
     uint64_t count; // Of the jobs to run.
     // Each queue's counter when the drain began, or 0 if it could not be read.
@@ -254,6 +254,20 @@ static void s_note_missed (s_work_t *self)
     }
 }
 
+static int s_declare (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *user)
+{
+    (void) number;
+    const s_work_t *self = user;
+    const dt_queue_name_t queue = {path, self->options.queue.consumer};
+    const dt_call_options_t options = {.group = dtctl->group};
+    dt_result_t *result;
+    const int code =
+        dt_client_queue_declare (dtctl->client, &queue, &self->declared, NULL, &options, &result);
+    const int rc = dt_code_is_success (code) ? 0 : dtctl_queue_fail ("work", &queue, code, result);
+    dt_result_free (&result);
+    return rc;
+}
+
 static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
 {
     dtctl_t *dtctl = self->options.dtctl;
@@ -272,17 +286,18 @@ static int s_take_flags (s_work_t *self, dt_worker_options_t *how)
     if (dtctl_output_format (dtctl->out) == DTCTL_FORMAT_TABLE) {
         return dtctl_usage (dtctl, "a table is printed only at the end: use -o json");
     }
-    uint64_t lease_ms = 0;
     int rc = dtctl_check_consumer (dtctl, "--consumer", consumer);
     rc = rc ? rc : dtctl_take_number (dtctl, "parallel", S_PARALLEL_MAX, &self->parallel);
     rc = rc ? rc : dtctl_take_number (dtctl, "count", UINT64_MAX, &self->count);
-    rc = rc ? rc : dtctl_queue_take_duration (dtctl, "lease", PROTOCOL_LEASE_MS_MIN, &lease_ms);
+    rc = rc ? rc : dtctl_queue_take_settings (dtctl, &self->declared);
     rc = rc ? rc : dtctl_queue_take_duration (dtctl, "job-timeout", 1, &self->options.timeout_ms);
     if (rc == 0 && (self->parallel == 0 || self->count == 0)) {
         rc = dtctl_usage (dtctl, "--%s must be at least 1", self->count ? "parallel" : "count");
     }
     self->options.queue.consumer = consumer;
-    how->lease_ms = (uint32_t) lease_ms;
+    // The lease is this worker's own, and is not declared.
+    how->lease_ms = dtctl_args_has (&dtctl->args, "lease") ? (uint32_t) self->declared.lease_ms : 0;
+    self->declared.lease_ms = DT_UNCHANGED;
     how->drain = dtctl_args_has (&dtctl->args, "drain");
     return rc;
 }
@@ -298,6 +313,10 @@ static int dtctl_work (dtctl_t *dtctl)
     rc = rc ? rc : dtctl_connect_when_writable (dtctl);
     rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &queue->topic);
     rc = rc ? rc : dtctl_partitions_await (&self.topics, dtctl, queue->topic);
+    static const dt_queue_settings_t unchanged = DT_QUEUE_UNCHANGED;
+    if (rc == 0 && memcmp (&self.declared, &unchanged, sizeof unchanged) != 0) {
+        rc = dtctl_partitions_each (&self.topics, dtctl, s_declare, &self);
+    }
     if (rc == 0 && how.drain) {
         s_note_missed (&self);
     }
@@ -330,6 +349,11 @@ static const dtctl_flag_t s_work_flags[] = {
     {"consumer", 0, "NAME", "the name of the queue (required)", false},
     {"parallel", 0, "NUMBER", "run up to this many commands at once (default: 1)", false},
     {"lease", 0, "DURATION", "use this lease instead of the queue's", false},
+    {"max-attempts", 0, "NUMBER", "declare the attempts of a job; 0: no limit", false},
+    {"backoff", 0, "DURATION", "declare the first retry delay", false},
+    {"max-backoff", 0, "DURATION", "declare the longest retry delay", false},
+    {"max-open", 0, "NUMBER", "declare the most jobs that are open at once", false},
+    {"order-by-key", 0, "yes|no", "declare whether the jobs of each key run in order", false},
     {"job-timeout", 0, "DURATION", "stop a command after this time, and fail its job", false},
     {"drain", 0, NULL, "exit when the queue has no unfinished message", false},
     {"count", 'n', "NUMBER", "exit after running the command this many times", false},
@@ -344,6 +368,9 @@ const dtctl_command_t dtctl_command_work = {
     "Workers with the same --consumer share the topic's messages. The first one creates the queue. The\n"
     "command gets the value on standard input. Its environment has DONGTING_JOB_TOPIC, _CONSUMER,\n"
     "_OFFSET, _ATTEMPT and _TIME_MS, and DONGTING_JOB_KEY if the message has a key without NUL bytes.\n"
+    "\n"
+    "A new queue gets the settings that you declare. If an existing queue differs in one of them, dtctl\n"
+    "names the difference and exits with code 4.\n"
     "\n"
     "Exit code 0 acknowledges the job, and 65 makes it a dead letter at once. Any other code fails it,\n"
     "so that it is retried. If the command cannot be started, the job is given back without losing an\n"

@@ -124,14 +124,28 @@ static int s_set_at (dt_client_t *self, const dt_queue_name_t *queue, dt_queue_m
     return s_return (code, result, result_p);
 }
 
+static int s_add (dt_client_t *self, const dt_queue_name_t *queue, dt_queue_mode_t mode,
+                  const dt_queue_settings_t *settings, const dt_queue_start_t *start,
+                  const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return !start || (start->from == DT_FROM_FIRST && start->number == 0)
+               ? s_set (self, queue, mode, settings, DT_UNCHANGED, options, result_p)
+               : s_set_at (self, queue, mode, settings, start, options, result_p);
+}
+
 int dt_client_queue_add (dt_client_t *self, const dt_queue_name_t *queue,
                          const dt_queue_settings_t *settings, const dt_queue_start_t *start,
                          bool exist_ok, const dt_call_options_t *options, dt_result_t **result_p)
 {
     const dt_queue_mode_t mode = exist_ok ? DT_QUEUE_CREATE_OR_KEEP : DT_QUEUE_CREATE;
-    return !start || (start->from == DT_FROM_FIRST && start->number == 0)
-               ? s_set (self, queue, mode, settings, DT_UNCHANGED, options, result_p)
-               : s_set_at (self, queue, mode, settings, start, options, result_p);
+    return s_add (self, queue, mode, settings, start, options, result_p);
+}
+
+int dt_client_queue_declare (dt_client_t *self, const dt_queue_name_t *queue,
+                             const dt_queue_settings_t *settings, const dt_queue_start_t *start,
+                             const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return s_add (self, queue, DT_QUEUE_DECLARE, settings, start, options, result_p);
 }
 
 int dt_client_queue_set (dt_client_t *self, const dt_queue_name_t *queue,

@@ -824,11 +824,14 @@ export interface Store<V = Buffer> {
   work(path: PathLike, consumer: Path, options?: WorkOptions): Worker<V>;
   /** Acknowledge a job, or a list of jobs atomically. */
   ack(jobs: Job<any> | Iterable<Job<any>>, options?: GuardOptions): Promise<{ index: number }>;
-  /** Create a work queue. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the queue unchanged. */
+  /**
+   * Create a work queue. If it exists, the call fails with IS_TOPIC; with `existOk`, it leaves the queue unchanged.
+   * `declare` is like `existOk`, but fails with VALUE_EXISTS if the queue differs in a setting that you give.
+   */
   queueAdd(
     path: PathLike,
     consumer: Path,
-    options?: QueueSettings & GuardOptions & { start?: Start; existOk?: boolean },
+    options?: QueueSettings & GuardOptions & { start?: Start; existOk?: boolean; declare?: boolean },
   ): Promise<{ index: number; created: boolean }>;
   /** Change the given settings of a queue. */
   queueSet(

@@ -99,14 +99,28 @@ static void s_put (console_call_t *call, const dt_queue_settings_t *settings,
     console_finish (call, must_exist && code == DT_NOT_FOUND ? DT_CAS_MISMATCH : code, 204);
 }
 
+static void s_declare (console_call_t *call, const dt_queue_settings_t *settings,
+                       const dt_queue_start_t *start)
+{
+    if (call->condition.match || call->condition.none_match) {
+        console_invalid (call, "declare cannot be used with If-Match or If-None-Match");
+        return;
+    }
+    const int code = dt_client_queue_declare (call->client, &call->queue, settings, start, NULL,
+                                              console_reply (call));
+    console_finish (call, code, code == DT_SUCCESS ? 201 : 204);
+}
+
 void console_queues_put (console_call_t *call)
 {
     dt_queue_settings_t settings = DT_QUEUE_UNCHANGED;
     dt_queue_start_t start;
+    bool declares = false;
     if (console_call_has_no_tag (call) && console_call_split (call, NULL) &&
+        console_call_flag (call, "declare", &declares) &&
         (call->request->body.bytes == 0 || s_read_settings (call, &settings)) &&
         s_read_start (call, &start)) {
-        s_put (call, &settings, &start);
+        (declares ? s_declare : s_put) (call, &settings, &start);
     }
 }
 

@@ -33,7 +33,7 @@ const console_route_t console_routes[] = {
     {"DELETE", "/v1/positions/", console_positions_delete, CONSOLE_REMOVAL,
      CONSOLE_NAMES ("topic_id")},
     {"GET", "/v1/queues/", console_queues_get, CONSOLE_UNCONDITIONAL, NONE},
-    {"PUT", "/v1/queues/", console_queues_put, CONSOLE_ANY, NONE},
+    {"PUT", "/v1/queues/", console_queues_put, CONSOLE_ANY, CONSOLE_NAMES ("declare")},
     {"POST", "/v1/queues/", console_queues_post, CONSOLE_UNCONDITIONAL, NULL},
     {"DELETE", "/v1/queues/", console_queues_delete, CONSOLE_REMOVAL, CONSOLE_NAMES ("queue_id")},
     {"GET", "/v1/jobs/", console_jobs_get, CONSOLE_UNCONDITIONAL, NULL},

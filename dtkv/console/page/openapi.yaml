@@ -736,6 +736,10 @@ paths:
       summary: Add a work queue, or change its settings
       description: The conditional headers accept only `*`.
       parameters:
+        - name: declare
+          in: query
+          description: Change no existing queue, and answer 409 if it differs in a setting. A worker may do this.
+          schema: {type: boolean}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/QueueSettings'}}}}

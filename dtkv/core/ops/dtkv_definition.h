@@ -23,6 +23,9 @@ enum {
     DTKV_BYPASSES_TREE = 1 << 4, // Its body goes neither into the tree nor into the history.
     DTKV_READS_TOPIC = 1 << 5,   // What it returns can change without an event in the history.
     DTKV_SETS_QUOTAS = 1 << 6,   // Below `@quota`, it needs the feature level of quotas.
+    // FROZEN. The permission `publish` is enough instead of `write`, or `create` instead of `admin`:
+    DTKV_FOR_PUBLISHERS = 1 << 20,
+    DTKV_FOR_CREATORS = 1 << 21,
     // FROZEN:
     DTKV_EDITS_RULES = 1 << 7,    // It may be used below `@access`.
     DTKV_READS_PARENT = 1 << 8,   // It also needs the permission to read its path's parent.

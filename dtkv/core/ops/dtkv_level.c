@@ -44,6 +44,14 @@ static bool s_makes_quota (const protocol_row_t *row, msgpack_slice_t body)
     return false;
 }
 
+static bool s_declares_queue (msgpack_slice_t body)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    msgpack_cursor_skip (&cursor, DTKV_INNER_DEPTH);
+    return msgpack_cursor_uint (&cursor) == PROTOCOL_TOPIC_DECLARE;
+}
+
 static uint32_t s_level_of_flags (uint64_t flags)
 {
     return flags & PROTOCOL_FLAG_NO_VALUES   ? DT_LEVEL_NO_VALUES
@@ -58,6 +66,9 @@ uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t b
     dtkv_request_unguard (&operation, &write);
     if (operation == PROTOCOL_TRANSACTION) {
         return dtkv_transaction_level (write.data, write.bytes);
+    }
+    if (operation == PROTOCOL_QUEUE_SET && s_declares_queue (write)) {
+        return DT_LEVEL_NARROW_RIGHTS;
     }
     const protocol_row_t *row = protocol_row (operation);
     if (!row) {

@@ -88,4 +88,4 @@ int dtkv_partitions_set (dtkv_context_t *self, const dtkv_request_t *request)
     return dtkv_reply_nil (self, code);
 }
 
-DTKV_WRITE (partitions_set, 2, s_decode);
+DTKV_WRITE (partitions_set, 2, s_decode, .traits = DTKV_FOR_CREATORS);

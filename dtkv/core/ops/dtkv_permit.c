@@ -75,6 +75,11 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
         s_say (self->why, path, bytes);
         dt_buffer_printf (self->why, "; needs %s on it or above", verb);
     }
+    const uint32_t narrow = right & PROTOCOL_RIGHTS_NARROW;
+    if (narrow) {
+        dt_buffer_printf (self->why, ", or only %s%s", dtkv_access_verb (narrow),
+                          narrow & self->limits->unknown_rights ? " at feature level 11" : "");
+    }
     dt_buffer_printf (self->why, " (dtctl access show ");
     s_say (self->why, who->name, who->name_bytes);
     dt_buffer_printf (self->why, ")");
@@ -113,8 +118,14 @@ static bool s_may_make_all (const dtkv_permit_t *self, const dtkv_place_t *place
 }
 
 // The topmost directory that has to be made for a path; its own length if none has.
-static size_t s_topmost (const dtkv_tree_t *tree, const dtkv_path_t *path)
+// Below a mount point only the mounted group knows. Lower feature levels take all there as missing.
+static size_t s_topmost (const dtkv_permit_t *self, const dtkv_path_t *path)
 {
+    const dtkv_tree_t *tree = self->tree;
+    if (self->limits->unknown_rights == 0 &&
+        dtkv_mounts_above (&tree->mounts, path->data, path->parent_bytes)) {
+        return path->bytes;
+    }
     size_t missing = path->bytes;
     size_t bytes = path->parent_bytes;
     while (bytes > 0 && !dtkv_tree_find (tree, path->data, bytes)) {
@@ -277,6 +288,108 @@ static int s_judge_quota (const dtkv_permit_t *self, const dtkv_place_t *place)
                                     place->right_bytes);
 }
 
+// --- the narrow rights (ADR 0085) ----------------------------------------------------------------
+
+static bool s_may (const dtkv_permit_t *self, uint32_t rights, const dtkv_path_t *path,
+                   size_t bytes)
+{
+    return dtkv_access_may (self->access, self->who, rights, path->data, bytes);
+}
+
+// No narrow right reaches rules or quotas.
+static bool s_is_ordinary (const dtkv_path_t *path)
+{
+    return path->bytes > 0 && *path->data != '@';
+}
+
+// The narrow right that is enough at a place, or 0. The source of a change feed has none.
+static uint32_t s_narrow_right (const dtkv_place_t *place)
+{
+    const uint32_t traits = dtkv_definition (place->operation)->traits;
+    if ((traits & DTKV_FOR_PUBLISHERS) ||
+        (dt_planted (DT_PLANTED_PUBLISHER_SETTLES) && place->operation == PROTOCOL_SETTLE)) {
+        return place->rights == PROTOCOL_RIGHT_WRITE ? PROTOCOL_RIGHT_PUBLISH : 0;
+    }
+    return (traits & DTKV_FOR_CREATORS) && place->rights == PROTOCOL_RIGHT_ADMIN
+               ? PROTOCOL_RIGHT_CREATE
+               : 0;
+}
+
+// False if the client has the row's right instead, which is then judged as usual.
+static bool s_judge_narrow (s_judge_t *judge, const dtkv_place_t *place, uint32_t narrow)
+{
+    const dtkv_permit_t *self = judge->permit;
+    const dtkv_path_t *path = &place->path;
+    size_t bytes = path->bytes;
+    bool may = s_may (self, narrow, path, bytes);
+    if (may && (place->flags & PROTOCOL_FLAG_PARENTS)) {
+        bytes = s_topmost (self, path);
+        may = s_may (self, narrow, path, bytes);
+    }
+    if (!may && s_may (self, place->rights, path, bytes)) {
+        return false;
+    }
+    judge->code = may ? 0 : s_deny (self, place->rights | narrow, path->data, bytes);
+    return true;
+}
+
+// Whether a get shows no more than how topics are laid out. A timer can be named `partitions` too.
+static bool s_may_see_layout (const dtkv_permit_t *self, const dtkv_path_t *path)
+{
+    const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
+    const bool is_count = dtkv_bytes_compare (dtkv_path_name (path), dtkv_path_name_bytes (path),
+                                              (const uint8_t *) PROTOCOL_PARTITIONS_KEY,
+                                              strlen (PROTOCOL_PARTITIONS_KEY)) == 0 &&
+                          (!node || ((node->flags & DTKV_NODE_TOPIC) &&
+                                     !(node->parent->node.flags & DTKV_NODE_TOPIC)));
+    return (is_count && s_may (self, PROTOCOL_RIGHT_PUBLISH, path, path->bytes)) ||
+           ((is_count || !node || dtkv_node_is_directory (node)) &&
+            s_may (self, PROTOCOL_RIGHT_CREATE, path, path->bytes));
+}
+
+// Whether a request to ensure a topic changes nothing in this group.
+static bool s_ensures_existing (const dtkv_tree_t *tree, uint16_t operation,
+                                const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    const bool is_mounted = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
+    if (operation == PROTOCOL_TOPIC_SET) {
+        return request->topic.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP &&
+               (is_mounted || dtkv_topics_find (tree->topics, path->data, path->bytes));
+    }
+    const dtkv_directory_t *directory = dtkv_find_directory (tree, path->data, path->bytes);
+    return request->topic.partitions > 0 &&
+           (is_mounted || (directory && dtkv_topic_child (directory, PROTOCOL_PARTITIONS_KEY)));
+}
+
+// What clients send on their way to publishing, working or creating. It is allowed only by itself,
+// not inside another request.
+static bool s_may_prepare (const dtkv_permit_t *self, uint16_t operation,
+                           const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    switch (s_is_ordinary (path) && self->limits->unknown_rights == 0 ? operation : 0) {
+    case PROTOCOL_GET:
+        return s_may_see_layout (self, path);
+    case PROTOCOL_TOPIC_GET:
+        return s_may (self, PROTOCOL_RIGHT_CREATE, path, path->bytes);
+    case PROTOCOL_MKDIR:
+        return !(request->flags & ~(uint32_t) PROTOCOL_FLAG_PARENTS) &&
+               s_may (self, PROTOCOL_RIGHT_CREATE, path, s_topmost (self, path));
+    case PROTOCOL_TOPIC_SET:
+    case PROTOCOL_PARTITIONS_SET:
+        return s_may (self, PROTOCOL_RIGHT_PUBLISH, path, path->bytes) &&
+               s_ensures_existing (self->tree, operation, request);
+    case PROTOCOL_QUEUE_SET: // These modes change no existing queue, and a take creates one too.
+        return (request->queue.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP ||
+                request->queue.mode == PROTOCOL_TOPIC_DECLARE) &&
+               s_may (self, PROTOCOL_RIGHT_WRITE, path, path->bytes) &&
+               s_may (self, PROTOCOL_RIGHT_READ, path, path->parent_bytes);
+    default:
+        return false;
+    }
+}
+
 // --- the whole -----------------------------------------------------------------------------------
 
 // Whoever mounts has the directory made in the other group first, which has nothing above it yet.
@@ -300,6 +413,10 @@ static void s_judge (void *context, const dtkv_place_t *place)
     if (gets && place->operation == judge->operation && dtkv_own_rule (self, path)) {
         return;
     }
+    const uint32_t narrow = s_narrow_right (place);
+    if (narrow && s_is_ordinary (path) && s_judge_narrow (judge, place, narrow)) {
+        return;
+    }
     if (s_changes_below (place, PROTOCOL_QUOTA_PATH, QUOTA_BYTES)) {
         judge->code = s_judge_quota (self, place);
         return;
@@ -309,7 +426,7 @@ static void s_judge (void *context, const dtkv_place_t *place)
         judge->code = dtkv_permit_path (self, place->rights, path->data, place->right_bytes);
         if (!judge->code && makes && !s_may_mount (self, place)) {
             judge->code = dtkv_permit_path (self, place->rights & CHANGES, path->data,
-                                            s_topmost (self->tree, path));
+                                            s_topmost (self, path));
         }
     }
     if (!judge->code && s_changes_below (place, DTKV_ACCESS_PATH, TOP_BYTES)) {
@@ -331,6 +448,10 @@ int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_reque
     }
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);
+    if (judge.code == DTKV_DENIED && s_may_prepare (self, operation, request)) {
+        dt_buffer_clear (self->why);
+        return 0;
+    }
     // Permissions on a consumer's path alone must not open the messages of its topic.
     if (!judge.code && dtkv_operation_has (operation, DTKV_READS_PARENT)) {
         return dtkv_permit_path (self, PROTOCOL_RIGHT_READ, request->path.data,

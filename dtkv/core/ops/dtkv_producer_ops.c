@@ -138,7 +138,8 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
                                 DTKV_PRODUCER_BYTES, false};
 }
 
-DTKV_WRITE (producer_open, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_PRODUCERS,
-            .size_reply = s_size_reply);
-DTKV_WRITE (producer_remove, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_PRODUCERS);
+DTKV_WRITE (producer_open, 2, dtkv_member_decode, .traits = DTKV_FOR_PUBLISHERS,
+            .members = PROTOCOL_TOPIC_PRODUCERS, .size_reply = s_size_reply);
+DTKV_WRITE (producer_remove, 2, dtkv_member_decode, .traits = DTKV_FOR_PUBLISHERS,
+            .members = PROTOCOL_TOPIC_PRODUCERS);
 DTKV_READ (producer_list, 1, dtkv_member_decode_list);

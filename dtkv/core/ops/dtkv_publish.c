@@ -193,7 +193,8 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
     *size = (dtkv_reply_size_t){name.bytes, name.data ? DTKV_PRODUCER_BYTES : 0, false};
 }
 
-DTKV_WRITE (publish, 2, s_decode_publish, .traits = DTKV_PUBLISHES | DTKV_BYPASSES_TREE,
+DTKV_WRITE (publish, 2, s_decode_publish,
+            .traits = DTKV_PUBLISHES | DTKV_BYPASSES_TREE | DTKV_FOR_PUBLISHERS,
             .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh, .estimate = dtkv_publish_estimate,
             .size_reply = s_size_reply);
 DTKV_WRITE (position_set, 2, s_decode_position_set);

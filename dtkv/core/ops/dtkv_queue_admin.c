@@ -35,7 +35,7 @@ static void s_decode_queue_set (dtkv_request_t *request, dtkv_decoder_t *decoder
 {
     uint64_t settings[PROTOCOL_QUEUE_SETTINGS];
     request->queue.mode =
-        (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CREATE_OR_KEEP);
+        (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_DECLARE);
     request->queue.settings = decoder->cursor;
     (void) s_read_settings (&decoder->cursor, settings, NULL);
     request->queue.has_start = dtkv_decoder_more (decoder);
@@ -59,6 +59,27 @@ static int s_judge_keeping (const dtkv_queue_t *queue, msgpack_cursor_t cursor, 
                             "unfinished jobs and no dead letters (see dtctl queue set)");
     }
     return DTKV_SUCCESS_OVERWRITE;
+}
+
+// Only the settings that the request gives are compared.
+static int s_judge_declared (const dtkv_queue_t *queue, msgpack_cursor_t cursor, dt_buffer_t *why)
+{
+    uint64_t declared[PROTOCOL_QUEUE_SETTINGS];
+    memcpy (declared, queue->settings, sizeof declared);
+    (void) s_read_settings (&cursor, declared, NULL);
+    if (memcmp (declared, queue->settings, sizeof declared) == 0) {
+        return DTKV_SUCCESS_OVERWRITE;
+    }
+    dt_buffer_clear (why);
+    dt_buffer_printf (why, "the queue already exists with other settings: ");
+    for (uint32_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
+        if (declared[i] != queue->settings[i]) {
+            dt_buffer_printf (why, "%s is %" PRIu64 ", not %" PRIu64 "; ",
+                              protocol_queue_range (i).name, queue->settings[i], declared[i]);
+        }
+    }
+    dt_buffer_printf (why, "change the declaration, or the queue (see dtctl queue set)");
+    return protocol_why_end (why, DTKV_VALUE_EXISTS);
 }
 
 // The queue would not know the keys of the jobs that it has.
@@ -86,6 +107,9 @@ static int s_set (dtkv_context_t *self, const dtkv_request_t *request)
     }
     if (!creates && request->queue.mode == PROTOCOL_TOPIC_CREATE_OR_KEEP) {
         return s_judge_keeping (found.queue, request->queue.settings, self->why);
+    }
+    if (!creates && request->queue.mode == PROTOCOL_TOPIC_DECLARE) {
+        return s_judge_declared (found.queue, request->queue.settings, self->why);
     }
     code = request->queue.has_start
                ? dtkv_topic_judge_start (found.topic, request->queue.start, self->why)
@@ -160,7 +184,7 @@ static const char *s_name_setting (uint32_t position)
     return position < PROTOCOL_QUEUE_SETTINGS ? protocol_queue_range (position).name : NULL;
 }
 
-DTKV_WRITE (queue_set, 3, s_decode_queue_set, .traits = DTKV_OPEN_ENDED,
+DTKV_WRITE (queue_set, 3, s_decode_queue_set, .traits = DTKV_OPEN_ENDED | DTKV_FOR_CREATORS,
             .name_setting = s_name_setting);
-DTKV_WRITE (queue_remove, 1, s_decode_queue_remove, .traits = DTKV_OPEN_ENDED);
-DTKV_WRITE (dead_settle, 2, s_decode_dead_settle, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (queue_remove, 1, s_decode_queue_remove, .traits = DTKV_OPEN_ENDED | DTKV_FOR_CREATORS);
+DTKV_WRITE (dead_settle, 2, s_decode_dead_settle, .traits = DTKV_OPEN_ENDED | DTKV_FOR_CREATORS);

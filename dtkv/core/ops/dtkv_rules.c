@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_access_text.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -45,7 +46,7 @@ void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uin
         msgpack_write_nil (out);
         return;
     }
-    dt_buffer_t rules = {0};
+    dt_buffer_t rules = {0}, text = {0};
     uint32_t count = 0;
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, dtkv_node_directory (s_top (tree)), DTKV_ACCESS_PATH,
@@ -56,7 +57,10 @@ void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uin
             bool who = access->source == 0 && s_is_who (walk.path.data, walk.path.bytes);
             msgpack_write_array (&rules, RULE_ELEMENTS);
             msgpack_write_bin (&rules, walk.path.data, (uint32_t) walk.path.bytes);
-            msgpack_write_bin (&rules, dtkv_node_value (node), node->value_bytes);
+            dt_buffer_clear (&text);
+            dtkv_access_text_order ((msgpack_slice_t){dtkv_node_value (node), node->value_bytes},
+                                    &text);
+            msgpack_write_bin (&rules, text.data, node->value_bytes);
             msgpack_write_uint (&rules, who ? node->create_index : 0);
             count++;
             raft_pacer_charge (tree->pacer, dtkv_cost_of_item (node->value_bytes));
@@ -66,6 +70,7 @@ void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uin
     msgpack_write_array (out, count);
     dt_buffer_append (out, rules.data, rules.bytes);
     dt_buffer_deinit (&rules);
+    dt_buffer_deinit (&text);
 }
 
 // --- reading -------------------------------------------------------------------------------------

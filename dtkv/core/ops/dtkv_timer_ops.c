@@ -206,9 +206,10 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
     *size = (dtkv_reply_size_t){request->publish.name.bytes, request->publish.bytes, false};
 }
 
-DTKV_WRITE (timer_set, 4, s_decode_set, .traits = DTKV_PUBLISHES, .members = PROTOCOL_TOPIC_TIMERS,
-            .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh, .estimate = dtkv_publish_estimate,
-            .size_reply = s_size_reply);
-DTKV_WRITE (timer_cancel, 2, dtkv_member_decode, .members = PROTOCOL_TOPIC_TIMERS);
+DTKV_WRITE (timer_set, 4, s_decode_set, .traits = DTKV_PUBLISHES | DTKV_FOR_PUBLISHERS,
+            .members = PROTOCOL_TOPIC_TIMERS, .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh,
+            .estimate = dtkv_publish_estimate, .size_reply = s_size_reply);
+DTKV_WRITE (timer_cancel, 2, dtkv_member_decode, .traits = DTKV_FOR_PUBLISHERS,
+            .members = PROTOCOL_TOPIC_TIMERS);
 DTKV_READ (timer_get, 2, dtkv_member_decode);
 DTKV_READ (timer_list, 1, dtkv_member_decode_list);

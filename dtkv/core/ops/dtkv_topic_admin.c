@@ -209,7 +209,8 @@ static const char *s_name_setting (uint32_t position)
     return position < PROTOCOL_TOPIC_SETTINGS ? names[position] : NULL;
 }
 
-DTKV_WRITE (topic_set, 3, s_decode_set, .traits = DTKV_MAKES_PARENTS,
+DTKV_WRITE (topic_set, 3, s_decode_set, .traits = DTKV_MAKES_PARENTS | DTKV_FOR_CREATORS,
             .name_setting = s_name_setting);
-DTKV_WRITE (topic_trim, 2, s_decode_trim);
-DTKV_WRITE (topic_remove, 1, s_decode_remove, .traits = DTKV_OPEN_ENDED | DTKV_UPROOTS);
+DTKV_WRITE (topic_trim, 2, s_decode_trim, .traits = DTKV_FOR_CREATORS);
+DTKV_WRITE (topic_remove, 1, s_decode_remove,
+            .traits = DTKV_OPEN_ENDED | DTKV_UPROOTS | DTKV_FOR_CREATORS);

@@ -169,4 +169,4 @@ int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)
     return code ? dtkv_reply_nil (self, code) : DTKV_SUCCESS;
 }
 
-DTKV_WRITE (topic_source, 2, NULL);
+DTKV_WRITE (topic_source, 2, NULL, .traits = DTKV_FOR_CREATORS);

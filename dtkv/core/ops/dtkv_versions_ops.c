@@ -226,7 +226,7 @@ static void s_size_reply_of_forget (const dtkv_request_t *request, dtkv_reply_si
     size->is_unbounded = true; // Its cursor may be any path.
 }
 
-DTKV_WRITE (versions_set, 3, s_decode_set, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (versions_set, 3, s_decode_set, .traits = DTKV_OPEN_ENDED | DTKV_FOR_CREATORS);
 DTKV_READ (versions_list, 1, NULL);
 DTKV_WRITE (versions_forget, 1, dtkv_versions_decode_cursor, .traits = DTKV_OPEN_ENDED,
             .size_reply = s_size_reply_of_forget);

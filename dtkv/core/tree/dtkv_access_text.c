@@ -29,6 +29,8 @@ static const s_verb_t s_verbs[] = {
     {"operate", PROTOCOL_RIGHT_OPERATE},
     {"admin", ADMIN},
     {"all", ALL},
+    {"publish", PROTOCOL_RIGHT_PUBLISH},
+    {"create", PROTOCOL_RIGHT_CREATE},
 };
 
 enum { VERBS = sizeof s_verbs / sizeof s_verbs[0] };
@@ -86,19 +88,30 @@ static const char *s_read_role (msgpack_slice_t rest, dtkv_access_line_t *line)
     return name ? NULL : "a role name must not be empty or contain a dot";
 }
 
+// 0 if the word is not a verb.
+static uint32_t s_rights (msgpack_slice_t word)
+{
+    for (int i = 0; i < VERBS; i++) {
+        if (s_is (word, s_verbs[i].name)) {
+            return s_verbs[i].rights;
+        }
+    }
+    return 0;
+}
+
 static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
                                  const dtkv_limits_t *limits, dtkv_access_line_t *line)
 {
-    int at = 0;
-    while (at < VERBS && !s_is (verb, s_verbs[at].name)) {
-        at++;
-    }
-    if (at == VERBS) {
-        return "a line must begin with list, read, watch, write, lock, all, admin or operate; a "
-               "principal's line may also begin with role or key";
-    }
     line->kind = DTKV_ACCESS_GRANT;
-    line->rights = s_verbs[at].rights;
+    line->rights = s_rights (verb);
+    if (line->rights == 0) {
+        return "a line must begin with list, read, watch, write, lock, all, publish, create, admin "
+               "or operate; a principal's line may also begin with role or key";
+    }
+    if (line->rights & limits->unknown_rights) {
+        return "the permissions publish and create need feature level 11; upgrade all nodes, and "
+               "then run dtctl level raise";
+    }
     if (line->rights == PROTOCOL_RIGHT_OPERATE) {
         return rest.bytes ? "the operate permission applies to nodes and groups and takes no path"
                           : NULL;
@@ -151,6 +164,21 @@ bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limit
         self->why = s_read_grant (word, rest, limits, line);
     }
     return !self->why;
+}
+
+void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out)
+{
+    const size_t end = out->bytes + value.bytes;
+    for (int narrow = 0; narrow < 2; narrow++) {
+        for (msgpack_slice_t left = value; left.bytes > 0;) {
+            const msgpack_slice_t line = s_cut (&left, '\n');
+            msgpack_slice_t rest = line;
+            if (((s_rights (s_cut (&rest, ' ')) & PROTOCOL_RIGHTS_NARROW) != 0) == narrow) {
+                dt_buffer_append (out, line.data, line.bytes);
+                dt_buffer_append (out, "\n", out->bytes < end);
+            }
+        }
+    }
 }
 
 const char *dtkv_access_verb (uint32_t right)

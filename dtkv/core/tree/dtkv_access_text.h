@@ -11,7 +11,7 @@
 // The verbs are list (names and what is known of nodes), read (values too, and their history),
 // watch (the same while it changes), write, lock, all (of these), admin (whatever there is), and
 // operate, which is about nodes and groups and has no path. Each has what stands before it in
-// `list, read, watch`.
+// `list, read, watch`. The narrow verbs publish and create (ADR 0085) allow parts of write and admin.
 //
 // Empty lines say nothing. Whoever puts another line there is told which one it is.
 
@@ -21,6 +21,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -52,6 +53,10 @@ typedef struct {
 // set.
 bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limits,
                             dtkv_access_line_t *line);
+
+// Append a value with the lines of narrow verbs moved to its end, because versions up to 0.3.0 ignore
+// all that follows such a line. Its size stays the same.
+void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out);
 
 // The verb for a right, as people write it.
 const char *dtkv_access_verb (uint32_t right);

@@ -23,6 +23,9 @@ typedef struct dtkv_limits {
     uint64_t session_bytes_max;     // bytes of the replies kept for one session
     uint64_t session_all_bytes_max; // bytes of the replies kept for all sessions
     uint64_t transaction_ms_max;    // A transaction's work (dtkv_cost.h); 0: no limit.
+    // The rights (protocol_right_t) that the group's feature level lacks. The store sets this. A rule
+    // is read only up to the first line that grants one of them, as older versions read it.
+    uint64_t unknown_rights;
 } dtkv_limits_t;
 
 enum {

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { TRIES = 10 }; // If others change the same value.
 
@@ -117,6 +118,10 @@ bool access_rule_add (access_rule_t *self, const char *line)
     }
     dt_buffer_append (text, "\n", text->bytes > 0 && text->data[text->bytes - 1] != '\n');
     dt_buffer_append (text, line, strlen (line));
+    dt_buffer_t ordered = {0}; // An older dtctl then still understands all other lines.
+    dtkv_access_text_order ((msgpack_slice_t){text->data, text->bytes}, &ordered);
+    dt_buffer_deinit (text);
+    *text = ordered;
     return true;
 }
 
@@ -161,7 +166,9 @@ static int s_rights (service_caller_t *caller, dt_bytes_t rule, bool of_role, ms
     while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
         if (line.kind == DTKV_ACCESS_GRANT &&
             dtkv_path_is_below (path.data, path.bytes, line.text.data, line.text.bytes)) {
-            *rights |= line.rights;
+            *rights |= line.rights |
+                       (line.rights & PROTOCOL_RIGHT_WRITE ? PROTOCOL_RIGHT_PUBLISH : 0) |
+                       (line.rights & PROTOCOL_RIGHT_ADMIN ? PROTOCOL_RIGHT_CREATE : 0);
         } else if (line.kind == DTKV_ACCESS_ROLE) {
             access_rule_t role = access_rule (caller, DTKV_ACCESS_PATH_ROLES,
                                               dt_bytes (line.text.data, line.text.bytes));

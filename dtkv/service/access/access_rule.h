@@ -43,7 +43,7 @@ bool access_rule_read (access_rule_t *self);
 // removed.
 bool access_rule_change (access_rule_t *self);
 
-// Add a line at the end of the text, or take one out. False: the text was already as it should be.
+// Add a line to the text, or take one out. False: the text was already as it should be.
 bool access_rule_add (access_rule_t *self, const char *line);
 bool access_rule_remove (access_rule_t *self, const char *line);
 

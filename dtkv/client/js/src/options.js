@@ -66,6 +66,7 @@ const KINDS = new Map(
   Object.entries({
     ...allOf(FLAG, [...SWITCHES, 'parents', 'values', 'count', 'mounts', 'moves']),
     ...allOf(FLAG, ['untilConsumed', 'refuseWhenFull', 'existOk', 'follow', 'keepExisting']),
+    declare: FLAG,
     ...allOf(FLAG, ['paused', 'orderByKey', 'drain']),
     ...allOf(WHOLE, ['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group']),
     ...allOf(WHOLE, ['keep', 'maxBytes', 'maxMessages', 'topicId']),

@@ -107,6 +107,7 @@ export const EITHER = 0;
 export const ADD = 1;
 export const CHANGE = 2;
 export const ENSURE = 3;
+export const DECLARE = 4;
 export const START_OFFSET = 0;
 export const START_FIRST = 1;
 export const START_END = 2;

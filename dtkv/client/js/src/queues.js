@@ -34,13 +34,14 @@ export const offsetOf = (path, start) =>
 
 /**
  * Checks the arguments, and returns the operation for an offset that may have to be looked up first.
- * @param {Path} path @param {Path} consumer @param {QueueSettings & { existOk?: boolean }} options
+ * @param {Path} path @param {Path} consumer @param {QueueSettings & { existOk?: boolean, declare?: boolean }} options
  */
 export function queueAdd(path, consumer, options) {
-  checkOptions('queueAdd', options, [...SETTINGS, 'start', 'existOk']);
+  checkOptions('queueAdd', options, [...SETTINGS, 'start', 'existOk', 'declare']);
+  const mode = options.declare ? protocol.DECLARE : adding(options);
   const at = consumerPath(path, consumer);
   return (/** @type {unknown} */ offset) =>
-    writing(protocol.QUEUE_SET, [at, adding(options), settings(options, SETTINGS), offset], added);
+    writing(protocol.QUEUE_SET, [at, mode, settings(options, SETTINGS), offset], added);
 }
 
 /** The same for a seek. @param {Path} path @param {Path} consumer @param {Start} start @param {object} options */

@@ -65,6 +65,7 @@ const ofQueue = (call) => ({
   paused: call.paused,
   orderByKey: call.order_by_key,
   existOk: call.exist_ok,
+  declare: call.declare,
   batch: call.batch,
   jobTimeout: call.job_timeout_ms,
   drain: call.drain,

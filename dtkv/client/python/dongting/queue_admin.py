@@ -61,6 +61,7 @@ async def queue_add(
     paused: Optional[bool] = None,
     order_by_key: Optional[bool] = None,
     exist_ok: bool = False,
+    declare: bool = False,
 ) -> bool:
     """Create a work queue on a topic, and return whether it is new. Times are in seconds.
 
@@ -73,8 +74,10 @@ async def queue_add(
     order_by_key: start a job only when all earlier jobs with the same key are finished.
     exist_ok: if the queue exists, leave it unchanged and return False instead of raising IsTopic.
         Raises ClientReqError if you ask for `order_by_key` and that queue is unordered.
+    declare: as `exist_ok`, but raise ValueExists if the queue differs in a setting that you give.
     """
     key, mode = consumer_path(path, consumer), do.adding(exist_ok)
+    mode = do.DECLARE if to_flag("declare", declare) else mode
     settings = _settings(lease, max_attempts, backoff, max_backoff, max_open, paused, order_by_key)
     offset = None if start == "first" else await _offset_of(engine, options, path, start)
     reply = await engine.do(raw(do.QUEUE_SET, [key, mode, settings, offset]), options)

@@ -1,0 +1,37 @@
+// access_team - sets up a team: its directory, quota, limits and principal.
+//
+// The principal comes last, with its key and permissions in one write, so an interrupted setup never
+// leaves a team without its quota. Repeating the call completes the setup.
+
+#ifndef ACCESS_TEAM_H
+#define ACCESS_TEAM_H
+
+#include "dtkv/core/tree/dtkv_access_limits.h"
+#include "dtkv/service/access/access_rule.h"
+#include "transport/protocol/protocol_quota.h"
+
+// The quota of a new team, unless another is given.
+#define ACCESS_TEAM_QUOTA                                                                          \
+    ((protocol_quota_t){.keys_max = 100000,                                                        \
+                        .bytes_max = 256 << 20,                                                    \
+                        .disk_max = 1 << 30,                                                       \
+                        .warn_percent = PROTOCOL_QUOTA_WARN})
+
+// Everything is borrowed.
+typedef struct {
+    const char *name;
+    const char *key_line; // "key " and the digits of a public key.
+    dt_bytes_t directory;
+    protocol_quota_t quota;       // PROTOCOL_QUOTA_NONE keeps an amount, or takes the default.
+    protocol_own_limits_t limits; // 0 keeps a limit as it is.
+    uint32_t group;               // The caller's, which has the rules and the root of the tree.
+    bool is_dry_run;
+    // Called for each part, such as "quota", with the lines that it has now or would have.
+    void (*report) (void *user, const char *part, dt_bytes_t lines, bool is_changed);
+    void *user;
+} access_team_t;
+
+// Check everything, and then change what differs.
+int access_team_add (const access_team_t *team, service_caller_t *caller);
+
+#endif // ACCESS_TEAM_H

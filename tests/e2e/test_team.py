@@ -1,0 +1,103 @@
+"""A team that one command sets up, and clients that have only a narrow permission."""
+
+from __future__ import annotations
+
+import os
+
+import lib
+from lib import Workspace, check, check_equal
+from test_access import DENIED, Guarded
+from test_topics_http import PORT, Api
+
+
+def _new_key(guarded: Guarded, name: str) -> str:
+    path = os.path.join(guarded.workspace.path, name + ".key")
+    guarded.run("key", "new", path, "--cluster", guarded.cluster_key)
+    return path
+
+
+def _results(ran: lib.Ran) -> list[str]:
+    return [line.split("\t")[1] for line in ran.lines]
+
+
+def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-3")
+    guarded.admin("mount", "m", "2")
+    key = _new_key(guarded, "shop")
+    add = ("team", "add", "shop", key, "--dir=m.teams.shop")
+    first = (*add, "--keys=50", "--limit", "connections=100", "--limit", "watch-bytes=1MiB")
+    check_equal(_results(guarded.admin(*first, "--dry-run")), ["would be set"] * 4)
+    check_equal(guarded.admin("ls", "m").text, "")
+    check_equal(_results(guarded.admin(*first)), ["set"] * 4)
+    check_equal(_results(guarded.admin(*add)), ["unchanged"] * 4)
+    quota = guarded.admin(*add, "--disk=2GiB").lines[1]
+    check("keys 50, bytes 268435456, disk 2147483648" in quota, quota)
+    check_equal(guarded.admin("quota", "show", "m", "-o", "json").record()["group"], 2)
+    check("connections\t100" in guarded.admin("limit", "show", "shop").text, "the limit is set")
+    for line in (
+        "put -p @.config.a 1",
+        "versions @.config --count 5",
+        "topic add @.events --partitions 2",
+        "topic add @.feed --source @.config --max-bytes 1MiB",
+        "queue add @.events q",
+        "queue redrive @.events.0 q --all",
+        "topic rm @.events -y",
+    ):
+        guarded.ask(key, *line.replace("@", "m.teams.shop").split())
+    for line in ("quota rm @", "mount @.x 3", "limit rm shop", "put m.teams.x 1"):
+        guarded.ask(key, *line.replace("@", "m.teams.shop").split(), code=DENIED)
+
+
+def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    taken, key = guarded.add("boss", "admin teams"), _new_key(guarded, "shop")
+    clerk = guarded.add("clerk", "admin @access", "all .")
+    guarded.admin("put", "value", "1")
+    before = guarded.admin("ls", "-R").text
+    for arguments, code, says in (
+        (("shop", taken), 4, "boss already has this client key"),
+        (("boss", taken), 4, "could remove its own quota"),
+        (("shop", key, "--dir=value"), 4, "not a permanent directory"),
+        (("shop", key, "--dir=@quota"), 2, "begin with @"),
+        (("anyone", key), 2, "cannot be named anyone"),
+        (("shop", key, "--limit=friends=1"), 2, "--limit friends=1"),
+        (("shop", "--key", key), 2, "--key is for your own key"),
+        (("shop", key, "--key", clerk), DENIED, "admin on teams.shop"),
+    ):
+        said = guarded.admin("team", "add", *arguments, code=code).err
+        check(says in said, said)
+    check_equal(guarded.admin("ls", "-R").text, before)
+    guarded.ask_locally(1, "team", "add", "shop", key)
+
+
+def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1,2", console=PORT)
+    guarded.admin("mount", "m", "2")
+    maker, web = guarded.add("maker", "create m.a"), guarded.add("web", "publish m.a")
+    worker = guarded.add("worker", "read m.a.t", "write m.a.t.q", "write m.a.t.r")
+    for line in (
+        "topic add m.a.t",
+        "topic add m.a.e --partitions 2",
+        "queue add m.a.e q --from end",
+    ):
+        guarded.ask(maker, *line.split())
+    for topic in "m.a.t", "m.a.e":
+        for flag in "-kk", "--delay=1d", "--producer=p":
+            guarded.ask(web, "publish", topic, "v", flag)
+        guarded.ask(web, "txn", f"publish -k a {topic} v")
+    for key in maker, web:
+        guarded.ask(key, "read", "m.a.t", code=DENIED)
+    node = guarded.cluster.nodes[1]
+    Api(node, web)(201, "POST partitions/m/a/e", [{"value": "v", "key": "k"}])
+    work = ("work", "m.a.t", "--consumer=q", "--count=1", "--lease=1m")
+    guarded.ask(worker, *work, "--max-attempts=9", "true")
+    said = guarded.ask(worker, *work, "--max-attempts=3", "true", code=4).err
+    check("max-attempts is 9, not 3" in said, said)
+    for status, attempts in (201, 2), (204, 2), (409, 3):
+        Api(node, worker)(status, "PUT queues/m/a/t/r?declare", {"max_attempts": attempts})
+    guarded.admin("access", "check", "worker", "publish", "m.a.t.q")
+    guarded.admin("access", "check", "web", "write", "m.a", code=DENIED)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
