@@ -183,6 +183,7 @@ def tour_queues(call: Client, _node: lib.Node) -> None:
     call("putQueue", 201, {"from": "first"}, **queue, **IF_NEW)
     described = call("getQueue", 200, **queue)["queue"]
     call("putQueue", 204, described["settings"], **queue, **IF_EXISTS)
+    call("putQueue", 204, described["settings"], **queue, declare=True)
     take = {"count": 6, "wait_ms": 1, "lease_ms": HOUR_MS, "queue_id": described["queue_id"]}
     token = call("work", 200, {"do": "take", **take}, **queue)["token"]
     for action in (

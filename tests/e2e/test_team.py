@@ -57,7 +57,7 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
     for arguments, code, says in (
         (("shop", taken), 4, "boss already has this client key"),
         (("boss", taken), 4, "could remove its own quota"),
-        (("shop", key, "--dir=value"), 4, "not a permanent directory"),
+        (("shop", key, "--dir=value.x", "-n"), 4, "not a permanent directory"),
         (("shop", key, "--dir=@quota"), 2, "begin with @"),
         (("anyone", key), 2, "cannot be named anyone"),
         (("shop", key, "--limit=friends=1"), 2, "--limit friends=1"),

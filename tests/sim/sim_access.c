@@ -176,7 +176,15 @@ static const s_probe_t s_probes[] = {
     {PROTOCOL_TOPIC_REMOVE, SIM_ACCESS_CREATE, "topic", "", 1},
 };
 
-enum { PROBES = sizeof s_probes / sizeof *s_probes };
+enum { READ_PROBES = 2, PROBES = sizeof s_probes / sizeof *s_probes };
+
+// A third of the probes are writes, which take turns.
+static const s_probe_t *s_some_probe (s_world_t *self)
+{
+    const uint64_t kind = dt_random_below (&self->lan.random, 3);
+    return &s_probes[kind == 1 ? READ_PROBES + self->requests_count % (PROBES - READ_PROBES)
+                               : kind / 2];
+}
 
 // Have a client ask a node for something that needs a permission.
 static void s_probe (s_world_t *self, uint32_t node_id, uint32_t client, const s_probe_t *probe)
@@ -313,7 +321,7 @@ static void s_pass_probing (s_world_t *self, int64_t ms)
             if (self->lan.nodes[id].node) {
                 s_probe (self, id,
                          (uint32_t) dt_random_below (&self->lan.random, SIM_ACCESS_CLIENTS),
-                         &s_probes[dt_random_below (&self->lan.random, PROBES)]);
+                         s_some_probe (self));
             }
         }
         s_pass (self, PROBE_MS);
@@ -470,11 +478,13 @@ static void s_leave_to_catalog (s_world_t *self, bool is_alone)
 // refused everything would pass.
 static void s_check_at_rest (s_world_t *self)
 {
+    // A write renews a group's copy of the rules, which would hide faults. So writes wait for the end.
+    const size_t probes = self->lan.nodes[RESTORED].node ? PROBES : READ_PROBES;
     size_t first = self->requests_count;
     for (uint32_t id = 1; id <= NODES; id++) {
         for (uint32_t client = 0; self->lan.nodes[id].node && client < SIM_ACCESS_CLIENTS;
              client++) {
-            for (size_t i = 0; i < PROBES; i++) {
+            for (size_t i = 0; i < probes; i++) {
                 s_probe (self, id, client, &s_probes[i]);
             }
         }
@@ -484,10 +494,6 @@ static void s_check_at_rest (s_world_t *self)
         const s_request_t *request = &self->requests[i];
         bool allowed = sim_access_judge_allows (&self->judge, self->judge.sent, request->client,
                                                 request->permission);
-        if (protocol_is (request->operation, PROTOCOL_KIND_WRITE) && !s_is_served (request->code) &&
-            request->code != -DT_ERR_DENIED) {
-            continue; // Only a leader judges a write.
-        }
         if (allowed ? !s_is_served (request->code) : request->code != -DT_ERR_DENIED) {
             s_fail (self, "at rest, node %" PRIu32 " answers %s of client %" PRIu32 " with code %d",
                     request->node_id, protocol_operation_name (request->operation), request->client,

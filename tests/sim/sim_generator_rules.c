@@ -133,7 +133,7 @@
 #define RULE_TOPIC_FILL        TOPICS, 4, "?restore [ $ $a 1 [ $b nil|0..30000 0..30000 ] [ 5*saved-message ] ] => restore b"
 #define RULE_TOPIC_FINISH      TOPICS, 2, "?restore [ $ nil|nil|nil|directory $a [ retention ] ] => - topic"
 
-#define RULE_QUEUE_SET         QUEUES, 2, "?message [ $queue 0|0|3 [ queue-settings ] nil|nil|$a ] => queue"
+#define RULE_QUEUE_SET         QUEUES, 2, "?message [ $queue 0|0|3|4 [ queue-settings ] nil|nil|$a ] => queue"
 #define RULE_QUEUE_REMOVE      QUEUES, 1, "?queue [ $ ] => -"
 #define RULE_TAKE              QUEUES, 8, "?queue [ $ 1|1..5|1000 0|500 0|100..5000|604800000 ] => take [ _ A B"
 #define RULE_TAKE_READ         QUEUES, 3, "?take [ $ $a ]"

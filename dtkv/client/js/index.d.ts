@@ -831,7 +831,8 @@ export interface Store<V = Buffer> {
   queueAdd(
     path: PathLike,
     consumer: Path,
-    options?: QueueSettings & GuardOptions & { start?: Start; existOk?: boolean; declare?: boolean },
+    options?: QueueSettings &
+      GuardOptions & { start?: Start; existOk?: boolean; declare?: boolean },
   ): Promise<{ index: number; created: boolean }>;
   /** Change the given settings of a queue. */
   queueSet(

@@ -115,31 +115,47 @@ static int s_check (s_setup_t *self)
 
 // --- the parts -----------------------------------------------------------------------------------
 
+// The directory, or else the nearest path above it that exists, must be able to hold topics.
+static int s_find_directory (s_setup_t *self)
+{
+    service_caller_t *caller = self->caller;
+    const dt_call_options_t options = caller->options (caller, 0);
+    for (dt_bytes_t path = self->team->directory; path.bytes > 0;) {
+        dt_result_t *result;
+        dt_node_t node;
+        const int code = dt_client_get (caller->client, path, &options, &result);
+        if (code && code != DT_NOT_FOUND && !(code == DT_DENIED && self->is_changed)) {
+            return service_fail_free (caller, path, code, &result);
+        }
+        const bool is_plain =
+            code || (dt_result_node (result, &node) && node.flags == DT_NODE_DIRECTORY);
+        dt_result_free (&result);
+        if (code != DT_NOT_FOUND) {
+            return is_plain ? 0
+                            : service_refuse_at (caller, SERVICE_IN_THE_WAY, path,
+                                                 "exists, but is not a permanent directory");
+        }
+        self->is_changed = true;
+        const char *dot = memrchr (path.data, '.', path.bytes);
+        path.bytes = dot ? (size_t) (dot - (const char *) path.data) : 0;
+    }
+    return 0;
+}
+
 static int s_directory (s_setup_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->team->directory;
     dt_buffer_append (&self->lines, path.data, path.bytes);
-    dt_call_options_t options = caller->options (caller, 0);
+    const int rc = s_find_directory (self);
+    if (rc || !self->is_changed || !self->writes) {
+        return rc;
+    }
+    dt_call_options_t options = caller->write_options (caller);
+    options.flags = DT_PARENTS;
     dt_result_t *result;
-    dt_node_t node;
-    int code = dt_client_get (caller->client, path, &options, &result);
-    const bool is_plain =
-        code == DT_SUCCESS && dt_result_node (result, &node) && node.flags == DT_NODE_DIRECTORY;
-    if (code == DT_SUCCESS) {
-        dt_result_free (&result);
-        return is_plain ? 0
-                        : service_refuse_at (caller, SERVICE_IN_THE_WAY, path,
-                                             "exists, but is not a permanent directory");
-    }
-    self->is_changed = code == DT_NOT_FOUND;
-    if (self->is_changed && self->writes) {
-        dt_result_free (&result);
-        options = caller->write_options (caller);
-        options.flags = DT_PARENTS;
-        code = dt_client_mkdir (caller->client, path, &options, &result);
-    }
-    if (code != DT_SUCCESS && code != DT_DIR_EXISTS && code != DT_NOT_FOUND) {
+    const int code = dt_client_mkdir (caller->client, path, &options, &result);
+    if (code != DT_SUCCESS && code != DT_DIR_EXISTS) {
         return service_fail_free (caller, path, code, &result);
     }
     dt_result_free (&result);
