@@ -23,7 +23,8 @@
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
 //    11  timers for a time of day, revived groups, restored topics, imported versions of keys,
-//        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL
+//        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL;
+//        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 

@@ -268,6 +268,7 @@
        "a leader whose entries wait for room gives up, as if its disk did not answer")             \
     X (TOPIC_RESTORE_LOSES_JOBS, "topic-restore-loses-jobs",                                       \
        "a restored queue lacks its unfinished jobs and its dead letters")                          \
+    X (JOBS_NOT_CHARGED, "jobs-not-charged", "the directories above a topic miss its jobs")        \
     X (TYPE_OUTLIVES_KEY, "type-outlives-key", "a removed key leaves its type behind")             \
     X (TYPE_STAYS_BEHIND, "type-stays-behind", "a moved key becomes text")                         \
     X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")

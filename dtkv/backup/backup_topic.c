@@ -315,7 +315,7 @@ static int s_end (s_pager_t *self)
 static uint64_t s_below_bytes (const dtkv_directory_t *directory)
 {
     const dtkv_order_t *producers = dtkv_topic_members (directory, PROTOCOL_TOPIC_PRODUCERS);
-    uint64_t bytes = directory->below_bytes;
+    uint64_t bytes = directory->below_bytes + directory->topic_use.copied_bytes;
     dt_buffer_t value = {0};
     dtkv_position_t at = {0};
     for (size_t i = 0; i < producers->nodes; i++, at = dtkv_order_next (producers, at)) {

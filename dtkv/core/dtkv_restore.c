@@ -454,7 +454,7 @@ static bool s_add_topic (dtkv_restore_t *self)
         const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
         self->topic_nodes -= 1 + directory->descendants;
         topic->timers = directory->sums.temporaries;
-        dtkv_topic_count_disk (topic, tree, topic->bytes);
+        dtkv_topic_charge (topic, tree);
     }
     self->topic = NULL;
     dtkv_topics_add (topics, topic);

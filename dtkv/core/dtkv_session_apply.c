@@ -8,10 +8,9 @@
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
-
-enum { SHARE = 10 }; // of all sessions a principal may have a tenth
 
 // The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
@@ -35,9 +34,9 @@ static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl
         if (refusal) {
             return refusal;
         }
-        uint32_t share = self->limits.sessions_max / SHARE;
-        if (dtkv_session_owners_count (&self->sessions.owners, principal) > share) {
-            return DTKV_TOO_MANY_SESSIONS;
+        refusal = dtkv_share_judge_session (&self->tree, &self->sessions, self->who, self->why);
+        if (refusal) {
+            return refusal;
         }
     }
     int code = dtkv_sessions_open (&self->sessions, id, index, ttl_ms, self->cluster_time_ms);
@@ -48,6 +47,31 @@ static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl
         dtkv_sessions_give (&self->sessions, self->sessions.last, principal);
     }
     return code;
+}
+
+static int s_open_shared (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms)
+{
+    dtkv_sessions_t *sessions = &self->sessions;
+    const int code = dtkv_share_judge_lease (&self->tree, sessions, self->who, self->why);
+    if (code) {
+        return code;
+    }
+    dtkv_session_t *session =
+        dtkv_sessions_open_shared (sessions, id, index, ttl_ms, self->cluster_time_ms);
+    if (self->tree.has_shares) {
+        dtkv_sessions_give (sessions, session, DTKV_SESSION_SHARED | self->who->number);
+    }
+    return DTKV_SUCCESS;
+}
+
+// A shared session passes to whoever renews it, if that principal could open one.
+static void s_pass_on (dtkv_store_t *self, dtkv_session_t *session)
+{
+    if (dtkv_principal_is_shared (session->principal) && self->tree.has_shares &&
+        self->access.in_force && session->principal != (DTKV_SESSION_SHARED | self->who->number) &&
+        dtkv_share_judge_lease (&self->tree, &self->sessions, self->who, NULL) == 0) {
+        dtkv_sessions_give (&self->sessions, session, DTKV_SESSION_SHARED | self->who->number);
+    }
 }
 
 static int s_answer (dt_buffer_t *body, uint64_t id, uint64_t ttl_ms)
@@ -114,8 +138,7 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     }
     // Shared sessions came with the same feature level as the shares of replies.
     if (request->session.is_shared && self->access.in_force && self->agreed.reply_shares) {
-        return dtkv_sessions_open_shared (&self->sessions, request->session.id, entry->index,
-                                          request->session.ttl_ms, self->cluster_time_ms);
+        return s_open_shared (self, request->session.id, entry->index, request->session.ttl_ms);
     }
     return s_open (self, request->session.id, entry->index, request->session.ttl_ms);
 }
@@ -132,7 +155,7 @@ static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_
 // Closing a shared session removes its keys, so it needs the permission to write each of them.
 static int s_permit_closing (const dtkv_store_t *self, const dtkv_session_t *session)
 {
-    if (session->principal != DTKV_SESSION_SHARED || !self->access.in_force) {
+    if (!dtkv_principal_is_shared (session->principal) || !self->access.in_force) {
         return 0;
     }
     const dtkv_temporaries_t *all = &self->tree.temporaries;
@@ -210,6 +233,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     }
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
+    s_pass_on (self, session);
     return s_answer (body, session->id, session->ttl_ms);
 }
 
@@ -312,7 +336,7 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     dtkv_session_t *session = s_find (self, entry->session_id);
     if (session && dtkv_session_is_client_chosen (session) &&
         (entry->session_seq || dtkv_session_is_guest (session) ||
-         session->principal == DTKV_SESSION_SHARED)) {
+         dtkv_principal_is_shared (session->principal))) {
         // Another session may have had the id, and done this already. A guest has no client. No write
         // runs under a shared session, not even one of the local administrator.
         session = NULL;

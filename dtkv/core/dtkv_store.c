@@ -54,6 +54,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_tree_init (&self->tree, options->hash_seed);
     dtkv_topics_init (&self->topics, options->outbox);
     self->tree.topics = &self->topics;
+    self->tree.access = &self->access;
+    self->topics.tree = &self->tree;
     self->types = (dtkv_types_t){.tree = &self->tree, .limits = &self->limits};
     dtkv_sessions_init (&self->sessions, &self->limits);
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
@@ -348,6 +350,7 @@ static uint32_t s_either (uint32_t agreed, uint32_t usual)
 static void s_follow_level (dtkv_store_t *self)
 {
     dtkv_tree_t *tree = &self->tree;
+    tree->has_shares = self->agreed.has_corrections; // They came with the same level.
     tree->quota_changes += tree->quotas.knows_disk != self->agreed.large_removals;
     tree->quotas.knows_disk = self->agreed.large_removals;
     dtkv_store_renew_quotas (self);
@@ -371,6 +374,10 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
 
 void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
 {
+    if (self->command) { // Beside an application's machine, no earlier level has changed anything.
+        self->tree.has_shares = level >= DT_LEVEL_CORRECTIONS;
+        return;
+    }
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;

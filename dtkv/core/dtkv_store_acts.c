@@ -135,7 +135,7 @@ static void s_find_closed_session (s_finding_t *self)
         return;
     }
     dt_assert (store->who); // while rules are in force, every entry is applied for a principal
-    if (closing->principal == store->who->number || closing->principal == DTKV_SESSION_SHARED) {
+    if (closing->principal == store->who->number || dtkv_principal_is_shared (closing->principal)) {
         return;
     }
     const dtkv_principal_t *owner = dtkv_access_numbered (&store->access, closing->principal);

@@ -7,7 +7,7 @@
 // are on average. test_dtkv_memory compares it with the heap.
 enum {
     NODE_MEMORY = 128,      // the node, its place in the table and among its siblings
-    DIRECTORY_MEMORY = 208, // more than that, with few children
+    DIRECTORY_MEMORY = 232, // more than that, with few children
     TEMPORARY_MEMORY = 128, // the same
     SESSION_MEMORY = 208,
 };

@@ -38,7 +38,7 @@ static s_known_t s_known_by (const dtkv_access_t *rules)
         known.numbers[known.count++] = rules->principals[i].number;
     }
     known.numbers[known.count++] = DTKV_ACCESS_LOCAL;
-    known.numbers[known.count++] = DTKV_SESSION_SHARED;
+    known.numbers[known.count++] = DTKV_SESSION_UNHELD & ~DTKV_SESSION_SHARED;
     if (rules->has_anyone) {
         known.numbers[known.count++] = DTKV_ACCESS_NOBODY;
     }
@@ -48,6 +48,7 @@ static s_known_t s_known_by (const dtkv_access_t *rules)
 
 static bool s_is_known (const s_known_t *known, uint64_t principal)
 {
+    principal &= ~DTKV_SESSION_SHARED;
     return bsearch (&principal, known->numbers, known->count, sizeof principal,
                     s_compare_numbers) != NULL;
 }
@@ -80,7 +81,10 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
         // home group of a guest knows whether the original is such a session, and the guest ends with it.
         bool had_owner = session->principal != DTKV_ACCESS_NOBODY ||
                          (session->opened > top->create_index && !dtkv_session_is_guest (session));
-        if (had_owner && session->deadline_ms > self->cluster_time_ms &&
+        // The keys of a shared session belong to their paths, and must not go with its holder.
+        const bool is_needed = dtkv_principal_is_shared (session->principal) &&
+                               dtkv_temporaries_of (&self->tree.temporaries, session->id);
+        if (had_owner && !is_needed && session->deadline_ms > self->cluster_time_ms &&
             !s_is_known (&known, session->principal)) {
             session_ids[count++] = session->id;
         }

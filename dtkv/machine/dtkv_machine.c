@@ -16,6 +16,7 @@
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/machine_history.h"
 #include "dtkv/machine/machine_warnings.h"
+#include "dtkv/machine/session_machine.h"
 #include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -101,7 +102,7 @@ static int s_check (const dt_machine_t *self, uint32_t operation, const uint8_t 
     return code;
 }
 
-// No quota counts the queues' copies of messages, so they may take only a part of the memory.
+// A queue need not have a quota, so copies of messages may take only a part of the memory.
 static bool s_copies_fit (const s_machine_t *machine)
 {
     const uint64_t bytes_max = machine->memory->bytes_max;
@@ -468,7 +469,9 @@ uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffe
     const bool has_memory = s_has_memory_for_copies (s_of (self));
     const dtkv_store_t *store = s_of (self)->store;
     const uint64_t now_ms = dtkv_store_cluster_time_ms (store);
-    return dtkv_job_copy_plan (dtkv_store_tree (store)->topics, now_ms, has_memory, plan, payload)
+    dtkv_topics_t *topics = dtkv_store_tree (store)->topics;
+    topics->copied_bytes_max = s_of (self)->memory ? s_of (self)->memory->bytes_max / 4 : 0;
+    return dtkv_job_copy_plan (topics, now_ms, has_memory, plan, payload)
                ? DTKV_JOB_COPY
                : 0;
 }
@@ -521,6 +524,8 @@ void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level)
 {
     if (dtkv_machine_is (self)) {
         dtkv_store_tell_level (s_of (self)->store, level);
+    } else {
+        session_machine_tell_level (self, level);
     }
 }
 

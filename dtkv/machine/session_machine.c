@@ -6,7 +6,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/session_machine_private.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -147,6 +149,10 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     int code = dtkv_store_apply (self->sessions, entry, body, &outcome);
     self->reply_index = outcome.index;
     rules_reader_note (&self->rules, self->sessions, entry);
+    dtkv_agreed_t agreed;
+    if (entry->type == DT_ENTRY_CONFIG && dtkv_config_read (entry, &agreed)) {
+        dtkv_store_tell_level (self->sessions, agreed.has_corrections ? DT_LEVEL_CORRECTIONS : 0);
+    }
     if (entry->type == DT_ENTRY_CLOCK) {
         s_tick (self, entry, body);
     }
@@ -280,6 +286,13 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who)
     s_of (machine)->who = who;
     rules_reader_renew (&s_of (machine)->rules, s_of (machine)->sessions);
     return true;
+}
+
+void session_machine_tell_level (dt_machine_t *machine, uint32_t level)
+{
+    if (machine->ops == &s_ops) {
+        dtkv_store_tell_level (s_of (machine)->sessions, level);
+    }
 }
 
 uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)

@@ -38,6 +38,9 @@ void session_machine_heed (dt_machine_t *machine, rules_board_t *board);
 // Tell it who asks the next query (transport_message_t.who). False: it is another kind of machine.
 bool session_machine_tell_who (dt_machine_t *machine, uint64_t who);
 
+// As dtkv_store_tell_level. It does nothing to another kind of machine.
+void session_machine_tell_level (dt_machine_t *machine, uint32_t level);
+
 // As dtkv_store_orphans. 0 for another kind of machine.
 uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
 

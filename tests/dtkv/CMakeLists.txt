@@ -102,6 +102,7 @@ dt_schedule ("^dtkv_planted_" LABEL planted)
 dt_test (test_dtkv_permit SOURCES test_dtkv_permit.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_permit_rules SOURCES test_dtkv_permit_rules.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_permit_sessions SOURCES test_dtkv_permit_sessions.c permit_fixture.c LINK dt_kv_model)
+dt_test (test_dtkv_shares SOURCES test_dtkv_shares.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_tracks
     SOURCES test_dtkv_tracks.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_tracks.c
     LINK dt_kv_model)

@@ -56,6 +56,7 @@ static const permit_case_t s_cases[] = {
     {PROTOCOL_VERSIONS_FORGET, "['secret']"},
     {PROTOCOL_SESSION_LIST, "[]"},
     {PROTOCOL_SESSION_NODES, "[1]"},
+    {PROTOCOL_GROUP_USAGE, "[]"},
     {PROTOCOL_TOPIC_SET, "['secret.q' 0 []]"},
     {PROTOCOL_PUBLISH, "['secret.q' [['v']]]"},
     {PROTOCOL_POSITION_SET, "['secret.q.c' 0]"},
@@ -132,6 +133,7 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_FORGET:
     case PROTOCOL_SESSION_LIST:
     case PROTOCOL_SESSION_NODES:
+    case PROTOCOL_GROUP_USAGE:
     case PROTOCOL_SUBTREE_STATUS:
     case PROTOCOL_SUBTREE_CHECK:
     case PROTOCOL_SUBTREE_MOVE:

@@ -26,6 +26,7 @@ ONLY_LOOK = {
     "slow",
     "report",
     "usage",
+    "group_usage",
     "node_settings",
     "cluster_get",
     "session_list",

@@ -371,6 +371,7 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "session_keepalive": [1],
     "session_list": [],
     "session_nodes": [1],
+    "group_usage": [],
     "snapshot_read": [0, 0],
     "snapshot_take": None,
     "watch_open": None,

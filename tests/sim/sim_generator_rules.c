@@ -69,6 +69,7 @@
 #define RULE_SESSION_LIST      TEMPORARY, 1, "[ nil 1..20 ]"
 #define RULE_SESSION_NODES     TEMPORARY, 1, "?session @ [ $a nil 1..20 ]"
 #define RULE_SESSION_GET       TEMPORARY, 1, "?session @ [ $a nil 1..20 ]"
+#define RULE_GROUP_USAGE       TEMPORARY, 1, "[ 0|0|1 ]"
 #define RULE_PUT_TEMP          TEMPORARY, 6, "[ key value ttl +PARENTS~OWNED+CONVERT~TAKE_OVER~PREVIOUS ] => temporary"
 #define RULE_MKDIR_TEMP        TEMPORARY, 2, "[ new-directory ttl +PARENTS~OWNED+CONVERT~TAKE_OVER ] => directory"
 #define RULE_UPDATE_TTL        TEMPORARY, 2, "?temporary [ $ ttl ]"

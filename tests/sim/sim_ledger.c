@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/machine/dtkv_machine.h"
+#include "tests/sim/sim_pools.h"
 #include "transport/protocol/protocol_operation.h"
 
 // What the first replica that applied an entry saw.
@@ -127,6 +128,7 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     if (!first && self->on_entry) {
         self->on_entry (self->argument, store, entry, false);
     }
+    const sim_pools_t before = first ? (sim_pools_t){0} : sim_pools_count (store);
     const size_t from = body->bytes;
     const int code = tap->inner->apply (machine, entry, body);
     const uint64_t words[] = {
@@ -147,6 +149,11 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         return code;
     }
     s_append (self, &seen);
+    const char *pool = sim_pools_judge (store, entry, &before);
+    if (pool) {
+        s_fail (self, "entry %" PRIu64 " (operation %u) is not charged correctly to the pool %s",
+                entry->index, entry->operation, pool);
+    }
     if (self->on_entry) {
         self->on_entry (self->argument, store, entry, true);
     }

@@ -7,6 +7,7 @@
 // - Indexes and cluster time never fall.
 // - A saved snapshot loads, has the digest of the state at its index, passes dtkv_store_check, and gives
 //   the same bytes when it is saved again. All replicas save the same bytes.
+// - Quotas and shares count what there is, and an operation raises only its pools (sim_pools.h).
 // - An acknowledged write is an entry that has this reply.
 
 #ifndef SIM_LEDGER_H

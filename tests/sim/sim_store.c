@@ -193,6 +193,7 @@ static void s_init (run_t *self, uint64_t seed)
         limits.key_bytes_max = 256U << dt_random_below (&self->random, 6);
         limits.depth_max = 8U << dt_random_below (&self->random, 5);
         limits.batch_items_max = 100;
+        limits.sessions_max = seed % 4 == 0 ? 8 : limits.sessions_max;
     }
     self->ledger = (sim_ledger_t){.group_id = 1, .limits = limits};
     self->generator = sim_generator_new (&(sim_generator_options_t){

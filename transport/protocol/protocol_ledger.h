@@ -83,33 +83,48 @@ typedef enum {
 // Data.
 #define PROTOCOL_QUOTA_POOLS(X) \
     X (KEYS, "keys", QUOTA, TREE, COUNT, 0, \
-       "Keys, directories and locks.", "`quota set --keys`.", "OVER_QUOTA.") \
+       "Keys, directories and locks.", \
+       "`quota set --keys`. Without it, one key for every 32 of `--bytes`, and at least 32,768.", \
+       "OVER_QUOTA.") \
     X (BYTES, "bytes", QUOTA, TREE, BYTES, 0, \
-       "Names, values, kept versions and pending timers.", "`quota set --bytes`.", "OVER_QUOTA.") \
+       "Names, values, kept versions, pending timers, and copies of jobs.", \
+       "`quota set --bytes`.", "OVER_QUOTA.") \
     X (DISK, "disk", QUOTA, TREE, BYTES, 0, \
-       "The messages of topics.", "`quota set --disk`.", "OVER_QUOTA.")
+       "The messages of topics.", "`quota set --disk`.", "OVER_QUOTA.") \
+    X (TOPIC_MEMORY, "topic-memory", QUOTA, GROUP, BYTES, 0, \
+       "4.5 KiB and its path for a topic; 192 bytes and its reason for a job or a waiting worker. " \
+       "A queue counts as at least 100 jobs.", "As much as `--bytes`, and at least 8 MiB.", \
+       "OVER_QUOTA for a new topic or queue. Each queue can have only 100 jobs and 100 waiting workers.")
 
 // The tables of a group.
 #define PROTOCOL_GROUP_POOLS(X) \
-    X (SESSIONS, "sessions", PRINCIPAL, GROUP, COUNT, 3, \
-       "Open sessions.", "`sessions-max`.", "TOO_MANY_SESSIONS.") \
-    X (WATCHES, "watches", PRINCIPAL, GROUP, COUNT, 3, \
-       "Watches.", "`watches-max`.", "TOO_MANY_WATCHES.") \
+    X (SESSIONS, "sessions", PRINCIPAL, GROUP, COUNT, 1, \
+       "Open sessions.", "`sessions-max`. No principal gets more than a tenth.", "TOO_MANY_SESSIONS.") \
+    X (LEASES, "leases", PRINCIPAL, GROUP, COUNT, 3, \
+       "Shared sessions, such as etcd's leases. Principals that may write the same paths count as one.", \
+       "A third more than `sessions-max`. Principals that may write nothing have a tenth of that " \
+       "for themselves.", "TOO_MANY_SESSIONS.") \
+    X (WATCHES, "watches", PRINCIPAL, GROUP, COUNT, 0, \
+       "Watches, and their streams.", "`watches-max`, and 10,000 streams. Clients that have less " \
+       "than a tenth of that can use a quarter more.", "TOO_MANY_WATCHES.") \
     X (VERSIONED, "versioned-subtrees", GRANTS, GROUP, COUNT, 3, \
        "Subtrees that keep versions.", "256.", "OVER_QUOTA.") \
     X (TRACKS, "tracked-paths", GRANTS, GROUP, COUNT, 3, \
-       "Paths whose last change is tracked.", "", "OVER_QUOTA.") \
+       "Paths whose last change is tracked, such as the root of an etcd gateway.", "64.", "OVER_QUOTA.") \
     X (TOPICS, "topics", GRANTS, GROUP, COUNT, 3, \
-       "Topics.", "100,000.", "OVER_QUOTA.") \
+       "Topics, also while they are being restored.", "100,000.", "OVER_QUOTA.") \
     X (QUEUES, "queues", GRANTS, GROUP, COUNT, 3, \
        "Work queues.", "10,000.", "OVER_QUOTA.") \
     X (FEEDS, "feeds", GRANTS, GROUP, COUNT, 3, \
        "Change feeds.", "100.", "OVER_QUOTA.") \
-    X (JOBS, "jobs", GRANTS, GROUP, COUNT, 3, \
-       "Jobs that are held or wait for a retry, dead letters, and waiting workers.", "250,000.", \
-       "Each queue can have only 100 jobs and 100 waiting workers.") \
     X (MOUNTS, "mount-points", GRANTS, GROUP, COUNT, 3, \
-       "Mount points.", "", "OVER_QUOTA.")
+       "Mount points.", "`batch-items-max`.", "OVER_QUOTA.") \
+    X (JOBS, "jobs", QUOTA, GROUP, COUNT, 3, \
+       "Unfinished jobs, dead letters and waiting workers. Each top-level directory also has a share.", \
+       "250,000.", "Each queue can have only 100 jobs and 100 waiting workers.") \
+    X (COPIES, "job-copies", QUOTA, GROUP, BYTES, 3, \
+       "Copies of dead letters and stuck jobs. Each top-level directory also has a share.", \
+       "A quarter of `memory-max`, at most 256 MiB.", "The message stays in its topic.")
 
 // An etcd gateway.
 #define PROTOCOL_GATEWAY_POOLS(X) \
@@ -139,21 +154,25 @@ typedef uint64_t protocol_charge_t;
 
 // What an operation is charged to, besides the pools of its port. A write is also charged to `writes`
 // and `kept-bytes`.
-#define PROTOCOL_CHARGE_PORT      0
-#define PROTOCOL_CHARGE_DATA      (PROTOCOL_IN (KEYS) | PROTOCOL_IN (BYTES))
-#define PROTOCOL_CHARGE_MESSAGES  (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (DISK))
-#define PROTOCOL_CHARGE_INSIDE    (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_CHARGE_JOB)
-#define PROTOCOL_CHARGE_SESSION   PROTOCOL_IN (SESSIONS)
+#define PROTOCOL_CHARGE_PORT     0
+#define PROTOCOL_CHARGE_DATA     (PROTOCOL_IN (KEYS) | PROTOCOL_IN (BYTES))
+#define PROTOCOL_CHARGE_MESSAGES (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (DISK))
+#define PROTOCOL_CHARGE_INSIDE                                                                     \
+    (PROTOCOL_CHARGE_RESTORE | PROTOCOL_CHARGE_TOPIC | PROTOCOL_CHARGE_FEED |                      \
+     PROTOCOL_CHARGE_VERSIONED | PROTOCOL_CHARGE_MOUNT)
+#define PROTOCOL_CHARGE_SESSION   (PROTOCOL_IN (SESSIONS) | PROTOCOL_IN (LEASES))
 #define PROTOCOL_CHARGE_WAIT      PROTOCOL_IN (WAITS)
 #define PROTOCOL_CHARGE_WATCH     (PROTOCOL_IN (WATCHES) | PROTOCOL_IN (WATCH_BYTES))
 #define PROTOCOL_CHARGE_VERSIONED PROTOCOL_IN (VERSIONED)
 #define PROTOCOL_CHARGE_TRACK     PROTOCOL_IN (TRACKS)
-#define PROTOCOL_CHARGE_TOPIC     (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (TOPICS))
-#define PROTOCOL_CHARGE_QUEUE     (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (QUEUES))
-#define PROTOCOL_CHARGE_FEED      (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_IN (FEEDS))
-#define PROTOCOL_CHARGE_JOB       (PROTOCOL_IN (BYTES) | PROTOCOL_IN (JOBS))
-#define PROTOCOL_CHARGE_RESTORE   (PROTOCOL_CHARGE_INSIDE | PROTOCOL_IN (QUEUES))
-#define PROTOCOL_CHARGE_MOUNT     (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (MOUNTS))
+#define PROTOCOL_CHARGE_TOPIC                                                                      \
+    (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (TOPIC_MEMORY) | PROTOCOL_IN (TOPICS))
+#define PROTOCOL_CHARGE_QUEUE                                                                      \
+    (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (TOPIC_MEMORY) | PROTOCOL_IN (QUEUES))
+#define PROTOCOL_CHARGE_FEED    (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_IN (FEEDS))
+#define PROTOCOL_CHARGE_JOB     (PROTOCOL_CHARGE_QUEUE | PROTOCOL_IN (JOBS) | PROTOCOL_IN (COPIES))
+#define PROTOCOL_CHARGE_RESTORE (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_CHARGE_JOB)
+#define PROTOCOL_CHARGE_MOUNT   (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (MOUNTS))
 
 typedef struct {
     const char *name;

@@ -183,7 +183,9 @@ typedef enum {
     X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, NONE,    NO,          YES,    SMALL,   \
        SESSION, "[ session-id, ttl-ms, shared ? ]; the id must be at least 2^63") \
     X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       PORT, "[ session-id, after ?, items-max ? ]")
+       PORT, "[ session-id, after ?, items-max ? ]") \
+    X (GROUP_USAGE,       195, group_usage,       READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       PORT, "[ after ? ]")
 
 // The state machine of an application.
 #define PROTOCOL_MACHINE_TABLE(X) \

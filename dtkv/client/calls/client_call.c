@@ -85,6 +85,7 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == (dt_admin_t) DT_OPERATION_STATUS ||
                  operation == (dt_admin_t) DT_OPERATION_GET ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_GET ||
+                 operation == (dt_admin_t) DT_OPERATION_GROUP_USAGE ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_KEEPALIVE ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
     const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE;

@@ -5,9 +5,11 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_export.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -159,6 +161,9 @@ static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
 {
     dtkv_guest_t guest = {
         .id = session->id, .principal = session->principal, .ttl_ms = session->ttl_ms};
+    if (dtkv_principal_is_shared (session->principal)) {
+        guest.principal = DTKV_SESSION_UNHELD; // The target's level may not know holders.
+    }
     if (dtkv_session_is_guest (session)) {
         guest.identity = *session->identity;
     } else {
@@ -316,6 +321,15 @@ void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_sl
     }
 }
 
+// The target compares this with the keys that it has got.
+static dtkv_used_t s_size_of_keys (const dtkv_tree_t *tree, const dt_buffer_t *top)
+{
+    dtkv_used_t size = dtkv_tree_used (tree, top->data, top->bytes);
+    const dtkv_directory_t *directory = dtkv_find_directory (tree, top->data, top->bytes);
+    size.bytes -= directory ? dtkv_tree_copied (tree, directory) : 0;
+    return size;
+}
+
 bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress)
 {
@@ -361,7 +375,7 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
         .page = self->pages + 1,
         .source_index = *mover->applied_index,
         .source_ms = s_source_ms (self, mover, now_ms),
-        .size = dtkv_tree_used (mover->tree, self->top.data, self->top.bytes),
+        .size = s_size_of_keys (mover->tree, &self->top),
         .guests = {page.guests.data, page.guests.bytes},
         .data = {page.records.data, page.records.bytes},
         .is_last = is_last,

@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_consumer.h"
 
 #include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_share.h"
 
 bool dtkv_consumer_has_valid_name (const dtkv_path_t *path, dt_buffer_t *why)
 {
@@ -87,8 +88,10 @@ int dtkv_consumer_add_queue (dtkv_context_t *self, const dtkv_path_t *path,
                             "the group already has %d queues, which is the limit",
                             PROTOCOL_QUEUES_MAX);
     }
-    const int code =
-        dtkv_consumer_add (self, path, PROTOCOL_QUEUE_VALUE, strlen (PROTOCOL_QUEUE_VALUE));
+    int code = dtkv_share_judge (self, PROTOCOL_POOL_QUEUES, path);
+    code =
+        code ? code
+             : dtkv_consumer_add (self, path, PROTOCOL_QUEUE_VALUE, strlen (PROTOCOL_QUEUE_VALUE));
     if (code == 0) {
         found->topic = dtkv_topics_open (topics, found->topic);
         found->at = found->topic->queue_count;

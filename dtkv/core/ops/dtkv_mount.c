@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "transport/protocol/protocol.h"
 
@@ -107,6 +108,7 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
     if (!code && self->tree->mounts.count >= self->limits->batch_items_max) {
         code = DTKV_BATCH_TOO_LARGE;
     }
+    code = code ? code : dtkv_share_judge (self, PROTOCOL_POOL_MOUNTS, path);
     if (!code && node) {
         code = dtkv_quota_judge_value (self, node, path, s_value_bytes (group));
     }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 
@@ -105,6 +106,9 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
                               s_kept (self, quota));
             reason = PROTOCOL_REASON_VERSIONS_QUOTA;
         }
+        if (!is_publish) {
+            dtkv_share_mention_copies (self, quota);
+        }
     }
     return protocol_why_end (why, reason);
 }
@@ -144,6 +148,7 @@ static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
         if (used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max) {
             code = s_refuse (self, quota, &(dtkv_used_t){0}, false);
         }
+        code = code ? code : dtkv_share_judge_keys (self, quota, used.keys);
     }
     dt_buffer_deinit (&path);
     return code;
@@ -185,12 +190,16 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
         if (quota->path_bytes <= there) {
             directory = s_climb (directory, &directory_bytes, quota->path_bytes);
             used.keys += directory->descendants;
-            used.bytes += directory->below_bytes;
+            used.bytes += directory->below_bytes + dtkv_tree_copied (self->tree, directory);
         }
         const s_growth_t growth = s_grow (quota, there, path, load);
         if (!s_fits (growth.nodes, used.keys, quota->limits.keys_max) ||
             !s_fits (growth.bytes, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
+        }
+        if (growth.nodes > 0 &&
+            dtkv_share_judge_keys (self, quota, used.keys + (uint64_t) growth.nodes)) {
+            return DTKV_OVER_QUOTA;
         }
     }
     return load->from ? s_judge_moved (self, load->from, path) : 0;
@@ -217,9 +226,11 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, directory_bytes);
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
-        const dtkv_used_t used = {
-            directory->descendants + quota->elsewhere.keys,
-            directory->below_bytes + quota->elsewhere.bytes + s_kept (self, quota), 0};
+        const dtkv_used_t used = {directory->descendants + quota->elsewhere.keys,
+                                  directory->below_bytes +
+                                      dtkv_tree_copied (self->tree, directory) +
+                                      quota->elsewhere.bytes + s_kept (self, quota),
+                                  0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }

@@ -46,6 +46,7 @@ typedef struct {
 typedef struct {
     uint64_t id, ttl_ms;
     uint64_t opened_after; // The index behind which a page of sessions begins.
+    uint64_t principals_before; // How many principals the earlier pages of group_usage have covered.
     bool is_shared;
 } dtkv_session_request_t;
 

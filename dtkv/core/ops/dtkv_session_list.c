@@ -200,8 +200,8 @@ static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *requ
     }
     msgpack_write_array (reply, 3);
     s_write_session (view, session, 0, reply);
-    s_write_nodes (view, request, !all && session->principal == DTKV_SESSION_SHARED ? permit : NULL,
-                   reply);
+    s_write_nodes (view, request,
+                   !all && dtkv_principal_is_shared (session->principal) ? permit : NULL, reply);
     return DTKV_SUCCESS;
 }
 

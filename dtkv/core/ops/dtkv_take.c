@@ -31,15 +31,16 @@ static void s_decode_take (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->queue.id = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
-static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_take_t *take)
+static int s_let_wait (dtkv_context_t *self, dtkv_queue_t *queue, const dtkv_take_t *take,
+                       bool is_crowded)
 {
-    const bool is_crowded =
-        dtkv_topics_totals (self->tree->topics)->jobs_and_takes >= PROTOCOL_GROUP_JOBS_MAX;
     const size_t limit = is_crowded ? PROTOCOL_QUEUE_JOBS_ASSURED : PROTOCOL_WAITING_TAKES_MAX;
     if (queue->take_count >= limit) {
-        return dtkv_refuse (self->why, PROTOCOL_REASON_TOO_MANY_WORKERS,
-                            "at most %zu workers can wait at a queue%s", limit,
-                            is_crowded ? " while its group is at its limit of jobs" : "");
+        return dtkv_refuse (
+            self->why, PROTOCOL_REASON_TOO_MANY_WORKERS,
+            "at most %zu workers can wait at a queue%s", limit,
+            is_crowded ? " while its group is at its limit of jobs, or its directory at its share"
+                       : "");
     }
     dtkv_queue_add_take (queue, take);
     return 0;
@@ -65,7 +66,9 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_take_t take = {self->change.index, self->session, self->now_ms + wait_ms,
                               (uint32_t) request->queue.count, (uint32_t) lease_ms};
     const uint32_t count = dtkv_queue_hand_out (queue, &take, &context);
-    code = count == 0 && wait_ms > 0 ? s_let_wait (self, queue, &take) : 0;
+    code = count == 0 && wait_ms > 0
+               ? s_let_wait (self, queue, &take, dtkv_queue_jobs_left (&context) == 0)
+               : 0;
     if (code) {
         return dtkv_reply_nil (self, code);
     }
@@ -75,7 +78,7 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     msgpack_write_uint (self->body, count);
     msgpack_write_uint (self->body, lease_ms);
     msgpack_write_uint (self->body, queue->missed);
-    msgpack_write_uint (self->body, dtkv_queue_blocked (queue, *context.group_jobs));
+    msgpack_write_uint (self->body, dtkv_queue_blocked (queue, dtkv_queue_jobs_left (&context)));
     msgpack_write_uint (self->body, dtkv_queue_open_jobs (queue) + context.end - queue->next);
     return DTKV_SUCCESS;
 }

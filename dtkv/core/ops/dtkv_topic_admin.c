@@ -3,6 +3,7 @@
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_share.h"
 
 const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
                                       uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
@@ -68,7 +69,7 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
                             "the group already has %d topics, which is the limit",
                             PROTOCOL_TOPICS_MAX);
     }
-    return 0;
+    return dtkv_share_judge (self, PROTOCOL_POOL_TOPICS, path);
 }
 
 static int s_make_place (dtkv_context_t *self, const dtkv_request_t *request,
@@ -101,7 +102,7 @@ static void s_add (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_pa
 
 static void s_remove (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path)
 {
-    dtkv_topic_count_disk (topic, self->tree, 0);
+    dtkv_topic_refund (topic, self->tree);
     dtkv_topics_remove (self->tree->topics, topic);
     dtkv_tree_remove (self->tree, &self->change,
                       dtkv_tree_find (self->tree, path->data, path->bytes), path);

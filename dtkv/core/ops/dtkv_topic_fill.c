@@ -10,6 +10,7 @@
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/ops/dtkv_topic_member.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
@@ -225,6 +226,15 @@ static int s_judge_space (const s_page_t *self, const dtkv_queue_t *queue, uint6
         return dtkv_refuse (self->context->why, PROTOCOL_REASON_FIXED_LIMIT,
                             "copies of jobs would take more than 64 MiB in the queue or 256 "
                             "MiB in the group, which is the limit");
+    }
+    const dtkv_tree_t *tree = self->context->tree;
+    if (dtkv_share_applies (self->context) &&
+        ((jobs > PROTOCOL_QUEUE_JOBS_ASSURED &&
+          self->count > dtkv_topic_jobs_left (self->topic, tree, totals->jobs_and_takes)) ||
+         copied_bytes > dtkv_topic_copies_left (self->topic, tree, DTKV_GROUP_COPIED_BYTES_MAX))) {
+        return dtkv_refuse (self->context->why, PROTOCOL_REASON_OVER_SHARE,
+                            "the jobs or their copies would exceed the share of their directory; "
+                            "raise its quota, or have an administrator restore the topic");
     }
     return 0;
 }
@@ -509,7 +519,9 @@ static int s_tell_quotas (const dtkv_context_t *self, const dtkv_path_t *path)
     msgpack_write_array (self->body, 2);
     if (topic && !topic->is_hidden) {
         const dtkv_directory_t *top = dtkv_topic_directory (topic, tree);
-        s_write_used (self->body, (dtkv_used_t){top->descendants, top->below_bytes, topic->bytes});
+        s_write_used (self->body,
+                      (dtkv_used_t){top->descendants,
+                                    top->below_bytes + dtkv_tree_copied (tree, top), topic->bytes});
     } else {
         msgpack_write_nil (self->body);
     }

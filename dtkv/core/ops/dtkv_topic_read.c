@@ -4,8 +4,7 @@
 
 enum { LISTED_BYTES_MAX = 128 * 1024 }; // A page of topics ends once it is longer.
 
-static void s_describe_queue (const dtkv_queue_t *queue, const dtkv_topics_t *topics,
-                              dt_buffer_t *reply)
+static void s_describe_queue (const dtkv_queue_t *queue, uint64_t jobs_left, dt_buffer_t *reply)
 {
     msgpack_write_array (reply, 13);
     msgpack_write_uint (reply, queue->id);
@@ -17,8 +16,7 @@ static void s_describe_queue (const dtkv_queue_t *queue, const dtkv_topics_t *to
     msgpack_write_uint (reply, queue->failures);
     msgpack_write_uint (reply, queue->missed);
     msgpack_write_uint (reply, queue->take_count);
-    msgpack_write_uint (reply,
-                        dtkv_queue_blocked (queue, dtkv_topics_totals (topics)->jobs_and_takes));
+    msgpack_write_uint (reply, dtkv_queue_blocked (queue, jobs_left));
     msgpack_write_uint (reply, queue->jobs.sums.copied_bytes);
     msgpack_write_array (reply, PROTOCOL_QUEUE_SETTINGS);
     for (size_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
@@ -47,7 +45,7 @@ static void s_describe_consumers (const dtkv_topic_t *topic, const dtkv_director
                             queue ? dtkv_queue_position (queue) : dtkv_consumer_position (node));
         msgpack_write_uint (reply, node->modify_ms);
         if (queue) {
-            s_describe_queue (queue, tree->topics, reply);
+            s_describe_queue (queue, dtkv_topics_jobs_left (tree->topics, topic), reply);
         }
     }
 }

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_share.h"
 
 // What the limits of the other feeds leave of a disk quota.
 static uint64_t s_unclaimed (const dtkv_topics_t *topics, const dtkv_quota_t *quota,
@@ -72,9 +73,11 @@ static bool s_is_in_topic (const dtkv_tree_t *tree, dtkv_path_t path)
     return path.bytes > 0;
 }
 
-// Whether the source, or one inside it, would be inside the sources of too many feeds.
-static bool s_is_crowded (const dtkv_feeds_t *feeds, const dtkv_request_t *request, size_t *others)
+// Whether the source, or one inside it, would be inside the sources of too many feeds. A team
+// counts only its own, or else whoever may watch its keys could keep it from having a feed.
+static bool s_is_crowded (const dtkv_context_t *self, const dtkv_request_t *request, size_t *others)
 {
+    const dtkv_feeds_t *feeds = &self->tree->topics->feeds;
     const dtkv_feed_t *near[PROTOCOL_FEEDS_MAX];
     size_t count = 0;
     for (size_t i = 0; i < feeds->count && count < PROTOCOL_FEEDS_MAX; i++) {
@@ -83,7 +86,9 @@ static bool s_is_crowded (const dtkv_feeds_t *feeds, const dtkv_request_t *reque
                                 request->path.bytes) != 0) {
             ++*others;
             near[count] = feed;
-            count += dtkv_feed_overlaps (feed, &request->topic.source);
+            count +=
+                dtkv_feed_overlaps (feed, &request->topic.source) &&
+                dtkv_share_counts (self, (msgpack_slice_t){feed->topic.data, feed->topic.bytes});
         }
     }
     for (size_t i = 0; i < count; i++) {
@@ -124,13 +129,16 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
         return dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
                             "a topic with timers cannot become a change feed; cancel them first");
     }
-    if (s_is_crowded (&tree->topics->feeds, request, &others) || others >= PROTOCOL_FEEDS_MAX) {
+    if (s_is_crowded (self, request, &others) || others >= PROTOCOL_FEEDS_MAX) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_FEED_LIMIT,
                             "a group can have %d change feeds, and a key can be in %d of "
                             "them; add consumers to an existing feed instead",
                             PROTOCOL_FEEDS_MAX, PROTOCOL_OVERLAPPING_FEEDS_MAX);
     }
-    return dtkv_feed_judge_settings (tree, &request->path, topic->settings, self->why);
+    const bool is_new = others == tree->topics->feeds.count;
+    const int code = is_new ? dtkv_share_judge (self, PROTOCOL_POOL_FEEDS, &request->path) : 0;
+    return code ? code
+                : dtkv_feed_judge_settings (tree, &request->path, topic->settings, self->why);
 }
 
 // The key is a setting, and a group has few of them, so no quota refuses it.

@@ -1,6 +1,7 @@
 // track: the group begins or stops keeping the index of the last change at or below a path.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -25,6 +26,13 @@ int dtkv_track (dtkv_context_t *self, const dtkv_request_t *request)
     if (request->stops_tracking) {
         dtkv_tracks_remove (&self->tree->tracks, path);
         return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
+    const bool is_new =
+        dtkv_tracks_find (self->tree->tracks, protocol_changed_id (path.data, path.bytes)).index ==
+        0;
+    const int code = is_new ? dtkv_share_judge (self, PROTOCOL_POOL_TRACKS, &request->path) : 0;
+    if (code) {
+        return dtkv_reply_nil (self, code);
     }
     const dtkv_track_result_t result =
         dtkv_tracks_add (&self->tree->tracks, path, self->change.index);

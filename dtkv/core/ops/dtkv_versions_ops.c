@@ -9,6 +9,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { SHOWN_BYTES = 200, KEEP_MS_MIN = 1000 };
@@ -92,7 +93,7 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
         count++;
     }
     return count < DTKV_SCOPES_MAX
-               ? 0
+               ? dtkv_share_judge (self, PROTOCOL_POOL_VERSIONED, path)
                : dtkv_refuse (self->why, DTKV_OVER_QUOTA,
                               "at most %d subtrees of a group can keep versions", DTKV_SCOPES_MAX);
 }

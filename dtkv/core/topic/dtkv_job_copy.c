@@ -14,10 +14,23 @@ enum {
     GAP_MAX = 16, // One page covers jobs that are up to so many offsets apart.
 };
 
-static bool s_has_space (const dtkv_topics_t *topics, const dtkv_queue_t *queue)
+// The bytes that copies may still begin to take. The last one may exceed them.
+static uint64_t s_space (const dtkv_topics_t *topics, const dtkv_topic_t *topic,
+                         const dtkv_queue_t *queue)
 {
     return queue->jobs.sums.copied_bytes < DTKV_QUEUE_COPIED_BYTES_MAX &&
-           dtkv_topics_totals (topics)->copied_bytes < DTKV_GROUP_COPIED_BYTES_MAX;
+                   dtkv_topics_totals (topics)->copied_bytes < DTKV_GROUP_COPIED_BYTES_MAX
+               ? dtkv_topic_copies_left (topic, topics->tree, DTKV_GROUP_COPIED_BYTES_MAX)
+               : 0;
+}
+
+// Whether this node would propose a copy. Its memory may allow less than the fixed limit does.
+static bool s_has_space (const dtkv_topics_t *topics, const dtkv_topic_t *topic,
+                         const dtkv_queue_t *queue)
+{
+    return s_space (topics, topic, queue) > 0 &&
+           (topics->copied_bytes_max == 0 ||
+            dtkv_topic_copies_left (topic, topics->tree, topics->copied_bytes_max) > 0);
 }
 
 static bool s_has_retention (const dtkv_topic_t *topic)
@@ -65,8 +78,11 @@ static void s_plan (const dtkv_topic_t *topic, const dtkv_queue_t *queue, dtkv_j
 static uint64_t s_keys_wanted (const dtkv_topics_t *topics, const dtkv_topic_t *topic,
                                const dtkv_queue_t *queue)
 {
-    const uint64_t wanted =
-        dtkv_queue_keys_wanted (queue, dtkv_topics_totals (topics)->jobs_and_takes);
+    if (!queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] || queue->next == topic->end) {
+        return 0;
+    }
+    const uint64_t wanted = dtkv_queue_keys_wanted (
+        queue, dtkv_topics_totals (topics)->jobs_and_takes, dtkv_topics_jobs_left (topics, topic));
     return wanted < topic->end - queue->next ? wanted : topic->end - queue->next;
 }
 
@@ -112,9 +128,8 @@ bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool has_me
         const dtkv_topic_t *topic = topics->items[positions[turn % count]];
         for (size_t j = 0; j < topic->queue_count; j++) {
             const dtkv_queue_t *queue = topic->queues[(turn / count + j) % topic->queue_count];
-            dtkv_job_t *job = has_memory && s_has_space (topics, queue)
-                                  ? s_choose (topic, queue, cluster_ms)
-                                  : NULL;
+            dtkv_job_t *job = has_memory ? s_choose (topic, queue, cluster_ms) : NULL;
+            job = job && s_has_space (topics, topic, queue) ? job : NULL;
             uint64_t keys = s_keys_wanted (topics, topic, queue);
             if (!has_memory && keys > dtkv_queue_keys_needed (queue)) {
                 keys = dtkv_queue_keys_needed (queue);
@@ -139,7 +154,7 @@ void dtkv_job_copy_note_due (dtkv_topics_t *topics, const dtkv_topic_t *topic, u
     const uint64_t due_ms = cluster_ms + STUCK_MS;
     for (size_t i = 0; i < topic->queue_count && due_ms < topics->queues_due_ms; i++) {
         const dtkv_queue_t *queue = topic->queues[i];
-        if ((s_has_space (topics, queue) && s_choose (topic, queue, UINT64_MAX)) ||
+        if ((s_choose (topic, queue, UINT64_MAX) && s_has_space (topics, topic, queue)) ||
             s_keys_wanted (topics, topic, queue) > 0) {
             topics->queues_due_ms = due_ms;
         }
@@ -185,9 +200,11 @@ static bool s_apply_copies (dtkv_topics_t *topics, const dtkv_topic_t *topic, si
     for (uint32_t i = 0; i < count && cursor->rc == 0; i++) {
         (void) s_read_item (cursor);
     }
-    if (msgpack_cursor_finished (cursor) && topic && s_has_space (topics, topic->queues[at])) {
+    const uint64_t space = topic ? s_space (topics, topic, topic->queues[at]) : 0;
+    if (msgpack_cursor_finished (cursor) && space > 0) {
         dtkv_queue_t *queue = dtkv_topic_open_queue (dtkv_topics_open (topics, topic), at);
-        for (uint32_t i = 0; i < count; i++) {
+        const uint64_t before = queue->jobs.sums.copied_bytes;
+        for (uint32_t i = 0; i < count && queue->jobs.sums.copied_bytes - before < space; i++) {
             s_attach (&queue->jobs, offset + i, s_read_item (&items));
         }
     }

@@ -7,6 +7,7 @@
 #define DTKV_QUEUE_H
 
 #include "dtkv/core/topic/dtkv_jobs.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "raft/machine/raft_topic_outbox.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -40,8 +41,14 @@ typedef struct {
     uint64_t wall_ms;
     uint64_t cluster_ms;
     uint64_t *group_jobs; // The jobs and waiting takes of the group. New jobs are added to it.
+    uint64_t jobs_max;    // The topic has space for jobs until that count is so high.
     raft_topic_outbox_t *outbox;
 } dtkv_queue_context_t;
+
+static inline uint64_t dtkv_queue_jobs_left (const dtkv_queue_context_t *context)
+{
+    return dtkv_left (context->jobs_max, *context->group_jobs);
+}
 
 // How the attempts of consecutive jobs end.
 typedef struct {
@@ -91,16 +98,17 @@ static inline void dtkv_queue_note_due (dtkv_queue_t *self, uint64_t due_ms)
 
 // --- the start of an attempt: dtkv_queue_take.c ---
 
-protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs);
+// `jobs_left` is what dtkv_topics_jobs_left returns.
+protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t jobs_left);
 
 // An ordered queue makes a job of a message as soon as it knows the key. This says how many keys it
 // wants now, from `next` on. It is 0 for other queues.
-uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs);
+uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs, uint64_t jobs_left);
 
 // The same when space is short.
 static inline uint64_t dtkv_queue_keys_needed (const dtkv_queue_t *self)
 {
-    return dtkv_queue_keys_wanted (self, PROTOCOL_GROUP_JOBS_MAX / 2);
+    return dtkv_queue_keys_wanted (self, PROTOCOL_GROUP_JOBS_MAX / 2, PROTOCOL_GROUP_JOBS_MAX / 2);
 }
 
 // Make a ready job of the message at `next`.

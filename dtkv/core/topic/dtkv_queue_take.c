@@ -32,7 +32,7 @@ static uint64_t s_started_jobs (const dtkv_queue_t *self)
            (s_is_ordered (self) ? self->jobs.sums.counts[PROTOCOL_JOB_READY] : 0);
 }
 
-protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_jobs)
+protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t jobs_left)
 {
     const uint64_t open = dtkv_queue_open_jobs (self);
     const uint64_t dead = self->jobs.sums.counts[PROTOCOL_JOB_DEAD];
@@ -45,22 +45,21 @@ protocol_blocked_t dtkv_queue_blocked (const dtkv_queue_t *self, uint64_t group_
     if (s_started_jobs (self) >= self->settings[PROTOCOL_QUEUE_OPEN_MAX]) {
         return PROTOCOL_BLOCKED_OPEN;
     }
-    return group_jobs >= PROTOCOL_GROUP_JOBS_MAX && open + dead >= PROTOCOL_QUEUE_JOBS_ASSURED
-               ? PROTOCOL_BLOCKED_GROUP
-               : PROTOCOL_BLOCKED_NOT;
+    return jobs_left == 0 && open + dead >= PROTOCOL_QUEUE_JOBS_ASSURED ? PROTOCOL_BLOCKED_GROUP
+                                                                        : PROTOCOL_BLOCKED_NOT;
 }
 
 // Looking ahead uses at most half of the group's jobs. The extra eighth keeps the reads from being tiny.
-uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs)
+uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, uint64_t group_jobs, uint64_t jobs_left)
 {
-    const protocol_blocked_t blocked = dtkv_queue_blocked (self, group_jobs);
+    const protocol_blocked_t blocked = dtkv_queue_blocked (self, jobs_left);
     if (!s_is_ordered (self) || (blocked && blocked != PROTOCOL_BLOCKED_OPEN)) {
         return 0;
     }
     const uint64_t open = dtkv_queue_open_jobs (self);
     const uint64_t open_max = self->settings[PROTOCOL_QUEUE_OPEN_MAX];
     uint64_t ahead = open_max > KEYS_AHEAD ? open_max : KEYS_AHEAD;
-    if (group_jobs >= PROTOCOL_GROUP_JOBS_MAX / 2) {
+    if (group_jobs >= PROTOCOL_GROUP_JOBS_MAX / 2 || jobs_left < KEYS_AHEAD) {
         ahead = PROTOCOL_QUEUE_JOBS_ASSURED;
     } else if (s_started_jobs (self) == 0) {
         ahead = PROTOCOL_TAKE_MAX;
@@ -199,7 +198,7 @@ static uint32_t s_hand_out_new (dtkv_queue_t *self, const dtkv_take_t *take,
 {
     uint32_t count = 0;
     for (; count < take->count && self->next < context->end &&
-           !dtkv_queue_blocked (self, *context->group_jobs);
+           !dtkv_queue_blocked (self, dtkv_queue_jobs_left (context));
          count++) {
         dtkv_job_t job = {.offset = self->next++, .started_ms = context->cluster_ms};
         s_hold (self, &job, take, context);

@@ -40,6 +40,7 @@ typedef struct {
     // These belong to dtkv_topics.h.
     uint64_t staged_count; // Messages that the current entry will append if it succeeds.
     uint64_t staged_bytes;
+    uint64_t jobs_max;   // While it is open: it has space until the group has so many jobs.
     uint64_t timers;     // How many the tree had when the topic was last closed.
     uint32_t references; // The store has one, and a snapshot may have another.
     bool is_open;        // The current entry is changing it.

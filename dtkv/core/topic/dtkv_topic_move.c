@@ -81,7 +81,7 @@ void dtkv_topic_move_hide (dtkv_tree_t *tree, const dt_buffer_t *top)
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
     for (size_t i = 0; i < span.count; i++) {
         dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
-        dtkv_topic_count_disk (topic, tree, 0);
+        dtkv_topic_refund (topic, tree);
         dtkv_topics_end_waits (tree->topics, topic);
         topic->is_hidden = true;
         topic->timers = 0;
@@ -125,7 +125,7 @@ void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t
         for (size_t j = 0; j < topic->queue_count; j++) {
             s_adopt_queue (dtkv_topic_open_queue (topic, j), shift_ms, tree->pacer);
         }
-        dtkv_topic_count_disk (topic, tree, topic->bytes);
+        dtkv_topic_charge (topic, tree);
         dtkv_topics_keep (tree->topics, topic);
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
     }

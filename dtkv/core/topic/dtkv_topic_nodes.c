@@ -29,15 +29,6 @@ dtkv_directory_t *dtkv_topic_directory (const dtkv_topic_t *topic, const dtkv_tr
     return dtkv_node_directory (node);
 }
 
-void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes)
-{
-    dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
-    for (const uint64_t growth = bytes - directory->disk_bytes; directory;
-         directory = directory->node.parent) {
-        directory->disk_bytes += growth;
-    }
-}
-
 dtkv_node_t *dtkv_topic_child (const dtkv_directory_t *topic, const char *name)
 {
     dtkv_position_t at;

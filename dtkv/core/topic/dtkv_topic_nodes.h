@@ -35,10 +35,6 @@ uint64_t dtkv_topic_count_consumers (const dtkv_directory_t *topic);
 uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
 bool dtkv_consumer_is_queue (const dtkv_node_t *consumer);
 
-// Record a topic's size in its directory and in those above, for quotas. Such directories cannot be renamed
-// or removed, and a hidden topic counts as empty, so the tree never has to adjust these sums.
-void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes);
-
 // Whether the topic is the hidden subtree, or is in it.
 bool dtkv_topic_has_hidden_path (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
 

@@ -176,6 +176,20 @@ void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
     }
 }
 
+uint64_t dtkv_topics_jobs_left (const dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    const uint64_t jobs = dtkv_topics_totals (self)->jobs_and_takes;
+    return topic->is_open ? dtkv_left (topic->jobs_max, jobs)
+                          : dtkv_topic_jobs_left (topic, self->tree, jobs);
+}
+
+static void s_allot_jobs (const dtkv_topics_t *self, dtkv_topic_t *open)
+{
+    const uint64_t jobs = self->before.jobs_and_takes;
+    open->jobs_max =
+        open->queue_count > 0 ? jobs + dtkv_topic_jobs_left (open, self->tree, jobs) : 0;
+}
+
 dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
     dt_assert (!topic->is_hidden);
@@ -187,13 +201,16 @@ dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
     }
     dtkv_topic_t *open = self->items[s_withdraw (self, topic)];
     open->is_open = true;
+    s_allot_jobs (self, open);
     dt_buffer_append (&self->open, &open, sizeof open);
     return open;
 }
 
 void dtkv_topics_add_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, uint64_t id)
 {
-    dtkv_topic_add_queue (dtkv_topics_open (self, topic), dtkv_queue_new (id, topic->first));
+    dtkv_topic_t *open = dtkv_topics_open (self, topic);
+    dtkv_topic_add_queue (open, dtkv_queue_new (id, open->first));
+    s_allot_jobs (self, open);
     dt_buffer_clear (&self->with_queues);
 }
 
@@ -273,7 +290,8 @@ static void s_pass_keys (dtkv_topics_t *self, const dtkv_publish_t *publish, dtk
     const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
     for (size_t i = 0; i < topic->queue_count; i++) {
         const uint64_t wanted = topic->queues[i]->next + publish->count == topic->end
-                                    ? dtkv_queue_keys_wanted (topic->queues[i], *context.group_jobs)
+                                    ? dtkv_queue_keys_wanted (topic->queues[i], *context.group_jobs,
+                                                              dtkv_queue_jobs_left (&context))
                                     : 0;
         msgpack_cursor_t messages = publish->messages;
         for (uint64_t j = 0; j < wanted && j < publish->count; j++) {
@@ -327,7 +345,7 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     self->has_changed_frozen |= departure->phase == PROTOCOL_SUBTREE_FROZEN &&
                                 dtkv_path_is_below (topic->path, topic->path_bytes,
                                                     departure->path.data, departure->path.bytes);
-    dtkv_topic_count_disk (topic, tree, topic->bytes);
+    dtkv_topic_charge (topic, tree);
     s_sum (&self->sums, topic, 1);
     s_note_due (self, topic);
     dtkv_job_copy_note_due (self, topic, now.cluster_ms);

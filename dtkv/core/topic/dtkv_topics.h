@@ -10,7 +10,7 @@
 #define DTKV_TOPICS_H
 
 #include "dtkv/core/topic/dtkv_feeds.h"
-#include "dtkv/core/topic/dtkv_topic_nodes.h"
+#include "dtkv/core/topic/dtkv_topic_space.h"
 
 typedef struct {
     uint64_t digest;
@@ -32,6 +32,7 @@ typedef struct dtkv_topics {
     dtkv_topic_t **items; // A reference to each topic, in the order of paths.
     size_t count;
     size_t capacity;
+    const dtkv_tree_t *tree;     // Borrowed from the store.
     raft_topic_outbox_t *outbox; // Borrowed; NULL if messages are not kept.
     dtkv_topic_sums_t sums;      // Over the topics that are not open.
     uint64_t due_ms;             // No file expires before this cluster time.
@@ -49,6 +50,7 @@ typedef struct dtkv_topics {
     dt_buffer_t with_queues; // A list of topics. It is emptied when it may be out of date.
     uint64_t queues_due_ms;  // Nothing of a queue is due before this cluster time.
     uint64_t copy_turn;
+    uint64_t copied_bytes_max; // What this node lets the group copy, as leader; 0: the fixed limit.
 } dtkv_topics_t;
 
 void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox);
@@ -65,9 +67,12 @@ static inline dtkv_queue_context_t
 dtkv_topics_context (dtkv_topics_t *self, const dtkv_topic_t *topic, dtkv_topic_now_t now)
 {
     return (dtkv_queue_context_t){
-        topic->first, topic->end, now.wall_ms, now.cluster_ms, &self->before.jobs_and_takes,
-        self->outbox};
+        topic->first,    topic->end,  now.wall_ms, now.cluster_ms, &self->before.jobs_and_takes,
+        topic->jobs_max, self->outbox};
 }
+
+// How many more jobs and waiting takes a topic's queues may have, beyond those that each is assured of.
+uint64_t dtkv_topics_jobs_left (const dtkv_topics_t *self, const dtkv_topic_t *topic);
 
 // How many topics come before a path. Those at the path and below it follow from there on.
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes);

@@ -425,6 +425,25 @@ const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_
     return NULL;
 }
 
+void dtkv_access_each_grant (const dtkv_access_t *self, const dtkv_principal_t *who,
+                             dtkv_access_grant_fn *fn, void *context)
+{
+    for (uint32_t role = who->roles.from; role <= who->roles.to; role++) {
+        const dtkv_span_t grants = role < who->roles.to ? self->roles[role] : who->grants;
+        for (uint32_t i = grants.from; i < grants.to; i++) {
+            fn (context, &self->grants[i]);
+        }
+    }
+}
+
+const dtkv_principal_t *dtkv_access_principal_at (const dtkv_access_t *self, uint64_t position)
+{
+    const dtkv_principal_t *who =
+        position < self->principals_count ? &self->principals[position] : NULL;
+    const msgpack_slice_t anyone = {self->anyone.name, self->anyone.name_bytes};
+    return who && s_compare_principal (&anyone, who) == 0 ? &self->anyone : who;
+}
+
 bool dtkv_access_may_anything (const dtkv_principal_t *who)
 {
     return who == &s_local || who->grants.from < who->grants.to || who->roles.from < who->roles.to;

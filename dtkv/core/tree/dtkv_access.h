@@ -122,6 +122,14 @@ const dtkv_principal_t *dtkv_access_who (const dtkv_access_t *self, uint64_t key
 // proportion to the number of principals.
 const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_t number);
 
+// Tell of each grant of a principal, including those of its roles.
+typedef void (dtkv_access_grant_fn) (void *context, const dtkv_grant_t *grant);
+void dtkv_access_each_grant (const dtkv_access_t *self, const dtkv_principal_t *who,
+                             dtkv_access_grant_fn *fn, void *context);
+
+// The principal at a position, in the order of names; NULL after the last.
+const dtkv_principal_t *dtkv_access_principal_at (const dtkv_access_t *self, uint64_t position);
+
 // Has he any right at all?
 bool dtkv_access_may_anything (const dtkv_principal_t *who);
 

@@ -12,6 +12,11 @@ static inline uint64_t dtkv_least (uint64_t one, uint64_t other)
     return one < other ? one : other;
 }
 
+static inline uint64_t dtkv_left (uint64_t limit, uint64_t used)
+{
+    return limit > used ? limit - used : 0;
+}
+
 static inline uint64_t dtkv_most (uint64_t one, uint64_t other)
 {
     return one > other ? one : other;

@@ -65,6 +65,15 @@ typedef struct {
     uint32_t attached;   // The temporary nodes with DTKV_NODE_ATTACHED.
 } dtkv_sums_t;
 
+// What the topics at and below a directory take (dtkv_topic_space.h). All sums wrap around.
+typedef struct {
+    uint64_t copied_bytes; // Of their queues' copies of messages.
+    uint32_t memory;       // As the pool `topic-memory` counts it.
+    uint32_t topics;
+    uint32_t queues;
+    uint32_t jobs; // Including dead letters and waiting takes.
+} dtkv_topic_use_t;
+
 struct dtkv_directory {
     dtkv_order_t children;       // by name
     uint64_t child_version;      // creations and removals among the children
@@ -77,6 +86,7 @@ struct dtkv_directory {
     bool is_destroyed;           // Only the pins keep its memory.
     bool is_hidden;              // It is the top of a hidden subtree (dtkv_hidden.h).
     uint64_t disk_bytes;         // Of the messages of the topics at and below it.
+    dtkv_topic_use_t topic_use;  // What else those topics take.
     dtkv_temporary_t *temporary; // owned; NULL: it is permanent
     dtkv_node_t node;            // last: its name follows
 };

@@ -186,7 +186,8 @@ dtkv_used_t dtkv_tree_used (const dtkv_tree_t *tree, const uint8_t *path, size_t
         return (dtkv_used_t){.bytes = kept};
     }
     const dtkv_directory_t *directory = dtkv_node_directory (node);
-    return (dtkv_used_t){directory->descendants, directory->below_bytes + kept,
+    return (dtkv_used_t){directory->descendants,
+                         directory->below_bytes + kept + dtkv_tree_copied (tree, directory),
                          directory->disk_bytes};
 }
 

@@ -56,7 +56,7 @@ uint32_t dtkv_quotas_from (const dtkv_quotas_t *self, const uint8_t *path, size_
 const dtkv_quota_t *dtkv_quotas_above (const dtkv_quotas_t *self, const uint8_t *path,
                                        size_t bytes);
 
-// What stands below a path, there or not. The bytes include kept versions.
+// What stands below a path, there or not. The bytes include kept versions and copies of jobs.
 dtkv_used_t dtkv_tree_used (const struct dtkv_tree *tree, const uint8_t *path, size_t bytes);
 
 // What other groups hold below the mount points that are below a path, as far as it is recorded.

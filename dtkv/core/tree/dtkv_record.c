@@ -229,12 +229,8 @@ void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out)
         s_put_64 (place, session->identity->home_group);
         out->bytes += DTKV_IDENTITY_BYTES;
     }
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        const dtkv_kept_reply_t *reply =
-            &session->ring[(session->ack + i) & (session->ring_capacity - 1)];
-        if (reply->seq) {
-            s_write_reply (reply, out);
-        }
+    for (uint32_t i = 0; i < session->replies; i++) {
+        s_write_reply (dtkv_session_reply (session, i), out);
     }
 }
 

@@ -24,7 +24,7 @@ enum {
     SLOTS_MIN = 16,
     HEAP_MIN = 16,
     RING_MIN = 4,
-    RING_KEEP = 64,   // slots an empty ring may hold on to
+    RING_KEEP = 16,   // slots an empty ring may hold on to
     REPLY_COST = 32,  // bytes a kept reply counts beside its body: part of the state machine
     OWING_MAX = 1024, // whoever asks for the digest waits for so many hashes
 };
@@ -232,19 +232,37 @@ static void s_capture (const dtkv_sessions_t *self, dtkv_session_t *session)
     }
 }
 
+// The kept reply with a seq, or NULL.
+static inline const dtkv_kept_reply_t *s_find_reply (const dtkv_session_t *session, uint64_t seq)
+{
+    if (session->replies == 0 || dtkv_session_reply (session, session->replies - 1)->seq < seq) {
+        return NULL;
+    }
+    uint32_t low = 0;
+    for (uint32_t high = session->replies - 1; low < high;) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (dtkv_session_reply (session, middle)->seq < seq) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return dtkv_session_reply (session, low)->seq == seq ? dtkv_session_reply (session, low) : NULL;
+}
+
 // A session and its image share the bodies of their replies. The last one to have a body frees it.
 static inline void s_release_body (const dtkv_kept_reply_t *reply, const dtkv_session_t *other)
 {
-    if (!other || other->ring_capacity == 0 ||
-        other->ring[reply->seq & (other->ring_capacity - 1)].body != reply->body) {
+    const dtkv_kept_reply_t *twin = other ? s_find_reply (other, reply->seq) : NULL;
+    if (!twin || twin->body != reply->body) {
         free (reply->body);
     }
 }
 
 static void s_free_beside (dtkv_session_t *session, const dtkv_session_t *other)
 {
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        s_release_body (&session->ring[i], other);
+    for (uint32_t i = 0; i < session->replies; i++) {
+        s_release_body (dtkv_session_reply (session, i), other);
     }
     free (session->ring);
     free (session->identity);
@@ -328,7 +346,6 @@ static void s_count (dtkv_sessions_t *self, const dtkv_session_t *session, uint6
     }
 }
 
-// One reply far above the acknowledged one is enough to make a ring large.
 static uint64_t s_ring_bytes (const dtkv_session_t *session)
 {
     return session->ring_capacity > RING_KEEP ? session->ring_capacity * sizeof *session->ring : 0;
@@ -394,7 +411,9 @@ dtkv_session_t *dtkv_session_or_shared_for (const dtkv_sessions_t *self, uint64_
         return session;
     }
     session = dtkv_sessions_find (self, id, now_ms);
-    return session && session->principal == DTKV_SESSION_SHARED && dtkv_access_may_anything (who) ? session : NULL;
+    return session && dtkv_principal_is_shared (session->principal) && dtkv_access_may_anything (who)
+               ? session
+               : NULL;
 }
 
 dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t opened,
@@ -433,6 +452,9 @@ dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t 
 void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t principal)
 {
     dt_assert (session->bytes == 0);
+    s_capture (self, session);
+    self->shared -= dtkv_principal_is_shared (session->principal);
+    self->shared += dtkv_principal_is_shared (principal);
     dtkv_session_owners_remove (&self->owners, session->principal);
     session->principal = principal;
     dtkv_session_owners_add (&self->owners, principal);
@@ -486,22 +508,20 @@ static uint64_t s_first_deadline_ms (uint64_t ttl_ms, uint64_t now_ms)
 int dtkv_sessions_open (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
                         uint64_t now_ms)
 {
-    if (self->count - dtkv_session_owners_count (&self->owners, DTKV_SESSION_SHARED) >= self->limits->sessions_max) {
+    if (self->count - self->shared >= self->limits->sessions_max) {
         return DTKV_TOO_MANY_SESSIONS;
     }
     dtkv_sessions_add (self, id, index, ttl_ms, s_first_deadline_ms (ttl_ms, now_ms), 1);
     return DTKV_SUCCESS;
 }
 
-int dtkv_sessions_open_shared (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
-                               uint64_t now_ms)
+dtkv_session_t *dtkv_sessions_open_shared (dtkv_sessions_t *self, uint64_t id, uint64_t index,
+                                           uint64_t ttl_ms, uint64_t now_ms)
 {
-    if (dtkv_session_owners_count (&self->owners, DTKV_SESSION_SHARED) >= self->limits->sessions_max) {
-        return DTKV_TOO_MANY_SESSIONS;
-    }
-    dtkv_session_t *session = dtkv_sessions_add (self, id, index, ttl_ms, s_first_deadline_ms (ttl_ms, now_ms), 1);
-    dtkv_sessions_give (self, session, DTKV_SESSION_SHARED);
-    return DTKV_SUCCESS;
+    dtkv_session_t *session =
+        dtkv_sessions_add (self, id, index, ttl_ms, s_first_deadline_ms (ttl_ms, now_ms), 1);
+    dtkv_sessions_give (self, session, DTKV_SESSION_UNHELD);
+    return session;
 }
 
 void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
@@ -512,6 +532,7 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     self->count--;
     self->client_chosen -= dtkv_session_is_client_chosen (session);
     self->guests -= dtkv_session_is_guest (session);
+    self->shared -= dtkv_principal_is_shared (session->principal);
     s_count (self, session, -session->bytes);
     self->ring_bytes -= s_ring_bytes (session);
     dtkv_session_owners_remove (&self->owners, session->principal);
@@ -544,21 +565,41 @@ void dtkv_sessions_touch (dtkv_sessions_t *self, dtkv_session_t *session, uint64
     s_digest_again (self, session);
 }
 
-static void s_forget (dtkv_sessions_t *self, dtkv_session_t *session, dtkv_kept_reply_t *reply)
+static void s_forget_first (dtkv_sessions_t *self, dtkv_session_t *session)
 {
+    const dtkv_kept_reply_t *reply = dtkv_session_reply (session, 0);
     session->replies_digest -= reply->digest;
     session->bytes -= reply->bytes + REPLY_COST;
     s_count (self, session, -(uint64_t) (reply->bytes + REPLY_COST));
-    session->replies--;
     s_release_body (reply, session->image);
-    *reply = (dtkv_kept_reply_t){0};
+    session->ring_first++;
+    session->replies--;
+}
+
+// Give the ring at least twice as many slots as it has replies.
+static void s_ring_resize (dtkv_sessions_t *self, dtkv_session_t *session)
+{
+    uint32_t capacity = RING_MIN;
+    while (capacity < 2 * session->replies) {
+        capacity *= 2;
+    }
+    dtkv_kept_reply_t *ring = dt_malloc (capacity * sizeof *ring);
+    for (uint32_t i = 0; i < session->replies; i++) {
+        ring[i] = *dtkv_session_reply (session, i);
+    }
+    self->ring_bytes -= s_ring_bytes (session);
+    free (session->ring);
+    session->ring = ring;
+    session->ring_capacity = capacity;
+    session->ring_first = 0;
+    self->ring_bytes += s_ring_bytes (session);
 }
 
 void dtkv_sessions_drop_replies (dtkv_sessions_t *self, dtkv_session_t *session)
 {
     dt_assert (!self->snapshot);
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        free (session->ring[i].body);
+    for (; session->replies > 0; session->replies--) {
+        free (dtkv_session_reply (session, session->replies - 1)->body);
     }
     self->ring_bytes -= s_ring_bytes (session);
     free (session->ring);
@@ -574,21 +615,12 @@ void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t
     }
     s_capture (self, session);
     session->changed_index = index;
-    uint64_t span = ack - session->ack;
-    uint64_t steps = span < session->ring_capacity ? span : session->ring_capacity;
-    for (uint64_t i = 0; i < steps && session->replies; i++) {
-        dtkv_kept_reply_t *reply =
-            &session->ring[(session->ack + i) & (session->ring_capacity - 1)];
-        if (reply->seq) {
-            s_forget (self, session, reply);
-        }
+    while (session->replies > 0 && dtkv_session_reply (session, 0)->seq < ack) {
+        s_forget_first (self, session);
     }
     session->ack = ack;
-    if (session->replies == 0 && session->ring_capacity > RING_KEEP) {
-        self->ring_bytes -= s_ring_bytes (session);
-        free (session->ring);
-        session->ring = NULL;
-        session->ring_capacity = 0;
+    if (session->ring_capacity > RING_KEEP && session->ring_capacity > 8 * session->replies) {
+        s_ring_resize (self, session);
     }
     s_digest_again (self, session);
 }
@@ -603,12 +635,9 @@ int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *sess
     if (seq - session->ack >= self->limits->session_replies_max) {
         return DTKV_SESSION_WINDOW_FULL;
     }
-    if (seq - session->ack < session->ring_capacity) {
-        const dtkv_kept_reply_t *reply = &session->ring[seq & (session->ring_capacity - 1)];
-        if (reply->seq) {
-            *kept = reply;
-            return 0;
-        }
+    *kept = s_find_reply (session, seq);
+    if (*kept) {
+        return 0;
     }
     if (session->bytes - ignored >= self->limits->session_bytes_max ||
         self->bytes >= self->limits->session_all_bytes_max) {
@@ -617,37 +646,20 @@ int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *sess
     return 0;
 }
 
-// Make room so that all seqs up to `seq` have slots of their own.
-static void s_ring_grow (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq)
-{
-    uint32_t capacity = session->ring_capacity ? session->ring_capacity : RING_MIN;
-    while (capacity <= seq - session->ack) {
-        capacity *= 2;
-    }
-    if (capacity == session->ring_capacity) {
-        return;
-    }
-    dtkv_kept_reply_t *ring = dt_zalloc (capacity, sizeof ring[0]);
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        if (session->ring[i].seq) {
-            ring[session->ring[i].seq & (capacity - 1)] = session->ring[i];
-        }
-    }
-    self->ring_bytes -= s_ring_bytes (session);
-    free (session->ring);
-    session->ring = ring;
-    session->ring_capacity = capacity;
-    self->ring_bytes += s_ring_bytes (session);
-}
-
 void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,
                          uint64_t index, int code, const uint8_t *body, size_t bytes)
 {
     s_capture (self, session);
     session->changed_index = index > session->changed_index ? index : session->changed_index;
-    s_ring_grow (self, session, seq);
-    dtkv_kept_reply_t *reply = &session->ring[seq & (session->ring_capacity - 1)];
-    dt_assert (!reply->seq);
+    if (session->replies == session->ring_capacity) {
+        s_ring_resize (self, session);
+    }
+    uint32_t at = session->replies;
+    for (; at > 0 && dtkv_session_reply (session, at - 1)->seq >= seq; at--) {
+        dt_assert (dtkv_session_reply (session, at - 1)->seq != seq);
+        *dtkv_session_reply (session, at) = *dtkv_session_reply (session, at - 1);
+    }
+    dtkv_kept_reply_t *reply = dtkv_session_reply (session, at);
     bool nil = bytes == 0 || (bytes == 1 && body[0] == 0xc0);
     *reply = (dtkv_kept_reply_t){.seq = seq, .index = index, .code = (uint32_t) code};
     if (!nil) {
@@ -667,10 +679,8 @@ void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
 static uint64_t s_replies_digest_recompute (const dtkv_session_t *session)
 {
     uint64_t digest = 0;
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        if (session->ring[i].seq) {
-            digest += s_reply_digest (session, &session->ring[i]);
-        }
+    for (uint32_t i = 0; i < session->replies; i++) {
+        digest += s_reply_digest (session, dtkv_session_reply (session, i));
     }
     return digest;
 }
@@ -690,19 +700,14 @@ uint64_t dtkv_sessions_digest_recompute (const dtkv_sessions_t *self)
 static void s_check_session (const dtkv_sessions_t *self, const dtkv_session_t *session)
 {
     uint64_t bytes = 0;
-    uint32_t replies = 0;
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        const dtkv_kept_reply_t *reply = &session->ring[i];
-        if (reply->seq) {
-            dt_assert ((reply->seq & (session->ring_capacity - 1)) == i);
-            dt_assert (reply->seq >= session->ack);
-            dt_assert (reply->seq - session->ack < DTKV_SESSION_REPLIES_CEILING);
-            bytes += reply->bytes + REPLY_COST;
-            replies++;
-        }
+    for (uint32_t i = 0; i < session->replies; i++) {
+        const dtkv_kept_reply_t *reply = dtkv_session_reply (session, i);
+        dt_assert (i == 0 || dtkv_session_reply (session, i - 1)->seq < reply->seq);
+        dt_assert (reply->seq >= session->ack);
+        dt_assert (reply->seq - session->ack < DTKV_SESSION_REPLIES_CEILING);
+        bytes += reply->bytes + REPLY_COST;
     }
     dt_assert (bytes == session->bytes);
-    dt_assert (replies == session->replies);
     dt_assert (self->slots[s_slot (self, session->id)] == session);
     dt_assert (self->heap[session->heap_slot] == session);
     uint32_t slot = session->heap_slot;
@@ -737,6 +742,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
     uint32_t count = 0;
     uint32_t client_chosen = 0;
     uint32_t guests = 0;
+    uint32_t shared = 0;
     uint64_t bytes = 0;
     const dtkv_session_t *before = NULL;
     for (const dtkv_session_t *session = self->first; session; session = session->behind) {
@@ -749,6 +755,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
             bytes += session->bytes;
             client_chosen += dtkv_session_is_client_chosen (session);
             guests += dtkv_session_is_guest (session);
+            shared += dtkv_principal_is_shared (session->principal);
             count++;
         }
     }
@@ -756,6 +763,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
     dt_assert (count == self->count);
     dt_assert (client_chosen == self->client_chosen);
     dt_assert (guests == self->guests);
+    dt_assert (shared == self->shared);
     dt_assert (bytes == self->bytes);
     uint64_t digest = self->digest;
     for (uint32_t i = 0; i < self->owing_count; i++) {

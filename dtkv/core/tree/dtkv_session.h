@@ -25,7 +25,7 @@
 #define DTKV_SESSION_CLIENT_CHOSEN (1ull << 63)
 
 typedef struct {
-    uint64_t seq;   // 0: the slot is free
+    uint64_t seq;
     uint64_t index; // entry that carried it out
     uint32_t code;  // dtkv_result_t
     uint32_t bytes; // of body; 0: nil
@@ -57,8 +57,9 @@ struct dtkv_session {
     uint64_t digest;         // what it adds to the sessions' digest; owes: its place in `owing`
     uint64_t replies_digest; // sum over the replies, a part of what it is worth
     uint64_t bytes;          // of the kept replies, overhead counted
-    dtkv_kept_reply_t *ring; // owned; slot: seq modulo capacity
+    dtkv_kept_reply_t *ring; // owned: the kept replies, with rising seqs
     uint32_t ring_capacity;  // power of 2, or 0
+    uint32_t ring_first;     // The slot of the first reply.
     uint32_t replies;        // kept
     uint32_t heap_slot;      // where it stands in dtkv_sessions_t.heap
     bool dead;               // closed or expired; kept for the snapshot only
@@ -78,6 +79,7 @@ typedef struct {
     dtkv_session_t **heap;       // owned: binary heap by (deadline, id)
     uint32_t heap_capacity;
     uint32_t client_chosen;       // of count: with a client-chosen id
+    uint32_t shared; // Of `count`, the shared ones (dtkv_session_shared.h).
     uint32_t guests; // Of `count`, those that represent sessions of other groups.
     dtkv_session_t *first; // opened first, the dead included
     dtkv_session_t *last;
@@ -108,6 +110,12 @@ dtkv_session_t *dtkv_sessions_find (const dtkv_sessions_t *self, uint64_t id, ui
 dtkv_session_t *dtkv_session_for (const dtkv_sessions_t *self, uint64_t id, uint64_t now_ms,
                                   const dtkv_principal_t *who);
 
+// The kept reply at a position, which is below `replies`.
+static inline dtkv_kept_reply_t *dtkv_session_reply (const dtkv_session_t *self, uint32_t position)
+{
+    return &self->ring[(self->ring_first + position) & (self->ring_capacity - 1)];
+}
+
 static inline bool dtkv_session_is_client_chosen (const dtkv_session_t *self)
 {
     return self->id != self->opened;
@@ -134,7 +142,7 @@ const dtkv_session_t *dtkv_sessions_next (const dtkv_session_t *session);
 int dtkv_sessions_open (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
                         uint64_t now_ms);
 
-// Give a session that is new to a principal.
+// Give a session that keeps no replies to a principal.
 void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t principal);
 
 // Set or replace a session's identity.

@@ -166,6 +166,16 @@ protocol_changed_t dtkv_tracks_find (const dtkv_tracks_t *self, uint64_t id)
     return track ? track->changed : (protocol_changed_t){0};
 }
 
+uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; self && i < self->count; i++) {
+        const dt_buffer_t *tracked = &self->items[i].path;
+        count += dtkv_path_is_below (tracked->data, tracked->bytes, path.data, path.bytes);
+    }
+    return count;
+}
+
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path, uint64_t index)
 {
     for (uint32_t i = 0; self && i < self->count; i++) {

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_migration.h"
@@ -91,7 +92,15 @@ typedef struct dtkv_tree {
     struct dtkv_tracks *tracks;     // Owned. NULL unless a path is tracked.
     uint64_t imported_version; // That of the value which is being put; 0: versions count as usual.
     bool had_empty_lock; // Since it was loaded. Releases 0.2.0 and 0.3.0 cannot load such a lock.
+    const dtkv_access_t *access; // Borrowed from the store: the rules in this tree.
+    bool has_shares;             // The group's level has shares of what it stores (ADR 0082).
 } dtkv_tree_t;
+
+// The bytes of the copies of jobs at and below a directory, as far as quotas count them.
+static inline uint64_t dtkv_tree_copied (const dtkv_tree_t *self, const dtkv_directory_t *directory)
+{
+    return self->has_shares ? directory->topic_use.copied_bytes : 0;
+}
 
 // Which entry changes the tree.
 typedef struct {

@@ -7,6 +7,7 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_page.h"
+#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_share.h"
 
 enum { ASK_MS = 2000, SESSIONS_PAGE = 1000 };
@@ -132,7 +133,9 @@ static void s_limit_kept (admin_usage_t *self, size_t from, admin_usage_t *kept)
     }
 }
 
-static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client, uint32_t id)
+// A node of release 0.3.0 has no group_usage, so its kept replies are added up here.
+static int s_ask_sessions (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client,
+                           uint32_t id)
 {
     const dt_call_options_t options = {
         .group = id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
@@ -156,6 +159,50 @@ static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *c
         dt_result_free (&result);
     }
     s_limit_kept (self, from, kept);
+    return code;
+}
+
+// Reads [ [ row ... ], next ], and returns `next` or 0.
+static uint64_t s_add_page (admin_usage_t *self, msgpack_cursor_t *cursor, uint32_t group)
+{
+    (void) msgpack_cursor_array (cursor);
+    for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
+        protocol_usage_t usage;
+        protocol_usage_read (cursor, &usage);
+        if (cursor->rc == 0 && usage.pool != PROTOCOL_POOLS) {
+            s_add (self, &usage, 0, group);
+        }
+    }
+    return msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
+}
+
+static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *client,
+                        const cluster_group_t *group)
+{
+    const dt_call_options_t options = {
+        .group = group->id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
+    dt_buffer_t body = {0};
+    uint64_t after = 0;
+    int code;
+    do {
+        dt_result_t *result = NULL;
+        dt_buffer_clear (&body);
+        msgpack_write_array (&body, 1);
+        msgpack_write_uint (&body, after);
+        code = dt_client_admin (client, (dt_admin_t) DT_OPERATION_GROUP_USAGE,
+                                dt_bytes (body.data, body.bytes), &options, &result);
+        if (code == DT_SUCCESS) {
+            msgpack_cursor_t cursor;
+            msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+            after = s_add_page (self, &cursor, group->id);
+            code = cursor.rc == 0 ? DT_SUCCESS : DT_MALFORMED;
+        }
+        dt_result_free (&result);
+    } while (code == DT_SUCCESS && after > 0);
+    dt_buffer_deinit (&body);
+    if (code == DT_UNKNOWN_OPERATION) {
+        return group->is_tree ? s_ask_sessions (self, kept, client, group->id) : DT_SUCCESS;
+    }
     return code;
 }
 
@@ -184,7 +231,7 @@ static int s_ask_all (admin_usage_t *self, const admin_cluster_source_t *source,
     }
     for (size_t i = 0; i < catalog->groups_count && code != DT_DENIED; i++) {
         const cluster_group_t *group = &catalog->groups[i];
-        code = group->is_tree ? s_ask_group (self, &kept, source->client, group->id) : DT_SUCCESS;
+        code = s_ask_group (self, &kept, source->client, group);
         if (code != DT_SUCCESS) {
             s_add_gap (self, (admin_usage_gap_t){.group = group->id, .code = code});
         }

@@ -1,0 +1,470 @@
+// The read group_usage is here too, so that it reports the very numbers by which requests are refused.
+
+#include "dtkv/core/ops/dtkv_share.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_escape.h"
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/tree/dtkv_session_shared.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
+#include "dtkv/core/tree/dtkv_versions.h"
+#include "transport/protocol/msgpack_writer.h"
+
+// FROZEN: these decide the results of log entries.
+enum {
+    // A grant that has only these rights makes nothing count for its principal.
+    VISITING = PROTOCOL_RIGHT_LIST | PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH |
+               PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_OPERATE,
+    SESSIONS_PART = 10, // A principal has no more than this part of all sessions,
+    READERS_PART = 10,  // and all readers together this part of the leases.
+    BYTES_PER_KEY = 32,
+    KEYS_ASSURED = 32768,
+};
+
+enum { SHOWN_BYTES = 200, PAGE_PRINCIPALS = 1000 };
+
+typedef struct {
+    uint64_t used;
+    uint64_t limit;
+} s_share_t;
+
+static int s_judge (s_share_t share, protocol_pool_t pool, int code, dt_buffer_t *why)
+{
+    if (share.used < share.limit) {
+        return 0;
+    }
+    if (why) {
+        dt_buffer_clear (why);
+        protocol_ledger_refuse (why, pool, share.limit, false);
+        why->bytes = strlen ((const char *) why->data);
+    }
+    return protocol_why_end (why, code);
+}
+
+// --- tables --------------------------------------------------------------------------------------
+
+static uint64_t s_size (protocol_pool_t pool, const dtkv_limits_t *limits)
+{
+    static const uint64_t sizes[PROTOCOL_POOLS] = {
+        [PROTOCOL_POOL_VERSIONED] = DTKV_SCOPES_MAX,  [PROTOCOL_POOL_TRACKS] = DTKV_TRACKS_MAX,
+        [PROTOCOL_POOL_TOPICS] = PROTOCOL_TOPICS_MAX, [PROTOCOL_POOL_QUEUES] = PROTOCOL_QUEUES_MAX,
+        [PROTOCOL_POOL_FEEDS] = PROTOCOL_FEEDS_MAX,
+    };
+    return pool == PROTOCOL_POOL_MOUNTS ? limits->batch_items_max : sizes[pool];
+}
+
+static bool s_is_below (const uint8_t *path, size_t bytes, msgpack_slice_t top)
+{
+    return dtkv_path_is_below (path, bytes, top.data, top.bytes);
+}
+
+static uint64_t s_count_scopes (const dtkv_versions_t *versions, msgpack_slice_t top)
+{
+    uint64_t count = 0;
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (versions, top.data, top.bytes, &scope); has;
+         has = dtkv_scope_next (versions, top.bytes, &scope)) {
+        count += scope.path_bytes >= top.bytes;
+    }
+    return count;
+}
+
+static uint64_t s_count_feeds (const dtkv_feeds_t *feeds, msgpack_slice_t top)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < feeds->count; i++) {
+        count += s_is_below (feeds->items[i].topic.data, feeds->items[i].topic.bytes, top);
+    }
+    return count;
+}
+
+static uint64_t s_count_mounts (const dtkv_mounts_t *mounts, msgpack_slice_t top)
+{
+    const uint32_t first = dtkv_mounts_before (mounts, top.data, top.bytes);
+    uint32_t end = top.bytes > 0 ? first : mounts->count;
+    while (end < mounts->count &&
+           s_is_below (mounts->items[end].path, mounts->items[end].path_bytes, top)) {
+        end++;
+    }
+    return end - first;
+}
+
+static dtkv_topic_use_t s_topic_use (const dtkv_tree_t *tree, msgpack_slice_t top)
+{
+    const dtkv_directory_t *directory = dtkv_find_directory (tree, top.data, top.bytes);
+    return directory ? directory->topic_use : (dtkv_topic_use_t){0};
+}
+
+// The entries of a table at and below a path.
+static uint64_t s_count (const dtkv_tree_t *tree, protocol_pool_t pool, msgpack_slice_t top)
+{
+    raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
+    switch (pool) {
+    case PROTOCOL_POOL_VERSIONED:
+        return s_count_scopes (tree->versions, top);
+    case PROTOCOL_POOL_TRACKS:
+        return dtkv_tracks_count (tree->tracks, top);
+    case PROTOCOL_POOL_TOPICS:
+        return s_topic_use (tree, top).topics;
+    case PROTOCOL_POOL_QUEUES:
+        return s_topic_use (tree, top).queues;
+    case PROTOCOL_POOL_FEEDS:
+        return s_count_feeds (&tree->topics->feeds, top);
+    default:
+        dt_assert (pool == PROTOCOL_POOL_MOUNTS);
+        return s_count_mounts (&tree->mounts, top);
+    }
+}
+
+// What is granted on the root says nothing about whose an entry is.
+static bool s_gives_subtree (const dtkv_grant_t *grant)
+{
+    return (grant->rights & ~(uint32_t) VISITING) && grant->path_bytes > 0;
+}
+
+static void s_collect_path (void *paths, const dtkv_grant_t *grant)
+{
+    const msgpack_slice_t path = {grant->path, grant->path_bytes};
+    dt_buffer_append (paths, &path, s_gives_subtree (grant) ? sizeof path : 0);
+}
+
+static int s_compare_paths (const void *one, const void *other)
+{
+    const msgpack_slice_t *a = one;
+    const msgpack_slice_t *b = other;
+    return dtkv_path_compare (a->data, a->bytes, b->data, b->bytes);
+}
+
+static s_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal_t *who,
+                                   protocol_pool_t pool, s_share_t whole)
+{
+    dt_buffer_t collected = {0};
+    dtkv_access_each_grant (tree->access, who, s_collect_path, &collected);
+    msgpack_slice_t *paths = (void *) collected.data;
+    const size_t count = collected.bytes / sizeof *paths;
+    if (count > 0) {
+        qsort (paths, count, sizeof *paths, s_compare_paths);
+    }
+    uint64_t used = 0;
+    for (size_t i = 0, top = 0; i < count; i++) {
+        if (i == 0 || !s_is_below (paths[i].data, paths[i].bytes, paths[top])) {
+            top = i;
+            used += s_count (tree, pool, paths[i]);
+        }
+    }
+    dt_buffer_deinit (&collected);
+    return (s_share_t){used, protocol_ledger_share (pool, whole.limit, whole.used, used)};
+}
+
+static s_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
+                                protocol_pool_t pool)
+{
+    return (s_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (pool, limits)};
+}
+
+static bool s_is_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)
+{
+    return tree->has_shares && tree->access->in_force && who &&
+           !dtkv_access_may (tree->access, who, PROTOCOL_RIGHT_WRITE, NULL, 0);
+}
+
+bool dtkv_share_applies (const dtkv_context_t *self)
+{
+    return s_is_team (self->tree, self->who);
+}
+
+bool dtkv_share_counts (const dtkv_context_t *self, msgpack_slice_t path)
+{
+    return !dtkv_share_applies (self) ||
+           dtkv_access_may (self->tree->access, self->who,
+                            protocol_row (PROTOCOL_TOPIC_SOURCE)->right, path.data, path.bytes);
+}
+
+// --- what a quota on bytes implies ---------------------------------------------------------------
+
+static int s_refuse_implied (const dtkv_context_t *self, const dtkv_quota_t *quota, uint64_t limit,
+                             const char *what)
+{
+    const msgpack_slice_t path =
+        quota->bound ? quota->bound->quota_path : (msgpack_slice_t){quota->path, quota->path_bytes};
+    if (self->why) {
+        dt_buffer_clear (self->why);
+        dt_buffer_printf (self->why, "the quota of %s", path.bytes > 0 ? "" : "the root");
+        dt_escape (self->why, path.data, dtkv_least (path.bytes, SHOWN_BYTES), "");
+        dt_buffer_printf (self->why, " is %" PRIu64 " bytes, which allows %" PRIu64 " %s",
+                          quota->limits.bytes_max, limit, what);
+    }
+    return protocol_why_end (self->why, PROTOCOL_REASON_KEY_QUOTA);
+}
+
+static int s_judge_memory (const dtkv_context_t *self, const dtkv_path_t *path, uint64_t cost)
+{
+    const dtkv_quota_t *quota = dtkv_quotas_above (&self->tree->quotas, path->data, path->bytes);
+    for (; quota; quota = quota->above) {
+        const msgpack_slice_t top = {quota->path, quota->path_bytes};
+        if (s_topic_use (self->tree, top).memory + cost > dtkv_topic_memory_max (quota)) {
+            return s_refuse_implied (self, quota, dtkv_topic_memory_max (quota),
+                                     "bytes of memory for topics, queues and jobs; remove some, "
+                                     "or raise the quota's --bytes");
+        }
+    }
+    return 0;
+}
+
+int dtkv_share_judge_keys (const dtkv_context_t *self, const dtkv_quota_t *quota, uint64_t keys)
+{
+    const uint64_t limit = dtkv_most (quota->limits.bytes_max / BYTES_PER_KEY, KEYS_ASSURED);
+    return keys > limit && quota->limits.keys_max == PROTOCOL_QUOTA_NONE &&
+                   dtkv_share_applies (self)
+               ? s_refuse_implied (self, quota, limit, "keys; give it --keys to allow more")
+               : 0;
+}
+
+void dtkv_share_mention_copies (const dtkv_context_t *self, const dtkv_quota_t *quota)
+{
+    const dtkv_directory_t *top = dtkv_find_directory (self->tree, quota->path, quota->path_bytes);
+    if (top && dtkv_tree_copied (self->tree, top) > 0) {
+        dt_buffer_printf (self->why,
+                          "; copies of dead letters and stuck jobs take %" PRIu64 " bytes",
+                          dtkv_tree_copied (self->tree, top));
+    }
+}
+
+int dtkv_share_judge (const dtkv_context_t *self, protocol_pool_t pool, const dtkv_path_t *path)
+{
+    dt_assert (protocol_ledger[pool].owner == PROTOCOL_OWNER_GRANTS);
+    if (!dtkv_share_applies (self)) {
+        return 0;
+    }
+    const int code = pool == PROTOCOL_POOL_TOPICS
+                         ? s_judge_memory (self, path, DTKV_TOPIC_MEMORY + path->bytes)
+                     : pool == PROTOCOL_POOL_QUEUES ? s_judge_memory (self, path, DTKV_QUEUE_MEMORY)
+                                                    : 0;
+    const s_share_t whole = s_whole_table (self->tree, self->limits, pool);
+    // Nobody is over a share while all entries together would fit into one.
+    if (code || whole.used < protocol_ledger_share (pool, whole.limit, 0, 0)) {
+        return code;
+    }
+    return s_judge (s_share_of_table (self->tree, self->who, pool, whole), pool,
+                    PROTOCOL_REASON_OVER_SHARE, self->why);
+}
+
+// --- sessions ------------------------------------------------------------------------------------
+
+static s_share_t s_share_of_sessions (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
+                                      const dtkv_principal_t *who)
+{
+    const uint64_t size = sessions->limits->sessions_max;
+    const uint64_t used = dtkv_session_owners_count (&sessions->owners, who->number);
+    const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_SESSIONS, size,
+                                                  sessions->count - sessions->shared, used);
+    return (s_share_t){used,
+                       dtkv_least (size / SESSIONS_PART + 1, tree->has_shares ? share : size + 1)};
+}
+
+int dtkv_share_judge_session (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
+                              const dtkv_principal_t *who, dt_buffer_t *why)
+{
+    return s_judge (s_share_of_sessions (tree, sessions, who), PROTOCOL_POOL_SESSIONS,
+                    DTKV_TOO_MANY_SESSIONS, why);
+}
+
+// Principals that may write the same paths are one team, which is known by a hash of those paths.
+enum { TEAM_READERS, TEAM_NONE, TEAM_UNKNOWN };
+
+static void s_hash_grant (void *team, const dtkv_grant_t *grant)
+{
+    if (grant->rights & PROTOCOL_RIGHT_WRITE) {
+        *(uint64_t *) team += dt_hash64 (grant->path_bytes > 0 ? grant->path : (const void *) "",
+                                         grant->path_bytes, 1);
+    }
+}
+
+static uint64_t s_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)
+{
+    uint64_t team = who->number == DTKV_ACCESS_LOCAL ? TEAM_UNKNOWN : TEAM_READERS;
+    dtkv_access_each_grant (tree->access, who, s_hash_grant, &team);
+    raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
+    return team;
+}
+
+// The team that each owner's sessions are charged to as leases. The caller frees the array. The leases
+// that a removed principal has left behind are charged to nobody.
+static uint64_t *s_teams (const dtkv_tree_t *tree, const dtkv_session_owners_t *owners)
+{
+    uint64_t *teams = dt_malloc ((owners->count + 1) * sizeof *teams);
+    for (uint32_t i = 0; i < owners->count; i++) {
+        const uint64_t owner = owners->items[i].principal;
+        const dtkv_principal_t *holder =
+            dtkv_principal_is_shared (owner)
+                ? dtkv_access_numbered (tree->access, owner & ~DTKV_SESSION_SHARED)
+                : NULL;
+        teams[i] = holder                         ? s_team (tree, holder)
+                   : owner == DTKV_SESSION_UNHELD ? TEAM_UNKNOWN
+                                                  : TEAM_NONE;
+    }
+    return teams;
+}
+
+// A team that is alone gets `sessions-max`.
+static uint64_t s_leases_size (const dtkv_sessions_t *sessions, uint64_t team)
+{
+    const uint64_t size = sessions->limits->sessions_max + sessions->limits->sessions_max / 3;
+    return team == TEAM_READERS ? size / READERS_PART + 1 : size;
+}
+
+// Readers have a pool of their own, so their leases take nothing from a gateway.
+static s_share_t s_share_of_leases (const dtkv_sessions_t *sessions, const uint64_t *teams,
+                                    uint64_t team)
+{
+    uint64_t total = 0;
+    uint64_t used = 0;
+    for (uint32_t i = 0; i < sessions->owners.count; i++) {
+        if (teams[i] != TEAM_NONE && (teams[i] == TEAM_READERS) == (team == TEAM_READERS)) {
+            total += sessions->owners.items[i].sessions;
+            used += teams[i] == team ? sessions->owners.items[i].sessions : 0;
+        }
+    }
+    const uint64_t size = s_leases_size (sessions, team);
+    return team == TEAM_UNKNOWN
+               ? (s_share_t){total, size}
+               : (s_share_t){used, protocol_ledger_share (PROTOCOL_POOL_LEASES, size, total, used)};
+}
+
+int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
+                            const dtkv_principal_t *who, dt_buffer_t *why)
+{
+    if (!tree->has_shares) {
+        return sessions->shared < sessions->limits->sessions_max ? 0 : DTKV_TOO_MANY_SESSIONS;
+    }
+    const uint64_t team = s_team (tree, who);
+    if (sessions->shared <
+        protocol_ledger_share (PROTOCOL_POOL_LEASES, s_leases_size (sessions, team), 0, 0)) {
+        return 0;
+    }
+    uint64_t *teams = s_teams (tree, &sessions->owners);
+    const s_share_t share = s_share_of_leases (sessions, teams, team);
+    free (teams);
+    return s_judge (share, PROTOCOL_POOL_LEASES, DTKV_TOO_MANY_SESSIONS, why);
+}
+
+// --- group_usage ---------------------------------------------------------------------------------
+
+typedef struct {
+    const dtkv_view_t *view;
+    s_share_t tables[PROTOCOL_POOLS]; // Of those whose owner is GRANTS.
+    uint64_t *teams;                  // Owned; see s_teams.
+    dt_buffer_t rows;
+    uint32_t count;
+} s_report_t;
+
+// `who` is NULL in the row for all clients.
+static void s_report (s_report_t *self, const dtkv_principal_t *who, protocol_pool_t pool,
+                      s_share_t share)
+{
+    const uint64_t own =
+        who && who->limits && pool < PROTOCOL_POOLS_LIMITED ? who->limits->values[pool] : 0;
+    const bool is_own = own > 0 && own <= share.limit;
+    if (share.used > 0) {
+        const msgpack_slice_t name = {who ? who->name : NULL, who ? who->name_bytes : 0};
+        protocol_usage_write (&self->rows, &(protocol_usage_t){name, pool, share.used,
+                                                               is_own ? own : share.limit, is_own});
+        self->count++;
+    }
+}
+
+static void s_report_all (s_report_t *self)
+{
+    const dtkv_sessions_t *sessions = self->view->sessions;
+    const dtkv_limits_t *limits = self->view->limits;
+    const dtkv_topic_sums_t *sums = &self->view->tree->topics->sums;
+    const uint64_t copied_max = self->view->tree->topics->copied_bytes_max;
+    s_report (self, NULL, PROTOCOL_POOL_KEPT_BYTES,
+              (s_share_t){sessions->bytes, limits->session_all_bytes_max});
+    s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
+              (s_share_t){sessions->count - sessions->shared, limits->sessions_max});
+    s_report (self, NULL, PROTOCOL_POOL_LEASES,
+              (s_share_t){sessions->shared, self->view->tree->has_shares
+                                                ? s_leases_size (sessions, TEAM_UNKNOWN)
+                                                : limits->sessions_max});
+    s_report (self, NULL, PROTOCOL_POOL_JOBS,
+              (s_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX});
+    s_report (self, NULL, PROTOCOL_POOL_COPIES,
+              (s_share_t){sums->copied_bytes, dtkv_least (copied_max ? copied_max : UINT64_MAX,
+                                                          DTKV_GROUP_COPIED_BYTES_MAX)});
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        s_report (self, NULL, pool, self->tables[pool]);
+    }
+}
+
+static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
+{
+    const dtkv_tree_t *tree = self->view->tree;
+    const dtkv_sessions_t *sessions = self->view->sessions;
+    const s_share_t share = s_share_of_sessions (tree, sessions, who);
+    s_report (self, who, PROTOCOL_POOL_SESSIONS, share);
+    if (share.used > 0) {
+        const uint64_t size = sessions->limits->session_all_bytes_max;
+        const uint64_t kept = dtkv_session_owners_at (&sessions->owners, who->number)->bytes;
+        s_report (
+            self, who, PROTOCOL_POOL_KEPT_BYTES,
+            (s_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, size - size / 4,
+                                                     sessions->bytes, kept)});
+    }
+    if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
+        s_report (self, who, PROTOCOL_POOL_LEASES,
+                  s_share_of_leases (sessions, self->teams, s_team (tree, who)));
+    }
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        if (self->tables[pool].used > 0 && s_is_team (tree, who)) {
+            s_report (self, who, pool, s_share_of_table (tree, who, pool, self->tables[pool]));
+        }
+    }
+}
+
+static void s_decode_usage (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    request->session.principals_before = dtkv_decoder_optional (decoder, UINT32_MAX);
+}
+
+static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *request,
+                             dt_buffer_t *reply)
+{
+    const dtkv_tree_t *tree = view->tree;
+    s_report_t report = {.view = view, .teams = s_teams (tree, &view->sessions->owners)};
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        if (protocol_ledger[pool].owner == PROTOCOL_OWNER_GRANTS) {
+            report.tables[pool] = s_whole_table (tree, view->limits, pool);
+        }
+    }
+    uint64_t at = request->session.principals_before;
+    if (at == 0) {
+        s_report_all (&report);
+    }
+    const dtkv_principal_t *who;
+    for (const uint64_t end = at + PAGE_PRINCIPALS;
+         (who = dtkv_access_principal_at (tree->access, at)) && at < end &&
+         report.rows.bytes <= view->limits->list_bytes_max;
+         at++) {
+        s_report_principal (&report, who);
+    }
+    msgpack_write_array (reply, 2);
+    msgpack_write_array (reply, report.count);
+    dt_buffer_append (reply, report.rows.data, report.rows.bytes);
+    if (who) {
+        msgpack_write_uint (reply, at);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    dt_buffer_deinit (&report.rows);
+    free (report.teams);
+    return DTKV_SUCCESS;
+}
+
+DTKV_READ (group_usage, 0, s_decode_usage);
