@@ -118,7 +118,7 @@ static void s_restore_replica (s_world_t *self)
     kv_snapshot (self->store, 200, &stream);
     ck_assert_int_eq (kv_restore (&stream, 999, dtkv_store_limits (self->store), &self->replica),
                       0);
-    dtkv_store_tell_level (self->replica, DT_LEVEL);
+    dtkv_store_tell_level (self->replica, DT_LEVEL_REPLY_SHARES);
     dt_buffer_deinit (&stream);
 }
 

@@ -200,8 +200,10 @@ START_TEST (the_slots_of_a_wide_window_count_as_memory)
 {
     const uint64_t before = dtkv_store_memory (s_kv.store);
     const uint64_t id = s_open ();
-    s_under (id, 1024, 1);
-    assert_code (kv_remove (&s_kv, "absent", 0), NOT_FOUND);
+    for (uint64_t seq = 1024; seq > 0; seq--) {
+        s_under (id, seq, 1);
+        assert_code (kv_remove (&s_kv, "absent", 0), NOT_FOUND);
+    }
     ck_assert_uint_gt (dtkv_store_memory (s_kv.store), before + 1024 * sizeof (dtkv_kept_reply_t));
     assert_code (kv_session (&s_kv, PROTOCOL_SESSION_CLOSE, id), SUCCESS);
     ck_assert_uint_eq (dtkv_store_memory (s_kv.store), before);

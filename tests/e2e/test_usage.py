@@ -104,6 +104,14 @@ def test_a_principal_has_its_own_limits_for_memory(workspace: lib.Workspace) -> 
     check_equal([write_large(other, "bob.big").code for _ in range(5)], [0] * 5)
 
 
+def test_usage_shows_a_teams_share_of_a_table(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    alice = guarded.add("alice", "admin alice")
+    guarded.ask(alice, "versions", "alice", "--count", "1")
+    found = row(guarded, "alice", "versioned-subtrees")
+    check_equal([found["group"], found["used"], found["limit"]], [1, 1, 192])
+
+
 def test_a_principal_has_its_own_rates(workspace: lib.Workspace) -> None:
     guarded, alice, bob = two_principals(workspace, "in-flight", "10")
     client, other = connect(guarded, alice), connect(guarded, bob)

@@ -306,6 +306,15 @@ class Contents:
         self.write("quota", "set", path, "--keys", str(SPREAD_KEYS), "--disk", "1GiB", admin=True)
         self._quotas()
 
+    def _without_copies(self, quota: dict[str, Any]) -> dict[str, Any]:
+        """From feature level 11 on, a quota also counts the copy of the dead letter below it."""
+        if self.ctl("status", "-o", "json").record().get("level", 0) < 11:
+            return quota
+        topic = f"{quota['path']['text']}.jobs"
+        ran = self.ctl("queue", "ls", topic, "-o", "json", code=None)
+        copied = sum(queue["copied_bytes"] for queue in ran.records()) if ran.code == 0 else 0
+        return {**quota, "bytes": quota["bytes"] - copied}
+
     def _quotas(self) -> list[Any]:
         """The quotas, once those that span groups have counted the other groups."""
 
@@ -376,7 +385,7 @@ class Contents:
         if release.since("0.2.0"):
             told["rules"] = self.ctl("access", "show", "-o", "json", admin=True).records()
             check(told["rules"], "there are rules")
-            told["quotas"] = self._quotas()
+            told["quotas"] = [self._without_copies(quota) for quota in self._quotas()]
         if release.since("0.3.0"):
             told.update(self._tell_0_3_0())
         if gateway.is_built(self.build):
