@@ -2,12 +2,17 @@
 
 #include <check.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_level.h"
+#include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/session_machine.h"
+#include "raft/core/raft_config.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"
@@ -129,12 +134,59 @@ START_TEST (commands_and_queries_of_a_machine_take_rights_on_its_group)
 }
 END_TEST
 
+// Open sessions until the machine refuses one. Returns their number.
+static int s_open_sessions (uint64_t who)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 1);
+    msgpack_write_uint (&body, 5000);
+    int count = 0;
+    while (count < 95000 && s_apply (PROTOCOL_SESSION_OPEN, &body, who) == DTKV_SUCCESS) {
+        count++;
+    }
+    dt_buffer_deinit (&body);
+    return count;
+}
+
+static void s_raise_level (uint32_t level)
+{
+    dt_buffer_t payload = {0};
+    raft_config_t *config = dt_zalloc (1, sizeof *config);
+    raft_node_list_add (&config->voters, 1);
+    raft_config_describe (config, &(raft_node_info_t){.id = 1, .peer = "tcp://node-1:9331"});
+    raft_config_raise (config, level);
+    raft_config_encode (config, &payload);
+    const dt_entry_t entry = {.type = DT_ENTRY_CONFIG,
+                              .index = ++s_index,
+                              .payload = payload.data,
+                              .payload_bytes = (uint32_t) payload.bytes};
+    s_machine->ops->apply (s_machine, &entry, &s_reply);
+    dt_buffer_deinit (&payload);
+    free (config);
+}
+
+// The level comes with an entry, or after a snapshot.
+START_TEST (a_machines_group_has_shares_of_sessions_from_their_level_on)
+{
+    s_raise_level (_i == 1 ? DT_LEVEL_CORRECTIONS : DT_LEVEL_CORRECTIONS - 1);
+    if (_i == 2) {
+        dtkv_machine_tell_level (s_machine, DT_LEVEL_CORRECTIONS);
+    }
+    s_source.context.index =
+        10; // A principal made by entry 1 would have the administrator's number.
+    s_grant ("write group:103");
+    ck_assert_int_eq (s_open_sessions (DTKV_ACCESS_LOCAL), 95000);
+    ck_assert_int_eq (s_open_sessions (ALICE), _i == 0 ? 5000 : 1250);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("machine_rights");
     TCase *tests = tcase_create ("machine_rights");
     tcase_add_checked_fixture (tests, s_set_up, s_tear_down);
     tcase_add_test (tests, commands_and_queries_of_a_machine_take_rights_on_its_group);
+    tcase_add_loop_test (tests, a_machines_group_has_shares_of_sessions_from_their_level_on, 0, 3);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -179,11 +179,26 @@ bool dtkv_share_applies (const dtkv_context_t *self)
     return s_is_team (self->tree, self->who);
 }
 
+typedef struct {
+    msgpack_slice_t path;
+    bool is_granted;
+} s_search_t;
+
+static void s_search_grant (void *context, const dtkv_grant_t *grant)
+{
+    s_search_t *search = context;
+    search->is_granted |=
+        s_gives_subtree (grant) &&
+        dtkv_path_is_below (search->path.data, search->path.bytes, grant->path, grant->path_bytes);
+}
+
 bool dtkv_share_counts (const dtkv_context_t *self, msgpack_slice_t path)
 {
-    return !dtkv_share_applies (self) ||
-           dtkv_access_may (self->tree->access, self->who,
-                            protocol_row (PROTOCOL_TOPIC_SOURCE)->right, path.data, path.bytes);
+    s_search_t search = {path, !dtkv_share_applies (self)};
+    if (!search.is_granted) {
+        dtkv_access_each_grant (self->tree->access, self->who, s_search_grant, &search);
+    }
+    return search.is_granted;
 }
 
 // --- what a quota on bytes implies ---------------------------------------------------------------
