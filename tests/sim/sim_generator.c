@@ -270,8 +270,10 @@ static void s_draw_weights (sim_generator_t *self)
         self->options.is_store_only ? SIM_FEATURE_MOVES : SIM_FEATURE_OPERATOR;
     const uint64_t tenths = 3 + sim_generator_below (self, 6);
     for (sim_feature_t feature = 0; feature < end; feature++) {
-        const bool is_on =
-            sim_generator_below (self, 10) < (feature == SIM_FEATURE_KEYS ? 9 : tenths);
+        // Only some runs have a second group, so a move would otherwise rarely succeed.
+        const bool is_usual = feature == SIM_FEATURE_KEYS ||
+                              (feature == SIM_FEATURE_MOVES && self->options.groups > 1);
+        const bool is_on = sim_generator_below (self, 10) < (is_usual ? 9 : tenths);
         self->features |= (uint32_t) is_on << feature;
     }
     for (size_t i = 0; sim_rules[i].operation; i++) {
