@@ -88,10 +88,12 @@ static int s_read (config_reader_t *reader, bool is_etcd)
     config_reader_t json = {.file = reader->file,
                             .at = reader->at,
                             .line = 1,
+                            .memory = reader->memory,
                             .limits = reader->limits,
                             .error = reader->error};
     int rc = config_json_read (&json);
     reader->is_too_big = json.is_too_big;
+    reader->memory = json.memory;
     rc = rc ? rc : s_read_entries (reader, json.root, is_etcd);
     config_value_destroy (&json.root);
     dt_buffer_deinit (&json.name);

@@ -159,11 +159,13 @@ int config_read_within (const config_limits_t *limits, config_format_t format, c
     dt_assert (format != CONFIG_FORMAT_NONE);
     dt_assert (limits->values_max > 0);
     config_reader_t reader = {.file = file, .line = 1, .limits = *limits, .error = error};
-    if (!(FORMATS[format].holds & HOLDS_ANY_ROOT)) {
-        config_reader_add (&reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY);
+    int rc = config_reader_reserve (&reader, CONFIG_COST_FILE_BYTE * bytes);
+    if (rc == 0 && !(FORMATS[format].holds & HOLDS_ANY_ROOT) &&
+        !config_reader_add (&reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY)) {
+        rc = DT_ERR_INVALID;
     }
     dt_buffer_t text = {0};
-    int rc = config_decode (file, data, bytes, &text, error);
+    rc = rc ? rc : config_decode (file, data, bytes, &text, error);
     rc = rc ? rc : s_check_marks (&reader, format, &text);
     rc = rc ? rc : s_prepare (&reader, format, &text);
     rc = rc ? rc : FORMATS[format].read (&reader);

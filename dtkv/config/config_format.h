@@ -31,6 +31,10 @@ typedef enum {
 typedef struct {
     size_t values_max;        // maps, lists and scalars, and in YAML, anchors and aliased copies
     size_t expansion_mib_max; // of those copies: their names and texts, and 128 bytes for each
+    bool bounds_time;         // Refuse YAML for which libyaml needs quadratic time.
+    // May be NULL. Before memory is taken, it gets the total (config_cost.h). False stops the reading.
+    bool (*reserve) (void *user, size_t bytes);
+    void *user;
 } config_limits_t;
 
 // The format with one of CONFIG_FORMAT_NAMES, or CONFIG_FORMAT_NONE.

@@ -4,6 +4,7 @@
 #define CONFIG_PRIVATE_H
 
 #include "base/dt_error.h"
+#include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_format.h"
 
 // Write "file:line: path: cause". file and value may be NULL, and line may be 0.
@@ -108,6 +109,7 @@ typedef struct {
     const char *at;         // the rest: UTF-8 with LF for CRLF, which ends at its only zero
     uint32_t line;          // the line of `at`
     size_t values;          // number of values made so far
+    size_t memory;          // what has been reserved so far
     config_limits_t limits; // the caller's
     bool is_too_big;        // the error is that one of the limits is exceeded
     config_value_t *root;   // owned; may be incomplete after an error
@@ -115,6 +117,9 @@ typedef struct {
     dt_buffer_t text;       // scratch space for a scalar
     config_error_t *error;  // borrowed
 } config_reader_t;
+
+// Reserve so many more bytes of memory with the caller. Returns 0, or DT_ERR_INVALID with the error set.
+int config_reader_reserve (config_reader_t *self, size_t bytes);
 
 // Add a value to a map or list, or as the root if parent is NULL. Only a map uses the name.
 // NULL, with the error set: the name is a duplicate, or a limit is reached.

@@ -2,6 +2,16 @@
 
 #include "dtkv/config/config_private.h"
 
+int config_reader_reserve (config_reader_t *self, size_t bytes)
+{
+    self->memory += bytes;
+    if (self->limits.reserve && !self->limits.reserve (self->limits.user, self->memory)) {
+        self->is_too_big = true;
+        return CONFIG_SYNTAX (self, "there is not enough memory to read the file");
+    }
+    return 0;
+}
+
 static int s_check_room (config_reader_t *self, const config_value_t *parent)
 {
     size_t depth = 0;
@@ -15,7 +25,7 @@ static int s_check_room (config_reader_t *self, const config_value_t *parent)
         self->is_too_big = true;
         return CONFIG_SYNTAX (self, "the file has more than %zu values", self->limits.values_max);
     }
-    return 0;
+    return config_reader_reserve (self, CONFIG_COST_FILE_VALUE);
 }
 
 config_value_t *config_reader_add (config_reader_t *self, config_value_t *parent,

@@ -72,25 +72,26 @@ bool config_is_finite (const config_value_t *number)
 
 bool config_append_decimal (dt_buffer_t *out, config_span_t digits, unsigned base)
 {
-    uint8_t decimal[2 * CONFIG_RADIX_DIGITS_MAX] = {0}; // the lowest digit comes first
+    enum { BILLION = 1000000000 };
+    uint32_t decimal[CONFIG_RADIX_DIGITS_MAX / 4] = {0}; // nine digits each, the lowest first
     size_t count = 1;
     if (digits.bytes == 0 || digits.bytes > CONFIG_RADIX_DIGITS_MAX) {
         return false;
     }
     for (size_t i = 0; i < digits.bytes; i++) {
-        unsigned carry = config_digit (digits.data[i]);
+        uint64_t carry = config_digit (digits.data[i]);
         if (carry >= base) {
             return false;
         }
         for (size_t place = 0; place < count; place++) {
-            carry += decimal[place] * base;
-            decimal[place] = (uint8_t) (carry % 10);
-            carry /= 10;
+            carry += (uint64_t) decimal[place] * base;
+            decimal[place] = (uint32_t) (carry % BILLION);
+            carry /= BILLION;
             count += carry > 0 && place + 1 == count;
         }
     }
-    while (count > 0) {
-        dt_buffer_append (out, &CONFIG_DIGITS[decimal[--count]], 1);
+    for (int width = 1; count > 0; width = 9) {
+        dt_buffer_printf (out, "%0*u", width, (unsigned) decimal[--count]);
     }
     return true;
 }

@@ -10,6 +10,10 @@
 // The estimated memory of a value that an alias or a merge key copies, besides its name and text.
 #define VALUE_BYTES 128
 
+// With config_limits_t.bounds_time. A file is never refused for runs of white space up to that length.
+#define TAG_DIRECTIVES_MAX 100
+#define BLANK_RUN_BYTES    4096
+
 #define TAG_PREFIX "tag:yaml.org,2002:"
 
 // The mark of a map or list whose end has not been read.
@@ -192,7 +196,7 @@ static int s_charge (s_yaml_t *self, const config_value_t *value)
         self->reader->is_too_big = true;
         return CONFIG_SYNTAX (self->reader, "aliases expand to more than %zu MiB", mib_max);
     }
-    return 0;
+    return config_reader_reserve (self->reader, value->name_bytes + value->bytes);
 }
 
 static int s_copy (s_yaml_t *self, config_value_t *parent, config_span_t name,
@@ -342,7 +346,10 @@ static int s_read_value (s_yaml_t *self, config_value_t *parent)
     default:
         return CONFIG_SYNTAX (self->reader, "expected a value");
     }
-    self->reader->values += anchor != NULL; // Its entry in the table takes the memory of a value.
+    if (rc == 0 && anchor) { // Its entry in the table takes the memory of a value.
+        self->reader->values++;
+        rc = config_reader_reserve (self->reader, CONFIG_COST_FILE_VALUE);
+    }
     config_value_t *value = rc ? NULL : config_reader_add (self->reader, parent, name, type, text);
     if (!value) {
         return DT_ERR_INVALID;
@@ -407,8 +414,49 @@ static int s_refuse_misreadings (config_reader_t *reader)
     return cause ? CONFIG_SYNTAX (reader, "%s", cause) : 0;
 }
 
+static bool s_is_break (uint32_t code)
+{
+    return code == '\n' || code == 0x85 || code == 0x2028 || code == 0x2029;
+}
+
+// libyaml compares each %TAG directive with all earlier ones. And after each word of a scalar it clears a
+// buffer that is as large as the longest run of white space in that scalar so far.
+static int s_refuse_slow (config_reader_t *reader)
+{
+    config_span_t rest = {reader->at, strlen (reader->at)};
+    const uint64_t cleared_max = (uint64_t) rest.bytes * BLANK_RUN_BYTES / 2;
+    uint64_t cleared = 0, run = 0, longest = 0;
+    size_t directives = 0;
+    while (rest.bytes > 0 && cleared <= cleared_max && directives <= TAG_DIRECTIVES_MAX) {
+        const size_t before = rest.bytes;
+        const uint32_t code = config_take_character (&rest);
+        if (s_is_break (code) || code == ' ' || code == '\t') {
+            directives += s_is_break (code) && strncmp (rest.data, "%TAG", 4) == 0;
+            run += before - rest.bytes;
+        } else if (run > 0) {
+            longest = run > longest ? run : longest;
+            cleared += longest;
+            run = 0;
+        }
+    }
+    reader->is_too_big = cleared > cleared_max || directives > TAG_DIRECTIVES_MAX;
+    if (directives > TAG_DIRECTIVES_MAX) {
+        return CONFIG_SYNTAX (reader, "the file has more than %d %%TAG directives",
+                              TAG_DIRECTIVES_MAX);
+    }
+    return reader->is_too_big
+               ? CONFIG_SYNTAX (reader,
+                                "the file has much text after a run of more than %d bytes of white "
+                                "space, which would take too long to read",
+                                BLANK_RUN_BYTES)
+               : 0;
+}
+
 int config_yaml_read (config_reader_t *reader)
 {
+    if (reader->limits.bounds_time && s_refuse_slow (reader) != 0) {
+        return DT_ERR_INVALID;
+    }
     s_yaml_t self = {
         .reader = reader,
         .anchors = config_value_new (CONFIG_MAP, NULL, 0),

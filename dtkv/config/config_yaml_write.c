@@ -37,6 +37,16 @@ static bool s_can_be_block (config_span_t text)
     return !config_is_in (*last == '\n' ? last[-1] : *last, " \t\n");
 }
 
+// Many short lines at a deep level would be mostly indentation, and far larger than in quotes.
+static bool s_is_mostly_indentation (config_span_t text, int indent)
+{
+    size_t lines = 0;
+    for (size_t i = 0; i < text.bytes; i++) {
+        lines += text.data[i] == '\n';
+    }
+    return lines > 4 && lines * (size_t) indent > 6 * text.bytes;
+}
+
 static void s_write_block (config_span_t text, int indent, dt_buffer_t *out)
 {
     config_print (out, text.data[text.bytes - 1] == '\n' ? "|" : "|-");
@@ -60,7 +70,8 @@ static void s_write_leaf (const config_value_t *value, int indent, dt_buffer_t *
     } else if (!dt_utf8_is_valid (value->text, value->bytes)) {
         config_print (out, "!!binary ");
         dt_base64_write (out, value->text, value->bytes);
-    } else if (indent > 0 && s_can_be_block (config_text (value))) {
+    } else if (indent > 0 && s_can_be_block (config_text (value)) &&
+               !s_is_mostly_indentation (config_text (value), indent)) {
         s_write_block (config_text (value), indent, out);
     } else {
         s_write_text (config_text (value), out);

@@ -108,7 +108,11 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         if (dtkv_own_name (&permit, operation, &request, reply)) {
             return DTKV_SUCCESS;
         }
-        code = dtkv_permit (&permit, operation, &request);
+        if (!dtkv_own_may (&permit, operation, &request, &code)) {
+            code = dtkv_permit (&permit, operation, &request);
+        } else if (!code) {
+            code = DTKV_NOT_FOUND;
+        }
     }
     if (code) {
         return dtkv_answer_nil (reply, code);

@@ -63,7 +63,7 @@ enum {
     SERVICE_BAD_CONFIRMATION = -3,     // The reply to a successful write is malformed.
 };
 
-// A program makes this the first member of a struct of its own, and sets every function.
+// A program makes this the first member of a struct of its own, and sets the functions.
 typedef struct service_caller service_caller_t;
 struct service_caller {
     dt_client_t *client;            // Borrowed and connected.
@@ -85,7 +85,15 @@ struct service_caller {
     void (*note) (service_caller_t *self, const char *text);
     // Say something that is neither a failure nor a warning. It has no action before it.
     void (*remark) (service_caller_t *self, const char *text);
+    // May be NULL. The work is about to hold so much stored data in all, counted as in config_cost.h.
+    // Returns 0, or a positive number after reporting that there is no memory for it.
+    int (*reserve) (service_caller_t *self, size_t bytes);
 };
+
+static inline int service_reserve (service_caller_t *self, size_t bytes)
+{
+    return self->reserve ? self->reserve (self, bytes) : 0;
+}
 
 // Call `fail`, and free the result.
 int service_fail_free (service_caller_t *self, dt_bytes_t path, int code, dt_result_t **result_p);

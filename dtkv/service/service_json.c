@@ -122,6 +122,34 @@ bool service_json_path (const json_t *object, const char *name, dt_buffer_t *pat
     return false;
 }
 
+// The sizes are those of jansson 2.14 with 64-bit pointers, and include the allocator's overhead.
+size_t service_json_cost (const void *text, size_t bytes)
+{
+    enum { OBJECT = 224, ARRAY = 128, STRING = 80, NUMBER = 32, SLOT = 48, PARSER = 4096 };
+    const char *data = text;
+    size_t cost = PARSER + bytes, longest = 0;
+    for (size_t at = 0; at < bytes;) {
+        const size_t start = at;
+        const char byte = data[at++];
+        if (byte == '"') {
+            while (at < bytes && data[at] != '"') {
+                at += data[at] == '\\' ? 2 : 1;
+            }
+            at++;
+            cost += STRING;
+        } else if (byte == '{' || byte == '[' || byte == ',') {
+            cost += byte == '{' ? OBJECT : byte == '[' ? ARRAY : SLOT;
+        } else if (!strchr (" \t\r\n:]}", byte)) {
+            while (at < bytes && !strchr (" \t\r\n:]}{[,\"", data[at])) {
+                at++;
+            }
+            cost += NUMBER;
+        }
+        longest = at - start > longest ? at - start : longest;
+    }
+    return cost + 3 * longest; // The buffer for one token grows by doubling.
+}
+
 static bool s_unhex (dt_buffer_t *out, const char *digits, size_t count)
 {
     uint8_t *place = dt_buffer_reserve (out, count / 2);

@@ -43,6 +43,9 @@ bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
 bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
                         service_problem_t *problem);
 
+// The most memory that jansson takes to parse a text, which need not be valid.
+size_t service_json_cost (const void *text, size_t bytes);
+
 // The functions below have no problem to report. After false, a part may have been appended.
 
 // Append the bytes of a JSON string in the encoding "text", "base64" or "hex".

@@ -4,3 +4,7 @@ endforeach ()
 foreach (part format schema template)
     dt_fuzz (fuzz_config_${part} SOURCES fuzz_config_${part}.c LINK dt_config)
 endforeach ()
+# It replaces malloc, as the sanitizers do.
+if (NOT DT_SANITIZE AND NOT DT_FUZZ)
+    dt_test (test_config_cost SOURCES test_config_cost.c LINK dt_service dt_config)
+endif ()

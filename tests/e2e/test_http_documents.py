@@ -343,6 +343,37 @@ def test_the_permissions_are_the_callers(workspace: Workspace) -> None:
     stranger.put("s?dry_run", {"a": 2}, 403)
     stranger(403, "GET log/s")
     stranger.back("undo", index, 403, dry_run=True)
+    # A long body is not parsed without the permission, so its error goes unnoticed.
+    lister = Documents(node, guarded.add("lister", "list s"))
+    junk = [{}] * 100000
+    for api, route, words in (
+        (stranger, "PUT documents/s?dry_run&format=toml", "stranger may not read s"),
+        (reader, "PUT documents/s?format=toml", "reader may not write s"),
+        (reader, "POST messages/s/topic", "reader may not write s.topic"),
+        (lister, "POST messages/a//b", "may not read or change any key"),
+        (lister, "POST transaction", "may not read or change any key"),
+        (lister, "POST check", "may not read or change any key"),
+    ):
+        says(api(403, route, junk), words)
+    bomb = "a0: &a0 [x]\n" + "".join(f"a{i+1}: &a{i+1} [*a{i}, *a{i}]\n" for i in range(40))
+    lister(403, "POST check", {"format": "yaml", "text": bomb})
+    says(writer(400, "POST messages/s/topic", junk), "more JSON values than any valid request")
+    reader.put("s?dry_run", {"a": "x" * 9000})
+    reader(200, "POST transaction", {"then": [{"do": "get", "path": "s/a"}] * 500})
+
+
+def test_a_long_path_is_not_repeated_without_limit(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    long = "n" * 8000
+    api.put("s", {long: {"a": {f"{i:x}": "" for i in range(600)}}})
+    api.put(f"s/{long}/b", {f"{i:x}": "" for i in range(600)})
+    first = api(200, f"GET keys/s/{long}/?recursive&names&limit=10000")
+    check(1000 < len(first["items"]) < 1100, "the page ends after 8 MiB of paths")
+    rest = api(200, f"GET keys/s/{long}/?recursive&names&after={first['next']}")
+    check_equal((len(first["items"]) + len(rest["items"]), rest["next"]), (1202, None))
+    lists = api(200, "POST transaction", {"then": [{"do": "list", "path": f"s/{long}/a"}] * 3})
+    check_equal([each["next"] is None for each in lists["results"]], [True, False, False])
 
 
 if __name__ == "__main__":

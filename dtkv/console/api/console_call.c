@@ -8,6 +8,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "dtkv/console/api/console_body.h"
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/service/cluster/admin_mounts.h"
@@ -156,6 +157,9 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body)
     if (!console_guard_is_json (http_request_header (self->request, "Content-Type"))) {
         return console_refuse (self, 415, DT_INVALID,
                                "send JSON, with Content-Type: application/json");
+    }
+    if (!console_body_admit_json (self)) {
+        return false;
     }
     *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
                         JSON_REJECT_DUPLICATES | flags, &error);

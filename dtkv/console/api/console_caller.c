@@ -19,9 +19,33 @@ static dt_call_options_t s_write_options (service_caller_t *base)
     return (dt_call_options_t){0};
 }
 
+// The charge grows by at least a half, so a request is charged only a few times. The costs of the steps
+// of a request are added although the steps do not overlap; s_room keeps their peak below CHARGE_MAX.
+bool console_caller_reserve (console_caller_t *self, size_t bytes)
+{
+    enum { CHARGE_MIN = 1 << 20, CHARGE_MAX = 150 << 20 };
+    if (!self->is_refused && bytes > self->charged && self->charged < CHARGE_MAX) {
+        const size_t least = self->charged ? self->charged + self->charged / 2 : CHARGE_MIN;
+        bytes = bytes > least ? bytes : least;
+        bytes = bytes < CHARGE_MAX ? bytes : CHARGE_MAX;
+        self->is_refused = !console_call_charge (self->call, bytes - self->charged);
+        self->charged = bytes;
+    }
+    return !self->is_refused;
+}
+
+static int s_reserve (service_caller_t *base, size_t bytes)
+{
+    console_caller_t *self = (console_caller_t *) base;
+    return console_caller_reserve (self, self->document_bytes + bytes) ? 0 : ANSWERED;
+}
+
 static int s_fail (service_caller_t *base, dt_bytes_t path, int code, const dt_result_t *result)
 {
     console_call_t *call = ((console_caller_t *) base)->call;
+    if (((console_caller_t *) base)->is_refused) {
+        return ANSWERED;
+    }
     if (path.bytes > 0 || !base->action) { // An action on a whole group has no path.
         console_error_field (call, "path", console_json_path (path, false));
     }
@@ -76,6 +100,7 @@ bool console_caller_init_without_turn (console_caller_t *self, console_call_t *c
                                         .refuse = s_refuse,
                                         .note = s_note,
                                         .remark = s_note,
+                                        .reserve = s_reserve,
                                         .timeout_ms = PATIENCE_MS},
                                .call = call,
                                .asker = console_call_asker (call)};

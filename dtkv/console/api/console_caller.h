@@ -11,7 +11,10 @@ typedef struct {
     service_caller_t base;
     console_call_t *call;
     console_asker_t asker;
-    json_t *notes; // Owned: the library's notes, or NULL while there are none.
+    json_t *notes;         // Owned: the library's notes, or NULL while there are none.
+    size_t charged;        // The memory that the request has been charged for so far.
+    size_t document_bytes; // The memory for a document that stays beside the stored keys.
+    bool is_refused;       // A charge has failed, and has answered the request.
 } console_caller_t;
 
 // Set up the caller, and wait for a turn unless the request has one. Returns false after answering.
@@ -19,6 +22,9 @@ bool console_caller_init (console_caller_t *self, console_call_t *call);
 
 // The same for work that reads no subtree.
 bool console_caller_init_without_turn (console_caller_t *self, console_call_t *call);
+
+// The work is about to hold so much memory in all. Returns false after answering.
+bool console_caller_reserve (console_caller_t *self, size_t bytes);
 
 // Also accepts a zeroed struct.
 void console_caller_deinit (console_caller_t *self);

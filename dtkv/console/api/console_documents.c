@@ -96,22 +96,31 @@ void console_documents_get (console_call_t *call)
     console_stale_run (call, s_get);
 }
 
-static json_t *s_types_json (const document_types_t *types)
+// A directory can have a million types, so they are not made into a tree of JSON values.
+static void s_answer_types (console_call_t *call, const document_types_t *types)
 {
     const protocol_types_t *table = &types->table;
     const dt_bytes_t malformed = dt_bytes (types->malformed.data, types->malformed.bytes);
-    json_t *keys = json_object ();
-    for (size_t i = 0; i < table->count; i++) {
+    dt_buffer_t *out = &call->answer->body;
+    call->answer->status = 200;
+    call->answer->type = "application/json";
+    dt_buffer_printf (out, "{\"types\": {\"keys\": {");
+    for (size_t i = 0, shown = 0; i < table->count; i++) {
         if (table->items[i].type != PROTOCOL_TYPE_LIST) {
-            json_object_setn_new (keys, (const char *) protocol_types_name (table, i),
-                                  table->items[i].bytes,
-                                  json_string (protocol_type_name (table->items[i].type)));
+            dt_buffer_append (out, ", ", shown++ > 0 ? 2 : 0);
+            console_json_append (out, console_json_text (dt_bytes (protocol_types_name (table, i),
+                                                                   table->items[i].bytes)));
+            dt_buffer_printf (out, ": \"%s\"", protocol_type_name (table->items[i].type));
         }
     }
-    return json_pack ("{s:o, s:b, s:o, s:o*}", "keys", keys, "list",
-                      protocol_types_get (table, PROTOCOL_TYPES_SELF, 1) == PROTOCOL_TYPE_LIST,
-                      "parts", console_json_number (table->parts.bytes), "malformed",
-                      malformed.bytes > 0 ? console_json_path (malformed, false) : NULL);
+    const bool is_list = protocol_types_get (table, PROTOCOL_TYPES_SELF, 1) == PROTOCOL_TYPE_LIST;
+    dt_buffer_printf (out, "}, \"list\": %s, \"parts\": %zu", is_list ? "true" : "false",
+                      table->parts.bytes);
+    if (malformed.bytes > 0) {
+        dt_buffer_printf (out, ", \"malformed\": ");
+        console_json_append (out, console_json_path (malformed, false));
+    }
+    dt_buffer_printf (out, "}}\n");
 }
 
 void console_documents_get_types (console_call_t *call)
@@ -125,8 +134,11 @@ void console_documents_get_types (console_call_t *call)
     if (console_call_allows (call, parameters) && console_caller_init (&caller, call)) {
         const int code = document_types_read (&types, &caller.base, &call->result);
         console_answer_index (call, call->result ? call->result->index : 0);
-        console_finish_json (call, code, 200,
-                             code ? NULL : json_pack ("{s:o}", "types", s_types_json (&types)));
+        if (code == DT_SUCCESS) {
+            s_answer_types (call, &types);
+        } else if (!caller.is_refused) {
+            console_fail_reply (call, code);
+        }
     }
     document_types_deinit (&types);
     dt_buffer_deinit (&prefix);
@@ -228,7 +240,8 @@ static void s_add_change (void *user, dt_bytes_t path, const document_change_t *
 static void s_apply (s_put_t *self, console_call_t *call)
 {
     document_apply_t *apply = &self->apply;
-    if (document_stored_read (&apply->stored, apply->caller, apply->path, true) != 0 ||
+    if (service_reserve (apply->caller, 0) != 0 ||
+        document_stored_read (&apply->stored, apply->caller, apply->path, true) != 0 ||
         !s_meets_condition (call, &apply->stored, false) || document_apply_compare (apply) != 0 ||
         document_apply_check (apply, s_check_entry, &self->caller) != 0) {
         return;

@@ -5,16 +5,17 @@
 
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
+#include "dtkv/console/api/console_body.h"
+#include "dtkv/service/tree/document_entries.h"
 
-enum { FILE_MIB_MAX = 2 };
-
-// These are above what a document may have, because a dump of Consul or etcd has several values for
-// each key, and because the expansion includes 128 bytes for each value.
-static const config_limits_t s_limits = {.values_max = 250000, .expansion_mib_max = 24};
-
-// While it is parsed, a file may take more memory than a document. The memory belongs to the whole
-// process, and so does this lock, which lets only one file be in that state.
-static pthread_mutex_t s_parsing = PTHREAD_MUTEX_INITIALIZER;
+enum {
+    FILE_MIB_MAX = 2,
+    // These two are above what a document may have, because a dump of Consul or etcd has several values
+    // for each key, and because the expansion includes 128 bytes for each value.
+    VALUES_MAX = 250000,
+    EXPANSION_MIB_MAX = 24,
+    SMALL_COST = 2 << 20, // A short file exceeds this only if aliases or merge keys multiply it.
+};
 
 bool console_file_format (console_call_t *call, dt_bytes_t name, config_format_t *format)
 {
@@ -64,44 +65,60 @@ static void s_measure (const config_value_t *value, size_t *count, size_t *bytes
     }
 }
 
-// Whether an invalid file may have taken much memory. YAML's aliases begin with a star.
-static bool s_may_be_large (config_format_t format, dt_bytes_t text)
+typedef struct {
+    console_caller_t *caller;
+    bool is_permitted; // The node has been asked.
+} s_reading_t;
+
+static bool s_permit (s_reading_t *self)
 {
-    enum { SMALL_BYTES = 64 * 1024 };
-    return text.bytes > SMALL_BYTES ||
-           (format == CONFIG_FORMAT_YAML && text.bytes > 0 && memchr (text.data, '*', text.bytes));
+    self->is_permitted = self->is_permitted || console_body_permit (self->caller->call);
+    self->caller->is_refused |= !self->is_permitted;
+    return self->is_permitted;
+}
+
+static bool s_reserve (void *user, size_t bytes)
+{
+    s_reading_t *self = user;
+    return (bytes <= SMALL_COST || s_permit (self)) && console_caller_reserve (self->caller, bytes);
 }
 
 bool console_file_read (console_caller_t *caller, config_format_t format, dt_bytes_t text,
                         config_value_t **document, config_error_t *error)
 {
     const service_room_t *room = caller->base.room;
+    // If the file is only a part of the body, then the permission was checked before that was parsed.
+    s_reading_t reading = {caller, caller->call->body && caller->call->request->body.bytes >
+                                                             CONSOLE_SHORT_BODY_BYTES};
+    const config_limits_t limits = {VALUES_MAX, EXPANSION_MIB_MAX, true, s_reserve, &reading};
     *document = NULL;
     if (text.bytes > (size_t) FILE_MIB_MAX << 20) {
         return console_refuse (caller->call, 413, DT_TOO_BIG,
                                "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
     }
+    if (text.bytes > CONSOLE_SHORT_BODY_BYTES && !s_permit (&reading)) {
+        return false;
+    }
     size_t count = 0, bytes = 0;
-    pthread_mutex_lock (&s_parsing);
     // Without the name of a file, the text of an error is only the cause.
     const int rc =
-        config_read_within (&s_limits, format, NULL, text.data, text.bytes, document, error);
+        config_read_within (&limits, format, NULL, text.data, text.bytes, document, error);
     if (rc == 0) {
         s_measure (*document, &count, &bytes);
     }
+    caller->document_bytes = document_entries_cost (count, bytes);
     const bool fits = rc != DT_ERR_TOO_BIG && count <= room->count_max && bytes <= room->bytes_max;
-    if (rc == DT_ERR_TOO_BIG) {
+    if (rc == DT_ERR_TOO_BIG && !caller->is_refused) {
         console_refuse (caller->call, 413, DT_TOO_BIG, "%s; use dtctl apply", error->text);
-    } else if (!fits) {
+    } else if (rc == 0 && !fits) {
         config_value_destroy (document);
         console_refuse (caller->call, 413, DT_TOO_BIG,
                         "the document has more than %s; use dtctl apply", room->text);
     }
-    if (!*document && (!fits || s_may_be_large (format, text))) {
+    if (!*document && caller->charged > SMALL_COST) {
         // Otherwise the allocator keeps that memory for each thread.
         dt_heap_trim ();
         dt_heap_trim_thread ();
     }
-    pthread_mutex_unlock (&s_parsing);
     return fits;
 }

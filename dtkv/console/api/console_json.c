@@ -44,6 +44,18 @@ json_t *console_json_text (dt_bytes_t bytes)
     return self;
 }
 
+static int s_append (const char *text, size_t bytes, void *buffer)
+{
+    dt_buffer_append (buffer, text, bytes);
+    return 0;
+}
+
+void console_json_append (dt_buffer_t *out, json_t *json)
+{
+    (void) json_dump_callback (json, s_append, out, JSON_ENCODE_ANY);
+    json_decref (json);
+}
+
 json_t *console_json_digits (uint64_t number)
 {
     char text[24];

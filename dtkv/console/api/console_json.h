@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "base/dt_buffer.h"
 #include "dtkv/client/dt_client_types.h"
 
 // Any bytes: {"text": ...} if they are UTF-8, else {"base64": ...}.
@@ -45,5 +46,12 @@ static inline bool console_is_directory (const dt_node_t *node)
 {
     return node->flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT);
 }
+
+// The most bytes of paths in the listings of one answer. Each item repeats the path of its directory, so
+// a short reply of a node could otherwise become gigabytes.
+enum { CONSOLE_LISTED_PATH_BYTES = 8 << 20 };
+
+// Append the text of any JSON value, and free the value.
+void console_json_append (dt_buffer_t *out, json_t *json);
 
 #endif // CONSOLE_JSON_H

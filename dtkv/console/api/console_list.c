@@ -32,27 +32,30 @@ typedef struct {
     dt_buffer_t path;  // Scratch space.
     dt_bytes_t *paths; // Of what has matched, if the nodes are fetched later.
     size_t found;
+    size_t listed; // The bytes of their paths.
 } s_page_t;
 
-// Letters of both cases are the same, and so are the two ways to join names.
-static int s_fold (int byte)
+// Append a text so that letters of both cases are the same, and so are the two ways to join names.
+static void s_fold (dt_buffer_t *out, dt_bytes_t text)
 {
-    return byte == '.' ? '/' : tolower (byte);
+    const uint8_t *from = text.data;
+    uint8_t *to = dt_buffer_reserve (out, text.bytes);
+    for (size_t i = 0; i < text.bytes; i++) {
+        to[i] = (uint8_t) (from[i] == '.' ? '/' : tolower (from[i]));
+    }
+    out->bytes += text.bytes;
 }
 
-static bool s_matches (dt_bytes_t text, dt_bytes_t name)
+// memmem takes linear time.
+static bool s_matches (dt_bytes_t text, dt_bytes_t name, dt_buffer_t *scratch)
 {
-    const unsigned char *place = name.data, *wanted = text.data;
-    for (size_t i = 0; i + text.bytes <= name.bytes; i++) {
-        size_t same = 0;
-        while (same < text.bytes && s_fold (place[i + same]) == s_fold (wanted[same])) {
-            same++;
-        }
-        if (same == text.bytes) {
-            return true;
-        }
+    if (text.bytes > name.bytes) {
+        return false;
     }
-    return false;
+    dt_buffer_clear (scratch);
+    s_fold (scratch, name);
+    s_fold (scratch, text);
+    return memmem (scratch->data, name.bytes, scratch->data + name.bytes, text.bytes) != NULL;
 }
 
 static void s_add (console_call_t *self, const s_query_t *query, const dt_list_item_t *item,
@@ -68,6 +71,7 @@ static void s_add (console_call_t *self, const s_query_t *query, const dt_list_i
                              : console_json_key (path, false));
     }
     page->found++;
+    page->listed += path.bytes;
 }
 
 // Fetch the nodes of the paths found. Returns false after answering.
@@ -124,9 +128,10 @@ static bool s_take_page (console_call_t *self, s_query_t *query, s_page_t *page,
     }
     while (dt_list_item_next (&items, &item)) {
         ++*looks;
-        if (!searches || s_matches (query->match, item.name)) {
+        if (!searches || s_matches (query->match, item.name, &page->path)) {
             s_add (self, query, &item, page);
         }
+        query->limit = page->listed > CONSOLE_LISTED_PATH_BYTES ? page->found : query->limit;
         if (page->found == query->limit && items.left > 0) {
             next = item.name;
             break;

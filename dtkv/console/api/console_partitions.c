@@ -105,8 +105,11 @@ static void s_answer (console_call_t *call, const dt_published_t *published, siz
 
 void console_partitions_post (console_call_t *call)
 {
+    enum { ITEM_BYTES = 512, FREE_MESSAGES = 1000 }; // The answer has an item for each message.
     const bool is_valid = console_call_json (call, JSON_ALLOW_NUL, &call->body) &&
-                          console_fields_messages (call, call->body);
+                          console_fields_messages (call, call->body) &&
+                          (call->batch.count <= FREE_MESSAGES ||
+                           console_call_charge (call, call->batch.count * ITEM_BYTES));
     dt_partitioned_t *topic = is_valid ? s_open (call) : NULL;
     if (!topic) {
         return;

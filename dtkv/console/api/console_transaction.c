@@ -19,7 +19,8 @@ static json_t *s_show_node (dt_bytes_t path, const dt_result_t *result)
                : json_null ();
 }
 
-static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
+// *listed counts the bytes of the paths in all listings so far.
+static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result, size_t *listed)
 {
     dt_iterator_t items;
     dt_bytes_t next;
@@ -31,6 +32,11 @@ static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
     for (dt_list_item_t item; dt_list_item_next (&items, &item);) {
         const dt_bytes_t whole = document_whole_path (&child, path, item.name);
         json_array_append_new (list, console_json_node (whole, &item.node, true, DT_LEFT_UNKNOWN));
+        *listed += whole.bytes;
+        if (*listed > CONSOLE_LISTED_PATH_BYTES && items.left > 0) {
+            next = item.name;
+            break;
+        }
     }
     dt_buffer_deinit (&child);
     return json_pack ("{s:o, s:o}", "next",
@@ -39,7 +45,7 @@ static json_t *s_show_items (dt_bytes_t path, const dt_result_t *result)
 
 // Returns NULL if the result is malformed.
 static json_t *s_show_result (dt_bytes_t path, const txn_statement_t *item,
-                              const dt_result_t *result)
+                              const dt_result_t *result, size_t *listed)
 {
     int64_t sum;
     uint64_t offset;
@@ -49,7 +55,7 @@ static json_t *s_show_result (dt_bytes_t path, const txn_statement_t *item,
     case TXN_GET:
         return json_pack ("{s:o}", "item", s_show_node (path, result));
     case TXN_LIST:
-        return s_show_items (path, result);
+        return s_show_items (path, result, listed);
     case TXN_PUT:
     case TXN_MKDIR:
     case TXN_TIMER_SET:
@@ -75,19 +81,30 @@ static json_t *s_show_result (dt_bytes_t path, const txn_statement_t *item,
     }
 }
 
-static json_t *s_show_results (txn_results_t *results)
+// Only one result at a time is a tree of JSON values, which takes several times as much as its text.
+static void s_answer (console_call_t *call, txn_results_t *results)
 {
-    json_t *list = json_array ();
+    dt_buffer_t *out = &call->answer->body;
+    call->answer->status = 200;
+    call->answer->type = "application/json";
+    dt_buffer_printf (out, "{\"index\": ");
+    console_json_append (out, console_json_number (call->result->index));
+    if (results->txn->has_else) {
+        dt_buffer_printf (out, ", \"succeeded\": %s", results->holds ? "true" : "false");
+    }
+    dt_buffer_printf (out, ", \"results\": [");
+    size_t count = 0, listed = 0;
     dt_result_t each;
     for (const txn_statement_t *item; (item = txn_results_next (results, &each));) {
         const dt_bytes_t path = txn_sent_path (results->txn, item);
-        json_t *shown = s_show_result (path, item, &each);
+        json_t *shown = s_show_result (path, item, &each, &listed);
         if (txn_has (item, TXN_PREVIOUS)) {
             json_object_set_new (shown, "previous", s_show_node (path, &each));
         }
-        json_array_append_new (list, shown ? shown : json_null ());
+        dt_buffer_append (out, ", ", count++ > 0 ? 2 : 0);
+        console_json_append (out, shown ? shown : json_null ());
     }
-    return list;
+    dt_buffer_printf (out, "]}\n");
 }
 
 static void s_commit (console_call_t *call, txn_t *txn)
@@ -107,11 +124,7 @@ static void s_commit (console_call_t *call, txn_t *txn)
         }
         console_fail (call, code, result);
     } else if (results.holds || txn->has_else) {
-        console_answer_json (call, 200,
-                             json_pack ("{s:o, s:o*, s:o}", "index",
-                                        console_json_number (result->index), "succeeded",
-                                        txn->has_else ? json_boolean (results.holds) : NULL,
-                                        "results", s_show_results (&results)));
+        s_answer (call, &results);
     } else {
         console_refuse (call, 412, DT_CAS_MISMATCH, "a condition of the transaction is false");
     }
@@ -131,13 +144,17 @@ static bool s_read (console_call_t *call, json_t *body, txn_t *txn)
         }
         return console_refuse_input (call, &reader.problem);
     }
-    // A read needs a turn, because its reply can be much larger than the request.
-    bool reads = false;
-    for (size_t i = 0; i < txn->count; i++) {
+    // The answer to a read can be much larger than the request. The node's reply has at most 4 MiB.
+    enum { GET_BYTES = 8 << 20, READS_BYTES_MAX = 48 << 20, FREE_ITEMS = 256 };
+    size_t bytes = 0;
+    for (size_t i = 0; i < txn->count && bytes < READS_BYTES_MAX; i++) {
         const txn_statement_t *item = &txn->items[i];
-        reads |= item->verb == TXN_GET || item->verb == TXN_LIST || txn_has (item, TXN_PREVIOUS);
+        bytes += item->verb == TXN_LIST                                  ? 3 * GET_BYTES
+                 : item->verb == TXN_GET || txn_has (item, TXN_PREVIOUS) ? GET_BYTES
+                                                                         : 0;
     }
-    return !reads || console_call_take_turn (call);
+    bytes += txn->count > FREE_ITEMS ? txn->capacity * sizeof *txn->items : 0;
+    return console_call_charge (call, bytes);
 }
 
 void console_transaction (console_call_t *call)
@@ -145,7 +162,6 @@ void console_transaction (console_call_t *call)
     txn_t txn = {.lists_meta = true};
     json_t *body = NULL;
     const bool is_valid =
-
         console_call_json (call, JSON_ALLOW_NUL, &body) && s_read (call, body, &txn);
     json_decref (body);
     if (is_valid) {

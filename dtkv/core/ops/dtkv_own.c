@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
 
 static bool s_equal (msgpack_slice_t name, const void *data, size_t bytes)
@@ -53,5 +54,44 @@ bool dtkv_own_name (const dtkv_permit_t *permit, uint16_t operation, const dtkv_
     dtkv_node_t *node = dtkv_node_new_value ("self", strlen ("self"), who->name, who->name_bytes);
     dtkv_reply_node (reply, node, request->flags);
     dtkv_node_destroy (&node);
+    return true;
+}
+
+static void s_add_rights (void *rights, const dtkv_grant_t *grant)
+{
+    *(uint32_t *) rights |= grant->rights;
+}
+
+bool dtkv_own_may (const dtkv_permit_t *permit, uint16_t operation, const dtkv_request_t *request,
+                   int *code)
+{
+    enum {
+        TOP_BYTES = sizeof DTKV_OWN_MAY_PATH - 1,
+        SEES_NO_VALUE = PROTOCOL_RIGHT_LIST | PROTOCOL_RIGHT_OPERATE,
+        CHANGES_NO_KEY = SEES_NO_VALUE | PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH,
+    };
+    if (operation != PROTOCOL_GET ||
+        !dtkv_path_is_below (request->path.data, request->path.bytes,
+                             (const uint8_t *) DTKV_OWN_MAY_PATH, TOP_BYTES)) {
+        return false;
+    }
+    const dtkv_principal_t *who = permit->who;
+    uint32_t anywhere = who->number == DTKV_ACCESS_LOCAL ? PROTOCOL_RIGHT_WRITE : 0;
+    dtkv_access_each_grant (permit->access, who, s_add_rights, &anywhere);
+    if (request->path.bytes == TOP_BYTES) {
+        *code = dtkv_permit_anything (permit);
+        if (*code == 0 && !(anywhere & ~(uint32_t) SEES_NO_VALUE)) {
+            *code = dtkv_refuse (permit->why, PROTOCOL_REASON_NO_PERMISSION,
+                                 "this client may not read or change any key (dtctl access show)");
+        }
+        return true;
+    }
+    const uint8_t *path = request->path.data + TOP_BYTES + 1;
+    const size_t bytes = request->path.bytes - TOP_BYTES - 1;
+    uint32_t rights = anywhere & ~(uint32_t) CHANGES_NO_KEY;
+    while (rights && !dtkv_access_may (permit->access, who, rights & -rights, path, bytes)) {
+        rights &= rights - 1;
+    }
+    *code = rights ? 0 : dtkv_permit_path (permit, PROTOCOL_RIGHT_WRITE, path, bytes);
     return true;
 }

@@ -457,3 +457,14 @@ bool dtkv_access_may (const dtkv_access_t *self, const dtkv_principal_t *who, ui
     }
     return given == rights;
 }
+
+void dtkv_access_each_grant (const dtkv_access_t *self, const dtkv_principal_t *who,
+                             dtkv_access_grant_fn *fn, void *context)
+{
+    for (uint32_t at = who->roles.from; at <= who->roles.to; at++) {
+        const dtkv_span_t grants = at < who->roles.to ? self->roles[at] : who->grants;
+        for (uint32_t i = grants.from; i < grants.to; i++) {
+            fn (context, &self->grants[i]);
+        }
+    }
+}

@@ -125,6 +125,11 @@ const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_
 // Has he any right at all?
 bool dtkv_access_may_anything (const dtkv_principal_t *who);
 
+// Tell of each grant that a principal has, directly or through a role.
+typedef void (dtkv_access_grant_fn) (void *context, const dtkv_grant_t *grant);
+void dtkv_access_each_grant (const dtkv_access_t *self, const dtkv_principal_t *who,
+                             dtkv_access_grant_fn *fn, void *context);
+
 // Does he have all of these rights (protocol_right_t) on a path? They are in force.
 bool dtkv_access_may (const dtkv_access_t *self, const dtkv_principal_t *who, uint32_t rights,
                       const uint8_t *path, size_t bytes);

@@ -128,8 +128,9 @@ static int s_flatten (document_changes_t *self, document_entries_t *stored,
 // Adds the types of temporary keys to the wanted `%types` keys.
 typedef struct {
     document_changes_t *changes;
-    dt_buffer_t prefix; // Of the present directory.
-    dt_buffer_t path;   // Scratch space.
+    dt_buffer_t prefix;       // Of the present directory.
+    dt_buffer_t path;         // Scratch space.
+    document_entries_t added; // New `%types` keys. They join the sorted entries at the end.
     bool fits;
 } s_retyping_t;
 
@@ -153,26 +154,31 @@ static void s_add_part (void *user, size_t part, const void *json, size_t bytes)
     s_retyping_t *self = user;
     const document_entry_t entry = {s_part_path (self, part), dt_bytes (json, bytes),
                                     .type = CONFIG_TEXT};
-    self->fits &= document_entries_put (&self->changes->wanted, entry, self->changes->room);
+    document_entries_t *wanted = &self->changes->wanted;
+    document_entry_t *old = document_entries_find (wanted, entry.path);
+    self->fits &= old ? document_entries_replace (wanted, old, entry, self->changes->room)
+                      : document_entries_add (&self->added, entry, self->changes->room);
 }
 
-static void s_retype (s_retyping_t *self, const document_entries_t *stored, dt_bytes_t directory)
+static void s_retype (s_retyping_t *self, const document_entries_t *stored, size_t place)
 {
+    const dt_bytes_t directory = stored->items[place].path;
     protocol_types_t before = {0}, after = {0};
     dt_buffer_clear (&self->prefix);
     dt_buffer_append (&self->prefix, directory.data, directory.bytes);
     dt_buffer_append (&self->prefix, ".", directory.bytes > 0);
     s_read_types (self, stored, &before);
     s_read_types (self, &self->changes->wanted, &after);
-    for (size_t i = 0; i < before.count; i++) {
-        const uint8_t *name = protocol_types_name (&before, i);
-        dt_buffer_clear (&self->path);
-        dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
-        dt_buffer_append (&self->path, name, before.items[i].bytes);
-        const document_entry_t *key =
-            document_entries_find (stored, dt_bytes (self->path.data, self->path.bytes));
-        if (key && key->is_foreign) {
-            protocol_types_set (&after, name, before.items[i].bytes, before.items[i].type);
+    for (size_t i = place + 1; before.count > 0 && i < stored->count &&
+                               document_entry_covers (&stored->items[place], stored->items[i].path);
+         i++) {
+        const document_entry_t *key = &stored->items[i];
+        const char *name = (const char *) key->path.data + self->prefix.bytes;
+        const size_t bytes = key->path.bytes - self->prefix.bytes;
+        const protocol_type_t type =
+            key->is_foreign ? protocol_types_get (&before, name, bytes) : PROTOCOL_TYPE_TEXT;
+        if (type != PROTOCOL_TYPE_TEXT) {
+            protocol_types_set (&after, name, bytes, type);
         }
     }
     if (after.has_changed) {
@@ -188,9 +194,16 @@ static int s_keep_foreign_types (document_changes_t *self, const document_entrie
     s_retyping_t retyping = {.changes = self, .fits = true};
     for (size_t i = 0; i < stored->count; i++) {
         if (stored->items[i].holds_foreign) {
-            s_retype (&retyping, stored, stored->items[i].path);
+            s_retype (&retyping, stored, i);
         }
     }
+    for (size_t i = 0; i < retyping.added.count; i++) {
+        retyping.fits &= document_entries_add (&self->wanted, retyping.added.items[i], self->room);
+    }
+    if (retyping.added.count > 0) {
+        document_entries_sort (&self->wanted);
+    }
+    document_entries_deinit (&retyping.added);
     dt_buffer_deinit (&retyping.prefix);
     dt_buffer_deinit (&retyping.path);
     return retyping.fits ? 0 : DT_ERR_TOO_BIG;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_keys.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -66,25 +67,23 @@ document_entry_t *document_entries_find (const document_entries_t *self, dt_byte
                : NULL;
 }
 
-bool document_entries_put (document_entries_t *self, document_entry_t entry,
-                           const service_room_t *room)
+bool document_entries_replace (document_entries_t *self, document_entry_t *old,
+                               document_entry_t entry, const service_room_t *room)
 {
+    const size_t place = (size_t) (old - self->items);
     if (!document_entries_add (self, entry, room)) {
         return false;
     }
-    entry = self->items[--self->count];
-    document_entry_t *place = document_entries_find (self, entry.path);
-    if (place) {
-        self->bytes -= place->path.bytes + place->value.bytes;
-        free ((void *) place->path.data);
-    } else {
-        place = &self->items[self->count++];
-        for (; place > self->items && document_entry_compare (place - 1, &entry) > 0; place--) {
-            *place = place[-1];
-        }
-    }
-    *place = entry;
+    old = &self->items[place];
+    self->bytes -= old->path.bytes + old->value.bytes;
+    free ((void *) old->path.data);
+    *old = self->items[--self->count];
     return true;
+}
+
+size_t document_entries_cost (size_t count, size_t bytes)
+{
+    return count * CONFIG_COST_STORED_KEY + bytes * CONFIG_COST_STORED_BYTE;
 }
 
 document_entry_t *document_entries_parent (const document_entries_t *self, dt_bytes_t path)

@@ -39,9 +39,12 @@ bool document_entries_add (document_entries_t *self, document_entry_t entry,
 // After the last entry: put them in the order of paths, and set `holds_foreign`.
 void document_entries_sort (document_entries_t *self);
 
-// Add a copy to sorted entries, in its place and instead of one with the same path. False as above.
-bool document_entries_put (document_entries_t *self, document_entry_t entry,
-                           const service_room_t *room);
+// Put a copy in the place of one of the entries, which has the same path. False as above.
+bool document_entries_replace (document_entries_t *self, document_entry_t *old,
+                               document_entry_t entry, const service_room_t *room);
+
+// The memory for working with so many stored keys, whose paths and values have so many bytes.
+size_t document_entries_cost (size_t count, size_t bytes);
 
 // The entry with a path, or that of its parent; NULL if there is none. They must be sorted.
 document_entry_t *document_entries_find (const document_entries_t *self, dt_bytes_t path);

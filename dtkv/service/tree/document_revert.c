@@ -15,6 +15,7 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
@@ -52,14 +53,27 @@ void document_revert_change_free (document_revert_change_t *change)
     free ((void *) change->earlier.value.data);
 }
 
-// A topic or mount point stays, so the directories that were created above it must stay too.
+static bool s_creates_parent (const document_revert_change_t *change, dt_bytes_t path)
+{
+    return change->earlier.kind == DT_STATE_ABSENT && change->path.bytes < path.bytes &&
+           dtkv_path_is_below (path.data, path.bytes, change->path.data, change->path.bytes);
+}
+
+// A topic or mount point stays, so the directories that were created above it must stay too. They are
+// among the last changes, and looking at all changes each time would take quadratic time.
 static void s_keep_parents (document_revert_t *self, dt_bytes_t path)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < self->count; i++) {
+    size_t left = 0, count = self->count;
+    for (dt_bytes_t above = path; above.bytes > 0;) {
+        above = document_directory (document_prefix (above));
+        left += json_object_deln (self->created, above.bytes ? above.data : "", above.bytes) == 0;
+    }
+    while (left > 0 && count > 0) {
+        left -= s_creates_parent (&self->changes[--count], path);
+    }
+    for (size_t i = count; i < self->count; i++) {
         document_revert_change_t *change = &self->changes[i];
-        if (change->earlier.kind == DT_STATE_ABSENT && change->path.bytes < path.bytes &&
-            dtkv_path_is_below (path.data, path.bytes, change->path.data, change->path.bytes)) {
+        if (s_creates_parent (change, path)) {
             document_revert_change_free (change);
         } else {
             self->changes[count++] = *change;
@@ -92,6 +106,9 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     self->changes[self->count++] = (document_revert_change_t){
         s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
         s_copy_state (item->has_before, &item->before, true)};
+    if (!item->has_before && is & DT_NODE_DIRECTORY) {
+        document_map_set (&self->created, path, json_true ());
+    }
     // A patch cannot remove its own directory, so it must begin above one that becomes a key.
     const bool becomes_key = is & DT_NODE_DIRECTORY && item->has_before;
     while (!dtkv_path_is_below (path.data, path.bytes, self->top.data, self->top.bytes) ||
@@ -161,8 +178,11 @@ static int s_admit (void *user, const dt_diff_item_t *item)
             self->caller, SERVICE_TOO_BIG,
             "the differences have more than %s; revert smaller subtrees one by one", room->text);
     }
-    if (document_revert_skips_lost (self, item)) {
-        return 0;
+    const int rc =
+        service_reserve (self->caller, document_entries_cost (self->seen, self->seen_bytes) +
+                                           document_retypes_cost_max (room));
+    if (rc != 0 || document_revert_skips_lost (self, item)) {
+        return rc;
     }
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return s_refuse_changed (self->caller);
@@ -221,8 +241,8 @@ static bool s_find_retypes (const document_revert_t *self, document_retypes_t *r
         const document_revert_change_t *change = &self->changes[i];
         const bool is_types = document_is_types (change->path);
         has_others |= !is_types;
-        is_readable = !is_types || document_retypes_add (retypes, change->path, change->present,
-                                                         change->earlier);
+        is_readable = !is_types || document_retypes_add (retypes, self->caller->room, change->path,
+                                                         change->present, change->earlier);
     }
     dt_bytes_t path;
     return is_readable && (has_others || document_retypes_next (retypes, &path));
@@ -325,9 +345,9 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
 
 static void s_clear (document_revert_t *self)
 {
-    json_t *maps[] = {self->sources, self->lost_paths,  self->lost_parents, self->untyped,
-                      self->kinds,   self->directories, self->children,     self->missing,
-                      self->moved,   self->skipped};
+    json_t *maps[] = {self->created, self->sources, self->lost_paths,  self->lost_parents,
+                      self->untyped, self->kinds,   self->directories, self->children,
+                      self->missing, self->moved,   self->skipped};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }

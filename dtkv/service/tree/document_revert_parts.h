@@ -37,6 +37,7 @@ struct document_revert {
     bool is_kept;        // The changes come from kept versions.
     bool keeps_versions; // The path does, even if the changes come from the history.
     dt_bytes_t top;      // All changes are at or below this path.
+    json_t *created;     // The directories among the changes that did not exist before.
     json_t *sources;     // The paths to which an undo moves keys back.
 
     // What stays as it is.

@@ -62,7 +62,8 @@ static int s_add (s_pass_t *self, dt_bytes_t name, const dt_node_t *node)
     }
     const service_room_t *room = self->caller->room;
     if (document_entries_add (&stored->entries, entry, room)) {
-        return 0;
+        return service_reserve (
+            self->caller, document_entries_cost (stored->entries.count, stored->entries.bytes));
     }
     char why[128];
     (void) snprintf (why, sizeof why, "has more than %s, which is too much for a document",

@@ -96,14 +96,10 @@ static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, dt_b
 static bool s_add_own (void *user, const dt_version_t *version)
 {
     document_typed_log_t *self = user;
-    const dt_bytes_t path = self->log.path;
-    document_retypes_t retypes = {0};
-    (void) document_retypes_add (&retypes, version->path, version->before, version->after);
-    document_own_type_t own = {.before =
-                                   protocol_types_get (&retypes.before, path.data, path.bytes),
-                               .after = protocol_types_get (&retypes.after, path.data, path.bytes)};
-    document_retypes_deinit (&retypes);
-    if (own.before != own.after) {
+    const dt_bytes_t name = document_segment (self->log.path);
+    document_own_type_t own = {0};
+    if (document_types_find (version->before, name, &own.before) &&
+        document_types_find (version->after, name, &own.after) && own.before != own.after) {
         own.write = s_keep_write (version, &own.texts);
         self->own = dt_realloc (self->own, (self->own_count + 1) * sizeof own);
         self->own[self->own_count++] = own;
@@ -197,11 +193,13 @@ static bool s_show (document_typed_log_t *self, const dt_version_t *version)
         retype = (document_retype_t){0};
     }
     if (version->path.bytes > self->log.path.bytes && document_is_types (version->path) &&
-        document_retypes_add (&self->retypes, version->path, version->before, version->after)) {
+        document_retypes_add (&self->retypes, self->log.caller->room, version->path,
+                              version->before, version->after)) {
+        self->rc = service_reserve (self->log.caller, self->retypes.cost);
         self->write = s_keep_write (version, &self->texts);
         retype.is_shown_on_keys = true;
     }
-    return self->each (self->user, version, retype);
+    return self->rc == 0 && self->each (self->user, version, retype);
 }
 
 static bool s_take (void *user, const dt_version_t *version)

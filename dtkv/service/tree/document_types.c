@@ -1,5 +1,7 @@
 #include "dtkv/service/tree/document_types.h"
 
+#include "dtkv/config/config_cost.h"
+
 dt_bytes_t document_prefix (dt_bytes_t path)
 {
     while (path.bytes > 0 && ((const char *) path.data)[path.bytes - 1] != '.') {
@@ -51,6 +53,10 @@ int document_types_read (document_types_t *self, service_caller_t *caller, dt_re
         dt_result_free (result_p);
         code = dt_client_get (caller->client, path, &options, result_p);
         code = code == DT_SUCCESS && !dt_result_node (*result_p, &node) ? DT_MALFORMED : code;
+        if (code == DT_SUCCESS && service_reserve (caller, (table->read_bytes + node.value.bytes) *
+                                                               CONFIG_COST_TYPES_BYTE)) {
+            code = DT_BUSY;
+        }
         if (code != DT_SUCCESS) {
             break;
         }
@@ -127,16 +133,49 @@ bool document_types_merge (protocol_types_t *table, const protocol_types_t *sour
                                    memcmp (others->data, table->others.data, others->bytes) == 0));
 }
 
+// False if the state of a `%types` key is unknown or malformed.
+static bool s_read (dt_state_t state, protocol_types_fn *each, void *user)
+{
+    return state.kind == DT_STATE_ABSENT ||
+           (state.kind == DT_STATE_KEY &&
+            protocol_types_read (state.value.data, state.value.bytes, each, user));
+}
+
 typedef struct {
-    protocol_types_t *table; // NULL to check the text only.
+    dt_bytes_t name;
+    protocol_type_t type;
+} s_search_t;
+
+static void s_compare (void *user, protocol_type_t type, const void *name, size_t bytes)
+{
+    s_search_t *self = user;
+    if (type != PROTOCOL_TYPE_OTHER && bytes > 0 && bytes == self->name.bytes &&
+        memcmp (name, self->name.data, bytes) == 0) {
+        self->type = type;
+    }
+}
+
+bool document_types_find (dt_state_t part, dt_bytes_t name, protocol_type_t *type)
+{
+    s_search_t search = {name, PROTOCOL_TYPE_TEXT};
+    const bool is_read = s_read (part, s_compare, &search);
+    *type = search.type;
+    return is_read;
+}
+
+typedef struct {
+    protocol_types_t *table; // NULL to count only.
     dt_bytes_t prefix;
+    size_t cost;
     dt_buffer_t path; // Scratch space.
 } s_reading_t;
 
 static void s_add (void *user, protocol_type_t type, const void *name, size_t bytes)
 {
     s_reading_t *self = user;
-    if (self->table && type != PROTOCOL_TYPE_OTHER && bytes > 0 && !memchr (name, '.', bytes)) {
+    if (!self->table) {
+        self->cost += CONFIG_COST_TYPES_NAME + self->prefix.bytes + bytes;
+    } else if (type != PROTOCOL_TYPE_OTHER && bytes > 0 && !memchr (name, '.', bytes)) {
         dt_buffer_clear (&self->path);
         dt_buffer_append (&self->path, self->prefix.data, self->prefix.bytes);
         dt_buffer_append (&self->path, name, bytes);
@@ -144,22 +183,22 @@ static void s_add (void *user, protocol_type_t type, const void *name, size_t by
     }
 }
 
-static bool s_read (dt_bytes_t path, dt_state_t state, protocol_types_t *table)
+// Each name is kept with its whole path, so short names in a long directory take far more than their text.
+bool document_retypes_add (document_retypes_t *self, const service_room_t *room, dt_bytes_t path,
+                           dt_state_t before, dt_state_t after)
 {
-    s_reading_t reading = {.table = table, .prefix = document_prefix (path)};
-    const bool is_known =
-        state.kind == DT_STATE_ABSENT ||
-        (state.kind == DT_STATE_KEY &&
-         protocol_types_read (state.value.data, state.value.bytes, s_add, &reading));
+    s_reading_t reading = {.prefix = document_prefix (path), .cost = self->cost};
+    if (!s_read (before, s_add, &reading) || !s_read (after, s_add, &reading) ||
+        reading.cost > document_retypes_cost_max (room)) {
+        return false;
+    }
+    self->cost = reading.cost;
+    reading.table = &self->before;
+    (void) s_read (before, s_add, &reading);
+    reading.table = &self->after;
+    (void) s_read (after, s_add, &reading);
     dt_buffer_deinit (&reading.path);
-    return is_known;
-}
-
-bool document_retypes_add (document_retypes_t *self, dt_bytes_t path, dt_state_t before,
-                           dt_state_t after)
-{
-    return s_read (path, before, NULL) && s_read (path, after, NULL) &&
-           s_read (path, before, &self->before) && s_read (path, after, &self->after);
+    return true;
 }
 
 document_retype_t document_retype (protocol_type_t before, protocol_type_t after)
@@ -197,5 +236,5 @@ void document_retypes_deinit (document_retypes_t *self)
 {
     protocol_types_deinit (&self->before);
     protocol_types_deinit (&self->after);
-    self->next = 0;
+    self->next = self->cost = 0;
 }

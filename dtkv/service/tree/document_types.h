@@ -64,11 +64,21 @@ document_retype_t document_retype (protocol_type_t before, protocol_type_t after
 typedef struct {
     protocol_types_t before, after;
     size_t next; // For document_retypes_next.
+    size_t cost; // The memory of both tables.
 } document_retypes_t;
 
-// Add the change of a `%types` key. False, and nothing is added, if one of its states cannot be read.
-bool document_retypes_add (document_retypes_t *self, dt_bytes_t path, dt_state_t before,
-                           dt_state_t after);
+static inline size_t document_retypes_cost_max (const service_room_t *room)
+{
+    return 4 * room->bytes_max;
+}
+
+// Add the change of a `%types` key. False, and nothing is added, if one of its states cannot be read, or
+// if the tables would take too much memory.
+bool document_retypes_add (document_retypes_t *self, const service_room_t *room, dt_bytes_t path,
+                           dt_state_t before, dt_state_t after);
+
+// The type that a state of a `%types` key gives to a name. False if the state cannot be read.
+bool document_types_find (dt_state_t part, dt_bytes_t name, protocol_type_t *type);
 
 // Take out the change of one key.
 document_retype_t document_retypes_take (document_retypes_t *self, dt_bytes_t path);
