@@ -122,6 +122,19 @@ static void s_on_retry (void *argument)
     s_watch_listeners (argument, EPOLLIN);
 }
 
+// Close the connection that has been silent longest, among those without a required login.
+static void s_close_stranger (etcd_gateway_t *self)
+{
+    etcd_connection_t *oldest = NULL;
+    for (etcd_connection_t *each = self->connections; each; each = each->next) {
+        const bool is_stranger = !each->session || !each->session->link.account;
+        oldest = is_stranger && (!oldest || each->heard_ms <= oldest->heard_ms) ? each : oldest;
+    }
+    if (oldest) {
+        etcd_connection_close (oldest);
+    }
+}
+
 static void s_on_client (tcp_source_t *source, uint32_t events)
 {
     (void) events;
@@ -139,6 +152,10 @@ static void s_on_client (tcp_source_t *source, uint32_t events)
         }
         if (fd < 0) {
             return;
+        }
+        if (self->service.connections >= self->connections_max &&
+            self->service.shares->needs_login) {
+            s_close_stranger (self);
         }
         if (self->service.connections >= self->connections_max) {
             s_log_full (self, "the limit on open files is reached; raise it (ulimit -n)");
@@ -190,6 +207,9 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, const etcd_service_t *ser
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
+    self->service.shares = etcd_store_shares (service->store);
+    self->service.shares->size[PROTOCOL_POOL_GATEWAY_CONNECTIONS - ETCD_POOL_FIRST] =
+        self->connections_max;
     self->health_check = etcd_health_check_new (env, &self->service);
     tcp_timer_start (service->loop, &self->look, LOOK_MS, s_on_look, self);
     return self;

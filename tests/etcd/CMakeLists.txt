@@ -47,6 +47,7 @@ dt_library (dt_etcd_fake SOURCES fake_methods.c fake_service.c LINK dt_etcd_net 
 dt_test (test_etcd_forms SOURCES test_etcd_forms.c LINK dt_etcd_fake)
 dt_test (test_etcd_session SOURCES test_etcd_session.c LINK dt_etcd_fake)
 dt_test (test_etcd_connection SOURCES test_etcd_connection.c LINK dt_etcd_fake)
+dt_test (test_etcd_shares SOURCES test_etcd_shares.c LINK dt_etcd_fake dt_etcd_auth)
 dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
 

@@ -23,6 +23,8 @@ void fake_service_init (fake_service_t *self,
                         etcd_session_t *(*begin) (etcd_service_t *, void (*) (void *), void *) )
 {
     *self = (fake_service_t){0};
+    etcd_shares_init (&self->shares);
+    self->service.shares = &self->shares;
     self->service.loop = tcp_loop_new (fake_env ());
     self->service.router = etcd_router_new (fake_tables);
     self->service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
@@ -36,6 +38,9 @@ void fake_service_deinit (fake_service_t *self)
     self->session->type->destroy (self->session);
     dt_assert (fake_calls == 0);
     dt_assert (self->service.held_bytes == 0);
+    for (size_t i = 0; i < ETCD_POOLS; i++) {
+        dt_assert (self->shares.used[i] == 0);
+    }
     tcp_loop_destroy (&self->service.loop);
     etcd_router_destroy ((etcd_router_t **) &self->service.router);
     etcd_arena_deinit (&self->service.arena);

@@ -9,6 +9,7 @@
 
 typedef struct {
     etcd_service_t service;
+    etcd_shares_t shares;
     etcd_session_t *session;
     bool more; // the session has something to give
     bool ends; // it will not take any more

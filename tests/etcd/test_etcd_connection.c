@@ -13,6 +13,7 @@
 #include "tests/run_suite.h"
 
 static etcd_service_t s_service;
+static etcd_shares_t s_shares;
 static etcd_buffers_t s_buffers;
 static etcd_connection_t *s_connection; // NULL once it is closed
 
@@ -30,6 +31,8 @@ static int s_connect (void)
     ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
     s_service = (etcd_service_t){.loop = tcp_loop_new (fake_env ()),
                                  .router = etcd_router_new (fake_tables)};
+    etcd_shares_init (&s_shares);
+    s_service.shares = &s_shares;
     s_service.limits = ETCD_REQUEST_LIMITS_DEFAULT;
     etcd_arena_init (&s_service.arena);
     s_buffers = (etcd_buffers_t){.in = dt_malloc (ETCD_GATEWAY_IN_BYTES)};

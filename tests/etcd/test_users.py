@@ -349,6 +349,60 @@ def test_every_call_needs_a_user_and_its_permission(workspace: Workspace) -> Non
     check_equal([each.error.details() for each in (foreign, own)], [DENIED, BAD_TOKEN])
 
 
+def test_a_revocation_ends_watches_and_waits(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    (gateway,) = gateways(workspace, workspace.node().endpoint, 1)
+    messages = Messages(workspace)
+    rpc, wire = messages.etcdserverpb, Wire(gateway, messages)
+
+    def watch(client: Client, *keys: bytes) -> Any:
+        metadata = (("token", client.token),) if client.token else ()
+        stream = wire.stream("/etcdserverpb.Watch/Watch", metadata)
+        for key in keys:
+            stream.send(rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=key)))
+        lib.until(lambda: len(stream.answers) == len(keys), "the watches are created")
+        return stream
+
+    nobody = Client(gateway)
+    early = watch(nobody, b"a/k")
+    nobody.add("ann", "a")
+    nobody.add("bob", "b")
+    nobody.do("auth/user/grant", user="ann", role="bob")
+    root = nobody.enable()
+    lib.until(lambda: early.error, "a watch without a login ends when one is required")
+    ann, bob = root.log_in("ann"), root.log_in("bob")
+    of_ann, of_bob = watch(ann, b"a/k", b"b/k"), watch(bob, b"b/k")
+    root.do("lock/lock", name=b64("a/lock"))
+    queue = {"key": b64("a/lock/"), "range_end": b64("a/lock0")}
+    with ThreadPoolExecutor(1) as pool:
+        waiting = pool.submit(ann.error, "lock/lock", name=b64("a/lock"))
+        lib.until(lambda: root.do("kv/range", **queue)["count"] == "2", "ann waits")
+        root.do("auth/user/revoke", name="ann", role="ann")
+        check_equal(waiting.result(), DENIED)
+    lib.until(lambda: root.do("kv/range", **queue)["count"] == "1", "ann has left the queue")
+    root.do("auth/user/delete", name="bob")
+    check_equal(root.put("a/k") + root.put("b/k"), "")
+    lib.until(lambda: of_ann.answers[3:] and of_bob.answers[1:], "both streams have heard")
+    for answer in of_ann.answers[2], of_bob.answers[1]:
+        check(answer.canceled and DENIED in answer.cancel_reason, f"cancelled: {answer}")
+    check_equal([event.kv.key for event in of_ann.answers[3].events], [b"b/k"])
+
+
+def test_a_large_body_is_parsed_only_after_a_login(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    first, second = gateways(workspace, workspace.node().endpoint, 2)
+    root = Client(first).enable()
+    malformed = "?" * 100000
+    check_equal(Client(first).put("k", value=malformed), NO_USER)
+    check_equal(Client(first, "user.AAAA").put("k", value=malformed), BAD_TOKEN)
+    check("base64" in root.put("k", value=malformed), "a user's body is parsed")
+    for name in "abc":  # The second gateway has not heard of the user yet.
+        root.add(name, name)
+        check_equal(root.log_in(name).at(second).put(f"{name}/k", value="A" * 100000), "")
+    metrics = urllib.request.urlopen(f"{second.url}/metrics", timeout=30).read().decode()
+    check('dtetcd_pool_size{pool="gateway-logins"} 1024' in metrics, "the pools are shown")
+
+
 def test_a_lease_needs_permission_on_its_keys(workspace: Workspace) -> None:
     (gateway,) = gateways(workspace, workspace.node().endpoint, 1, "--root", "apps.etcd")
     anybody = Client(gateway)

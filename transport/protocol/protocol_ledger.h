@@ -111,10 +111,24 @@ typedef enum {
     X (MOUNTS, "mount-points", GRANTS, GROUP, COUNT, 3, \
        "Mount points.", "", "OVER_QUOTA.")
 
-// An etcd gateway.
+// An etcd gateway. The owner is an etcd user or a principal; without a login, a certificate's name or else
+// a connection. etcd_shares.h relies on the first and the last row.
 #define PROTOCOL_GATEWAY_POOLS(X) \
     X (GATEWAY_CONNECTIONS, "gateway-connections", PRINCIPAL, GATEWAY, COUNT, 3, \
-       "Open connections.", "", "The connection is closed.")
+       "Open connections, from their first call on.", "The limit on open files, minus 100.", \
+       "Calls on a further connection get `too many requests`.") \
+    X (GATEWAY_BYTES, "gateway-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
+       "Requests, unread responses and watches, and 1 KiB for each open call or stream.", "1 GiB.", \
+       "New calls get `too many requests`, long responses time out, and watches pause.") \
+    X (GATEWAY_REQUEST_BYTES, "gateway-request-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
+       "Requests that the nodes have not answered, at least 2.5 KiB for each.", "224 MiB.", \
+       "`too many requests`.") \
+    X (GATEWAY_RANGE_BYTES, "gateway-range-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
+       "The keys and values of ranges that are still being read.", "3 GiB.", \
+       "`too many requests`.") \
+    X (GATEWAY_LOGINS, "gateway-logins", PRINCIPAL, GATEWAY, COUNT, 3, \
+       "Passwords that wait for their check. They count for the name that is logging in.", "1,024.", \
+       "`too many requests`.")
 
 // clang-format on
 

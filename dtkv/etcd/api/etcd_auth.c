@@ -117,14 +117,14 @@ static s_auth_t *s_new (etcd_call_t *call, const ProtobufCMessage *request, s_st
     self->step = step;
     self->request = etcd_message_copy (request);
     etcd_call_set_context (call, self);
-    etcd_call_charge (call, (ptrdiff_t) protobuf_c_message_get_packed_size (request));
     return self;
 }
 
-static void s_hash (s_auth_t *self, const char *password, const char *hash,
+static void s_hash (s_auth_t *self, const char *name, const char *password, const char *hash,
                     etcd_password_done_t *done)
 {
-    self->job = etcd_password_hash (etcd_guard_passwords (self->guard), password, hash, done, self);
+    self->job =
+        etcd_password_hash (etcd_guard_passwords (self->guard), name, password, hash, done, self);
     if (!self->job) {
         s_fail (self, ETCD_ERROR_TOO_MANY_REQUESTS);
     }
@@ -210,7 +210,7 @@ static void s_log_in (s_auth_t *self)
     } else if (!*user->hash) {
         s_log_in_principal (self, ETCD_ERROR_NO_PASSWORD_USER);
     } else if (!self->hash || strcmp (self->hash, user->hash) != 0) {
-        s_hash (self, request->password, user->hash, s_on_compared);
+        s_hash (self, user->name, request->password, user->hash, s_on_compared);
     } else {
         dt_buffer_t token = {0};
         etcd_token_write (users, user, time (NULL), &token);
@@ -290,7 +290,7 @@ static void s_prepare_hash (s_auth_t *self, const char *password, const char *ha
         return;
     }
     if (*password || !*hashed) {
-        s_hash (self, password, NULL, s_on_hashed);
+        s_hash (self, "", password, NULL, s_on_hashed);
         return;
     }
     dt_buffer_t hash = {0};

@@ -46,8 +46,9 @@ static void s_unlock (etcd_call_t *call, const ProtobufCMessage *message)
 }
 
 const etcd_method_t etcd_lock_methods[] = {
-    {ETCD_METHOD ("/v3lockpb.Lock/Lock", "/v3/lock/lock", v3lockpb__lock, s_lock),
+    {ETCD_METHOD ("/v3lockpb.Lock/Lock", "/v3/lock/lock", v3lockpb__lock, s_lock), .waits = true,
      .on_gone = etcd_contender_gone},
-    {ETCD_UNARY ("/v3lockpb.Lock/Unlock", "/v3/lock/unlock", v3lockpb__unlock, s_unlock)},
+    {ETCD_UNARY ("/v3lockpb.Lock/Unlock", "/v3/lock/unlock", v3lockpb__unlock, s_unlock),
+     .finishes = true},
     {0},
 };

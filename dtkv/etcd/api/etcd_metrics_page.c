@@ -10,6 +10,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_call_internal.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "transport/http/http_metrics.h"
@@ -48,6 +49,8 @@ static const char *s_help (const char *name)
          "Limit of the quota on bytes that has the least space left."},
         {"dtetcd_connections", "Open client connections."},
         {"dtetcd_held_bytes", "Bytes buffered for incomplete requests and unread responses."},
+        {"dtetcd_pool_size", "Size of a pool that the gateway's users share."},
+        {"dtetcd_pool_used", "How much of a pool all users use together."},
         {"etcd_cluster_version", "Always 1. The label gives the version that the gateway reports."},
         {"etcd_network_client_grpc_received_bytes_total", "Bytes of gRPC messages from clients."},
         {"etcd_network_client_grpc_sent_bytes_total", "Bytes of gRPC messages to clients."},
@@ -151,12 +154,26 @@ static void s_add_versions (metrics_text_t *text, const etcd_call_t *call)
     s_add (text, "etcd_cluster_version", labels, 1);
 }
 
+static void s_add_pools (metrics_text_t *text, const etcd_call_t *call)
+{
+    const etcd_shares_t *shares = call->link->service->shares;
+    const size_t logins = etcd_passwords_jobs (etcd_guard_passwords (etcd_guard_of (call)));
+    for (size_t i = 0; i <= ETCD_POOLS; i++) {
+        char labels[64];
+        snprintf (labels, sizeof labels, "pool=\"%s\"", protocol_ledger[ETCD_POOL_FIRST + i].name);
+        s_add (text, "dtetcd_pool_size", labels,
+               i < ETCD_POOLS ? shares->size[i] : ETCD_PASSWORD_JOBS_MAX);
+        s_add (text, "dtetcd_pool_used", labels, i < ETCD_POOLS ? shares->used[i] : logins);
+    }
+}
+
 // What the gateway measures itself: its calls, its probes and its process.
 static void s_add_gateway (metrics_text_t *text, const etcd_call_t *call)
 {
     const etcd_service_t *service = call->link->service;
     s_add (text, "dtetcd_connections", "", service->connections);
     s_add (text, "dtetcd_held_bytes", "", service->held_bytes);
+    s_add_pools (text, call);
     s_add_versions (text, call);
     s_add (text, "etcd_network_client_grpc_received_bytes_total", "", service->grpc_received_bytes);
     s_add (text, "etcd_network_client_grpc_sent_bytes_total", "", service->grpc_sent_bytes);

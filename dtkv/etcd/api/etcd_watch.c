@@ -17,6 +17,7 @@
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"
 #include "dtkv/etcd/api/etcd_watch_state.h"
+#include "dtkv/etcd/auth/etcd_guard.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_store.h"
@@ -25,6 +26,7 @@ enum {
     S_NOTIFY_MS = 5000,    // between answers that say how far a watch is
     S_REQUEST_BYTES = 256, // of memory for one, beside what is in it
     S_ASK_MS = 2500,       // for the store to say how far it is
+    S_WORK_MAX = 1 << 20,  // Watches that a stream's requests look at in one turn of the loop.
 };
 
 typedef struct s_stream s_stream_t;
@@ -38,8 +40,8 @@ typedef struct s_request {
 } s_request_t;
 
 typedef struct s_progress {
-    struct s_progress *next;
-    int64_t revision; // to be told once every watch was sent all up to it
+    struct s_progress *next; // first
+    int64_t revision;        // to be told once every watch was sent all up to it
 } s_progress_t;
 
 // A watch of the stream, with where its changes come from.
@@ -59,6 +61,7 @@ struct s_stream {
     s_request_t *first, **end; // requests
     size_t waiting, asked;     // how many these are, how many of them wait for the answer under way
     s_progress_t *progress, **progress_end;
+    size_t progress_count;
     size_t behind; // watches that were not sent everything up to the first of these
     s_reader_t *paused, **paused_end; // wait for the client to read; the longest waiting is first
     bool resumes;                     // the loop will call s_resume
@@ -159,6 +162,7 @@ static void s_tell_progress (s_stream_t *self)
         self->progress_end = self->progress ? self->progress_end : &self->progress;
         etcd_watch_state_progress (&self->state, progress->revision);
         free (progress);
+        self->progress_count--;
         s_charge (self, -1, sizeof *progress);
         s_count_behind (self);
     }
@@ -175,7 +179,13 @@ static void s_moved_on (s_stream_t *self, bool was_behind, const etcd_watch_t *w
 
 static void s_want_progress (s_stream_t *self, int64_t revision)
 {
+    // Each answer looks at all watches, so beyond a limit one answer serves several requests.
+    if (self->progress_count > 1 && self->progress_count * self->state.count > S_WORK_MAX) {
+        ((s_progress_t *) self->progress_end)->revision = revision;
+        return;
+    }
     s_progress_t *progress = dt_zalloc (1, sizeof *progress);
+    self->progress_count++;
     progress->revision = revision;
     s_charge (self, 1, sizeof *progress);
     bool first = !self->progress;
@@ -436,10 +446,23 @@ static void s_on_revision (void *user, const dt_result_t *result)
     }
 }
 
+// How many requests to carry out at once. One for progress looks at all watches, and others move pointers.
+static size_t s_batch (const s_stream_t *self)
+{
+    size_t count = 0, work = 0;
+    for (const s_request_t *request = self->first; request && work < S_WORK_MAX;
+         request = request->next, count++) {
+        const bool is_progress = request->message->request_union_case ==
+                                 ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST;
+        work += 1 + (self->state.count + count) / (is_progress ? 1 : 256);
+    }
+    return count;
+}
+
 // Ask how far the store is. Whatever is said about the directory, it has an index.
 static void s_ask (s_stream_t *self)
 {
-    self->asked = self->waiting;
+    self->asked = s_batch (self);
     const bool wants_past = s_wants_past (self, self->asked);
     if (!wants_past && etcd_call_is_leaderless (self->call)) {
         etcd_store_asked (etcd_store_ask (self->store, s_on_revision, self), DT_NOT_LEADER);
@@ -490,7 +513,7 @@ static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
     s_request_t *request = dt_zalloc (1, sizeof *request);
     request->message = etcd_message_copy (message);
     request->denial = etcd_call_denial (call) ? dt_strdup (etcd_call_denial (call)) : NULL;
-    request->bytes = S_REQUEST_BYTES + protobuf_c_message_get_packed_size (message);
+    request->bytes = S_REQUEST_BYTES + etcd_call_message_bytes (call);
     s_charge (self, 1, request->bytes);
     *self->end = request;
     self->end = &request->next;
@@ -555,8 +578,33 @@ static void s_on_room (etcd_call_t *call)
     }
 }
 
+static void s_on_permissions (etcd_call_t *call)
+{
+    s_stream_t *self = etcd_call_context (call);
+    dt_buffer_t reason = {0};
+    for (s_request_t *request = self->first; request; request = request->next) {
+        if (!request->denial && etcd_guard_denies (call, &request->message->base, &reason)) {
+            request->denial = dt_strdup ((const char *) reason.data);
+        }
+    }
+    Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+    Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
+    request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+    request.create_request = &create;
+    for (size_t i = self->state.count; i-- > 0;) {
+        s_reader_t *reader = self->state.items[i]->user;
+        create.key = reader->range.key;
+        create.range_end = reader->range.range_end;
+        if (etcd_guard_denies (call, &request.base, &reason)) {
+            s_cancel (reader, 0, (const char *) reason.data);
+        }
+    }
+    dt_buffer_deinit (&reason);
+}
+
 const etcd_method_t etcd_watch_methods[] = {
     {ETCD_METHOD ("/etcdserverpb.Watch/Watch", "/v3/watch", etcdserverpb__watch, s_on_message),
-     .streams = true, .on_end = s_on_end, .on_gone = s_on_gone, .on_room = s_on_room},
+     .streams = true, .on_end = s_on_end, .on_gone = s_on_gone, .on_room = s_on_room,
+     .on_permissions = s_on_permissions},
     {0},
 };

@@ -1,5 +1,6 @@
 #include "dtkv/etcd/auth/etcd_guard.h"
 
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +13,7 @@
 #include "dtkv/etcd/auth/etcd_lease_permit.h"
 #include "dtkv/etcd/auth/etcd_token.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
+#include "dtkv/etcd/store/etcd_login.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
 
 enum { S_HELD_BYTES = 256 }; // of memory for a held request, besides its contents
@@ -22,6 +24,7 @@ struct etcd_guard {
     etcd_users_cache_t *cache;
     etcd_passwords_t *passwords;
     etcd_audit_t audit;
+    etcd_call_group_t lasting; // The calls that are checked again when the users change.
     bool requires_auth;
 };
 
@@ -135,27 +138,192 @@ static bool s_may_pass (etcd_error_t error)
            error == ETCD_ERROR_TOO_MANY_REQUESTS || error == ETCD_ERROR_TOO_MANY_CONNECTIONS;
 }
 
-static void s_refuse (etcd_call_t *call, const ProtobufCMessage *request, etcd_error_t error)
+// Clients compare the reason for cancelling a watch with the text of Go's gRPC error.
+static void s_write_reason (dt_buffer_t *reason, etcd_error_t error)
 {
-    if (s_is_watch (call) && !s_may_pass (error)) { // the stream's other watches continue
-        // Clients compare the reason with the text of Go's gRPC error.
-        dt_buffer_t reason = {0};
-        dt_buffer_printf (&reason, "rpc error: code = %s desc = %s",
-                          error == ETCD_ERROR_PERMISSION_DENIED    ? "PermissionDenied"
-                          : error == ETCD_ERROR_INVALID_AUTH_TOKEN ? "Unauthenticated"
-                          : error == ETCD_ERROR_USER_EMPTY         ? "InvalidArgument"
-                                                                   : "FailedPrecondition",
-                          etcd_error_text (error));
-        dt_buffer_append (&reason, "", 1);
-        etcd_call_deliver (call, request, (const char *) reason.data);
-        dt_buffer_deinit (&reason);
-    } else if (s_is_watch (call) && error == ETCD_ERROR_NO_LEADER) {
+    dt_buffer_clear (reason);
+    dt_buffer_printf (reason, "rpc error: code = %s desc = %s%c",
+                      error == ETCD_ERROR_PERMISSION_DENIED    ? "PermissionDenied"
+                      : error == ETCD_ERROR_INVALID_AUTH_TOKEN ? "Unauthenticated"
+                      : error == ETCD_ERROR_USER_EMPTY         ? "InvalidArgument"
+                                                               : "FailedPrecondition",
+                      etcd_error_text (error), 0);
+}
+
+static void s_end (etcd_call_t *call, etcd_error_t error)
+{
+    if (s_is_watch (call) && error == ETCD_ERROR_NO_LEADER) {
         etcd_error_refuse (call, ETCD_ERROR_TIMEOUT); // Go's client would give up all its watches.
     } else if (s_is_of (call, "/v3")) { // etcd's locks and elections give all errors this code
-        etcd_call_end (call, ETCD_UNKNOWN, etcd_error_text (error));
+        etcd_call_refuse (call, ETCD_UNKNOWN, "%s", etcd_error_text (error));
     } else {
         etcd_error_refuse (call, error);
     }
+}
+
+static void s_refuse (etcd_call_t *call, const ProtobufCMessage *request, etcd_error_t error)
+{
+    if (s_is_watch (call) && !s_may_pass (error)) { // the stream's other watches continue
+        dt_buffer_t reason = {0};
+        s_write_reason (&reason, error);
+        etcd_call_deliver (call, request, (const char *) reason.data);
+        dt_buffer_deinit (&reason);
+    } else {
+        s_end (call, error);
+    }
+}
+
+// --- who calls -----------------------------------------------------------------------------------
+
+// What the guard keeps about a call that lasts, or whose body waits.
+typedef struct {
+    etcd_users_waiter_t waiter; // first
+    etcd_call_t *call;
+    char *name;                // owned; of the user, or NULL if the call began without one
+    ProtobufCMessage *request; // owned; NULL if the method has on_permissions
+} s_notes_t;
+
+static s_notes_t *s_notes (etcd_call_t *call)
+{
+    if (!call->notes) {
+        call->notes = dt_memdup (&(s_notes_t){.call = call}, sizeof (s_notes_t));
+    }
+    return call->notes;
+}
+
+static void s_on_deinit (etcd_call_t *call)
+{
+    s_notes_t *notes = call->notes;
+    etcd_users_waiter_cancel (&notes->waiter);
+    protobuf_c_message_free_unpacked (notes->request, NULL);
+    free (notes->name);
+    free (notes);
+}
+
+// The name in the caller's token, or else in its certificate. NULL: it has none, or the token is not valid.
+static const char *s_user_name (const etcd_guard_t *self, const etcd_call_t *call)
+{
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    const char *token = etcd_call_user_token (call);
+    const etcd_user_t *user = token && users && etcd_users_are_enabled (users)
+                                  ? etcd_token_user (users, token, time (NULL))
+                                  : NULL;
+    return user ? user->name : call->token ? NULL : call->link->common_name;
+}
+
+static bool s_identify (etcd_gate_t *gate, const etcd_call_t *call, dt_buffer_t *name)
+{
+    const etcd_guard_t *self = (etcd_guard_t *) gate;
+    const uint64_t key = s_is_principal (self, call)
+                             ? etcd_login_key_number (etcd_store_logins (self->store), call->token)
+                             : 0;
+    const char *user = s_user_name (self, call);
+    if (key) {
+        dt_buffer_printf (name, "key %" PRIx64 "%c", key, 0);
+    } else if (user) {
+        dt_buffer_printf (name, "user %s%c", user, 0);
+    }
+    return name->bytes > 0 || etcd_guard_is_off (self);
+}
+
+static void s_on_table_for_stranger (etcd_users_waiter_t *waiter, const dt_result_t *failure)
+{
+    etcd_call_t *call = ((s_notes_t *) waiter)->call;
+    const etcd_guard_t *self = etcd_guard_of (call);
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    if (call->ended || !etcd_call_identify (call)) {
+        return;
+    }
+    if (!etcd_call_is_stranger (call)) {
+        etcd_call_resume (call);
+        return;
+    }
+    s_end (call, failure                           ? etcd_error_of_result (failure)
+                 : s_is_principal (self, call)     ? ETCD_ERROR_INVALID_AUTH_TOKEN
+                 : !users                          ? s_why_no_table (self)
+                 : !etcd_users_are_enabled (users) ? ETCD_ERROR_AUTH_REQUIRED
+                 : call->token                     ? ETCD_ERROR_INVALID_AUTH_TOKEN
+                                                   : ETCD_ERROR_USER_EMPTY);
+}
+
+static void s_on_stranger (etcd_call_t *call)
+{
+    s_notes_t *notes = s_notes (call);
+    notes->waiter.done = s_on_table_for_stranger;
+    etcd_users_cache_wait (etcd_guard_of (call)->cache, &notes->waiter);
+}
+
+// --- calls that last -----------------------------------------------------------------------------
+
+// Whether the user of a lasting call may still make a request. Its token may have expired since.
+static bool s_still_permits (const etcd_call_t *call, const ProtobufCMessage *request,
+                             etcd_error_t *error)
+{
+    const etcd_users_cache_t *cache = etcd_guard_of (call)->cache;
+    const char *name = ((const s_notes_t *) call->notes)->name;
+    etcd_lease_needs_t leases = {0};
+    *error = ETCD_ERROR_PERMISSION_DENIED;
+    const bool permits =
+        !(name && etcd_users_cache_is_suspended (cache, name)) &&
+        etcd_permit (etcd_users_cache_table (cache), name, request, &leases, error);
+    free (leases.ids);
+    return permits;
+}
+
+bool etcd_guard_denies (const etcd_call_t *call, const ProtobufCMessage *request,
+                        dt_buffer_t *reason)
+{
+    etcd_error_t error;
+    if (etcd_permit_is_open (request) || s_still_permits (call, request, &error)) {
+        return false;
+    }
+    s_write_reason (reason, error);
+    return true;
+}
+
+static void s_check_again (etcd_call_t *call)
+{
+    const s_notes_t *notes = call->notes;
+    etcd_error_t error;
+    if (notes->request) {
+        if (!s_still_permits (call, notes->request, &error)) {
+            s_end (call, error);
+        }
+    } else if (notes->name) {
+        call->route->method->on_permissions (call);
+    } else { // It began before a login was required. A client that has a password opens it again.
+        s_end (call, ETCD_ERROR_TIMEOUT);
+    }
+}
+
+static void s_on_users_changed (void *user)
+{
+    etcd_guard_t *self = user;
+    etcd_shares_t *shares = etcd_store_shares (self->store);
+    shares->generation++;
+    shares->needs_login = !etcd_guard_is_off (self);
+    if (etcd_users_are_enabled (etcd_users_cache_table (self->cache))) {
+        etcd_call_group_each (&self->lasting, s_check_again);
+    }
+}
+
+// Deliver a request that is permitted. The nodes end a principal's calls themselves, and each keep-alive
+// is checked on its own.
+static void s_deliver (etcd_call_t *call, const ProtobufCMessage *request)
+{
+    etcd_guard_t *self = etcd_guard_of (call);
+    const etcd_method_t *method = call->route->method;
+    if ((method->on_permissions || method->waits || (method->streams && !method->on_end)) &&
+        !call->in_group.at && !s_is_principal (self, call) && !etcd_permit_is_open (request)) {
+        s_notes_t *notes = s_notes (call);
+        const char *name = s_user_name (self, call);
+        notes->name = name ? dt_strdup (name) : NULL;
+        notes->request = method->on_permissions ? NULL : etcd_message_copy (request);
+        call->head_bytes += notes->request ? call->message_bytes : 0;
+        etcd_call_account (call);
+        etcd_call_join (call, &self->lasting);
+    }
+    etcd_call_deliver (call, request, NULL);
 }
 
 // The verdict has no leases.
@@ -168,7 +336,7 @@ static void s_carry_out (etcd_call_t *call, const ProtobufCMessage *request,
     }
     // Not every method looks at the token. A stream's first request has shown that it is valid.
     if (verdict->kind == S_PERMITTED || etcd_call_context (call) || etcd_store_of (call)) {
-        etcd_call_deliver (call, request, NULL);
+        s_deliver (call, request);
     }
 }
 
@@ -254,6 +422,7 @@ static void s_release (s_hold_t *self, const s_verdict_t *verdict)
 {
     s_held_t *held = s_pop (self);
     self->is_releasing = true;
+    self->call->message_bytes = held->bytes - S_HELD_BYTES;
     s_carry_out (self->call, held->request, verdict);
     self->is_releasing = false;
     s_free_held (held);
@@ -332,7 +501,7 @@ static s_hold_t *s_hold (etcd_guard_t *guard, etcd_call_t *call, const ProtobufC
     }
     s_held_t *held = dt_zalloc (1, sizeof *held);
     held->request = etcd_message_copy (request);
-    held->bytes = S_HELD_BYTES + protobuf_c_message_get_packed_size (request);
+    held->bytes = S_HELD_BYTES + call->message_bytes;
     etcd_call_charge (call, (ptrdiff_t) held->bytes);
     *self->end = held;
     self->end = &held->next;
@@ -354,7 +523,7 @@ static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCM
                             etcd_permit_copy (request) == ETCD_COPY_LAST_KNOWN;
     if ((uses_cache && etcd_guard_is_off (self)) || etcd_permit_is_open (request) ||
         s_is_of (call, "/etcdserverpb.Auth/")) {
-        etcd_call_deliver (call, request, NULL);
+        s_deliver (call, request);
         return;
     }
     const s_verdict_t verdict = uses_cache || s_is_principal (self, call)
@@ -378,9 +547,10 @@ etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool req
     int rc = sodium_init ();
     dt_assert (rc >= 0);
     etcd_guard_t *self = dt_zalloc (1, sizeof *self);
-    self->gate = (etcd_gate_t){s_on_message, s_on_gone};
+    self->gate = (etcd_gate_t){s_on_message, s_on_gone, s_identify, s_on_stranger, s_on_deinit};
     self->store = store;
     self->cache = etcd_users_cache_new (env, store, requires_auth);
+    etcd_users_cache_listen (self->cache, s_on_users_changed, self);
     self->passwords = etcd_passwords_new (etcd_store_loop (store));
     self->audit.env = env;
     self->requires_auth = requires_auth;
@@ -429,12 +599,7 @@ void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *ca
                                  dt_buffer_t *who)
 {
     const etcd_users_t *users = etcd_users_cache_table (self->cache);
-    const char *token = etcd_call_user_token (call);
-    const char *name = NULL;
-    if (users && etcd_users_are_enabled (users) && !s_is_principal (self, call)) {
-        const etcd_user_t *user = token ? etcd_token_user (users, token, time (NULL)) : NULL;
-        name = user ? user->name : token ? NULL : call->link->common_name;
-    }
+    const char *name = users && etcd_users_are_enabled (users) ? s_user_name (self, call) : NULL;
     dt_buffer_clear (who);
     if (name) {
         etcd_audit_add_name (who, "user", name);

@@ -7,6 +7,8 @@
 // A request is refused only by a table that was read after the request arrived. So a new permission works
 // at once on all gateways. A stream's requests keep their order. Without a quorum, the last known table
 // decides on watches and on requests that show no keys (etcd_permit_copy).
+//
+// Watches, downloads and calls that wait for a lock or an election are checked again when the users change.
 
 #ifndef ETCD_GUARD_H
 #define ETCD_GUARD_H
@@ -37,6 +39,11 @@ etcd_audit_t *etcd_guard_audit (etcd_guard_t *self);
 // Replace `who` by the words for the caller in the log. Call it when the request has just been permitted.
 void etcd_guard_describe_caller (const etcd_guard_t *self, const etcd_call_t *call,
                                  dt_buffer_t *who);
+
+// Within on_permissions: whether the call's user may no longer make a request. `reason` is then replaced
+// by the text with which a watch is cancelled.
+bool etcd_guard_denies (const etcd_call_t *call, const ProtobufCMessage *request,
+                        dt_buffer_t *reason);
 
 // Whether clients are served without a login, as far as the gateway knows.
 bool etcd_guard_is_off (const etcd_guard_t *self);

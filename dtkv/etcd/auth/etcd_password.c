@@ -10,7 +10,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "transport/protocol/protocol_ledger.h"
 #include "transport/tcp/tcp_loop_run.h"
 
 enum {
@@ -26,6 +28,8 @@ struct etcd_password_job {
     etcd_password_job_t *next;
     etcd_password_done_t *done;
     void *user;
+    uint64_t owner; // a hash of the name
+    uint64_t round; // Jobs wait in the order of this number. An owner has one job in each round.
     atomic_bool is_cancelled;
     bool is_good; // `hash` is the result
     char password[ETCD_PASSWORD_BYTES_MAX + 1];
@@ -159,25 +163,58 @@ static bool s_start (etcd_passwords_t *self)
     return self->threads_count > 0;
 }
 
-etcd_password_job_t *etcd_password_hash (etcd_passwords_t *self, const char *password,
-                                         const char *hash, etcd_password_done_t *done, void *user)
+// Queue a job after its owner's last one. False: the owner has used up its share. The mutex is held.
+static bool s_enqueue (etcd_passwords_t *self, etcd_password_job_t *job)
 {
-    if (self->jobs >= ETCD_PASSWORD_JOBS_MAX || !s_start (self)) {
+    uint64_t own = 0;
+    job->round = self->waiting.first ? self->waiting.first->round : 0;
+    for (const etcd_password_job_t *each = self->waiting.first; each; each = each->next) {
+        own += each->owner == job->owner;
+        job->round = each->owner == job->owner ? each->round + 1 : job->round;
+    }
+    if (own >= protocol_ledger_share (PROTOCOL_POOL_GATEWAY_LOGINS, ETCD_PASSWORD_JOBS_MAX,
+                                      self->jobs, own)) {
+        return false;
+    }
+    etcd_password_job_t **at = &self->waiting.first;
+    while (*at && (*at)->round <= job->round) {
+        at = &(*at)->next;
+    }
+    job->next = *at;
+    *at = job;
+    return true;
+}
+
+size_t etcd_passwords_jobs (const etcd_passwords_t *self)
+{
+    return self->jobs;
+}
+
+etcd_password_job_t *etcd_password_hash (etcd_passwords_t *self, const char *name,
+                                         const char *password, const char *hash,
+                                         etcd_password_done_t *done, void *user)
+{
+    if (!s_start (self)) {
         return NULL;
     }
     etcd_password_job_t *job = dt_zalloc (1, sizeof *job);
     job->done = done;
     job->user = user;
+    job->owner = dt_hash64 (name, strlen (name), 0);
     memcpy (job->password, password, strnlen (password, ETCD_PASSWORD_BYTES_MAX));
     if (hash) { // libxcrypt refuses "*", so no password matches a text that is not a hash
         const char *setting = etcd_password_is_hash (hash) ? hash : "*";
         memcpy (job->hash, setting, strlen (setting) + 1);
     }
-    self->jobs++;
     pthread_mutex_lock (&self->mutex);
-    s_push (&self->waiting, job);
+    const bool is_queued = s_enqueue (self, job);
     pthread_cond_signal (&self->wake);
     pthread_mutex_unlock (&self->mutex);
+    if (!is_queued) {
+        s_free_job (job);
+        return NULL;
+    }
+    self->jobs++;
     return job;
 }
 

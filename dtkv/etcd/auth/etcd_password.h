@@ -6,6 +6,8 @@
 #ifndef ETCD_PASSWORD_H
 #define ETCD_PASSWORD_H
 
+#include <stddef.h>
+
 #include "transport/tcp/tcp_loop.h"
 
 enum {
@@ -29,8 +31,13 @@ typedef void (etcd_password_done_t) (void *user, const char *hash);
 
 // Compare a password with a hash, or make a new hash if `hash` is NULL. Both are copied. Returns NULL if
 // too many jobs are waiting, or no thread can be started. The job is valid until `done` is called.
-etcd_password_job_t *etcd_password_hash (etcd_passwords_t *self, const char *password,
-                                         const char *hash, etcd_password_done_t *done, void *user);
+// `name` is that of the user who logs in, or empty. Names take turns, and each has a share of the jobs.
+etcd_password_job_t *etcd_password_hash (etcd_passwords_t *self, const char *name,
+                                         const char *password, const char *hash,
+                                         etcd_password_done_t *done, void *user);
+
+// The number of jobs that wait or run.
+size_t etcd_passwords_jobs (const etcd_passwords_t *self);
 
 // `done` will not be called, and a job that has not begun is skipped.
 void etcd_password_cancel (etcd_password_job_t *job);

@@ -46,6 +46,8 @@ struct etcd_users_cache {
     etcd_users_waiter_t *waiters;                       // for the next read
     etcd_users_waiter_t *local_waiters, *local_readers; // for the next stale read, and for this one
     tcp_timer_t timer;
+    void (*on_change) (void *user); // may be NULL
+    void *user;
     etcd_regained_t regained;
     uint64_t regained_index; // like `index`, of the table that `regained` was last updated with
 };
@@ -229,6 +231,7 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
         dt_log_info (self->env, s_part, "authentication is %s",
                      etcd_users_are_enabled (table) ? "enabled" : "disabled");
     }
+    const bool is_changed = table && (index != self->index || self->state != ETCD_USERS_KNOWN);
     if (table) {
         const bool is_overtaken = read_index < self->index; // by a later read
         s_follow_loss (self, table, index,
@@ -241,6 +244,15 @@ static void s_take_table (etcd_users_cache_t *self, const dt_node_t *node, uint6
         self->is_reverted = false;
     }
     s_set_state (self, table ? ETCD_USERS_KNOWN : ETCD_USERS_DAMAGED);
+    if (is_changed && self->on_change) {
+        self->on_change (self->user);
+    }
+}
+
+void etcd_users_cache_listen (etcd_users_cache_t *self, void (*on_change) (void *user), void *user)
+{
+    self->on_change = on_change;
+    self->user = user;
 }
 
 // Use the result of a get. False: it says nothing about the key.

@@ -31,6 +31,9 @@ typedef struct etcd_users_cache etcd_users_cache_t;
 etcd_users_cache_t *etcd_users_cache_new (const dt_env_t *env, etcd_store_t *store,
                                           bool requires_auth);
 
+// Have a function called whenever the cache has taken a changed table.
+void etcd_users_cache_listen (etcd_users_cache_t *self, void (*on_change) (void *user), void *user);
+
 // Call this before the store is closed, and when nobody waits. Accepts NULL.
 void etcd_users_cache_destroy (etcd_users_cache_t **self_p);
 

@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_shape.h"
@@ -14,32 +15,30 @@
 enum {
     KEPT_BYTES = 16 * 1024, // of a buffer, for the next call in its place
     SMALL_BYTES = 4096,     // an answer that is sent however much its connection holds
+    TINY_BYTES = 64,        // the same for a request, such as the cancellation of a watch
+    IDLE_BYTES = 16 << 20,
+    FEW_CONNECTIONS = 64,
 };
 
 // --- what is held --------------------------------------------------------------------------------
 
-static void s_account (etcd_call_t *self)
+// An empty buffer is kept for the next message only as long as its owner holds little.
+static void s_release (etcd_call_t *self, dt_buffer_t *buffer)
 {
-    size_t held = self->in.bytes + self->out.bytes - self->taken + self->charged;
-    self->link->held_bytes += held - self->held;
-    self->link->service->held_bytes += held - self->held;
-    self->held = held;
-}
-
-static bool s_is_full (const etcd_link_t *link)
-{
-    return link->held_bytes > ETCD_LINK_BYTES_MAX ||
-           link->service->held_bytes > ETCD_GATEWAY_BYTES_MAX;
+    if (buffer->bytes == 0 && buffer->capacity > KEPT_BYTES &&
+        self->payer.account->used[PROTOCOL_POOL_GATEWAY_BYTES - ETCD_POOL_FIRST] > IDLE_BYTES) {
+        dt_buffer_deinit (buffer);
+    }
 }
 
 bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes)
 {
-    if (s_is_full (self->link)) {
+    if (self->in.bytes + bytes > TINY_BYTES && etcd_call_is_over (self, 0)) {
         etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return false;
     }
     dt_buffer_append (&self->in, data, bytes);
-    s_account (self);
+    etcd_call_account (self);
     return true;
 }
 
@@ -50,20 +49,21 @@ void etcd_call_drop (etcd_call_t *self, size_t bytes)
     if (self->in.bytes > 0) {
         memmove (self->in.data, self->in.data + bytes, self->in.bytes);
     }
-    s_account (self);
+    s_release (self, &self->in);
+    etcd_call_account (self);
 }
 
 void etcd_call_charge (etcd_call_t *self, ptrdiff_t bytes)
 {
     dt_assert (bytes >= 0 || (size_t) -bytes <= self->charged);
     self->charged += (size_t) bytes;
-    s_account (self);
+    etcd_call_account (self);
 }
 
 // Is more waiting for the client than so much, or than there is room for?
 static bool s_is_above (const etcd_call_t *self, size_t bytes)
 {
-    return etcd_call_waiting (self) > (s_is_full (self->link) ? 0 : bytes);
+    return etcd_call_waiting (self) > (etcd_call_is_over (self, 0) ? 0 : bytes);
 }
 
 bool etcd_call_is_full (const etcd_call_t *self)
@@ -78,8 +78,9 @@ void etcd_call_take (etcd_call_t *self, size_t bytes)
     if (self->taken == self->out.bytes) {
         self->taken = 0;
         dt_buffer_clear (&self->out);
+        s_release (self, &self->out);
     }
-    s_account (self);
+    etcd_call_account (self);
     if (self->full && !s_is_above (self, ETCD_CALL_WAITING_LOW)) {
         self->full = false;
         if (self->known && self->route->method->on_room) {
@@ -96,6 +97,8 @@ void etcd_call_init (etcd_call_t *self, etcd_link_t *link, etcd_carrier_t *send)
     self->send = send;
     self->in_need_leader.call = self->in_group.call = self;
     link->calls++;
+    etcd_call_set_payer (self, link->account ? link->account : &link->service->shares->strangers,
+                         false);
 }
 
 void etcd_call_join (etcd_call_t *self, etcd_call_group_t *group)
@@ -111,6 +114,21 @@ void etcd_call_group_end (etcd_call_group_t *group, etcd_code_t code, const char
         etcd_call_member_t *member = group->first;
         ETCD_LIST_REMOVE (member);
         etcd_call_refuse (member->call, code, "%s", text);
+    }
+}
+
+void etcd_call_group_each (etcd_call_group_t *group, void (*each) (etcd_call_t *call))
+{
+    etcd_call_group_t rest = *group;
+    group->first = NULL;
+    if (rest.first) {
+        rest.first->at = &rest.first;
+    }
+    while (rest.first) {
+        etcd_call_member_t *member = rest.first;
+        ETCD_LIST_REMOVE (member);
+        ETCD_LIST_PUSH (&group->first, member);
+        each (member->call);
     }
 }
 
@@ -140,10 +158,12 @@ static void s_tell_gone (etcd_call_t *self, etcd_code_t code)
     }
 }
 
-static void s_keep_buffer (dt_buffer_t *buffer)
+// Nobody is charged for the buffers that wait for the next call, so many connections keep only small ones.
+static void s_keep_buffer (const etcd_call_t *self, dt_buffer_t *buffer)
 {
+    const bool is_crowded = self->link->service->connections > FEW_CONNECTIONS;
     dt_buffer_clear (buffer);
-    if (buffer->capacity > KEPT_BYTES) {
+    if (buffer->capacity > (is_crowded ? KEPT_BYTES / 16 : KEPT_BYTES)) {
         dt_buffer_deinit (buffer);
     }
 }
@@ -154,11 +174,16 @@ void etcd_call_deinit (etcd_call_t *self)
     tcp_timer_stop (&self->limit);
     ETCD_LIST_REMOVE (&self->in_need_leader);
     ETCD_LIST_REMOVE (&self->in_group);
-    s_keep_buffer (&self->in);
-    s_keep_buffer (&self->out);
+    if (self->notes) {
+        self->link->service->gate->on_deinit (self);
+    }
+    s_keep_buffer (self, &self->in);
+    s_keep_buffer (self, &self->out);
+    dt_buffer_deinit (&self->early);
     self->taken = 0;
     self->charged = 0;
-    s_account (self);
+    etcd_call_settle (self);
+    self->link->admitted -= self->is_admitted;
     self->link->calls--;
     free (self->token);
     free (self->text);
@@ -184,11 +209,62 @@ bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route)
         etcd_error_refuse (self, ETCD_ERROR_STOPPED);
         return false;
     }
-    if (self->link->calls > ETCD_LINK_CALLS_MAX || s_is_full (self->link)) {
+    self->head_bytes = self->token ? strlen (self->token) : 0;
+    if (!etcd_call_identify (self)) {
+        return false;
+    }
+    if ((self->link->calls > ETCD_LINK_CALLS_MAX && !etcd_payer_is_spared (self->payer)) ||
+        etcd_call_is_over (self, 0)) {
         etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return false;
     }
+    self->is_admitted = true;
+    self->link->admitted++;
     return true;
+}
+
+// The gateway's copy of the users may be older than a stranger's token. So a large body is neither refused
+// nor parsed until the gate has read the users again.
+void etcd_call_receive (etcd_call_t *self, const uint8_t *data, size_t bytes)
+{
+    if (self->ended) {
+        return;
+    }
+    self->received += bytes;
+    if (!self->is_suspended && (self->received <= ETCD_STRANGER_BYTES_MAX ||
+                                !etcd_call_is_stranger (self) || self->route->method->on_page)) {
+        self->form->hear (self, data, bytes);
+    } else if (etcd_call_is_over (self, 0)) {
+        etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
+    } else {
+        dt_buffer_append (&self->early, data, bytes);
+        etcd_call_account (self);
+        if (!self->is_suspended) {
+            self->is_suspended = true;
+            self->link->service->gate->on_stranger (self);
+        }
+    }
+}
+
+void etcd_call_receive_end (etcd_call_t *self)
+{
+    self->has_early_end = self->is_suspended;
+    if (!self->ended && !self->is_suspended) {
+        self->form->hear_end (self);
+    }
+}
+
+void etcd_call_resume (etcd_call_t *self)
+{
+    dt_buffer_t early = self->early;
+    dt_buffer_init (&self->early);
+    self->is_suspended = false;
+    etcd_call_account (self);
+    self->form->hear (self, early.data, early.bytes);
+    dt_buffer_deinit (&early);
+    if (self->has_early_end) {
+        etcd_call_receive_end (self);
+    }
 }
 
 static void s_on_limit (void *call)
@@ -237,6 +313,37 @@ void etcd_call_hear_page (etcd_call_t *self, const char *query)
     self->route->method->on_page (self, query);
 }
 
+static bool s_cancels_watch (const ProtobufCMessage *message)
+{
+    return message->descriptor == &etcdserverpb__watch_request__descriptor &&
+           ((const Etcdserverpb__WatchRequest *) message)->request_union_case ==
+               ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST;
+}
+
+// Give a message to the gate or the method. What they ask of the nodes meanwhile is charged to the caller.
+static void s_pass (etcd_call_t *self, const ProtobufCMessage *message, etcd_gate_t *gate)
+{
+    etcd_shares_t *shares = self->link->service->shares;
+    const etcd_method_t *method = self->route->method;
+    // A stream of watches has one request under way, however many messages it gets.
+    if ((!self->delivered || method->finishes) &&
+        etcd_shares_is_over (shares, self->payer, PROTOCOL_POOL_GATEWAY_REQUEST_BYTES, 0)) {
+        etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
+        return;
+    }
+    const etcd_payer_t outer = shares->payer;
+    shares->payer = self->payer;
+    shares->request_bytes = self->message_bytes;
+    if (gate) {
+        gate->on_message (gate, self, message);
+    } else {
+        self->delivered = true;
+        method->on_message (self, message);
+    }
+    shares->payer = outer;
+    shares->request_bytes = 0;
+}
+
 static void s_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
 {
     if (self->heard && !self->route->method->on_end) {
@@ -244,26 +351,27 @@ static void s_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
         return;
     }
     // Who goes on asking takes no answers, or asks faster than the cluster answers.
-    if (self->heard && (self->full || self->charged > 0) && s_is_full (self->link)) {
+    if (self->heard && (self->full || self->charged > 0) &&
+        etcd_call_is_over (self, s_cancels_watch (message) ? ETCD_FINISHING_BYTES : 0)) {
         etcd_error_refuse (self, ETCD_ERROR_TOO_MANY_REQUESTS);
         return;
     }
     self->heard = true;
     self->route->tally->received++;
     s_make_known (self);
-    etcd_gate_t *gate = self->link->service->gate;
-    if (gate) {
-        gate->on_message (gate, self, message);
-    } else {
-        etcd_call_deliver (self, message, NULL);
+    if (!self->route->method->on_end) {
+        self->head_bytes += self->message_bytes;
+        etcd_call_account (self);
     }
+    s_pass (self, message, self->link->service->gate);
 }
 
 void etcd_call_deliver (etcd_call_t *self, const ProtobufCMessage *message, const char *denial)
 {
-    self->delivered = true;
     self->denial = denial;
-    self->route->method->on_message (self, message);
+    if (!etcd_call_is_stranger (self) || etcd_call_identify (self)) { // The users may be newer now.
+        s_pass (self, message, NULL);
+    }
 }
 
 void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
@@ -289,6 +397,7 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
         message = protobuf_c_message_unpack (type, &arena->allocator, bytes, data);
     }
     if (message) {
+        self->message_bytes = arena->used + arena->more_bytes;
         s_hear_message (self, message);
     } else {
         etcd_call_refuse (self, ETCD_INTERNAL, "grpc: error unmarshalling request: not a valid %s",
@@ -328,10 +437,11 @@ static void s_end (etcd_call_t *self, etcd_code_t code, const char *text)
 {
     self->ended = true;
     self->charged = 0;
+    dt_buffer_deinit (&self->early);
     self->code = code;
     self->text = text ? dt_strdup (text) : NULL;
     self->form->end (self);
-    s_account (self);
+    etcd_call_account (self);
 }
 
 void etcd_call_refuse (etcd_call_t *self, etcd_code_t code, const char *format, ...)
@@ -378,7 +488,7 @@ void etcd_call_answer (etcd_call_t *self, const ProtobufCMessage *answer)
     s_drop_taken (self);
     self->route->tally->sent++;
     self->form->answer (self, answer);
-    s_account (self);
+    etcd_call_account (self);
     self->full = self->full || s_is_above (self, ETCD_CALL_WAITING_HIGH);
 }
 
@@ -394,7 +504,7 @@ bool etcd_call_offer (etcd_call_t *self, const ProtobufCMessage *answer)
 {
     // Thousands of calls may have been let in before the first of their answers came. This one may have
     // written something, which only that error leaves open; clients repeat a read after it.
-    if (s_is_full (self->link) && protobuf_c_message_get_packed_size (answer) > SMALL_BYTES) {
+    if (etcd_call_is_over (self, 0) && protobuf_c_message_get_packed_size (answer) > SMALL_BYTES) {
         etcd_error_end (self, ETCD_ERROR_TIMEOUT);
         return false;
     }
@@ -427,6 +537,11 @@ const etcd_version_t *etcd_call_version (const etcd_call_t *self)
 size_t etcd_call_waiting (const etcd_call_t *self)
 {
     return self->out.bytes - self->taken;
+}
+
+size_t etcd_call_message_bytes (const etcd_call_t *self)
+{
+    return self->message_bytes;
 }
 
 size_t *etcd_call_backlogs_bytes (const etcd_call_t *self)

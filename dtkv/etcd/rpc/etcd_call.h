@@ -58,7 +58,9 @@ typedef struct {
     const char *json_path; // "/v3/kv/range"; NULL: gRPC only
     const ProtobufCMessageDescriptor *request;
     const ProtobufCMessageDescriptor *answer;
-    bool streams; // any number of answers, not one
+    bool streams;  // any number of answers, not one
+    bool waits;    // It may wait for ever before its one answer.
+    bool finishes; // It renews or releases something, so it is served even beyond a share.
     // A request. It is the method's until this returns: whoever needs parts of it longer copies them.
     void (*on_message) (etcd_call_t *call, const ProtobufCMessage *message);
     // The client has said everything. NULL: it sends exactly one request, and on_message is all.
@@ -68,6 +70,9 @@ typedef struct {
     void (*on_gone) (etcd_call_t *call);
     // The call was full, and is not any more. NULL: the method only answers what it is asked.
     void (*on_room) (etcd_call_t *call);
+    // The users or roles have changed: end what they no longer permit (etcd_guard_denies). NULL: the guard
+    // checks the one request of a method that streams or waits again.
+    void (*on_permissions) (etcd_call_t *call);
     // Set for a page like "/health", which is fetched by HTTP GET and needs no login. A page has only
     // `path` and on_gone besides, and ends with etcd_call_show. `query` is valid until this returns.
     void (*on_page) (etcd_call_t *call, const char *query);
@@ -110,6 +115,10 @@ bool etcd_call_is_full (const etcd_call_t *call);
 // gets no more while it holds too much.
 void etcd_call_charge (etcd_call_t *call, ptrdiff_t bytes);
 
+// Within on_message: the memory that a copy of the message takes. If the method takes only one request,
+// that is charged already.
+size_t etcd_call_message_bytes (const etcd_call_t *call);
+
 // The gateway's count of the bytes that feeds keep for full calls (etcd_feed.h).
 size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
 
@@ -123,6 +132,9 @@ void etcd_call_join (etcd_call_t *call, etcd_call_group_t *group);
 
 // End all calls of the group. Their methods are told by on_gone.
 void etcd_call_group_end (etcd_call_group_t *group, etcd_code_t code, const char *text);
+
+// Call a function for each call of the group. It may end calls.
+void etcd_call_group_each (etcd_call_group_t *group, void (*each) (etcd_call_t *call));
 
 // What the method keeps for this call; NULL at first.
 void *etcd_call_context (const etcd_call_t *call);

@@ -13,13 +13,14 @@
 #include "dtkv/etcd/rpc/etcd_arena.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
 #include "dtkv/etcd/rpc/etcd_router.h"
+#include "dtkv/etcd/rpc/etcd_shares.h"
 
 enum {
     // What clients have not taken of answers, requests that are not whole, and what methods keep for
     // streams. Above it new calls are refused, and those that would hold more are ended.
-    ETCD_LINK_BYTES_MAX = 256 * 1024 * 1024,     // of one connection
-    ETCD_GATEWAY_BYTES_MAX = 1024 * 1024 * 1024, // of all
-    ETCD_LINK_CALLS_MAX = 100000,                // of one connection at a time
+    ETCD_LINK_BYTES_MAX = 256 * 1024 * 1024, // of one connection
+    ETCD_LINK_CALLS_MAX = 100000,            // of one connection at a time
+    ETCD_STRANGER_BYTES_MAX = 16 * 1024,     // That are parsed for a call without a required login.
 };
 
 // Stands between clients and methods, and checks permissions (auth/etcd_guard.h).
@@ -28,6 +29,12 @@ typedef struct etcd_gate {
     void (*on_message) (struct etcd_gate *self, etcd_call_t *call, const ProtobufCMessage *message);
     // A call whose `hold` is set has gone.
     void (*on_gone) (etcd_call_t *call);
+    // Append the name of the caller's account with a zero byte, if it has one. False: it is a stranger.
+    bool (*identify) (struct etcd_gate *self, const etcd_call_t *call, dt_buffer_t *name);
+    // A stranger sends too much. Later, refuse the call, or identify it and call etcd_call_resume.
+    void (*on_stranger) (etcd_call_t *call);
+    // Free the call's `notes`.
+    void (*on_deinit) (etcd_call_t *call);
 } etcd_gate_t;
 
 // What all calls of a gateway share.
@@ -36,13 +43,14 @@ typedef struct {
     tcp_loop_t *loop;
     etcd_store_t *store;
     struct etcd_refusals *refusals; // the store's (etcd_error.h); NULL: there is no store
+    etcd_shares_t *shares;          // the store's
     const etcd_router_t *router;
     etcd_version_t version;
     etcd_request_limits_t limits;
     struct etcd_compactor *compactor; // NULL: there is none
     etcd_arena_t arena;               // of the message that a method looks at
     dt_buffer_t wire;                 // of a message that came as JSON
-    size_t held_bytes;                // of all connections, see ETCD_GATEWAY_BYTES_MAX
+    size_t held_bytes;                // of all connections
     size_t backlogs_bytes;            // see etcd_call_backlogs_bytes
     size_t connections;
     etcd_probe_counts_t probes;
@@ -61,7 +69,11 @@ typedef struct {
     etcd_service_t *service;
     size_t held_bytes;       // see ETCD_LINK_BYTES_MAX
     size_t calls;            // that exist
+    size_t admitted;         // that were not refused at once
     size_t known;            // that methods have
+    etcd_account_t *account; // Of its last caller that was not a stranger, or NULL.
+    char *token;             // Owned: that caller's, or NULL.
+    uint64_t generation;     // Of the shares, when that token was checked.
     const char *common_name; // in the client's verified certificate, or NULL; the connection's
     bool pages_only;         // the client may fetch pages, but call no method
 } etcd_link_t;
@@ -105,6 +117,15 @@ struct etcd_call {
     size_t taken;                      // of `out`, by the carrier
     size_t charged;                    // by the method
     size_t held;                       // bytes of these three that the link counts
+    etcd_payer_t payer;                // It holds a reference to its account.
+    size_t cost;                       // What that is charged for the call.
+    size_t head_bytes;                 // Of the token, and of the request if there is only one.
+    size_t message_bytes;              // See etcd_call_message_bytes.
+    size_t received;                   // Bytes of the body so far.
+    dt_buffer_t early;                 // The body that waits for etcd_call_resume.
+    bool is_suspended, has_early_end;  // The body waits; and so does its end.
+    bool is_admitted;                  // The link counts it as such.
+    void *notes;                       // The gate's, or NULL.
     etcd_call_member_t in_need_leader; // of the service
     etcd_call_member_t in_group;       // see etcd_call_join
     char *text;                        // owned; why it ended, NULL: no reason
@@ -124,6 +145,16 @@ void etcd_call_init (etcd_call_t *self, etcd_link_t *link, etcd_carrier_t *send)
 
 // The call is for this path, in gRPC's form (etcd_grpc_form.c). etcd_web.h has the other forms.
 void etcd_grpc_begin (etcd_call_t *call, const char *path, size_t bytes);
+
+// The request's body, in pieces of any size; then its end. Nothing happens if the call has ended.
+void etcd_call_receive (etcd_call_t *self, const uint8_t *data, size_t bytes);
+void etcd_call_receive_end (etcd_call_t *self);
+
+// Whether the client goes on making calls without reading their refusals, while the gateway is full.
+bool etcd_link_is_flooded (const etcd_link_t *self);
+
+// All calls of the connection have been deinited.
+void etcd_link_deinit (etcd_link_t *self);
 
 // The carrier has sent so much more of `out`. May call on_room.
 void etcd_call_take (etcd_call_t *self, size_t bytes);
@@ -172,5 +203,28 @@ bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes);
 
 // The first so many of them are understood.
 void etcd_call_drop (etcd_call_t *self, size_t bytes);
+
+// --- shares (etcd_call_share.c) ------------------------------------------------------------------
+
+// Charge the call to its client's account from now on. False: it was refused, because the account has too
+// many connections.
+bool etcd_call_identify (etcd_call_t *self);
+
+// Whether a login is required, and the client had none when it was last identified.
+bool etcd_call_is_stranger (const etcd_call_t *self);
+
+// The gate has found that the client is not a stranger: read the body that has waited.
+void etcd_call_resume (etcd_call_t *self);
+
+void etcd_call_set_payer (etcd_call_t *self, etcd_account_t *account, bool finishes);
+
+// Count what the call holds now.
+void etcd_call_account (etcd_call_t *self);
+
+// The call is over, and costs nothing any more.
+void etcd_call_settle (etcd_call_t *self);
+
+// Whether its connection or its account holds too much, and `slack` bytes beyond that.
+bool etcd_call_is_over (const etcd_call_t *self, size_t slack);
 
 #endif // ETCD_CALL_INTERNAL_H

@@ -147,9 +147,7 @@ static void s_fail (s_http1_t *self, int status)
 static void s_hear_end (s_http1_t *self)
 {
     self->state = STATE_DONE;
-    if (!self->call.ended) {
-        self->call.form->hear_end (&self->call);
-    }
+    etcd_call_receive_end (&self->call);
 }
 
 static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
@@ -190,9 +188,7 @@ static int s_on_chunk (http_parser *parser)
 static int s_on_body (http_parser *parser, const char *data, size_t bytes)
 {
     s_http1_t *self = parser->data;
-    if (!self->call.ended) {
-        self->call.form->hear (&self->call, (const uint8_t *) data, bytes);
-    }
+    etcd_call_receive (&self->call, (const uint8_t *) data, bytes);
     return 0;
 }
 
@@ -408,6 +404,7 @@ static void s_destroy (etcd_session_t *session)
     if (self->busy) {
         etcd_call_deinit (&self->call);
     }
+    etcd_link_deinit (&session->link);
     etcd_call_free (&self->call);
     dt_buffer_deinit (&self->in);
     dt_buffer_deinit (&self->lines);

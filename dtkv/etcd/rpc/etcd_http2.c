@@ -264,6 +264,9 @@ static int s_on_begin_headers (nghttp2_session *frames, const nghttp2_frame *fra
     if (frame->hd.type != NGHTTP2_HEADERS || frame->headers.cat != NGHTTP2_HCAT_REQUEST) {
         return 0;
     }
+    if (etcd_link_is_flooded (&self->session.link)) {
+        return NGHTTP2_ERR_CALLBACK_FAILURE;
+    }
     s_clear_head (&self->head);
     s_stream_t *stream = self->spare;
     if (stream) {
@@ -371,8 +374,8 @@ static int s_on_data (nghttp2_session *frames, uint8_t flags, int32_t id, const 
     (void) flags;
     (void) user;
     s_stream_t *stream = nghttp2_session_get_stream_user_data (frames, id);
-    if (stream && !stream->call.ended) {
-        stream->call.form->hear (&stream->call, data, bytes);
+    if (stream) {
+        etcd_call_receive (&stream->call, data, bytes);
     }
     return 0;
 }
@@ -392,8 +395,8 @@ static int s_on_frame (nghttp2_session *frames, const nghttp2_frame *frame, void
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         s_begin (user, stream);
     }
-    if (frame->hd.flags & NGHTTP2_FLAG_END_STREAM && !stream->call.ended) {
-        stream->call.form->hear_end (&stream->call);
+    if (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) {
+        etcd_call_receive_end (&stream->call);
     }
     return 0;
 }
@@ -491,6 +494,7 @@ static void s_destroy (etcd_session_t *session)
     for (s_stream_t *stream = self->open; stream; stream = stream->next) {
         etcd_call_deinit (&stream->call);
     }
+    etcd_link_deinit (&session->link);
     tcp_timer_stop (&self->ping_timer);
     nghttp2_session_del (self->frames);
     s_free_all (self->open);

@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/store/etcd_login_pool.h"
@@ -164,6 +165,15 @@ static bool s_unseal (const etcd_logins_t *self, const char *text, curve_key_t *
     *secret = pass.secret;
     curve_wipe (&pass, sizeof pass);
     return good;
+}
+
+uint64_t etcd_login_key_number (const etcd_logins_t *self, const char *token)
+{
+    curve_key_t secret = {0};
+    const uint64_t number =
+        s_unseal (self, token, &secret) ? dt_hash64 (&secret, sizeof secret, 0) | 1 : 0;
+    curve_wipe (&secret, sizeof secret);
+    return number;
 }
 
 etcd_store_t *etcd_login_store (etcd_logins_t *self, etcd_call_t *call)

@@ -32,4 +32,7 @@ void etcd_login (etcd_logins_t *self, const char *name, const char *password,
 // The store as the owner of a call's token sees it. NULL: the call has been ended with the reason.
 etcd_store_t *etcd_login_store (etcd_logins_t *self, etcd_call_t *call);
 
+// A number that stands for the key in a token, or 0 if the token is not valid.
+uint64_t etcd_login_key_number (const etcd_logins_t *self, const char *token);
+
 #endif // ETCD_LOGIN_H

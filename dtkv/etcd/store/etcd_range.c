@@ -1,12 +1,13 @@
 #include "dtkv/etcd/store/etcd_range.h"
 
+#include "dtkv/etcd/rpc/etcd_shares.h"
 #include "dtkv/etcd/store/etcd_key.h"
 
 enum {
     S_ATTEMPTS_MAX = 8,
 };
 
-// No client takes an answer of more than 2 GiB. Nor do all ranges that are being fetched get more.
+// No client takes an answer of more than 2 GiB.
 #define S_BYTES_MAX ((uint64_t) 2 << 30)
 
 dt_range_t etcd_range_of (const ProtobufCBinaryData *key, const ProtobufCBinaryData *range_end,
@@ -161,6 +162,12 @@ etcd_error_t etcd_range_error (const Etcdserverpb__RangeRequest *request, const 
                : etcd_error_of_result (result);
 }
 
+static bool s_is_over_share (const etcd_range_t *self)
+{
+    const etcd_shares_t *shares = etcd_store_shares (self->store);
+    return etcd_shares_is_over (shares, shares->payer, PROTOCOL_POOL_GATEWAY_RANGE_BYTES, 0);
+}
+
 static void s_on_page (void *user, const dt_result_t *result)
 {
     etcd_range_t *self = user;
@@ -191,7 +198,7 @@ static void s_on_page (void *user, const dt_result_t *result)
         self->done (self->user, true, 0);
     } else if (self->bytes > S_BYTES_MAX) {
         self->done (self->user, false, ETCD_ERROR_REQUEST_TOO_LARGE);
-    } else if (etcd_store_kept_bytes (self->store) > S_BYTES_MAX) {
+    } else if (s_is_over_share (self)) {
         self->done (self->user, false, ETCD_ERROR_TOO_MANY_REQUESTS);
     } else {
         s_ask (self);

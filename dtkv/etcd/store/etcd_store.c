@@ -193,6 +193,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     self->own_home = home ? s_new (loop, home, options) : NULL;
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
     if (!options->home) {
+        etcd_shares_init (&self->home->shares);
         self->home->refusals = dt_zalloc (1, sizeof (etcd_refusals_t));
         self->home->refusals->env = self->env;
     }

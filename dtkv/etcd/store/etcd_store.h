@@ -94,8 +94,8 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc);
 void etcd_store_keep (const dt_result_t *result);
 void etcd_store_let_go (const dt_result_t *result);
 
-// Of the bodies of all answers that are kept.
-uint64_t etcd_store_kept_bytes (const etcd_store_t *self);
+// Who uses how much of the gateway. Requests and kept answers are charged to its current payer.
+struct etcd_shares *etcd_store_shares (const etcd_store_t *self);
 
 // NULL while the store closes.
 dt_client_t *etcd_store_client (etcd_store_t *self);

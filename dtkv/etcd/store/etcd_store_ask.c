@@ -20,6 +20,8 @@ struct etcd_store_ask {
     dt_result_t result;         // points into `bytes`
     protocol_changed_t changed; // What the reply says about the root.
     uint8_t *bytes;             // `inline_bytes`, or owned
+    etcd_payer_t payer;         // It holds a reference to its account.
+    int64_t cost;               // What that is charged until the reply is handed out.
     bool handed_out;            // `done` runs
     bool kept;                  // longer than that
     uint8_t inline_bytes[S_INLINE_BYTES];
@@ -49,6 +51,12 @@ etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, v
     ask->changed = (protocol_changed_t){0};
     ask->handed_out = false;
     ask->kept = false;
+    etcd_shares_t *shares = etcd_store_shares (self);
+    ask->payer = (etcd_payer_t){.finishes = shares->payer.finishes};
+    etcd_account_assign (&ask->payer.account, shares->payer.account);
+    ask->cost = shares->request_bytes > ETCD_REQUEST_COST_MIN ? (int64_t) shares->request_bytes
+                                                              : ETCD_REQUEST_COST_MIN;
+    etcd_shares_charge (shares, ask->payer, PROTOCOL_POOL_GATEWAY_REQUEST_BYTES, ask->cost);
     return ask;
 }
 
@@ -106,6 +114,7 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc)
 static void s_ask_destroy (etcd_store_ask_t *ask)
 {
     ask->store->asks--;
+    etcd_account_assign (&ask->payer.account, NULL);
     if (ask->bytes != ask->inline_bytes) {
         free (ask->bytes);
     }
@@ -121,19 +130,21 @@ void etcd_store_keep (const dt_result_t *result)
 {
     etcd_store_ask_t *ask = s_ask_of (result);
     ask->kept = true;
-    ask->store->kept_bytes += result->body.bytes;
+    etcd_shares_charge (etcd_store_shares (ask->store), ask->payer,
+                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, (int64_t) result->body.bytes);
 }
 
-uint64_t etcd_store_kept_bytes (const etcd_store_t *self)
+etcd_shares_t *etcd_store_shares (const etcd_store_t *self)
 {
-    return self->kept_bytes + (self->own_home ? self->own_home->kept_bytes : 0);
+    return &self->home->shares;
 }
 
 void etcd_store_let_go (const dt_result_t *result)
 {
     etcd_store_ask_t *ask = s_ask_of (result);
     ask->kept = false;
-    ask->store->kept_bytes -= result->body.bytes;
+    etcd_shares_charge (etcd_store_shares (ask->store), ask->payer,
+                        PROTOCOL_POOL_GATEWAY_RANGE_BYTES, -(int64_t) result->body.bytes);
     if (!ask->handed_out) {
         s_ask_destroy (ask);
     }
@@ -144,8 +155,12 @@ void etcd_store_hand_out (etcd_store_t *self)
     etcd_store_ask_t *ask = self->answered;
     self->answered = NULL;
     self->answered_end = &self->answered;
+    etcd_shares_t *shares = etcd_store_shares (self);
+    const etcd_payer_t outer = shares->payer;
     while (ask) {
         etcd_store_ask_t *next = ask->next;
+        etcd_shares_charge (shares, ask->payer, PROTOCOL_POOL_GATEWAY_REQUEST_BYTES, -ask->cost);
+        shares->payer = ask->payer;
         etcd_store_hear (self, &ask->result, &ask->changed);
         if (etcd_error_is_connection_limit (&ask->result)) {
             etcd_store_log_refused (self, ETCD_REFUSED_CONNECTION, ask->result.message);
@@ -166,6 +181,7 @@ void etcd_store_hand_out (etcd_store_t *self)
             ask->done (ask->user, &ask->result);
         }
         ask->handed_out = false;
+        shares->payer = outer;
         if (!ask->kept) {
             s_ask_destroy (ask);
         }

@@ -10,6 +10,7 @@
 #define ETCD_STORE_INTERNAL_H
 
 #include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_shares.h"
 #include "dtkv/etcd/store/etcd_store.h"
 #include "transport/tcp/tcp_loop_run.h"
 
@@ -28,8 +29,8 @@ struct etcd_store {
     size_t asks;                                // that are not freed yet
     etcd_refusals_t *refusals;                  // in a home, which owns it; otherwise NULL
     size_t root_bytes;
-    dt_buffer_t path; // the root, a dot and the name of the key asked for last
-    uint64_t kept_bytes;
+    dt_buffer_t path;     // the root, a dot and the name of the key asked for last
+    etcd_shares_t shares; // Only those of a home are used.
     uint64_t cluster;     // its id; 0: not known yet
     etcd_head_t head;     // Only that of a home is used, for all stores that share the home.
     uint64_t term;        // The highest one heard of. Only that of a home is used.

@@ -1,0 +1,88 @@
+#include "dtkv/etcd/rpc/etcd_shares.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_list.h"
+
+#define AT(NAME) (PROTOCOL_POOL_GATEWAY_##NAME - ETCD_POOL_FIRST)
+
+void etcd_shares_init (etcd_shares_t *self)
+{
+    *self = (etcd_shares_t){.strangers.references = 1};
+    self->size[AT (CONNECTIONS)] = UINT32_MAX; // The gateway lowers it to its limit on open files.
+    self->size[AT (BYTES)] = UINT64_C (1) << 30;
+    // Seven eighths of what a store's client takes, so the rest is left for renewals and the gateway.
+    self->size[AT (REQUEST_BYTES)] = UINT64_C (224) << 20;
+    self->size[AT (RANGE_BYTES)] = UINT64_C (3) << 30; // A share holds the largest answer, 2 GiB.
+}
+
+etcd_account_t *etcd_shares_open (etcd_shares_t *self, const char *name)
+{
+    etcd_account_t *account = name ? self->named : NULL;
+    while (account && strcmp (account->name, name) != 0) {
+        account = account->next;
+    }
+    if (!account) {
+        account = dt_zalloc (1, sizeof *account);
+        if (name) {
+            account->name = dt_strdup (name);
+            ETCD_LIST_PUSH (&self->named, account);
+        }
+    }
+    account->references++;
+    return account;
+}
+
+void etcd_account_assign (etcd_account_t **reference, etcd_account_t *account)
+{
+    etcd_account_t *old = *reference;
+    *reference = account;
+    if (account) {
+        account->references++;
+    }
+    if (old && --old->references == 0) {
+        for (size_t i = 0; i < ETCD_POOLS; i++) {
+            dt_assert (old->used[i] == 0);
+        }
+        ETCD_LIST_REMOVE (old);
+        free (old->name);
+        free (old);
+    }
+}
+
+static uint64_t s_counted (const etcd_shares_t *self, protocol_pool_t pool, uint64_t used)
+{
+    const uint64_t most = protocol_ledger_share (pool, self->size[pool - ETCD_POOL_FIRST], 0, 0);
+    return used < most ? used : most;
+}
+
+void etcd_shares_charge (etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
+                         int64_t amount)
+{
+    if (!payer.account || amount == 0) {
+        return;
+    }
+    const size_t at = pool - ETCD_POOL_FIRST;
+    uint64_t *used = &payer.account->used[at];
+    dt_assert (amount > 0 || *used >= (uint64_t) -amount);
+    self->counted[at] -= s_counted (self, pool, *used);
+    *used += (uint64_t) amount;
+    self->counted[at] += s_counted (self, pool, *used);
+    self->used[at] += (uint64_t) amount;
+    payer.account->finishing_bytes += payer.finishes ? (uint64_t) amount : 0;
+}
+
+bool etcd_shares_is_over (const etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
+                          uint64_t slack)
+{
+    if (!payer.account || etcd_payer_is_spared (payer)) {
+        return false;
+    }
+    const size_t at = pool - ETCD_POOL_FIRST;
+    const uint64_t used = payer.account->used[at];
+    return used >= slack + protocol_ledger_share (pool, self->size[at], self->counted[at],
+                                                  s_counted (self, pool, used));
+}
