@@ -23,6 +23,7 @@
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
 //    11  timers for a time of day, revived groups, restored topics, imported versions of keys,
+//        revocations that end feeds, timers, takes, locks and owned keys,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.

@@ -233,6 +233,12 @@
        "a named producer can publish under an old sequence number")                                \
     X (FEED_KEEPS_ABORTED, "feed-keeps-aborted",                                                   \
        "a change feed gets the changes of a transaction that has failed")                          \
+    X (FEED_OUTLIVES_RIGHT, "feed-outlives-right", "a revocation stops no change feed")            \
+    X (TIMER_OUTLIVES_RIGHT, "timer-outlives-right", "a timer fires without its permission")       \
+    X (TAKE_OUTLIVES_RIGHT, "take-outlives-right", "a take waits on without its permission")       \
+    X (JOB_OUTLIVES_RIGHT, "job-outlives-right", "a job stays held without its permission")        \
+    X (LOCK_OUTLIVES_RIGHT, "lock-outlives-right",                                                 \
+       "locks and owned keys stay without their permission")                                       \
     X (TRACK_KEEPS_ABORTED, "track-keeps-aborted",                                                 \
        "a transaction that has failed counts as a change of a tracked path")                       \
     X (VERSION_NOT_IN_SNAPSHOT, "version-not-in-snapshot",                                         \

@@ -7,6 +7,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/core/topic/dtkv_producer.h"
+#include "dtkv/core/topic/dtkv_timer.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_fill.h"
 
@@ -264,7 +265,9 @@ static void s_add_producer (s_pager_t *self, const dtkv_node_t *node)
 
 static void s_add_timer (s_pager_t *self, const dtkv_node_t *node)
 {
-    const uint64_t due_ms = dtkv_node_lifetime (node).deadline_ms;
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    const uint64_t due_ms =
+        dtkv_timer_is_held (&lifetime, self->then_ms) ? self->then_ms + 1 : lifetime.deadline_ms;
     s_begin_item (self, node, 3);
     msgpack_write_uint (&self->item, due_ms >= PROTOCOL_FILL_TIME_OF_DAY
                                          ? due_ms

@@ -30,6 +30,7 @@ typedef struct {
     dt_buffer_t reply; // As far as it has been written.
     dtkv_read_set_t read_set;
     uint64_t index;         // All that has been read so far is true at this index.
+    uint64_t rules;         // What dtkv_store_access was built from when the read was permitted.
     uint64_t topic_changes; // How many there had been at that index.
     s_unrecorded_t unrecorded;
 } s_read_t;
@@ -44,6 +45,9 @@ static s_unrecorded_t s_unrecorded (const dtkv_store_t *store)
 static bool s_is_outdated (const s_read_t *self)
 {
     const dtkv_store_t *store = self->store;
+    if (dtkv_store_access (store)->built_from != self->rules) {
+        return true;
+    }
     if (store->applied_index == self->index || dt_planted (DT_PLANTED_READ_RESUMED_BLINDLY)) {
         return false;
     }
@@ -135,6 +139,7 @@ int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, dt
         .transact = transact,
         .context = context,
         .reply = *reply,
+        .rules = dtkv_store_access (store)->built_from,
         .unrecorded = s_unrecorded (store),
     };
     *reply = (dt_buffer_t){0};

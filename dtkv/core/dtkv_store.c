@@ -15,6 +15,7 @@
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_review.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
@@ -350,6 +351,7 @@ static void s_follow_level (dtkv_store_t *self)
     dtkv_tree_t *tree = &self->tree;
     tree->quota_changes += tree->quotas.knows_disk != self->agreed.large_removals;
     tree->quotas.knows_disk = self->agreed.large_removals;
+    tree->rules = self->agreed.has_corrections ? &self->access : NULL;
     dtkv_store_renew_quotas (self);
 }
 
@@ -537,6 +539,18 @@ static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, co
     }
 }
 
+// This ends the entry's work on topics too.
+static __attribute__ ((noinline)) void s_review (dtkv_store_t *self, const dt_entry_t *entry)
+{
+    const dtkv_change_t change = {self->applied_index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+    dtkv_review (&self->tree, &self->sessions, &change, self->cluster_time_ms);
+    dtkv_topics_settle (&self->topics, &self->tree,
+                        (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
+    if (self->tree.migration.is_used) {
+        dtkv_migrate_settle (&self->mover, NULL);
+    }
+}
+
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
@@ -548,6 +562,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         entry->type == DT_ENTRY_CONFIG) {
         dtkv_store_revive (self, entry);
     }
+    const bool was_frozen = dtkv_migrate_is_frozen (&self->mover);
     bool local = entry->proven && entry->principal == DTKV_ACCESS_LOCAL;
     if (__builtin_expect (self->access.in_force || local || self->tree.migration.is_used, 0)) {
         resolved = *entry;
@@ -589,15 +604,22 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_types_settle (&self->types,
                            &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal});
     }
+    // A CONFIG entry may raise the feature level, and a NOOP entry is the first one after a restore.
+    bool reviews = self->access.built_from != self->tree.access_changes ||
+                   entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP;
     if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
         const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};
         dtkv_queues_commit (&self->topics, now);
-        dtkv_topics_settle (&self->topics, &self->tree, now);
+        if (!reviews || !self->tree.rules) {
+            dtkv_topics_settle (&self->topics, &self->tree, now);
+        }
     }
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
         // The entry may have raised the offset.
         self->applied_index = sent->index + self->tree.migration.index_offset;
         dtkv_migrate_settle (&self->mover, entry);
+        reviews |= self->tree.migration.switch_index == self->applied_index ||
+                   (was_frozen && !dtkv_migrate_is_frozen (&self->mover));
     }
     if (__builtin_expect (self->tree.versions != NULL, 0)) {
         s_settle_versions (self, entry);
@@ -615,6 +637,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     }
     self->who = NULL;
     dtkv_store_renew_access (self);
+    if (__builtin_expect (reviews, 0) && self->tree.rules) {
+        s_review (self, entry);
+    }
     dtkv_store_renew_quotas (self);
     if (self->history.bytes_max) {
         dtkv_recording_finish (&self->tree, self->applied_index);

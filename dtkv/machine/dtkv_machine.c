@@ -10,6 +10,7 @@
 #include "dtkv/core/dtkv_history_stream.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
+#include "dtkv/core/ops/dtkv_review.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/tree/dtkv_versions.h"
@@ -126,13 +127,13 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
     if (entry->operation == PROTOCOL_COMMAND && entry->type == DT_ENTRY_COMMAND) {
         return DT_MACHINE_STOP; // the group is that of another machine
     }
-    dtkv_outcome_t outcome;
-    int code = dtkv_store_apply (s_of (self)->store, entry, body, &outcome);
-    dtkv_agreed_t agreed;
+    dtkv_agreed_t agreed; // First, so that the entry which raises the level already has its review.
     if (__builtin_expect (entry->type == DT_ENTRY_CONFIG, 0) && dtkv_config_read (entry, &agreed)) {
         dtkv_store_agree (s_of (self)->store, &agreed);
         s_follow_limits (s_of (self));
     }
+    dtkv_outcome_t outcome;
+    int code = dtkv_store_apply (s_of (self)->store, entry, body, &outcome);
     s_of (self)->reply_index = outcome.index;
     if (s_of (self)->warnings.env) {
         machine_warnings_see (&s_of (self)->warnings, s_of (self)->store, entry);
@@ -558,6 +559,12 @@ uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32
     }
     rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
     return dtkv_store_orphans (s_of (self)->store, session_ids, count_max);
+}
+
+bool dtkv_machine_wants_rules (const dt_machine_t *self)
+{
+    return dtkv_machine_is (self) &&
+           dtkv_review_is_useful (dtkv_store_tree (s_of_const (self)->store));
 }
 
 const dt_buffer_t *dtkv_machine_why (const dt_machine_t *self)

@@ -40,6 +40,9 @@ uint64_t dtkv_machine_wall_due_ms (const dt_machine_t *self);
 // machine.
 bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who);
 
+// As dtkv_review_is_useful. False for another kind of machine.
+bool dtkv_machine_wants_rules (const dt_machine_t *self);
+
 // As dtkv_store_orphans. 0 for another kind of machine.
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max);
 

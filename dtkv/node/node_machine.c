@@ -271,6 +271,7 @@ const raft_machine_talk_t node_machine_talk = {
     .weigh = s_weigh,
     .tell_pacer = s_tell_pacer,
     .orphans = s_orphans,
+    .wants_rules = dtkv_machine_wants_rules,
     .tell_sender = dtkv_machine_tell_sender,
     .restores_aside = dtkv_machine_is,
     .restores_other_digest = dtkv_machine_restores_other_digest,

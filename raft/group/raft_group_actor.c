@@ -264,7 +264,7 @@ static void s_on_due (raft_group_t *self)
 {
     self->ttl_due_ns = RAFT_NEVER_NS;
     if (self->core) {
-        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
+        raft_group_propose_clock (self);
         if (self->wall.is_ahead) {
             raft_group_tell_wall_time (self);
         }
@@ -375,6 +375,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case MACHINE_ORPHANS:
         raft_orphans_close (self, (machine_orphans_t *) message);
         break;
+    case MACHINE_RULES:
+        (void) raft_group_renew_rules (self, false);
+        break;
     case MACHINE_COPY:
         raft_copies_propose (self, (machine_copy_t *) message);
         break;
@@ -417,6 +420,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case RAFT_GROUP_RULES:
         raft_group_on_rules (self);
         raft_orphans_seek (self);
+        if (!self->stop_told) {
+            actor_answer (self->actor, self->machine, raft_machine_message_new (MACHINE_RULES));
+        }
         break;
     case PEER_LOST:
         raft_group_on_lost (self, (peer_reached_t *) message);

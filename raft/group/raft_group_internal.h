@@ -149,6 +149,8 @@ enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
 // Put rules of who may do what into the log that it lacks, if this node leads; first: only if it has
 // none at all. False: that cannot be done now, so no client's write may follow.
 bool raft_group_renew_rules (raft_group_t *self, bool first);
+// Have the core append a CLOCK entry if one is due, after the rules that the group lacks.
+void raft_group_propose_clock (raft_group_t *self);
 // The guard has news, or the group has started.
 void raft_group_on_rules (raft_group_t *self);
 // Tell the keeper who the members are, if the rules are made in this group.

@@ -1,6 +1,7 @@
 // Access rules are made in one group, and every group decides by its own state. So a leader puts
-// what its group lacks into the log before the next client's write. A group that nobody uses gets
-// only its first rules, so that its backups have some.
+// what its group lacks into the log before the next client's write or CLOCK entry, and at once if its
+// machine wants that (MACHINE_RULES). Any other group gets only its first rules, so that its
+// backups have some.
 //
 // After a start the node does not know whether the rules changed while it was down. The group where
 // they are made finds out by a linearizable read, the barrier.
@@ -62,6 +63,13 @@ bool raft_group_renew_rules (raft_group_t *self, bool first)
     }
     dt_buffer_deinit (&payload);
     return done;
+}
+
+// A log that refuses the rules refuses all writes too. Leases must still end there.
+void raft_group_propose_clock (raft_group_t *self)
+{
+    (void) raft_group_renew_rules (self, false);
+    raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
 }
 
 static void s_free_message (actor_message_t *message)

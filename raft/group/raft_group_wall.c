@@ -98,7 +98,7 @@ static void s_hear (raft_group_t *self, raft_node_id_t node_id, int64_t wall_ms,
     }
     raft_clocks_hear (&self->wall.clocks, &at->config.voters, &reading);
     if (self->wall.is_ahead) { // A timer may be due by now.
-        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
+        raft_group_propose_clock (self);
     }
 }
 

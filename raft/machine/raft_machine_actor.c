@@ -557,6 +557,16 @@ static void s_tell_orphans (raft_machine_host_t *self, machine_orphans_t *orphan
     actor_answer (self->actor, self->group, &orphans->message);
 }
 
+// All that waits is run again, and so has its permission checked.
+static void s_on_rules (raft_machine_host_t *self)
+{
+    self->asked_at = 0;
+    raft_machine_wake_topic_waits (self);
+    if (self->talk.wants_rules && self->talk.wants_rules (self->machine)) {
+        actor_answer (self->actor, self->group, raft_machine_message_new (MACHINE_RULES));
+    }
+}
+
 // --- the fiber -----------------------------------------------------------------------------------
 
 static void s_handle (raft_machine_host_t *self, actor_message_t *message)
@@ -582,6 +592,9 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
     case MACHINE_ORPHANS:
         s_tell_orphans (self, (machine_orphans_t *) message);
         return;
+    case MACHINE_RULES:
+        s_on_rules (self);
+        break;
     case MACHINE_COPY:
         raft_machine_plan_copy (self, (machine_copy_t *) message);
         return;

@@ -30,6 +30,7 @@ enum {
     MACHINE_SETTINGS,    // machine_settings_t: the same
     MACHINE_ORPHANS,     // machine_orphans_t: filled in and sent back to the group
     MACHINE_COPY,        // machine_copy_t: likewise, by way of the message files
+    MACHINE_RULES,       // actor_message_t: the node may have new rules; sent back if wants_rules
     // Snapshot actor to machine.
     MACHINE_SNAPSHOT_NEXT = 310, // actor_message_t: answered by MACHINE_SNAPSHOT_CHUNK
     MACHINE_SNAPSHOT_END,        // actor_message_t: no more of it is wanted

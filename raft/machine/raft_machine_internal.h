@@ -182,6 +182,9 @@ int64_t raft_machine_topics_due_ns (const raft_machine_host_t *self);
 // Answer all reads that wait for messages.
 void raft_machine_end_topic_waits (raft_machine_host_t *self);
 
+// Have all waiting reads run again.
+void raft_machine_wake_topic_waits (raft_machine_host_t *self);
+
 // Add the figures about message files to a status. Returns their number.
 uint32_t raft_machine_topic_status (const raft_machine_host_t *self, dt_buffer_t *map);
 

@@ -20,6 +20,7 @@ static size_t s_message_bytes (uint16_t type)
     case MACHINE_SNAPSHOT:
     case MACHINE_SNAPSHOT_BEGUN:
         return sizeof (machine_snapshot_t);
+    case MACHINE_RULES:
     case MACHINE_SNAPSHOT_NEXT:
     case MACHINE_SNAPSHOT_END:
         return sizeof (actor_message_t);

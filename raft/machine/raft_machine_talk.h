@@ -45,6 +45,8 @@ typedef struct {
     net_weigh_fn *weigh;
     // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.
     uint32_t (*orphans) (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
+    // Whether a change of the access rules could end something now, so that it cannot wait for a write.
+    bool (*wants_rules) (const dt_machine_t *machine);
     // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node
     // did not receive them from a client. It must not change any result.
     void (*tell_sender) (dt_machine_t *machine, uint64_t client_id);

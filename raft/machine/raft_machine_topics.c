@@ -1,9 +1,9 @@
 // raft_machine_topics - passes a machine's blocks and planned reads on, and keeps the reads that wait at
 // the end of a topic.
 //
-// A waiting read costs nothing while other keys and topics change. When its own topic changes, it is
-// run again in its owner's turn, so its permissions are checked again too. Waiting reads are requests
-// in flight, and the limits on those bound their number.
+// A waiting read costs nothing while other keys and topics change. When its own topic or the access
+// rules change, it is run again in its owner's turn, so its permissions are checked again too. Waiting
+// reads are requests in flight, and the limits on those bound their number.
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -66,6 +66,16 @@ static void s_wake (raft_topic_waiters_t *self, uint64_t topic)
             s_push (&self->woken, s_pop (link));
         } else {
             link = &(*link)->next;
+        }
+    }
+}
+
+void raft_machine_wake_topic_waits (raft_machine_host_t *self)
+{
+    raft_topic_waiters_t *waiters = self->topic_waiters;
+    for (size_t i = 0; waiters && i < BUCKETS; i++) {
+        while (waiters->buckets[i]) {
+            s_push (&waiters->woken, s_pop (&waiters->buckets[i]));
         }
     }
 }

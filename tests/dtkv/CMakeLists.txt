@@ -3,7 +3,7 @@ dt_library (dt_kv_model
     SOURCES
         kv_model.c kv_model_batch.c kv_model_body.c kv_model_decode.c kv_model_expire.c kv_model_guard.c access_model.c
         kv_model_lock.c kv_model_mount.c kv_model_move.c kv_model_quota.c kv_model_range.c kv_model_read.c kv_model_reply.c kv_model_request.c
-        kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
+        kv_model_revoke.c kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
         kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_readers.c kv_request.c kv_topic_move.c
         dtkv_watch_local.c
     LINK dt_dtkv_core)
@@ -17,6 +17,7 @@ dt_test (test_dtkv_range SOURCES test_dtkv_range.c LINK dt_kv_model)
 dt_test (test_dtkv_sweep SOURCES test_dtkv_sweep.c LINK dt_kv_model)
 dt_test (test_dtkv_large_values SOURCES test_dtkv_large_values.c LINK dt_kv_model)
 dt_test (test_dtkv_estimate SOURCES test_dtkv_estimate.c LINK dt_kv_model)
+dt_test (test_dtkv_revoked SOURCES test_dtkv_revoked.c permit_fixture.c LINK dt_kv_model)
 dt_test (test_dtkv_publishing SOURCES test_dtkv_publishing.c LINK dt_kv_model)
 dt_test (test_dtkv_queue SOURCES test_dtkv_queue.c LINK dt_kv_model)
 dt_test (test_dtkv_topic SOURCES test_dtkv_topic.c LINK dt_kv_model)

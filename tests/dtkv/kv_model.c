@@ -11,7 +11,7 @@
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
-int kv_model_apply (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t *body, uint64_t *index)
+static int s_apply (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t *body, uint64_t *index)
 {
     self->entry = entry;
     kv_model_quotas_renew (self);
@@ -35,6 +35,13 @@ int kv_model_apply (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t *body
         return entry->session_id ? kv_model_session_write (self, entry, body, index)
                                  : kv_model_write_body (self, entry, body);
     }
+}
+
+int kv_model_apply (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t *body, uint64_t *index)
+{
+    const int code = s_apply (self, entry, body, index);
+    kv_model_review (self);
+    return code;
 }
 
 void kv_model_guard_by (kv_model_t *self, const kv_model_guard_t *guard)

@@ -162,6 +162,14 @@ int kv_model_lock_renew (kv_model_t *self, const kv_model_request_t *request, dt
 // May who asks have it carried out?
 bool kv_model_may (const kv_model_t *self, uint16_t operation, const kv_object_t *body);
 
+// Of kv_model_revoke.c.
+// Whether there are rules, at a level at which they end what a session has.
+bool kv_model_revokes (const kv_model_t *self);
+// Whether the session that owns a node may no longer have it.
+bool kv_model_has_lost (const kv_model_t *self, const kv_model_node_t *node);
+// After an entry: let such nodes expire. Removing a rule is not noticed.
+void kv_model_review (kv_model_t *self);
+
 // Of kv_model_mount.c.
 // Is one at a path or below it?
 bool kv_model_mount_below (const kv_model_t *self, msgpack_slice_t path);

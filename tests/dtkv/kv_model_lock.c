@@ -75,7 +75,7 @@ static void s_promote (kv_model_t *self, const uint8_t *path, size_t bytes)
         if (!s_is_contender (node, path, bytes) || node->holds) {
             continue;
         }
-        if (!s_session_lives (self, node->owner)) {
+        if (!s_session_lives (self, node->owner) || kv_model_has_lost (self, node)) {
             kv_model_cut_node (self, i);
             i = 0; // from the start; the root is no contender
             continue;
@@ -90,7 +90,9 @@ static void s_promote (kv_model_t *self, const uint8_t *path, size_t bytes)
         node->token = self->entry->index;
         s_contender_value (node, value.data, value.bytes);
         dt_buffer_deinit (&value);
+        const uint64_t waiter = node->writer;
         kv_model_stamp (self, node);
+        node->writer = kv_model_revokes (self) ? waiter : node->writer;
         kv_model_set_lifetime (self, node, node->owner, node->lease_ms);
     }
     if (kv_model_count_below (self, path, bytes) == 0) {

@@ -244,7 +244,7 @@ static s_world_t *s_world_new (int run, uint32_t sessions_max)
     self->program.with_sessions = true;
     self->program.with_mounts = seed % 2;
     kv_model_guard_by (self->model, &self->guard);
-    const dtkv_agreed_t agreed = {.reply_shares = true};
+    const dtkv_agreed_t agreed = {.reply_shares = true, .has_corrections = true};
     dtkv_store_agree (self->store, &agreed);
     dtkv_store_agree (self->replica, &agreed);
     kv_model_agree (self->model, &agreed);

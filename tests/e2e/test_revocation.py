@@ -1,13 +1,14 @@
-"""What ends when a permission or a principal is taken away: watches, sessions, locks."""
+"""What ends when a permission or a principal is taken away: watches, sessions, locks, feeds, timers."""
 
 from __future__ import annotations
 
 import os
+import re
 from typing import Any, Sequence
 
 import lib
 from lib import check, check_equal, until
-from test_access import Guarded
+from test_access import DENIED, Guarded
 from test_rights import REFUSED, code, connect
 
 import dongting_client as dongting
@@ -234,6 +235,51 @@ def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(
         "the group takes writes again",
     )
     until(lambda: not is_open(), "the session ends")
+
+
+def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-2")
+    guarded.admin("mount", "far", "2")
+    guarded.admin("put", "-p", "far.secret.x", "old")
+    alice = guarded.add("alice", "admin far.own", "watch far.secret", "all far.jobs")
+
+    def messages(topic: str) -> str:
+        return guarded.admin("read", topic, "--from", "first", "-o", "json").text
+
+    def status(field: str) -> int:
+        return int(guarded.admin("--group", "2", "status", "-o", "json").record()[field])
+
+    def is_held() -> bool:
+        return (
+            guarded.admin("get", "far.jobs.@timers.t", "-l", "-o", "json").record()["ttl_ms"] == 1
+        )
+
+    guarded.admin("topic", "add", "far.jobs")
+    reader = guarded.cluster.nodes[1].ctl_start(
+        "--key", alice, "read", "far.jobs", "--follow", env={**os.environ, "HOME": guarded.home}
+    )
+    until(lambda: status("topic_waiting_reads") == 1, "the read waits")
+    # Nothing but the timer is in the group, so only its CLOCK entry brings the new rules.
+    guarded.ask(alice, "timer", "set", "far.jobs", "t", "--delay", "4s", "reminder")
+    said = guarded.admin("access", "revoke", "alice", "all", "far.jobs").err
+    check("1 timers of far.jobs are held" in said, said)
+    reader.communicate(timeout=30)
+    check_equal(reader.returncode, DENIED)
+    until(is_held, "the timer is due and held")
+    check("held" in guarded.admin("timer", "list", "far.jobs").text, "the listing says so")
+    check_equal(messages("far.jobs"), "")
+    check_equal(guarded.admin("timer", "resume", "far.jobs").lines, ["1 timers resumed"])
+    until(lambda: "reminder" in messages("far.jobs"), "the timer fires")
+
+    guarded.ask(alice, "topic", "add", "far.own.copy", "--source", "far.secret")
+    said = guarded.admin("access", "revoke", "alice", "watch", "far.secret").err
+    check("the change feed far.own.copy is stopped" in said, said)
+    check("may no longer watch" in guarded.ask(alice, "topic", "show", "far.own.copy").text, "why")
+    guarded.admin("put", "far.secret.x", "hidden")
+    guarded.admin("topic", "set", "far.own.copy", "--source", "far.secret")
+    guarded.admin("put", "far.secret.x", "shown")
+    words = re.findall("stop|reload|hidden|shown", messages("far.own.copy"))
+    check_equal(words, ["stop", "reload", "shown"])
 
 
 if __name__ == "__main__":

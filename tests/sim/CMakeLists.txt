@@ -81,7 +81,7 @@ dt_library (dt_sim_all
             sim_all_revive.c
             sim_all_imports.c sim_all_topics.c sim_all_types.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
-            sim_ledger.c sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
+            sim_ledger.c sim_origins.c sim_revoked.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
     LINK dt_sim_access dt_sim_plans dt_service)
 
 # The simulator, and the same with planted bugs.
@@ -144,7 +144,8 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
 sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread
     time-forgotten revived-takes-old old-address-wins restored-follows-empty
     topic-restore-loses-jobs imported-version-lost type-outlives-key type-stays-behind)
-sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread)
+sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread
+    feed-outlives-right timer-outlives-right take-outlives-right job-outlives-right lock-outlives-right)
 sim_preset (node SAMPLE 30 MANY 90 LONG 1000
     PLANTED ${store_bugs} rot-cut-off durable-past-hole former-life-counts mute-sectors-left access-not-nested
             access-of-the-past snapshot-without-rules session-of-all reply-shares-forgotten)

@@ -235,9 +235,13 @@ static bool s_has_timers (const s_job_t *self, s_side_t live, s_side_t saved)
         const dtkv_node_t *old = dtkv_order_at (nodes, at);
         const dtkv_node_t *timer = s_namesake (restored, old);
         msgpack_cursor_t messages;
+        const dtkv_lifetime_t lifetime = dtkv_node_lifetime (old);
         end += timer ? 0 : dtkv_timer_messages (old, &messages);
-        is_same = (!timer || s_has_same_value (timer, old)) &&
-                  s_is_on_time (self, live, timer, dtkv_node_lifetime (old).deadline_ms);
+        is_same =
+            (!timer || s_has_same_value (timer, old)) &&
+            s_is_on_time (self, live, timer,
+                          dtkv_timer_is_held (&lifetime, saved.now_ms) ? saved.now_ms + 1
+                                                                       : lifetime.deadline_ms);
     }
     return is_same && live.topic->end == end;
 }

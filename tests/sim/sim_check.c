@@ -216,13 +216,13 @@ static void s_apply_twins (sim_check_t *self, const dt_entry_t *entry, const s_r
     uint64_t number = s_ask_as (self, entry->proven ? entry->principal : DTKV_ACCESS_NOBODY);
     bool judged = dtkv_store_own_access (self->twin)->in_force;
     asked.principal = judged || number == DTKV_ACCESS_LOCAL ? number : entry->principal;
-    int code = dtkv_store_apply (self->twin, entry, &self->one, &outcome);
-    int plain = kv_model_apply (self->model, &asked, &self->two, &index);
     dtkv_agreed_t agreed;
     if (entry->type == DT_ENTRY_CONFIG && dtkv_config_read (entry, &agreed)) {
         dtkv_store_agree (self->twin, &agreed);
         kv_model_agree (self->model, &agreed);
     }
+    int code = dtkv_store_apply (self->twin, entry, &self->one, &outcome);
+    int plain = kv_model_apply (self->model, &asked, &self->two, &index);
     watch_truth_take (&self->truth, self->twin);
     if (entry->type != DT_ENTRY_COMMAND) {
         return;

@@ -127,6 +127,9 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     if (!first && self->on_entry) {
         self->on_entry (self->argument, store, entry, false);
     }
+    if (!first) {
+        (void) sim_revoked_see_entry (&self->revoked, store, entry, false);
+    }
     const size_t from = body->bytes;
     const int code = tap->inner->apply (machine, entry, body);
     const uint64_t words[] = {
@@ -147,6 +150,10 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         return code;
     }
     s_append (self, &seen);
+    const char *wrong = sim_revoked_see_entry (&self->revoked, store, entry, true);
+    if (wrong) {
+        s_fail (self, "after entry %" PRIu64 ", %s", entry->index, wrong);
+    }
     if (self->on_entry) {
         self->on_entry (self->argument, store, entry, true);
     }
@@ -298,4 +305,5 @@ dt_machine_t *sim_ledger_tap (sim_ledger_t *self, dt_machine_t *machine)
 void sim_ledger_deinit (sim_ledger_t *self)
 {
     dt_buffer_deinit (&self->records);
+    dt_buffer_deinit (&self->revoked.watched);
 }

@@ -8,11 +8,13 @@
 // - A saved snapshot loads, has the digest of the state at its index, passes dtkv_store_check, and gives
 //   the same bytes when it is saved again. All replicas save the same bytes.
 // - An acknowledged write is an entry that has this reply.
+// - Nothing happens under a permission that was revoked (sim_revoked.h).
 
 #ifndef SIM_LEDGER_H
 #define SIM_LEDGER_H
 
 #include "dtkv/core/dtkv_store.h"
+#include "tests/sim/sim_revoked.h"
 #include "transport/protocol/protocol_reply.h"
 
 // Called before and after an entry is applied for the first time.
@@ -26,8 +28,9 @@ typedef struct {
     sim_ledger_entry_fn *on_entry; // May be NULL.
     void *argument;
     dt_buffer_t records; // One for each entry, by index.
-    uint64_t snapshots;  // How many have been checked.
-    char failure[300];   // The first thing found wrong; empty if there is none.
+    sim_revoked_t revoked;
+    uint64_t snapshots; // How many have been checked.
+    char failure[300];  // The first thing found wrong; empty if there is none.
 } sim_ledger_t;
 
 void sim_ledger_deinit (sim_ledger_t *self);

@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/access/dtctl_admin_socket.h"
+#include "dtkv/cli/access/dtctl_revoked.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
@@ -256,6 +257,7 @@ static int s_init (dtctl_t *self, const char *file)
     }
     if (rc == 0) {
         s_note_older_keys (self, line);
+        dtctl_revoked_note (self, NULL);
     }
     return rc;
 }
@@ -434,6 +436,9 @@ static int s_remove (dtctl_t *self, const char *name, bool is_role)
     char path[PATH_BYTES];
     (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
     const int rc = s_write (self, "access rm", dt_client_remove, path, 0);
+    if (rc == 0) {
+        dtctl_revoked_note (self, path);
+    }
     if (rc != 0 || is_role) {
         return rc;
     }
@@ -555,6 +560,11 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
                  : make ? S_CREATE
                         : S_GRANT,
                  count > 2 ? line : NULL);
+    if (rc == 0 && takes) {
+        char path[PATH_BYTES];
+        (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
+        dtctl_revoked_note (self, path);
+    }
     rc = rc ? rc : s_show_changed (self, name, is_role);
     const char *why;
     dtkv_access_line_t grant;

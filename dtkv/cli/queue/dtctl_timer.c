@@ -1,4 +1,4 @@
-// dtctl_timer - the command timer: set, move, cancel, list and show.
+// dtctl_timer - the command timer: set, move, cancel, resume, list and show.
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -11,6 +11,7 @@
 #include "dtkv/client/calls/client_named.h"
 #include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/service/service_retry.h"
+#include "transport/protocol/protocol_revoked.h"
 
 typedef struct {
     dtctl_t *dtctl;
@@ -133,8 +134,9 @@ static uint64_t s_due_ms (const dt_timer_t *timer, uint64_t at_ms)
     return at_ms ? at_ms : service_wall_ms () + timer->left_ms;
 }
 
-static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64_t at_ms)
+static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, client_timer_more_t more)
 {
+    const uint64_t at_ms = more.at_ms;
     dt_buffer_t line = {0};
     dtctl_text_duration (&line, timer->left_ms);
     dt_buffer_printf (&line, " left\t%" PRIu64 " messages\t%" PRIu64 " bytes", timer->count,
@@ -143,6 +145,9 @@ static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64
         dt_buffer_printf (&line, at_ms ? "\ttime of day " : "\tdelay until about ");
         dtctl_text_time (&line, s_due_ms (timer, at_ms));
     }
+    if (more.revoked & PROTOCOL_REVOKED_STOPPED) {
+        dt_buffer_printf (&line, "\theld: its principal may not publish here");
+    }
     dtctl_partitions_label (self->dtctl, self->path, "\t");
     dtctl_output_simple_bytes (self->dtctl->out, timer->name.data, timer->name.bytes);
     dtctl_output_simple (self->dtctl->out, "\t%.*s\n", (int) line.bytes, (char *) line.data);
@@ -150,7 +155,7 @@ static void s_print_line (const s_timer_t *self, const dt_timer_t *timer, uint64
 }
 
 // `message` may be NULL.
-static void s_record (const s_timer_t *self, const dt_timer_t *timer, uint64_t at_ms,
+static void s_record (const s_timer_t *self, const dt_timer_t *timer, client_timer_more_t more,
                       const dt_message_t *message)
 {
     dtctl_output_t *out = self->dtctl->out;
@@ -162,8 +167,9 @@ static void s_record (const s_timer_t *self, const dt_timer_t *timer, uint64_t a
     dtctl_output_number (out, "bytes", timer->bytes);
     dtctl_output_time (out, "modify_time", timer->time_ms);
     if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
-        dtctl_output_text (out, "kind", at_ms ? "time_of_day" : "delay");
-        dtctl_output_time (out, "due_time", s_due_ms (timer, at_ms));
+        dtctl_output_text (out, "kind", more.at_ms ? "time_of_day" : "delay");
+        dtctl_output_time (out, "due_time", s_due_ms (timer, more.at_ms));
+        dtctl_output_bool (out, "held", more.revoked & PROTOCOL_REVOKED_STOPPED);
     }
     if (message) {
         dtctl_message_content (out, message, self->dtctl->hex);
@@ -176,22 +182,22 @@ static int s_show (const s_timer_t *self)
     const dt_call_options_t options = dtctl_call_options (self->dtctl, 0);
     dt_result_t *result;
     dt_timer_t timer;
-    uint64_t at_ms;
+    client_timer_more_t more;
     dt_timer_page_t page;
     const int code =
         dt_client_timer_get (self->dtctl->client, self->path, self->name, &options, &result);
     if (code) {
         return s_fail (self, code, &result);
     }
-    const bool is_readable = client_result_timer (result, &timer, &at_ms, &page);
+    const bool is_readable = client_result_timer (result, &timer, &more, &page);
     if (is_readable) {
-        s_print_line (self, &timer, at_ms);
+        s_print_line (self, &timer, more);
     }
     for (dt_message_t message; is_readable && dt_timer_message_next (&page, &message);) {
         if (dtctl_output_format (self->dtctl->out) == DTCTL_FORMAT_SIMPLE) {
             dtctl_message_print (self->dtctl, &message, DTCTL_MESSAGE_PENDING);
         }
-        s_record (self, &timer, at_ms, &message);
+        s_record (self, &timer, more, &message);
     }
     dt_result_free (&result);
     return is_readable && !page.messages.malformed ? 0 : dtctl_fail_answer ("timer show");
@@ -201,13 +207,13 @@ static bool s_visit (void *user, dt_iterator_t *items, dt_bytes_t *name)
 {
     const s_timer_t *self = user;
     dt_timer_t timer;
-    uint64_t at_ms;
-    if (!client_timer_next (items, &timer, &at_ms)) {
+    client_timer_more_t more;
+    if (!client_timer_next (items, &timer, &more)) {
         return false;
     }
     *name = timer.name;
-    s_print_line (self, &timer, at_ms);
-    s_record (self, &timer, at_ms, NULL);
+    s_print_line (self, &timer, more);
+    s_record (self, &timer, more, NULL);
     return !dtctl_output_is_unread (self->dtctl->out);
 }
 
@@ -224,8 +230,62 @@ static int s_list_topic (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void 
 }
 
 typedef struct {
+    s_timer_t timer;
+    uint64_t count;
+    int rc;
+} s_resume_t;
+
+// Moving a held timer to its own time makes it this client's.
+static bool s_resume_timer (void *user, dt_iterator_t *items, dt_bytes_t *name)
+{
+    s_resume_t *self = user;
+    dtctl_t *dtctl = self->timer.dtctl;
+    dt_timer_t timer;
+    client_timer_more_t more;
+    if (!client_timer_next (items, &timer, &more)) {
+        return false;
+    }
+    *name = timer.name;
+    if (!(more.revoked & PROTOCOL_REVOKED_STOPPED)) {
+        return true;
+    }
+    const dt_due_t due = {more.at_ms ? 0 : timer.left_ms, more.at_ms};
+    const dt_call_options_t options = dtctl_write_options (dtctl, 0);
+    dt_result_t *result;
+    const int code =
+        dt_client_timer_move (dtctl->client, self->timer.path, timer.name, due, &options, &result);
+    self->count += dt_code_is_success (code);
+    if (!dt_code_is_success (code) && code != DT_NOT_FOUND) {
+        self->rc = dtctl_fail ("timer resume", self->timer.path, code, result);
+    }
+    dt_result_free (&result);
+    return self->rc == 0;
+}
+
+static int s_resume_topic (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *user)
+{
+    (void) number;
+    (void) user;
+    s_resume_t self = {.timer = {.dtctl = dtctl, .path = path}};
+    const dt_call_options_t options = dtctl_call_options (dtctl, 0);
+    dt_result_t *result;
+    const int code = client_named_list (dtctl->client, DT_OPERATION_TIMER_LIST, path,
+                                        s_resume_timer, &self, &options, &result);
+    if (code) {
+        return dtctl_fail_free ("timer resume", path, code, &result);
+    }
+    dtctl_partitions_label (dtctl, path, "\t");
+    dtctl_output_simple (dtctl->out, "%" PRIu64 " timers resumed\n", self.count);
+    dtctl_output_begin (dtctl->out);
+    dtctl_output_bytes (dtctl->out, "topic", path.data, path.bytes);
+    dtctl_output_number (dtctl->out, "resumed", self.count);
+    dtctl_output_end (dtctl->out);
+    return self.rc;
+}
+
+typedef struct {
     dtctl_action_t base;
-    int (*run) (const s_timer_t *self); // For one timer. NULL for list.
+    int (*run) (const s_timer_t *self); // For one timer. NULL for list and resume.
     bool writes;
 } s_action_t;
 
@@ -252,7 +312,8 @@ static int s_run (dtctl_t *dtctl, const s_action_t *action)
         self.path = dt_partitioned_path_for (topics.partitioned, key);
     }
     if (rc == 0) {
-        rc = lists ? dtctl_partitions_each (&topics, dtctl, s_list_topic, NULL)
+        rc = lists ? dtctl_partitions_each (&topics, dtctl,
+                                            action->writes ? s_resume_topic : s_list_topic, NULL)
                    : action->run (&self);
     }
     dtctl_partitions_close (&topics);
@@ -265,13 +326,15 @@ static int dtctl_timer (dtctl_t *self)
         {{"set", NULL}, s_set, true},
         {{"move", "message-key delay at"}, s_move, true},
         {{"cancel", "message-key"}, s_cancel, true},
+        {{"resume", ""}, NULL, true},
         {{"show", "message-key"}, s_show, false},
         {{"list", ""}, NULL, false},
         {{"ls", ""}, NULL, false},
         {.base.name = NULL},
     };
-    const s_action_t *action = dtctl_take_action (
-        self, actions, sizeof *actions, "give set, move, cancel, list or show", "does not take");
+    const s_action_t *action =
+        dtctl_take_action (self, actions, sizeof *actions,
+                           "give set, move, cancel, resume, list or show", "does not take");
     return action ? s_run (self, action) : DTCTL_EXIT_USAGE;
 }
 
@@ -289,20 +352,22 @@ static const dtctl_flag_t s_timer_flags[] = {
 };
 
 const dtctl_command_t dtctl_command_timer = {
-    "timer", DTCTL_SECTION_TOPICS, "set|move|cancel|list|show PATH [NAME] [VALUE]",
+    "timer", DTCTL_SECTION_TOPICS, "set|move|cancel|resume|list|show PATH [NAME] [VALUE]",
     "publish a message later, or move or cancel it",
     "set     create or replace the timer NAME, which publishes VALUE to the topic PATH once. As with\n"
     "        publish, the VALUE - stands for all of standard input, and without VALUE, --file or --nil,\n"
     "        each line of standard input is a message\n"
     "move    change when a timer is due, and keep its messages\n"
     "cancel  remove a timer. The exit code is 3 if it does not exist, for example because it has fired\n"
+    "resume  take over the timers of PATH that are held because their principal may no longer publish\n"
+    "        there. They keep their times, and those that are overdue fire at once\n"
     "list    print each timer's name, time left, number of messages and size. A terminal and JSON also\n"
     "        get its due time, and whether it is a delay or a time of day\n"
     "show    print that line, and then each message's key, headers and value. With -o json, print one\n"
     "        record for each message\n"
     "\n"
     "The default zone of --at is UTC, and a time in the past fires at once. In a partitioned topic, list\n"
-    "covers all partitions, and the other actions need -k or the path of one partition.\n"
+    "and resume cover all partitions, and the other actions need -k or the path of one partition.\n"
     "dtctl txn changes timers together with keys.\n"
     "\n"
     "  dtctl timer set jobs.mail order-17 --delay 2d 'remind the customer'\n"

@@ -5,6 +5,8 @@
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/wire/client_topic_body.h"
+#include "transport/protocol/protocol_revoked.h"
 
 // A number that is a field of the record, and a line of `show`. A table ends at a row without a field.
 typedef struct {
@@ -99,7 +101,9 @@ static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
     dt_buffer_deinit (&text);
 }
 
-static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic, bool is_long)
+// `stopped` is why a change feed has stopped, or NULL.
+static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic, bool is_long,
+                           const char *stopped)
 {
     const dt_topic_settings_t *settings = &topic->settings;
     const s_figure_t figures[] = {
@@ -122,6 +126,9 @@ static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *top
     dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
     s_print_figures (self->out, figures, is_long ? 18 : 0);
     dtctl_message_field (self->out, "source", topic->source, !topic->source.data);
+    if (stopped && dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_text (self->out, "stopped", stopped);
+    }
     s_record_consumers (self, topic);
     dtctl_output_end (self->out);
 }
@@ -137,11 +144,15 @@ static int s_show_topic (dtctl_t *self, dt_bytes_t path, uint32_t number, void *
     }
     dtctl_output_simple_raw (self->out, "\n", number > 0);
     dtctl_partitions_label (self, path, ":\n");
-    s_print_topic (self, path, &topic, true);
+    const char *stopped = protocol_revoked_stop (client_result_revoked (result));
+    s_print_topic (self, path, &topic, true, stopped);
     if (topic.source.data) {
         dtctl_output_simple (self->out, "%-18s", "source");
         dtctl_output_simple_bytes (self->out, topic.source.data, topic.source.bytes);
         dtctl_output_simple (self->out, "\n");
+    }
+    if (stopped) {
+        dtctl_output_simple (self->out, "%-18s%s\n", "stopped", stopped);
     }
     for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
         dtctl_output_simple (self->out, "%-18s", consumer.is_queue ? "queue" : "consumer");
@@ -179,7 +190,7 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
         dtctl_output_simple_bytes (self->out, topic->source.data, topic->source.bytes);
     }
     dtctl_output_simple (self->out, "%s\n", topic->id == 0 ? "\trestore not finished" : "");
-    s_print_topic (self, path, topic, false);
+    s_print_topic (self, path, topic, false, NULL);
     return !dtctl_output_is_unread (self->out);
 }
 

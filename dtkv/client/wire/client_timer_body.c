@@ -36,30 +36,31 @@ bool dt_result_timer_existed (const dt_result_t *result, bool *existed)
     return cursor.rc == 0;
 }
 
-static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer, uint64_t *at_ms)
+static void s_read_timer (msgpack_cursor_t *cursor, dt_timer_t *timer, client_timer_more_t *more)
 {
-    const uint32_t more = client_cursor_enter (cursor, 5);
+    const uint32_t extra = client_cursor_enter (cursor, 5);
     timer->name = client_cursor_bytes (cursor);
     timer->left_ms = msgpack_cursor_uint (cursor);
     timer->count = msgpack_cursor_uint (cursor);
     timer->bytes = msgpack_cursor_uint (cursor);
     timer->time_ms = msgpack_cursor_uint (cursor);
-    *at_ms = more > 0 ? msgpack_cursor_uint (cursor) : 0;
-    client_cursor_skip (cursor, more > 0 ? more - 1 : 0);
+    more->at_ms = extra > 0 ? msgpack_cursor_uint (cursor) : 0;
+    more->revoked = extra > 1 ? msgpack_cursor_uint (cursor) : 0;
+    client_cursor_skip (cursor, extra > 2 ? extra - 2 : 0);
 }
 
 bool dt_result_timer (const dt_result_t *result, dt_timer_t *timer, dt_timer_page_t *page)
 {
-    uint64_t at_ms;
-    return client_result_timer (result, timer, &at_ms, page);
+    client_timer_more_t more;
+    return client_result_timer (result, timer, &more, page);
 }
 
-bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, uint64_t *at_ms,
+bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, client_timer_more_t *more,
                           dt_timer_page_t *page)
 {
     msgpack_cursor_t cursor = client_cursor_of (result);
     (void) client_cursor_enter (&cursor, 2);
-    s_read_timer (&cursor, timer, at_ms);
+    s_read_timer (&cursor, timer, more);
     if (page) {
         page->messages = client_cursor_items (&cursor);
     }
@@ -83,16 +84,16 @@ bool dt_result_timers (const dt_result_t *result, dt_iterator_t *iterator, bool 
 
 bool dt_timer_next (dt_iterator_t *iterator, dt_timer_t *timer)
 {
-    uint64_t at_ms;
-    return client_timer_next (iterator, timer, &at_ms);
+    client_timer_more_t more;
+    return client_timer_next (iterator, timer, &more);
 }
 
-bool client_timer_next (dt_iterator_t *iterator, dt_timer_t *timer, uint64_t *at_ms)
+bool client_timer_next (dt_iterator_t *iterator, dt_timer_t *timer, client_timer_more_t *more)
 {
     msgpack_cursor_t cursor;
     if (!client_cursor_resume (iterator, &cursor)) {
         return false;
     }
-    s_read_timer (&cursor, timer, at_ms);
+    s_read_timer (&cursor, timer, more);
     return client_cursor_suspend (iterator, &cursor);
 }

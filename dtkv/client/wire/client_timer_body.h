@@ -12,10 +12,15 @@ enum { CLIENT_TIMER_ELEMENTS = 5 };
 // used. Returns NULL, or why the timer is invalid.
 const char *client_write_timer (dt_buffer_t *body, const dt_timer_set_t *timer, bool moves);
 
-// As dt_result_timer and dt_timer_next, for this project's own programs. *at_ms is the timer's time of
-// day, or 0 if it is a delay. The released dt_timer_t has no place for it.
-bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, uint64_t *at_ms,
+// What the released dt_timer_t has no place for.
+typedef struct {
+    uint64_t at_ms;   // The timer's time of day, or 0 if it is a delay.
+    uint64_t revoked; // Bits of protocol_revoked.h.
+} client_timer_more_t;
+
+// As dt_result_timer and dt_timer_next, for this project's own programs.
+bool client_result_timer (const dt_result_t *result, dt_timer_t *timer, client_timer_more_t *more,
                           dt_timer_page_t *page);
-bool client_timer_next (dt_iterator_t *iterator, dt_timer_t *timer, uint64_t *at_ms);
+bool client_timer_next (dt_iterator_t *iterator, dt_timer_t *timer, client_timer_more_t *more);
 
 #endif // CLIENT_TIMER_BODY_H

@@ -130,6 +130,14 @@ bool dt_result_topic (const dt_result_t *result, dt_topic_t *topic)
     return client_read_topic (&cursor, topic);
 }
 
+uint64_t client_result_revoked (const dt_result_t *result)
+{
+    msgpack_cursor_t cursor = client_cursor_of (result);
+    const uint32_t more = client_cursor_enter (&cursor, 10);
+    client_cursor_skip (&cursor, 10);
+    return more > 0 ? msgpack_cursor_uint (&cursor) : 0;
+}
+
 static void s_read_queue (msgpack_cursor_t *cursor, dt_queue_t *queue)
 {
     const uint32_t more = client_cursor_enter (cursor, 13);

@@ -46,6 +46,9 @@ bool client_consumer_path (dt_buffer_t *path, dt_bytes_t topic, dt_bytes_t consu
 // Read the description of a topic. False if it is malformed.
 bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic);
 
+// The bits of protocol_revoked.h in a result of topic_get. The released dt_topic_t has no place for them.
+uint64_t client_result_revoked (const dt_result_t *result);
+
 // Returns DT_SUCCESS, DT_NOT_FOUND or DT_MALFORMED. The name must be valid.
 int client_find_consumer (dt_iterator_t consumers, dt_bytes_t name, dt_consumer_t *consumer);
 

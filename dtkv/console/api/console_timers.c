@@ -1,5 +1,6 @@
 // console_timers - lists, shows, sets, moves and cancels the timers of a topic.
 
+#include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
@@ -11,7 +12,8 @@ static json_t *s_show_timer (dt_bytes_t topic, const dt_result_t *result, uint64
 {
     dt_timer_t timer;
     dt_timer_page_t page;
-    if (!dt_result_timer (result, &timer, &page)) {
+    client_timer_more_t more;
+    if (!client_result_timer (result, &timer, &more, &page)) {
         return NULL;
     }
     json_t *messages = json_array ();
@@ -30,7 +32,7 @@ static json_t *s_show_timer (dt_bytes_t topic, const dt_result_t *result, uint64
             bytes += console_message_bytes (&message);
         }
     }
-    json_t *self = console_json_timer (topic, &timer);
+    json_t *self = console_json_timer (topic, &timer, more.revoked);
     json_object_set_new (self, "next",
                          next < timer.count ? console_json_number (next) : json_null ());
     json_object_set_new (self, "messages", messages);

@@ -1,6 +1,8 @@
 #include "dtkv/console/api/console_topic_json.h"
 
+#include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/service/tree/document_stored.h"
+#include "transport/protocol/protocol_revoked.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum { HEADER_BYTES = 256 }; // What a header counts in addition, because it is large as a json_t.
@@ -158,13 +160,16 @@ json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t 
     return self;
 }
 
-json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer)
+json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer, uint64_t revoked)
 {
     json_t *self = console_json_child (topic, PROTOCOL_TOPIC_TIMERS, timer->name);
     s_set (self, "left_ms", timer->left_ms);
     s_set (self, "count", timer->count);
     s_set (self, "bytes", timer->bytes);
     s_set (self, "modify_time_ms", timer->time_ms);
+    if (revoked & PROTOCOL_REVOKED_STOPPED) {
+        json_object_set_new (self, "held", json_true ());
+    }
     return self;
 }
 
@@ -198,8 +203,9 @@ json_t *console_json_timers (dt_bytes_t topic, const dt_result_t *result)
     }
     json_t *items = json_array ();
     dt_bytes_t last = {0};
-    for (dt_timer_t timer; dt_timer_next (&list, &timer); last = timer.name) {
-        json_array_append_new (items, console_json_timer (topic, &timer));
+    client_timer_more_t more;
+    for (dt_timer_t timer; client_timer_next (&list, &timer, &more); last = timer.name) {
+        json_array_append_new (items, console_json_timer (topic, &timer, more.revoked));
     }
     return console_json_page (items, &list,
                               has_more ? console_json_path (last, false) : json_null ());

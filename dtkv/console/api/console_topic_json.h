@@ -24,7 +24,7 @@ size_t console_message_bytes (const dt_message_t *message);
 json_t *console_json_child (dt_bytes_t topic, const char *directory, dt_bytes_t name);
 
 // The same with its figures.
-json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer);
+json_t *console_json_timer (dt_bytes_t topic, const dt_timer_t *timer, uint64_t revoked);
 json_t *console_json_producer (dt_bytes_t topic, const dt_producer_info_t *producer);
 
 // A page with the items of a list, or NULL if the list is malformed. It takes `items` and `next`.

@@ -2,8 +2,10 @@
 
 #include <inttypes.h>
 
+#include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
+#include "transport/protocol/protocol_revoked.h"
 #include "transport/protocol/protocol_topic.h"
 
 void console_topics_get (console_call_t *call)
@@ -15,7 +17,13 @@ void console_topics_get (console_call_t *call)
         dt_topic_t topic;
         const int code = dt_client_topic_get (call->client, path, NULL, console_reply (call));
         const bool is_read = code == DT_SUCCESS && dt_result_topic (call->result, &topic);
-        console_finish_json (call, code, 200, is_read ? console_json_topic (path, &topic) : NULL);
+        json_t *shown = is_read ? console_json_topic (path, &topic) : NULL;
+        const char *stopped =
+            shown ? protocol_revoked_stop (client_result_revoked (call->result)) : NULL;
+        if (stopped) {
+            json_object_set_new (shown, "stopped", json_string (stopped));
+        }
+        console_finish_json (call, code, 200, shown);
     }
 }
 

@@ -1458,6 +1458,7 @@ components:
         timers: {type: integer, format: int64}
         producers: {type: integer, format: int64}
         source: {type: string, nullable: true}
+        stopped: {type: string, description: Why a change feed has stopped. Listings leave it out.}
         settings: {$ref: '#/components/schemas/TopicSettings'}
         consumers: {type: array, items: {$ref: '#/components/schemas/Consumer'}}
     TopicSettings:
@@ -1538,6 +1539,7 @@ components:
         name: {type: string}
         path: {type: string}
         left_ms: {type: integer, format: int64}
+        held: {type: boolean, description: Present if the timer's principal may no longer publish to the topic.}
         count: {type: integer, format: int64}
         bytes: {type: integer, format: int64}
         modify_time_ms: {type: integer, format: int64}

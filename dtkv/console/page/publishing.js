@@ -58,9 +58,10 @@ function timerCells(view, timer) {
         closing(close, 'Keep timer', button('Cancel timer', go, '.danger')),
       ];
     });
+  const due = timer.left_ms ? span(timer.left_ms) : 'now';
   return [
     stored(timer.name),
-    timer.left_ms ? span(timer.left_ms) : 'now',
+    timer.held ? h('span.bad', {}, 'held: no permission') : due,
     button(count(timer.count), open, '.quiet', `Messages of timer ${timer.name}`),
     size(timer.bytes),
     moment(timer.modify_time_ms),

@@ -163,6 +163,7 @@ function drawTopic(topic, browse) {
     ['Size', size(topic.bytes)],
     ['Retention', retention(topic.settings)],
     source && ['Change feed of', h('a', { href: `#/watch/${source}` }, stored(shown(source)))],
+    topic.stopped && ['Stopped because', h('span.bad', {}, topic.stopped)],
     ['Last publish', topic.time_ms ? moment(topic.time_ms) : 'never'],
   ];
   return [

@@ -86,17 +86,23 @@ uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_se
     return removed;
 }
 
-// Only the source of a move knows whether a hidden node has expired or was renewed.
-static void s_postpone (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *change,
-                        uint64_t now_ms)
+static void s_renew (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *change,
+                     dtkv_lifetime_t lifetime)
 {
     dt_buffer_t bytes = {0};
     dtkv_node_path (node, &bytes);
     const dtkv_path_t path = {.data = bytes.data, .bytes = (uint32_t) bytes.bytes};
-    dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    lifetime.deadline_ms = now_ms + HIDDEN_DELAY_MS;
     dtkv_tree_renew (tree, change, node, &path, &lifetime);
     dt_buffer_deinit (&bytes);
+}
+
+// Only the source of a move knows whether a hidden node has expired or was renewed.
+static void s_postpone (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *change,
+                        uint64_t now_ms)
+{
+    dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    lifetime.deadline_ms = now_ms + HIDDEN_DELAY_MS;
+    s_renew (tree, node, change, lifetime);
 }
 
 // Does the node end before the session?
@@ -135,6 +141,10 @@ static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
         }
         if (dtkv_hidden_has (&tree->hidden, node)) {
             s_postpone (tree, node, change, now_ms);
+        } else if (dtkv_timer_lacks (tree->rules, node) &&
+                   !dt_planted (DT_PLANTED_TIMER_OUTLIVES_RIGHT)) {
+            s_renew (tree, node, change, dtkv_timer_held_lifetime (now_ms));
+            tree->topics->has_no_held_timer = false;
         } else {
             work += dtkv_timer_fire (tree, node, (dtkv_topic_now_t){change->wall_ms, now_ms});
             (void) s_remove (tree, NULL, node, change, now_ms, NULL);

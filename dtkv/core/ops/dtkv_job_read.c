@@ -117,7 +117,7 @@ static void s_describe (const dtkv_job_t *job, uint64_t now_ms, dt_buffer_t *out
     msgpack_write_uint (out, job->state);
     msgpack_write_uint (out, job->attempts);
     msgpack_write_uint (out, job->token);
-    msgpack_write_uint (out, job->session);
+    msgpack_write_uint (out, dtkv_holder_session (job->session));
     msgpack_write_uint (out, job->due_ms > now_ms ? job->due_ms - now_ms : 0);
     msgpack_write_uint (out, job->time_ms);
     msgpack_write_uint (out, job->cause);

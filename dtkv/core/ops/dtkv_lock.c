@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -134,7 +135,9 @@ static void s_grant (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t no
     dtkv_path_t path = s_path_of (node, &bytes);
     uint64_t owner = dtkv_node_lifetime (node).owner;
     const dtkv_lifetime_t lifetime = s_lifetime (owner, contender.lease_ms, now_ms);
-    dtkv_tree_overwrite_for (tree, change, node, &path, value.data, value.bytes, &lifetime);
+    dtkv_change_t grant = *change;
+    grant.writer = dtkv_behalf_rules (tree) ? node->writer : change->writer; // It is judged by that.
+    dtkv_tree_overwrite_for (tree, &grant, node, &path, value.data, value.bytes, &lifetime);
     dt_buffer_deinit (&bytes);
     dt_buffer_deinit (&value);
 }
@@ -159,7 +162,9 @@ uint64_t dtkv_lock_leave (dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
         if (!node) {
             return removed;
         }
-        if (!dtkv_sessions_find (sessions, dtkv_node_lifetime (node).owner, now_ms)) {
+        const dtkv_session_t *session =
+            dtkv_sessions_find (sessions, dtkv_node_lifetime (node).owner, now_ms);
+        if (!session || dtkv_behalf_has_lost (tree, session, node)) {
             s_remove (tree, change, node);
             removed++;
             continue;

@@ -37,8 +37,8 @@ static inline bool dtkv_node_is_lock (const dtkv_node_t *self)
 bool dtkv_lock_holds (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes, uint64_t token);
 
 // Remove a contender and give the lock to those whose turn it is now; the last one takes the lock
-// with it. Waiters whose session has expired by now leave instead of being given it. Returns how
-// many nodes were removed.
+// with it. Waiters whose session has expired by now, or may no longer lock, leave instead of being
+// given it. Returns how many nodes were removed.
 uint64_t dtkv_lock_leave (dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
                           const dtkv_change_t *change, uint64_t now_ms, dtkv_node_t *contender);
 

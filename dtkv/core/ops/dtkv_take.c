@@ -7,12 +7,20 @@
 #include "dtkv/core/ops/dtkv_consumer.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_queues.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
 
 static dtkv_queue_context_t s_context (const dtkv_context_t *self, const dtkv_found_queue_t *found)
 {
     dt_assert (found->topic->is_open);
     return dtkv_topics_context (self->tree->topics, found->topic,
                                 (dtkv_topic_now_t){self->change.wall_ms, self->now_ms});
+}
+
+// What a take or a job records if it has no session.
+static uint64_t s_holder (const dtkv_context_t *self, uint64_t session)
+{
+    return session || !dtkv_behalf_rules (self->tree) ? session
+                                                      : DTKV_HOLDER_PRINCIPAL | self->change.writer;
 }
 
 static uint64_t s_decode_lease (dtkv_decoder_t *decoder)
@@ -62,8 +70,9 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
     const uint64_t lease_ms = request->queue.lease_ms ? request->queue.lease_ms
                                                       : queue->settings[PROTOCOL_QUEUE_LEASE_MS];
     const uint64_t wait_ms = request->queue.wait_ms < lease_ms ? request->queue.wait_ms : lease_ms;
-    const dtkv_take_t take = {self->change.index, self->session, self->now_ms + wait_ms,
-                              (uint32_t) request->queue.count, (uint32_t) lease_ms};
+    const dtkv_take_t take = {self->change.index, s_holder (self, self->session),
+                              self->now_ms + wait_ms, (uint32_t) request->queue.count,
+                              (uint32_t) lease_ms};
     const uint32_t count = dtkv_queue_hand_out (queue, &take, &context);
     code = count == 0 && wait_ms > 0 ? s_let_wait (self, queue, &take) : 0;
     if (code) {
@@ -83,8 +92,9 @@ int dtkv_take (dtkv_context_t *self, const dtkv_request_t *request)
 // A lease or a session is over at its deadline, although a CLOCK entry removes it a little later.
 static bool s_is_current (const dtkv_context_t *self, const dtkv_job_t *job)
 {
+    const uint64_t session = dtkv_holder_session (job->session);
     return job->due_ms > self->now_ms &&
-           (job->session == 0 || dtkv_sessions_find (self->sessions, job->session, self->now_ms));
+           (session == 0 || dtkv_sessions_find (self->sessions, session, self->now_ms));
 }
 
 static dtkv_job_t *s_first_held (const dtkv_context_t *self, const dtkv_queue_t *queue,
@@ -117,6 +127,7 @@ int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
     for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token); job;
          job = dtkv_queue_next_held (queue, job, request->queue.token), count++) {
         dtkv_jobs_edit (&queue->jobs, job);
+        job->session = s_holder (self, job->session); // A move leaves a job without its session.
         job->due_ms =
             self->now_ms + (request->queue.lease_ms ? request->queue.lease_ms : job->lease_ms);
         dtkv_jobs_keep (&queue->jobs, job);

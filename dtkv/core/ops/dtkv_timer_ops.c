@@ -10,6 +10,7 @@
 #include "dtkv/core/ops/dtkv_topic_member.h"
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/topic/dtkv_timer.h"
+#include "transport/protocol/protocol_revoked.h"
 
 static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
@@ -89,6 +90,21 @@ static int s_store (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_reque
     return code;
 }
 
+// Whoever moves a timer that could not fire becomes its principal.
+static void s_move (dtkv_context_t *self, const dtkv_member_t *timer,
+                    const dtkv_lifetime_t *lifetime)
+{
+    if (!dtkv_timer_lacks (self->tree->rules, timer->node)) {
+        dtkv_tree_renew (self->tree, &self->change, timer->node, &timer->path, lifetime);
+        return;
+    }
+    dt_buffer_t value = {0};
+    dt_buffer_append (&value, dtkv_node_value (timer->node), timer->node->value_bytes);
+    dtkv_tree_overwrite_for (self->tree, &self->change, timer->node, &timer->path, value.data,
+                             value.bytes, lifetime);
+    dt_buffer_deinit (&value);
+}
+
 static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request_t *request)
 {
     const bool exists = timer->node != NULL;
@@ -107,7 +123,7 @@ static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request
     code = code ? code : s_lifetime (self, request, &lifetime);
     code = code ? code : dtkv_publish_judge (self, timer->topic, request);
     if (code == 0 && request->publish.count == 0) {
-        dtkv_tree_renew (self->tree, &self->change, timer->node, &timer->path, &lifetime);
+        s_move (self, timer, &lifetime);
     } else if (code == 0) {
         code = s_store (self, timer, request, &lifetime);
     }
@@ -159,14 +175,22 @@ static void s_describe (const dtkv_view_t *view, const dtkv_node_t *node, dt_buf
 {
     msgpack_cursor_t messages;
     const bool is_wall = dtkv_node_expiry (node) == DTKV_EXPIRY_WALL_TIMERS;
-    msgpack_write_array (out, is_wall ? 6 : 5);
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    const uint32_t lacks = dtkv_timer_lacks (view->permit ? view->permit->access : NULL, node);
+    const bool is_held = dtkv_timer_is_held (&lifetime, view->now_ms);
+    const uint32_t revoked =
+        lacks | (is_held || (lacks && view->tree->rules) ? PROTOCOL_REVOKED_STOPPED : 0);
+    msgpack_write_array (out, revoked ? 7 : 5 + is_wall);
     msgpack_write_bin (out, dtkv_node_name (node), node->name_bytes);
-    msgpack_write_uint (out, dtkv_view_left_ms (view, node));
+    msgpack_write_uint (out, is_held ? 0 : dtkv_view_left_ms (view, node));
     msgpack_write_uint (out, dtkv_timer_messages (node, &messages));
     msgpack_write_uint (out, node->value_bytes);
     msgpack_write_uint (out, node->modify_ms);
-    if (is_wall) {
-        msgpack_write_uint (out, dtkv_node_lifetime (node).deadline_ms - DTKV_DEADLINE_WALL);
+    if (is_wall || revoked) {
+        msgpack_write_uint (out, is_wall ? lifetime.deadline_ms - DTKV_DEADLINE_WALL : 0);
+    }
+    if (revoked) {
+        msgpack_write_uint (out, revoked);
     }
 }
 

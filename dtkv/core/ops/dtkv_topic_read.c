@@ -1,6 +1,7 @@
 // topic_get, topic_list and topic_read. The last one only plans a read (raft_topic_outbox.h).
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "transport/protocol/protocol_revoked.h"
 
 enum { LISTED_BYTES_MAX = 128 * 1024 }; // A page of topics ends once it is longer.
 
@@ -52,10 +53,22 @@ static void s_describe_consumers (const dtkv_topic_t *topic, const dtkv_director
     }
 }
 
-// A transaction sees its own publishes in the end and the size, but not its own settlements.
-static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_buffer_t *reply)
+// A transaction is told only what all replicas know.
+static uint32_t s_revoked (const dtkv_view_t *view, const dtkv_node_t *source)
 {
-    msgpack_write_array (reply, 10);
+    const bool is_stopped = dtkv_feed_is_stopped (source) && view->tree->rules;
+    return (is_stopped ? PROTOCOL_REVOKED_STOPPED : 0) |
+           (view->permit ? dtkv_feed_lacks (view->permit->access, source) : 0);
+}
+
+// A transaction sees its own publishes in the end and the size, but not its own settlements.
+static void s_describe (const dtkv_topic_t *topic, const dtkv_view_t *view, dt_buffer_t *reply)
+{
+    const dtkv_tree_t *tree = view->tree;
+    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    const dtkv_node_t *source = dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY);
+    const uint32_t revoked = source ? s_revoked (view, source) : 0;
+    msgpack_write_array (reply, revoked ? 11 : 10);
     msgpack_write_uint (reply, topic->id);
     msgpack_write_uint (reply, topic->first);
     msgpack_write_uint (reply, topic->end + topic->staged_count);
@@ -65,8 +78,6 @@ static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_b
     for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         msgpack_write_uint (reply, topic->settings[i]);
     }
-    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
-    const dtkv_node_t *source = dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY);
     s_describe_consumers (topic, directory, tree, reply);
     msgpack_write_uint (reply, dtkv_topic_members (directory, PROTOCOL_TOPIC_TIMERS)->nodes);
     msgpack_write_uint (reply, dtkv_topic_members (directory, PROTOCOL_TOPIC_PRODUCERS)->nodes);
@@ -74,6 +85,9 @@ static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_b
         msgpack_write_bin (reply, dtkv_node_value (source), source->value_bytes);
     } else {
         msgpack_write_nil (reply);
+    }
+    if (revoked) {
+        msgpack_write_uint (reply, revoked);
     }
 }
 
@@ -84,7 +98,7 @@ int dtkv_topic_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     if (code) {
         msgpack_write_nil (reply);
     } else {
-        s_describe (topic, view->tree, reply);
+        s_describe (topic, view, reply);
     }
     return code;
 }
@@ -122,7 +136,7 @@ int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
         }
         msgpack_write_array (&items, 2);
         msgpack_write_bin (&items, topic->path, (uint32_t) topic->path_bytes);
-        s_describe (topic, view->tree, &items);
+        s_describe (topic, view, &items);
         count++;
     }
     msgpack_write_array (reply, 2);

@@ -139,6 +139,7 @@ static void s_store (dtkv_context_t *self, dtkv_directory_t *topic, const dtkv_p
 {
     dt_assert (!self->tree->undo);
     dtkv_node_t *node = dtkv_topic_child (topic, PROTOCOL_TOPIC_SOURCE_KEY);
+    const bool has_gap = node && dtkv_feed_is_stopped (node) && self->tree->rules;
     if (node) {
         dtkv_tree_remove (self->tree, &self->change, node, path);
     }
@@ -149,6 +150,9 @@ static void s_store (dtkv_context_t *self, dtkv_directory_t *topic, const dtkv_p
         dtkv_tree_create (self->tree, &self->change, topic, path, node);
     }
     dtkv_feeds_update (self->tree, request->path.data, request->path.bytes);
+    if (has_gap) {
+        dtkv_feeds_reload (self->tree, &request->path, self->change.index);
+    }
 }
 
 int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)

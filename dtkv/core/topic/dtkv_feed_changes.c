@@ -35,7 +35,7 @@ static void s_write_header (dt_buffer_t *out, const char *name, const char *valu
     msgpack_write_bin (out, value, (uint32_t) strlen (value));
 }
 
-// `node` is NULL for a reload of a path at which nothing is.
+// `node` is NULL for a stop, and for a reload of a path at which nothing is.
 static void s_write (const s_writer_t *self, const dtkv_node_t *node, msgpack_slice_t path)
 {
     dt_buffer_t *out = &self->feed->messages;
@@ -206,7 +206,7 @@ void dtkv_feeds_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
         if (is_undone) {
             feed->collected = feed->certain;
             feed->messages.bytes = feed->certain.bytes;
-        } else if (!dtkv_feed_overlaps (feed, notice->path)) {
+        } else if ((feed->is_stopped && tree->rules) || !dtkv_feed_overlaps (feed, notice->path)) {
             continue;
         } else if (notice->path->bytes >= feed->source.bytes) {
             s_collect (tree, feed, notice);
@@ -232,12 +232,13 @@ void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64
 
 static void s_replace_by_reload (const dtkv_tree_t *tree, dtkv_feed_t *feed)
 {
-    const s_writer_t writer = s_writer (tree, feed, "reload");
+    const bool stops = feed->is_stopped && tree->rules;
+    const s_writer_t writer = s_writer (tree, feed, stops ? "stop" : "reload");
     const msgpack_slice_t path = {feed->first_path.data, feed->collected.cover_bytes};
     dt_buffer_clear (&feed->messages);
-    s_write (&writer, dtkv_tree_find (tree, path.data, path.bytes), path);
+    s_write (&writer, stops ? NULL : dtkv_tree_find (tree, path.data, path.bytes), path);
     feed->collected.count = 1;
-    writer.feeds->reloads++;
+    writer.feeds->reloads += !stops;
 }
 
 void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)

@@ -3,6 +3,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_revoked.h"
 
 static void s_remove (dtkv_feeds_t *self, size_t at)
 {
@@ -46,11 +49,28 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
         self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
         dtkv_feed_t *feed = &self->items[at];
         memmove (feed + 1, feed, (self->count++ - at) * sizeof *feed);
-        *feed = (dtkv_feed_t){0};
+        *feed = (dtkv_feed_t){.is_stopped = dtkv_feed_is_stopped (source)};
         dt_buffer_append (&feed->topic, path, bytes);
         dt_buffer_append (&feed->source, dtkv_node_value (source), source->value_bytes);
     }
     tree->listener = self->count > 0 ? dtkv_feeds_listen : NULL;
+}
+
+// A feed of what anyone may watch reveals nothing. So one from before the rules continues in a cluster
+// that stays open, although `anyone` may not manage topics there.
+uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key)
+{
+    if (!rules->in_force) {
+        return 0;
+    }
+    const dtkv_principal_t *who = dtkv_behalf_of (rules, key->writer);
+    const bool may_watch = dtkv_access_may (rules, who, PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH,
+                                            dtkv_node_value (key), key->value_bytes);
+    if (who->number == DTKV_ACCESS_NOBODY) {
+        return may_watch ? 0 : PROTOCOL_REVOKED_UNKNOWN | PROTOCOL_REVOKED_SOURCE;
+    }
+    const bool may_manage = dtkv_behalf_may (rules, who, PROTOCOL_TOPIC_SOURCE, &key->parent->node);
+    return (may_watch ? 0 : PROTOCOL_REVOKED_SOURCE) | (may_manage ? 0 : PROTOCOL_REVOKED_TOPIC);
 }
 
 static bool s_is_inside (const dt_buffer_t *inner, const dtkv_path_t *path)

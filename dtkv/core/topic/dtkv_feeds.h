@@ -2,6 +2,9 @@
 //
 // The list is derived from the topics' @source keys. Messages are collected while an entry runs, and
 // appended when it can no longer fail.
+//
+// A feed works for the writer of that key. The key is written again whenever the feed stops or starts
+// again for that writer's permissions, so its version is even while the feed is stopped.
 
 #ifndef DTKV_FEEDS_H
 #define DTKV_FEEDS_H
@@ -22,6 +25,7 @@ typedef struct {
 typedef struct {
     dt_buffer_t topic; // Its path.
     dt_buffer_t source;
+    bool is_stopped; // This counts only from feature level 11 on.
 
     // These are about the current entry.
     dt_buffer_t messages;
@@ -46,6 +50,15 @@ void dtkv_feeds_deinit (dtkv_feeds_t *self);
 // Call this when the topic at a path has come or gone, or its source has changed.
 void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes);
 
+// `key` is a topic's @source.
+static inline bool dtkv_feed_is_stopped (const dtkv_node_t *key)
+{
+    return key->version % 2 == 0;
+}
+
+// The permissions that the feed's principal lacks, as bits of protocol_revoked.h.
+uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key);
+
 // Whether the source is at, above or below a path.
 bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path);
 
@@ -57,7 +70,8 @@ const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_pa
 // It opens the topics of the feeds that a change concerns.
 dtkv_listener_fn dtkv_feeds_listen;
 
-// Make the entry with this index give the feed at a path a reload message for its whole source.
+// Make the entry with this index give the feed at a path a reload message for its whole source, or
+// a stop message if it is stopped. That message replaces the entry's others.
 void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t index);
 
 // Append the entry's messages to their topics.

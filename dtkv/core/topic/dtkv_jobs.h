@@ -11,11 +11,21 @@
 #include "base/dt_blob.h"
 #include "transport/protocol/protocol_queue.h"
 
+// While access rules are enforced, a take without a session has this bit and its principal's number in
+// the place of a session's id. No id lies between this number and its double.
+#define DTKV_HOLDER_PRINCIPAL (UINT64_C (1) << 62)
+
+// The session in such a field, or 0.
+static inline uint64_t dtkv_holder_session (uint64_t holder)
+{
+    return holder / DTKV_HOLDER_PRINCIPAL == 1 ? 0 : holder;
+}
+
 typedef struct {
     uint64_t offset;
     uint64_t key;        // In an ordered queue, the hash of its key; otherwise 0.
     uint64_t token;      // Of the take that holds it; otherwise 0.
-    uint64_t session;    // Of that take, or 0.
+    uint64_t session;    // Of that take, or 0. See DTKV_HOLDER_PRINCIPAL.
     uint64_t due_ms;     // The cluster time at which its lease or delay ends; otherwise 0.
     uint64_t started_ms; // The cluster time at which it was first taken.
     uint64_t time_ms;    // The wall time at which it was last taken or given back.

@@ -12,7 +12,7 @@
 
 typedef struct {
     uint64_t token;   // The index of its entry.
-    uint64_t session; // Or 0.
+    uint64_t session; // Or 0. See DTKV_HOLDER_PRINCIPAL.
     uint64_t due_ms;  // The cluster time at which it stops waiting.
     uint32_t count;   // The most jobs that it wants.
     uint32_t lease_ms;
@@ -117,6 +117,11 @@ bool dtkv_queue_has_take (const dtkv_queue_t *self, uint64_t token);
 // End the waits that have the pattern's token or its session, or that are due by its time.
 void dtkv_queue_end_takes (dtkv_queue_t *self, const dtkv_take_t *pattern,
                            raft_topic_outbox_t *outbox);
+
+// The same for those that a function picks.
+typedef bool (dtkv_take_pick_fn) (void *context, const dtkv_take_t *take);
+void dtkv_queue_end_takes_if (dtkv_queue_t *self, dtkv_take_pick_fn *pick, void *context,
+                              raft_topic_outbox_t *outbox);
 
 // At the end of an entry: count what the topic has deleted as missed, and serve the waiting takes.
 // Returns at how many jobs it has looked for them.

@@ -216,7 +216,7 @@ static uint32_t s_hand_out (dtkv_queue_t *self, const dtkv_take_t *take,
     if (self->settings[PROTOCOL_QUEUE_PAUSED]) {
         return 0;
     }
-    dtkv_job_t *ready = s_first_ready (self, take->session, search);
+    dtkv_job_t *ready = s_first_ready (self, dtkv_holder_session (take->session), search);
     const uint32_t count = ready || s_is_ordered (self)
                                ? s_hand_out_ready (self, ready, take, context, search)
                                : s_hand_out_new (self, take, context);
@@ -270,20 +270,32 @@ static void s_keep_takes (dtkv_queue_t *self, size_t count)
     }
 }
 
-void dtkv_queue_end_takes (dtkv_queue_t *self, const dtkv_take_t *pattern,
-                           raft_topic_outbox_t *outbox)
+void dtkv_queue_end_takes_if (dtkv_queue_t *self, dtkv_take_pick_fn *pick, void *context,
+                              raft_topic_outbox_t *outbox)
 {
     size_t kept = 0;
     for (size_t i = 0; i < self->take_count; i++) {
         const dtkv_take_t take = self->takes[i];
-        if (take.token == pattern->token || (take.session && take.session == pattern->session) ||
-            take.due_ms <= pattern->due_ms) {
+        if (pick (context, &take)) {
             s_end_wait (self, &take, outbox);
         } else {
             self->takes[kept++] = take;
         }
     }
     s_keep_takes (self, kept);
+}
+
+static bool s_matches (void *context, const dtkv_take_t *take)
+{
+    const dtkv_take_t *pattern = context;
+    return take->token == pattern->token || (take->session && take->session == pattern->session) ||
+           take->due_ms <= pattern->due_ms;
+}
+
+void dtkv_queue_end_takes (dtkv_queue_t *self, const dtkv_take_t *pattern,
+                           raft_topic_outbox_t *outbox)
+{
+    dtkv_queue_end_takes_if (self, s_matches, (void *) pattern, outbox);
 }
 
 // A held job stays. Otherwise a queue at the edge of retention could never acknowledge anything.

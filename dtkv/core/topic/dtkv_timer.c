@@ -3,8 +3,23 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_revoked.h"
 
 enum { MESSAGES_PER_KEY = 16, BYTES_PER_KEY = 8192 };
+
+uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
+{
+    const dtkv_principal_t *who =
+        rules && rules->in_force ? dtkv_behalf_of (rules, timer->writer) : NULL;
+    if (!who ||
+        dtkv_behalf_may (rules, who, PROTOCOL_TIMER_SET, &timer->parent->node.parent->node)) {
+        return 0;
+    }
+    return PROTOCOL_REVOKED_TOPIC |
+           (who->number == DTKV_ACCESS_NOBODY ? PROTOCOL_REVOKED_UNKNOWN : 0);
+}
 
 uint32_t dtkv_timer_messages (const dtkv_node_t *timer, msgpack_cursor_t *cursor)
 {

@@ -1,5 +1,8 @@
 // dtkv_timer - a timer is a temporary key in its topic's directory @timers. Its value is an array of
 // messages, which are published when the key expires.
+//
+// A timer works for the writer of that key. If that principal may not publish when it is due, the timer
+// is held: it gets the shortest time to live and the latest deadline, which no request can combine.
 
 #ifndef DTKV_TIMER_H
 #define DTKV_TIMER_H
@@ -10,6 +13,20 @@ static inline bool dtkv_node_is_timer (const dtkv_node_t *node)
 {
     return node->flags == (DTKV_NODE_TOPIC | DTKV_NODE_TEMPORARY);
 }
+
+static inline dtkv_lifetime_t dtkv_timer_held_lifetime (uint64_t now_ms)
+{
+    return (dtkv_lifetime_t){.ttl_ms = 1, .deadline_ms = now_ms + DTKV_TTL_MS_MAX};
+}
+
+static inline bool dtkv_timer_is_held (const dtkv_lifetime_t *lifetime, uint64_t now_ms)
+{
+    return lifetime->ttl_ms == 1 && lifetime->deadline_ms > now_ms + DTKV_TTL_MS_MAX / 2 &&
+           !dtkv_deadline_is_wall (lifetime->deadline_ms);
+}
+
+// The permission that its principal lacks, as bits of protocol_revoked.h. `rules` may be NULL.
+uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer);
 
 // Returns the number of its messages, and puts the cursor at the first.
 uint32_t dtkv_timer_messages (const dtkv_node_t *timer, msgpack_cursor_t *cursor);

@@ -97,16 +97,16 @@ static uint64_t s_shift (uint64_t time_ms, uint64_t shift_ms)
     return (int64_t) (time_ms + shift_ms) > 0 ? time_ms + shift_ms : 1;
 }
 
-static void s_adopt_queue (dtkv_queue_t *queue, uint64_t shift_ms, raft_pacer_t *pacer)
+static void s_adopt_queue (dtkv_queue_t *queue, uint64_t shift_ms, const dtkv_tree_t *tree)
 {
     dtkv_jobs_t *jobs = &queue->jobs;
     for (dtkv_job_t *job = dtkv_jobs_from (jobs, 0); job; job = dtkv_jobs_next (jobs, job)) {
         dtkv_jobs_edit (jobs, job);
-        job->session = 0;
+        job->session = tree->rules && !dtkv_holder_session (job->session) ? job->session : 0;
         job->started_ms = s_shift (job->started_ms, shift_ms);
         job->due_ms = job->due_ms ? s_shift (job->due_ms, shift_ms) : 0;
         dtkv_jobs_keep (jobs, job);
-        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
     }
     queue->due_ms = dtkv_queue_find_due_ms (queue);
 }
@@ -118,12 +118,12 @@ void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t
     for (size_t i = 0; i < span.count; i++) {
         dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
         dt_assert (topic->is_hidden);
-        topic->is_hidden = false;
+        topic->is_hidden = tree->topics->has_no_held_timer = false;
         topic->timers = dtkv_topic_directory (topic, tree)->sums.temporaries;
         dtkv_feeds_update (tree, topic->path, topic->path_bytes);
         dtkv_topic_shift_files (topic, shift_ms);
         for (size_t j = 0; j < topic->queue_count; j++) {
-            s_adopt_queue (dtkv_topic_open_queue (topic, j), shift_ms, tree->pacer);
+            s_adopt_queue (dtkv_topic_open_queue (topic, j), shift_ms, tree);
         }
         dtkv_topic_count_disk (topic, tree, topic->bytes);
         dtkv_topics_keep (tree->topics, topic);

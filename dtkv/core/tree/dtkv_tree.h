@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_migration.h"
@@ -86,6 +87,7 @@ typedef struct dtkv_tree {
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
     dtkv_recording_t recording; // The events of the entry that is being applied.
     struct dtkv_topics *topics; // Borrowed from the store. The tree itself does not use them.
+    const dtkv_access_t *rules; // Likewise, for dtkv_behalf.h. NULL below feature level 11.
     dtkv_listener_fn *listener; // NULL unless the group has a change feed.
     struct dtkv_versions *versions; // Owned. NULL until a subtree keeps versions.
     struct dtkv_tracks *tracks;     // Owned. NULL unless a path is tracked.

@@ -140,6 +140,8 @@ static int s_raise_index (restore_t *self)
         return DT_ERR_TOO_BIG;
     }
     backup->index += step;
+    // A review could append messages, which only a running group can store. Its first entry has one.
+    dtkv_machine_tell_level (backup->machine, DT_LEVEL_FIRST);
     if (dtkv_machine_is (backup->machine)) {
         dtkv_topics_raise_ids (dtkv_store_tree (dtkv_machine_store (backup->machine))->topics, step);
     }

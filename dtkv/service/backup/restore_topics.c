@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/client/dt_client_partition.h"
+#include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "dtkv/service/backup/restore_internal.h"
@@ -137,6 +138,27 @@ restore_old_messages_t restore_topics_old (const restore_topic_t *items, size_t 
     return sum;
 }
 
+// A restored feed and restored timers work for whoever restores them. That must not undo a revocation
+// unnoticed. `is_revoked`: the topic that is being replaced is a feed that lacks a permission.
+static void s_note_principal (const restore_t *self, restore_topic_t *item,
+                              const dtkv_store_t *store, const dtkv_topic_t *topic, bool is_revoked)
+{
+    const dtkv_access_t *rules = dtkv_store_own_access (store);
+    const dtkv_node_t *key = dtkv_topic_child (
+        dtkv_topic_directory (topic, dtkv_store_tree (store)), PROTOCOL_TOPIC_SOURCE_KEY);
+    if (key && (is_revoked || dtkv_feed_lacks (rules, key))) {
+        service_note (self->caller,
+                      "note: the change feed %.*s has lost its permissions, so it is restored "
+                      "without its source",
+                      (int) item->to.bytes, (const char *) item->to.data);
+        dt_buffer_deinit (&item->source);
+    } else if (rules->in_force && (key || topic->timers > 0)) {
+        service_note (self->caller, "note: the %s of %.*s will work with your permissions",
+                      key ? "change feed" : "timers", (int) item->to.bytes,
+                      (const char *) item->to.data);
+    }
+}
+
 static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_piece_t *piece)
 {
     const dt_bytes_t to = restore_bytes (&item->to);
@@ -163,6 +185,7 @@ static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_p
         return service_fail_free (self->caller, to, code, &result);
     }
     const bool exists = code == DT_SUCCESS && dt_result_topic (result, &old);
+    const bool is_revoked = exists && client_result_revoked (result) != 0;
     dt_result_free (&result);
     if (exists && self->keeps_new) {
         service_note (self->caller,
@@ -170,6 +193,7 @@ static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_p
                       (int) to.bytes, (const char *) to.data);
         return 0;
     }
+    s_note_principal (self, item, piece->store, topic, is_revoked);
     if (exists && old.id != 0) {
         item->old_id = old.id;
         item->old_first = old.first;

@@ -1,0 +1,27 @@
+// dtkv_review - brings all that outlives a request into line with the access rules (ADR 0086).
+//
+//     change feeds          stop, or start again
+//     held timers           become due if their principal has its permission again
+//     jobs, waiting takes   go back to their queue, and end
+//     locks, owned keys     become due, so that the next CLOCK entries remove them
+//
+// A review that finds everything in line changes nothing. Its work grows with the numbers of feeds,
+// owned keys, held jobs and waiting takes, and with that of timers only while some are held.
+
+#ifndef DTKV_REVIEW_H
+#define DTKV_REVIEW_H
+
+#include "dtkv/core/tree/dtkv_session.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// A lock or an owned key that expires so soon keeps its deadline, because its client counts on that.
+enum { DTKV_REVIEW_GRACE_MS = 60000 };
+
+// tree->rules is set and up to date. The caller then settles the topics.
+void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv_change_t *change,
+                  uint64_t now_ms);
+
+// Whether the tree has anything that a review might change. Replicas may answer differently.
+bool dtkv_review_is_useful (const dtkv_tree_t *tree);
+
+#endif // DTKV_REVIEW_H
