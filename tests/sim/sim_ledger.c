@@ -129,6 +129,9 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         self->on_entry (self->argument, store, entry, false);
     }
     const sim_pools_t before = first ? (sim_pools_t){0} : sim_pools_count (store);
+    if (!first) {
+        (void) sim_revoked_see_entry (&self->revoked, store, entry, false);
+    }
     const size_t from = body->bytes;
     const int code = tap->inner->apply (machine, entry, body);
     const uint64_t words[] = {
@@ -153,6 +156,10 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     if (pool) {
         s_fail (self, "entry %" PRIu64 " (operation %u) is not charged correctly to the pool %s",
                 entry->index, entry->operation, pool);
+    }
+    const char *wrong = sim_revoked_see_entry (&self->revoked, store, entry, true);
+    if (wrong) {
+        s_fail (self, "after entry %" PRIu64 ", %s", entry->index, wrong);
     }
     if (self->on_entry) {
         self->on_entry (self->argument, store, entry, true);
@@ -305,4 +312,5 @@ dt_machine_t *sim_ledger_tap (sim_ledger_t *self, dt_machine_t *machine)
 void sim_ledger_deinit (sim_ledger_t *self)
 {
     dt_buffer_deinit (&self->records);
+    dt_buffer_deinit (&self->revoked.watched);
 }
