@@ -151,7 +151,7 @@ static bool s_is_parent (const backup_outlines_t *all, const backup_outline_t *g
     for (size_t i = 0; i < all->count; i++) {
         const backup_outline_t *other = &all->groups[i];
         for (uint32_t j = 0; j < other->mounts.count; j++) {
-            const dtkv_mount_t *mount = &other->mounts.items[j];
+            const dtkv_mount_t *mount = dtkv_mounts_at (&other->mounts, j);
             if (mount->group == (other == group ? 0 : group->id) &&
                 mount->path_bytes > path->bytes &&
                 s_is_below (mount->path, mount->path_bytes, path)) {
@@ -230,7 +230,7 @@ static bool s_is_forgotten_target (const backup_outlines_t *all, const backup_ou
         const backup_outline_t *other = &all->groups[i];
         is_forgotten = other->is_known;
         for (uint32_t j = 0; is_forgotten && j < other->mounts.count; j++) {
-            is_forgotten = other->mounts.items[j].group != group->id;
+            is_forgotten = dtkv_mounts_at (&other->mounts, j)->group != group->id;
         }
     }
     return is_forgotten;
@@ -395,7 +395,7 @@ size_t backup_dispute_find (backup_outlines_t *self, const backup_tree_reader_t 
     for (size_t i = 0; i < self->count; i++) {
         backup_outline_t *group = &self->groups[i];
         for (uint32_t j = 0; group->is_known && j < group->mounts.count; j++) {
-            s_check_mount (&search, &group->mounts.items[j]);
+            s_check_mount (&search, dtkv_mounts_at (&group->mounts, j));
         }
         // The first group serves all its directories.
         if (group->is_known && may_have_strays && group->id != self->first_group) {

@@ -22,8 +22,8 @@ static void s_save_group (backup_loose_t *self, uint32_t id)
     int rc = self->is_interrupted () ? DT_ERR_INTERRUPTED
                                      : self->save (self->context, &fetch, (const char *) name.data);
     for (uint32_t i = 0; i < found.mounts.count; i++) {
-        if (!backup_queue_has (&self->known, found.mounts.items[i].group)) {
-            backup_queue_push (&self->known, found.mounts.items[i].group);
+        if (!backup_queue_has (&self->known, dtkv_mounts_at (&found.mounts, i)->group)) {
+            backup_queue_push (&self->known, dtkv_mounts_at (&found.mounts, i)->group);
         }
     }
     if (rc == 0) {

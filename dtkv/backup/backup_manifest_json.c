@@ -96,7 +96,7 @@ static void s_write_secrets (json_t *object, const backup_group_t *group)
     s_set_id (object, "digest", group->digest);
     json_t *mounts = s_add_array (object, "mounts");
     for (uint32_t i = 0; i < group->mounts.count; i++) {
-        const dtkv_mount_t *mount = &group->mounts.items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, i);
         json_t *item = s_add_object (mounts);
         s_set_base64 (item, "path_base64", mount->path, mount->path_bytes);
         s_set_number (item, "group", mount->group);
@@ -304,7 +304,7 @@ static void s_read_stored (s_reader_t *self, const json_t *object, backup_stored
 
 static void s_read_secrets (s_reader_t *self, const json_t *object, backup_group_t *group)
 {
-    const json_t *mounts = s_array (self, object, "mounts", CLUSTER_MOUNTS_MAX);
+    const json_t *mounts = s_array (self, object, "mounts", UINT32_MAX);
     dt_buffer_t path = {0};
     group->digest = s_id (self, object, "digest");
     for (size_t i = 0; !self->bad && i < json_array_size (mounts); i++) {

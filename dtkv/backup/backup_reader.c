@@ -418,7 +418,8 @@ static int s_check_mounts (const backup_reader_t *self)
         const backup_group_t *group = &self->manifest.groups[i];
         for (uint32_t j = 0; j < group->mounts.count; j++) {
             backup_why_t why;
-            if (!backup_manifest_resolves (&self->manifest, &group->mounts.items[j], &why)) {
+            if (!backup_manifest_resolves (&self->manifest, dtkv_mounts_at (&group->mounts, j),
+                                           &why)) {
                 rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text, why.text);
             }
         }
@@ -454,7 +455,7 @@ static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *l
         is_same = backup_group_same_file (listed, &found->files[i].extent) != NULL;
     }
     for (uint32_t i = 0; is_same && i < found->mounts.count; i++) {
-        is_same = backup_group_has_mount (listed, &found->mounts.items[i]);
+        is_same = backup_group_has_mount (listed, dtkv_mounts_at (&found->mounts, i));
     }
     return is_same;
 }

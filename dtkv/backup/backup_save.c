@@ -92,7 +92,7 @@ static void s_follow_mounts (s_save_t *self, const backup_group_t *group,
                              const backup_group_t *other)
 {
     for (uint32_t i = 0; group && i < group->mounts.count; i++) {
-        const dtkv_mount_t *mount = &group->mounts.items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, i);
         if (!other || !backup_group_has_mount (other, mount)) {
             backup_queue_push (&self->due, mount->group);
         }
@@ -239,10 +239,11 @@ static void s_check_mounts (s_save_t *self, bool is_last)
         const backup_group_t *group = &self->manifest.groups[i];
         for (uint32_t j = 0; j < group->mounts.count; j++) {
             backup_why_t why;
-            if (backup_manifest_resolves (&self->manifest, &group->mounts.items[j], &why)) {
+            if (backup_manifest_resolves (&self->manifest, dtkv_mounts_at (&group->mounts, j),
+                                          &why)) {
                 continue;
             }
-            backup_queue_push (&self->due, group->mounts.items[j].group);
+            backup_queue_push (&self->due, dtkv_mounts_at (&group->mounts, j)->group);
             backup_queue_push (&self->due, group->id);
             if (is_last) {
                 dt_log_error (self->env, BACKUP_LOG_PART,

@@ -371,7 +371,7 @@ size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group
 {
     size_t count = 0;
     for (size_t i = 0; i < topics->count; i++) {
-        const dtkv_topic_t *topic = topics->items[i];
+        const dtkv_topic_t *topic = dtkv_topics_at (topics, i);
         if (dtkv_topic_is_unfinished (topic)) {
             dt_log_warn (env, BACKUP_LOG_PART,
                          "the topic %.*s cannot be restored from this backup of group %" PRIu32

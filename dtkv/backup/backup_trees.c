@@ -29,7 +29,7 @@ static backup_outline_t *s_add_group (backup_trees_t *self, uint32_t id,
 {
     backup_outline_t *outline = backup_outlines_add (&self->all, id);
     for (uint32_t i = 0; i < mounts->count; i++) {
-        const dtkv_mount_t *mount = &mounts->items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (mounts, i);
         dtkv_mounts_add (&outline->mounts, mount->path, mount->path_bytes, mount->group);
     }
     return outline;

@@ -136,7 +136,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     }
     const uint64_t remotes_bytes = self->header.remotes_bytes;
     const uint64_t migration_bytes = self->header.migration_bytes;
-    if (remotes_bytes > (self->header.agreed.quotas ? DTKV_REMOTE_BYTES_MAX : 0) ||
+    if (remotes_bytes > (self->header.agreed.quotas ? DTKV_LINKS_BYTES_MAX : 0) ||
         migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX) {
         return DT_ERR_CORRUPT;
     }
@@ -145,7 +145,11 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     }
     dtkv_tree_t *tree = &self->store->tree;
     msgpack_slice_t rest = {data + taken + remotes_bytes, migration_bytes};
-    if (!dtkv_remotes_read (&tree->remotes, data + taken, remotes_bytes) ||
+    dtkv_remotes_t remotes = {0};
+    const bool has_sound_remotes = dtkv_remotes_read (&remotes, data + taken, remotes_bytes);
+    dtkv_quotas_record (tree, &remotes, false);
+    dtkv_remotes_deinit (&remotes);
+    if (!has_sound_remotes ||
         !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
         !dtkv_migration_read (&tree->migration, &tree->hidden.path, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
@@ -468,7 +472,9 @@ static bool s_sound_topics (const dtkv_restore_t *self)
     const dtkv_topics_t *topics = &self->store->topics;
     dt_buffer_t preface = {0};
     if (topics->count > 0) {
-        dtkv_topic_record_write_preface (topics->items, topics->count, &preface);
+        dtkv_topic_t **all = dtkv_topics_list (topics);
+        dtkv_topic_record_write_preface (all, topics->count, &preface);
+        free (all);
     }
     const bool is_equal =
         preface.bytes == self->preface.bytes &&
@@ -521,7 +527,6 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
     if (self->header.has_versions) {
         dtkv_versions_schedule_all (self->store->tree.versions);
     }
-    self->store->tree.quota_changes += self->header.remotes_bytes > 0;
     dtkv_store_renew_quotas (self->store);
     self->store->tree.had_empty_lock |= self->lock_empty;
     self->complete = true;

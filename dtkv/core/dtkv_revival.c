@@ -24,8 +24,9 @@ static uint64_t s_index_of_time (uint64_t wall_ms)
 static void s_renew_topics (dtkv_topics_t *topics, uint64_t rise)
 {
     for (size_t i = 0; i < topics->count; i++) {
-        if (!topics->items[i]->is_hidden && !dtkv_topic_is_unfinished (topics->items[i])) {
-            dtkv_topic_t *topic = dtkv_topics_edit (topics, topics->items[i]);
+        if (!dtkv_topics_at (topics, i)->is_hidden &&
+            !dtkv_topic_is_unfinished (dtkv_topics_at (topics, i))) {
+            dtkv_topic_t *topic = dtkv_topics_edit (topics, dtkv_topics_at (topics, i));
             dtkv_topics_end_waits (topics, topic);
             topic->id += rise;
             dtkv_topics_keep (topics, topic);

@@ -145,7 +145,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
         .has_versions = dtkv_versions_memory (store->tree.versions) > 0,
-        .remotes_bytes = store->tree.remotes.encoded.bytes,
+        .remotes_bytes = store->tree.remotes.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
         .nodes = dtkv_tree_nodes (&store->tree),
@@ -153,15 +153,14 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     };
     self->header.nodes += dt_planted (DT_PLANTED_SNAPSHOT_UNLOADABLE) ||
                           dt_planted (DT_PLANTED_SNAPSHOT_CHECK_IGNORED);
-    dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
+    dtkv_links_write (&store->tree.remotes, &self->remotes);
     dtkv_tracks_write (store->tree.tracks, &self->remotes);
     dtkv_migration_write (&store->tree, &self->remotes);
     self->header.migration_bytes = self->remotes.bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);
     self->topic_count = store->topics.count;
-    self->topics = dt_zalloc (self->topic_count + 1, sizeof *self->topics);
+    self->topics = dtkv_topics_list (&store->topics);
     for (size_t i = 0; i < self->topic_count; i++) {
-        self->topics[i] = store->topics.items[i];
         self->topics[i]->references++;
     }
     if (self->header.has_versions) {

@@ -12,6 +12,7 @@
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
@@ -236,18 +237,12 @@ static int s_take_rules (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_
 // The leader proposes this on its own, too.
 static int s_take_remotes (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, entry->payload, entry->payload_bytes);
-    const uint32_t elements = msgpack_cursor_array (&cursor);
-    const msgpack_slice_t records = msgpack_cursor_bytes (&cursor);
     msgpack_write_nil (body);
-    if (entry->operation != DTKV_REMOTE_SET || self->command || !self->agreed.quotas ||
-        elements != 1 || !msgpack_cursor_finished (&cursor) ||
-        !dtkv_remotes_read (&self->tree.remotes, records.data, records.bytes)) {
-        return DTKV_CLIENT_REQ_ERROR;
-    }
-    self->tree.quota_changes++;
-    return DTKV_SUCCESS;
+    return entry->operation == DTKV_REMOTE_SET && !self->command && self->agreed.quotas &&
+                   dtkv_exchange_apply (&self->tree, (msgpack_slice_t){entry->payload, entry->payload_bytes},
+                                        self->agreed.has_corrections)
+               ? DTKV_SUCCESS
+               : DTKV_CLIENT_REQ_ERROR;
 }
 
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
@@ -294,6 +289,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
         .who = self->who,
+        .access = &self->access,
     };
     code = dtkv_run_write (&context, operation, &request);
     if (code == DTKV_BATCH_TOO_LARGE) {
@@ -314,11 +310,11 @@ uint32_t dtkv_store_take_fallbacks (dtkv_store_t *self)
     return fallbacks;
 }
 
-static __attribute__ ((noinline)) void s_build_quotas (dtkv_store_t *self)
+static __attribute__ ((noinline)) void s_renew_quotas (dtkv_store_t *self)
 {
     dtkv_quotas_t *quotas = &self->tree.quotas;
     const bool spanned = quotas->spans;
-    dtkv_quotas_build (quotas, &self->tree);
+    dtkv_quotas_renew (&self->tree);
     if (self->on_spans && quotas->spans != spanned) {
         self->on_spans (self->spans_argument, quotas->spans);
     }
@@ -328,9 +324,9 @@ static __attribute__ ((noinline)) void s_build_quotas (dtkv_store_t *self)
 void dtkv_store_renew_quotas (dtkv_store_t *self)
 {
     dtkv_tree_t *tree = &self->tree;
-    if (__builtin_expect (tree->quotas.built_from != tree->quota_changes, 0) &&
+    if (__builtin_expect (tree->quotas.built_from != tree->quota_changes || tree->quotas.is_backlogged, 0) &&
         self->agreed.quotas) {
-        s_build_quotas (self);
+        s_renew_quotas (self);
     }
 }
 
@@ -347,9 +343,7 @@ static uint32_t s_either (uint32_t agreed, uint32_t usual)
 // Quotas on messages came with the same level as large removals.
 static void s_follow_level (dtkv_store_t *self)
 {
-    dtkv_tree_t *tree = &self->tree;
-    tree->quota_changes += tree->quotas.knows_disk != self->agreed.large_removals;
-    tree->quotas.knows_disk = self->agreed.large_removals;
+    dtkv_quotas_follow (&self->tree, self->agreed.quotas, self->agreed.large_removals);
     dtkv_store_renew_quotas (self);
 }
 
@@ -365,7 +359,6 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
     limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
     limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
     limits->transaction_ms_max = agreed->transaction_ms_max;
-    self->tree.quotas.in_force = quotas;
     s_follow_level (self);
 }
 

@@ -30,11 +30,10 @@ static uint64_t s_past (const dtkv_store_t *self)
 
 static uint64_t s_remotes (const dtkv_store_t *self)
 {
-    const dt_buffer_t *encoded = &self->tree.remotes.encoded;
     dt_buffer_t migration = {0};
     dtkv_migration_write (&self->tree, &migration);
     const uint64_t digest =
-        (encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0) +
+        dtkv_links_digest ((dtkv_links_t *) &self->tree.remotes) +
         (migration.bytes > 0 ? dt_hash64 (migration.data, migration.bytes, 1) : 0);
     dt_buffer_deinit (&migration);
     return digest;

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_level.h"
-#include "base/dt_memory.h"
+#include "base/dt_sorted.h"
 #include "dtkv/crossing/quota_sync_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
@@ -47,23 +47,8 @@ struct s_round {
 // Find a group, or insert it. Inserting moves the others.
 static quota_group_t *s_group (quota_sync_t *self, uint32_t id)
 {
-    size_t low = 0;
-    size_t high = self->groups_count;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (self->groups[middle].route.id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    if (low == self->groups_count || self->groups[low].route.id != id) {
-        self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *self->groups);
-        memmove (self->groups + low + 1, self->groups + low,
-                 (self->groups_count++ - low) * sizeof *self->groups);
-        self->groups[low] = (quota_group_t){.route.id = id};
-    }
-    return &self->groups[low];
+    _Static_assert(offsetof (quota_group_t, route.id) == 0, "dt_sorted needs the id first");
+    return dt_sorted_put (&self->groups, &self->groups_count, sizeof *self->groups, id);
 }
 
 // On the thread of the group.
@@ -79,6 +64,7 @@ static void s_visit_core (void *argument, const raft_inspected_t *seen)
     quota_group_t *group = s_group (round->sync, seen->group_id);
     group->is_led = status.caught_up;
     group->has_level = at->config.level >= DT_LEVEL_REMOTE_USAGE;
+    group->takes_turns = at->config.level >= DT_LEVEL_CORRECTIONS;
     if (status.leader != 0 && !status.retired) {
         group->route.node = status.leader;
     }
@@ -102,7 +88,8 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         }
     }
     if (tree->quotas.spans || count > 0) {
-        dtkv_exchange_init (&group->exchange, tree, group->has_level, hints, count);
+        dtkv_exchange_init (&group->exchange, tree, group->has_level,
+                            group->takes_turns ? &group->turn : NULL, hints, count);
     }
     group->is_held_back = tree->quotas.spans && !group->has_level;
     free (hints);
@@ -240,6 +227,7 @@ static bool s_record_next (s_round_t *round)
         }
         dt_buffer_deinit (&reply.body);
     }
+    group->is_held_back |= !group->takes_turns && group->exchange.is_partial;
     dt_buffer_deinit (&payload);
     return true;
 }

@@ -8,7 +8,7 @@ dt_library (dt_reconciler_plans
 dt_library (dt_reconciler_rules
     SOURCES cluster_fold.c cluster_fold_nodes.c cluster_founding.c cluster_messages.c cluster_removal.c cluster_report.c
             cluster_trust.c
-    LINK dt_addresses dt_cluster dt_protocol dt_base)
+    LINK dt_addresses dt_cluster dt_dtkv_core dt_protocol dt_base)
 
 dt_library (dt_reconciler
     SOURCES cluster_actor.c cluster_actor_answer.c cluster_actor_copy.c cluster_actor_found.c cluster_actor_greet.c

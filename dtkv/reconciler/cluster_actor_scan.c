@@ -204,25 +204,15 @@ static void s_visit_core (void *argument, const raft_inspected_t *seen)
 
 static void s_read_mounts (cluster_replica_t *replica, const dtkv_mounts_t *mounts)
 {
-    // A mount point for group 0 only sends clients back to the root.
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < mounts->count; i++) {
-        count += mounts->items[i].group != 0;
+    if (replica->mounts.bytes > 0 && replica->mounts_digest == mounts->digest) {
+        return;
     }
+    replica->mounts_digest = mounts->digest;
     dt_buffer_t written = {0};
-    if (count > 0) {
-        msgpack_write_array (&written, count);
-    }
-    for (uint32_t i = 0; i < mounts->count; i++) {
-        const dtkv_mount_t *mount = &mounts->items[i];
-        if (mount->group != 0) {
-            msgpack_slice_t path = {mount->path, mount->path_bytes};
-            cluster_report_mount (msgpack_writing (&written), &path, &(uint32_t){mount->group});
-        }
-    }
+    cluster_report_write_mounts (mounts, &written);
     replica->is_dirty |=
         written.bytes != replica->mounts.bytes ||
-        (count > 0 && memcmp (written.data, replica->mounts.data, written.bytes) != 0);
+        (written.bytes > 0 && memcmp (written.data, replica->mounts.data, written.bytes) != 0);
     dt_buffer_deinit (&replica->mounts);
     replica->mounts = written;
 }

@@ -130,6 +130,35 @@ void cluster_report_mount (msgpack_codec_t codec, msgpack_slice_t *path, uint32_
     msgpack_codec_leave (codec, rest);
 }
 
+// A mount point for group 0 only sends clients back to the root, so it is never listed. A second one
+// shows that the first is not alone.
+void cluster_report_write_mounts (const dtkv_mounts_t *mounts, dt_buffer_t *out)
+{
+    enum { ALL_MAX = 1024, BYTES_MAX = 512 * 1024, GROUPS_MAX = 10000, SHORT_BYTES = 128 };
+    const bool lists_all = mounts->count <= ALL_MAX && mounts->path_bytes <= BYTES_MAX;
+    dt_buffer_t items = {0};
+    uint32_t count = 0;
+    size_t at = dtkv_mounts_after_group (mounts, 0);
+    for (uint32_t groups = 0; at < mounts->count && groups < GROUPS_MAX; groups++) {
+        const dtkv_mount_t *mount = dt_ranked_at (&mounts->by_group, at);
+        const size_t end = dtkv_mounts_after_group (mounts, mount->group);
+        for (size_t i = at; i < end && (lists_all || i < at + 2); i++) {
+            mount = dt_ranked_at (&mounts->by_group, i);
+            if (items.bytes < BYTES_MAX || mount->path_bytes <= SHORT_BYTES) {
+                msgpack_slice_t path = {mount->path, mount->path_bytes};
+                cluster_report_mount (msgpack_writing (&items), &path, &(uint32_t){mount->group});
+                count++;
+            }
+        }
+        at = end;
+    }
+    if (count > 0) {
+        msgpack_write_array (out, count);
+        dt_buffer_append (out, items.data, items.bytes);
+    }
+    dt_buffer_deinit (&items);
+}
+
 // A reader checks the mount points, and keeps them as they came.
 static void s_mounts (msgpack_codec_t codec, dt_buffer_t *mounts)
 {

@@ -15,6 +15,7 @@
 #define CLUSTER_REPORT_H
 
 #include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/core/tree/dtkv_mounts.h"
 #include "transport/protocol/msgpack_codec.h"
 
 // What a group's configuration has recorded about a member.
@@ -61,6 +62,7 @@ typedef struct {
     uint64_t founders;        // A hash of the initial voters, if the node is one of them; or 0.
     cluster_config_t *config; // Owned. NULL if it knows no committed configuration.
     dt_buffer_t mounts;       // Owned: the array of mount points in msgpack; empty if it has none.
+    uint64_t mounts_digest;   // Of the table that `mounts` was made from. It is not sent.
 
     // Only the reporting node uses the rest.
     uint64_t changed;     // The report's sequence number when this replica last changed.
@@ -105,6 +107,10 @@ static inline bool cluster_config_is_later (const cluster_config_t *self, uint64
 {
     return self->revival != revival ? self->revival > revival : self->index > index;
 }
+
+// Append a replica's `mounts`. If the group has more than 1,024 mount points, or their paths take more than
+// 512 KiB, it lists only two for each group that they lead to. So one group cannot fill the catalog.
+void cluster_report_write_mounts (const dtkv_mounts_t *mounts, dt_buffer_t *out);
 
 // One item of a replica's `mounts`.
 void cluster_report_mount (msgpack_codec_t codec, msgpack_slice_t *path, uint32_t *group);

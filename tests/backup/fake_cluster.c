@@ -271,8 +271,8 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
         }
         cluster_catalog_put_group (catalog, id)->voters = (cluster_ids_t){FAKE_NODES, {1, 2, 3}};
         const dtkv_mounts_t *mounts = &dtkv_store_tree (self->stores[id])->mounts;
-        for (const dtkv_mount_t *mount = mounts->items;
-             mounts->count && mount < mounts->items + mounts->count; mount++) {
+        for (uint32_t at = 0; at < mounts->count; at++) {
+            const dtkv_mount_t *mount = dtkv_mounts_at (mounts, at);
             if (mount->group) {
                 cluster_catalog_put_mount (catalog, id, mount->path, mount->path_bytes)->group =
                     mount->group;

@@ -56,7 +56,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         dt_assert (rc == 0);
         dt_assert (found.mounts.count == mounts->count);
         for (uint32_t i = 0; i < mounts->count; i++) {
-            dt_assert (backup_group_has_mount (&found, &mounts->items[i]));
+            dt_assert (backup_group_has_mount (&found, dtkv_mounts_at (mounts, i)));
         }
     }
     dtkv_store_destroy (&store);

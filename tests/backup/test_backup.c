@@ -591,7 +591,7 @@ START_TEST (a_snapshot_must_be_the_one_that_the_manifest_describes)
     saved.groups[0].index += _i == 1;
     saved.groups[0].index_offset += _i == 2;
     saved.groups[0].digest += _i == 3;
-    saved.groups[0].mounts.items[0].group -= _i == 4;
+    ((dtkv_mount_t *) dtkv_mounts_at (&saved.groups[0].mounts, 0))->group -= _i == 4;
     backup_manifest_write (&saved, NULL, &text);
     const int fd = open ("b/manifest.json", O_WRONLY | O_TRUNC);
     ck_assert_int_eq (write (fd, text.data, text.bytes), (ssize_t) text.bytes);

@@ -36,6 +36,7 @@ dt_test (test_dtkv_patch
 target_compile_definitions (test_dtkv_patch PRIVATE DT_PLANTED_BUGS)
 dt_test (test_dtkv_mount SOURCES test_dtkv_mount.c LINK dt_kv_model)
 dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
+dt_test (test_dtkv_tables SOURCES test_dtkv_tables.c permit_fixture.c LINK dt_kv_model dt_reconciler_rules)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_remote SOURCES fuzz_dtkv_remote.c LINK dt_kv_model)
 dt_test (test_dtkv_migrate SOURCES test_dtkv_migrate.c LINK dt_kv_model)

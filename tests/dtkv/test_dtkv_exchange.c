@@ -16,11 +16,13 @@
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { GROUPS = 3, HINTS_MAX = 8, PATH_BYTES = 32, MOUNTS = 3 };
+enum { GROUPS = 3, HINTS_MAX = 64, PATH_BYTES = 8192, MOUNTS = 3 };
 
 typedef struct {
     kv_fixture_t kv;
     bool is_down;
+    bool takes_turns;
+    dtkv_exchange_turn_t turn;
     dtkv_link_t hints[HINTS_MAX];
     char paths[HINTS_MAX][PATH_BYTES]; // Of the hints.
     size_t hints_count;
@@ -56,8 +58,8 @@ static dtkv_exchange_change_t s_round (uint32_t id, dtkv_exchange_change_t least
 {
     s_group_t *group = &s_groups[id];
     dtkv_exchange_t exchange;
-    dtkv_exchange_init (&exchange, dtkv_store_tree (group->kv.store), true, group->hints,
-                        group->hints_count);
+    dtkv_exchange_init (&exchange, dtkv_store_tree (group->kv.store), true,
+                        group->takes_turns ? &group->turn : NULL, group->hints, group->hints_count);
     group->hints_count = 0;
     for (uint32_t i = 0; i < exchange.count; i++) {
         s_ask (id, &exchange.questions[i]);
@@ -107,6 +109,14 @@ static void s_setup (void)
     s_mount (1, "a.x", 2);
     s_mount (1, "a.y", 2);
     s_mount (2, "a.x.n", 3);
+}
+
+static void s_take_turns (void)
+{
+    for (uint32_t id = 1; id <= GROUPS; id++) {
+        dtkv_store_tell_level (s_kv (id)->store, DT_LEVEL_CORRECTIONS);
+        s_groups[id].takes_turns = true;
+    }
 }
 
 static void s_teardown (void)
@@ -257,7 +267,7 @@ START_TEST (records_are_in_snapshots_and_only_they_raise_the_format)
     ck_assert_int_eq (kv_restore (&stream, 1, &DTKV_LIMITS_DEFAULT, &s_kv (3)->store), 0);
     ck_assert_uint_eq (dtkv_store_digest (s_kv (3)->store), digest);
     ck_assert_int_eq (kv_put (s_kv (3), "a.x.n.l", "", 0), DTKV_OVER_QUOTA);
-    const size_t end = 88 + dtkv_store_tree (s_kv (3)->store)->remotes.encoded.bytes;
+    const size_t end = 88 + dtkv_store_tree (s_kv (3)->store)->remotes.bytes;
     for (size_t at = 80; at < end; at++) {
         dtkv_store_t *store = NULL;
         stream.data[at] ^= 1;
@@ -304,6 +314,85 @@ START_TEST (a_disk_quota_counts_the_messages_of_all_groups)
 }
 END_TEST
 
+static void s_long_path (char *path, int number, const char *tail)
+{
+    snprintf (path, PATH_BYTES, "a.%04000d.m%d%s", 0, number, tail);
+}
+
+static void s_run_rounds (int rounds)
+{
+    for (int i = 0; i < rounds * GROUPS; i++) {
+        (void) s_round (1 + (uint32_t) i % GROUPS, DTKV_EXCHANGE_URGENT);
+    }
+}
+
+START_TEST (a_quota_covers_more_mount_points_than_one_entry_can_describe)
+{
+    enum { MANY = 300, ROUNDS = 24 };
+    s_take_turns ();
+    char path[PATH_BYTES];
+    char body[PATH_BYTES + 32];
+    for (int i = 0; i < MANY; i++) {
+        s_long_path (path, i, "");
+        ck_assert_int_eq (kv_mkdir (s_kv (2), path, PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS);
+        snprintf (body, sizeof body, "['%s' 2 1]", path);
+        ck_assert_int_eq (kv_apply_text (s_kv (1), PROTOCOL_MOUNT, body), DTKV_SUCCESS);
+    }
+    s_set (1, "@quota.a", "keys 305");
+    s_long_path (path, 99, ".k"); // The last in the order of paths.
+    s_set (2, path, "");
+    s_run_rounds (ROUNDS);
+    ck_assert_int_eq (kv_put (s_kv (1), "a.k", "", 0), DTKV_OVER_QUOTA);
+    for (uint32_t id = 1; id <= 2; id++) {
+        ck_assert_uint_gt (dtkv_store_tree (s_kv (id)->store)->remotes.bytes,
+                           DTKV_REMOTE_BYTES_MAX);
+        dt_buffer_t stream = {0};
+        kv_snapshot (s_kv (id)->store, 4096, &stream);
+        dtkv_store_destroy (&s_kv (id)->store);
+        ck_assert_int_eq (kv_restore (&stream, 65536, &DTKV_LIMITS_DEFAULT, &s_kv (id)->store), 0);
+        dt_buffer_deinit (&stream);
+    }
+    s_take_turns ();
+    for (int i = 0; i < MANY; i++) {
+        s_long_path (path, i, ".l");
+        ck_assert_int_eq (kv_put (s_kv (2), path, "", 0), DTKV_OVER_QUOTA);
+    }
+    ck_assert_int_eq (kv_remove (s_kv (1), "@quota.a", 0), DTKV_SUCCESS);
+    s_run_rounds (ROUNDS);
+    ck_assert_uint_eq (s_records (1) + s_records (2) + s_records (3), 0);
+}
+END_TEST
+
+START_TEST (of_many_quotas_above_a_mount_point_the_tightest_are_recorded)
+{
+    char key[64] = "@quota.b";
+    for (int depth = 0; depth < 19; depth++) {
+        s_set (1, key, depth == 5 ? "keys 15" : depth == 9 ? "bytes 40" : "keys 999\nbytes 9999");
+        snprintf (key + strlen (key), 3, "/b");
+    }
+    const char *mount = "b.b.b.b.b.b.b.b.b.b.b.b.b.b.b.b.b.b.b.b";
+    s_mount (1, mount, 3);
+    s_settle ();
+    ck_assert_uint_lt (dtkv_store_tree (s_kv (3)->store)->quotas.count, 4);
+    snprintf (key, sizeof key, "%s.k", mount);
+    ck_assert_int_eq (kv_put (s_kv (3), key, "123456789012345678901234567890", 0), DTKV_OVER_QUOTA);
+    s_set (3, key, "");
+    snprintf (key, sizeof key, "%s.l", mount);
+    ck_assert_int_eq (kv_put (s_kv (3), key, "", 0), DTKV_OVER_QUOTA);
+}
+END_TEST
+
+START_TEST (an_entry_with_changes_needs_level_11)
+{
+    ck_assert_int_eq (kv_apply_text (s_kv (1), DTKV_REMOTE_SET, "['' '']"), DTKV_CLIENT_REQ_ERROR);
+    const dt_buffer_t *body = &s_kv (1)->body;
+    ck_assert_uint_eq (dtkv_request_level (0, DTKV_REMOTE_SET, body->data, body->bytes),
+                       DT_LEVEL_CORRECTIONS);
+    s_take_turns ();
+    ck_assert_int_eq (kv_apply_text (s_kv (1), DTKV_REMOTE_SET, "['' '']"), DTKV_SUCCESS);
+}
+END_TEST
+
 // The naive twin is a table of value lengths. It knows nothing about groups.
 enum { PLACES = 4, NAMES = 6 };
 
@@ -326,6 +415,9 @@ START_TEST (settled_groups_refuse_what_one_table_would)
     memset (values, -1, sizeof values);
     dt_random_t random;
     dt_random_init (&random, (uint64_t) _i);
+    if (_i % 2 == 0) {
+        s_take_turns ();
+    }
     s_set (1, "@quota.a", "keys 16\nbytes 90");
     s_set (2, "@quota.a/x", "keys 8\nbytes 50");
     int refused = 0;
@@ -372,6 +464,9 @@ int main (void)
     tcase_add_test (tcase, records_are_in_snapshots_and_only_they_raise_the_format);
     tcase_add_test (tcase, a_disk_quota_counts_the_messages_of_all_groups);
     tcase_add_test (tcase, the_entry_needs_its_level_and_is_no_operation_of_clients);
+    tcase_add_test (tcase, a_quota_covers_more_mount_points_than_one_entry_can_describe);
+    tcase_add_test (tcase, of_many_quotas_above_a_mount_point_the_tightest_are_recorded);
+    tcase_add_test (tcase, an_entry_with_changes_needs_level_11);
     tcase_add_loop_test (tcase, settled_groups_refuse_what_one_table_would, 1, 5);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

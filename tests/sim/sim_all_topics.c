@@ -298,7 +298,7 @@ void sim_all_restore_topics (sim_all_t *self, backup_reader_t *reader, const bac
     dt_buffer_t path = {0};
     const size_t from = topics->count > 0 ? sim_all_below (self, topics->count) : 0;
     for (size_t i = 0; i < topics->count && i < TOPICS_MAX && sim_is_fine (self); i++) {
-        job.topic = topics->items[(from + i) % topics->count];
+        job.topic = dtkv_topics_at (topics, (from + i) % topics->count);
         dt_buffer_clear (&path);
         dt_buffer_append (&path, job.topic->path, job.topic->path_bytes);
         dt_buffer_append (&path, "", 1);

@@ -113,7 +113,7 @@ const char *sim_topic_disk_compare (vfs_sim_disk_t *disk, const dtkv_store_t *st
     bool has_all = true;
     (void) vfs->ops->list (vfs, SIM_TOPIC_DIRECTORY, s_count, &count);
     for (size_t t = 0; t < store->topics.count; t++) {
-        const dtkv_topic_t *topic = store->topics.items[t];
+        const dtkv_topic_t *topic = dtkv_topics_at (&store->topics, t);
         for (size_t i = 0; has_all && i < topic->file_count; i++) {
             has_all = s_has (vfs, topic->files[i].extent);
             count -= topic->files[i].extent.blocks > 0;

@@ -25,7 +25,7 @@ static void s_note_drops (sim_topics_t *self, const dtkv_store_t *store)
     uint64_t kept_from[SIM_TOPICS_MAX];
     memset (kept_from, 0xff, sizeof kept_from);
     for (size_t i = 0; i < store->topics.count; i++) {
-        const dtkv_topic_t *topic = store->topics.items[i];
+        const dtkv_topic_t *topic = dtkv_topics_at (&store->topics, i);
         kept_from[sim_topics_get (self, topic->id) - self->topics] =
             topic->file_count ? topic->files->extent.id.first : topic->end;
     }
@@ -81,7 +81,8 @@ static void s_damage (sim_topics_t *self)
     if (!store || store->topics.count == 0) {
         return;
     }
-    const dtkv_topic_t *topic = store->topics.items[sim_topics_below (self, store->topics.count)];
+    const dtkv_topic_t *topic =
+        dtkv_topics_at (&store->topics, sim_topics_below (self, store->topics.count));
     if (topic->file_count == 0) {
         return;
     }

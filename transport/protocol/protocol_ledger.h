@@ -100,7 +100,7 @@ typedef enum {
     X (TRACKS, "tracked-paths", GRANTS, GROUP, COUNT, 3, \
        "Paths whose last change is tracked.", "", "OVER_QUOTA.") \
     X (TOPICS, "topics", GRANTS, GROUP, COUNT, 3, \
-       "Topics.", "100,000.", "OVER_QUOTA.") \
+       "Topics.", "150,000.", "OVER_QUOTA.") \
     X (QUEUES, "queues", GRANTS, GROUP, COUNT, 3, \
        "Work queues.", "10,000.", "OVER_QUOTA.") \
     X (FEEDS, "feeds", GRANTS, GROUP, COUNT, 3, \
@@ -109,7 +109,7 @@ typedef enum {
        "Jobs that are held or wait for a retry, dead letters, and waiting workers.", "250,000.", \
        "Each queue can have only 100 jobs and 100 waiting workers.") \
     X (MOUNTS, "mount-points", GRANTS, GROUP, COUNT, 3, \
-       "Mount points.", "", "OVER_QUOTA.")
+       "Mount points.", "150,000.", "OVER_QUOTA.")
 
 // An etcd gateway.
 #define PROTOCOL_GATEWAY_POOLS(X) \

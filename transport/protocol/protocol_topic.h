@@ -6,7 +6,8 @@
 #include "transport/protocol/msgpack_writer.h"
 
 enum {
-    PROTOCOL_TOPICS_MAX = 100000,  // In one group.
+    PROTOCOL_TOPICS_MAX = 150000, // In one group.
+    PROTOCOL_TOPICS_MAX_AT_LEVEL_10 = 100000,
     PROTOCOL_CONSUMERS_MAX = 1000, // Of one topic.
     PROTOCOL_CONSUMER_NAME_BYTES_MAX = 255,
     PROTOCOL_HEADERS_MAX = 128,                     // Of one message.

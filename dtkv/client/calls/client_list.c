@@ -99,6 +99,7 @@ static int s_fetch_mounts (dt_list_t *self)
         dt_list_open (self->client, dt_bytes (self->path.data, self->path.bytes), 0, &options);
     dt_list_item_t item;
     int code;
+    self->mounts.keeps_all = true;
     while ((code = dt_list_next (mounts, &item)) == DT_SUCCESS) {
         client_places_learn (&self->mounts, item.name, 1);
     }

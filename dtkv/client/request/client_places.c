@@ -38,41 +38,38 @@ static size_t s_search (const client_places_t *self, const uint8_t *path, size_t
     return low;
 }
 
-typedef bool (s_goes_fn) (const client_place_t *place, const void *what);
+// The paths that begin with the same bytes follow one another, so only those are looked at.
+void client_places_forget (client_places_t *self, dt_bytes_t path)
+{
+    size_t kept = s_search (self, path.data, path.bytes, &(bool){false});
+    size_t at = kept;
+    for (; at < self->count && self->items[at].path_bytes >= path.bytes &&
+           memcmp (self->items[at].path, path.data, path.bytes) == 0;
+         at++) {
+        const client_place_t place = self->items[at];
+        if (place.path_bytes == path.bytes || place.path[path.bytes] == '.') {
+            free (place.path);
+        } else {
+            self->items[kept++] = place;
+        }
+    }
+    if (kept < at) {
+        memmove (self->items + kept, self->items + at, (self->count - at) * sizeof self->items[0]);
+        self->count -= at - kept;
+    }
+}
 
-static void s_forget (client_places_t *self, s_goes_fn *goes, const void *what)
+void client_places_forget_group (client_places_t *self, uint32_t group)
 {
     size_t kept = 0;
     for (size_t i = 0; i < self->count; i++) {
-        if (goes (&self->items[i], what)) {
+        if (self->items[i].group == group) {
             free (self->items[i].path);
         } else {
             self->items[kept++] = self->items[i];
         }
     }
     self->count = kept;
-}
-
-static bool s_is_below (const client_place_t *place, const void *what)
-{
-    const dt_bytes_t *top = what;
-    return place->path_bytes >= top->bytes && memcmp (place->path, top->data, top->bytes) == 0 &&
-           (place->path_bytes == top->bytes || place->path[top->bytes] == '.');
-}
-
-static bool s_leads_to (const client_place_t *place, const void *what)
-{
-    return place->group == *(const uint32_t *) what;
-}
-
-void client_places_forget (client_places_t *self, dt_bytes_t path)
-{
-    s_forget (self, s_is_below, &path);
-}
-
-void client_places_forget_group (client_places_t *self, uint32_t group)
-{
-    s_forget (self, s_leads_to, &group);
 }
 
 void client_places_learn (client_places_t *self, dt_bytes_t path, uint32_t group)
@@ -83,7 +80,7 @@ void client_places_learn (client_places_t *self, dt_bytes_t path, uint32_t group
         return;
     }
     client_places_forget (self, path);
-    if (self->count == CLIENT_PLACES_MAX) {
+    if (self->count == CLIENT_PLACES_MAX && !self->keeps_all) {
         client_places_deinit (self); // nodes say it again
     }
     if (self->count == self->capacity) {

@@ -24,6 +24,7 @@ typedef struct {
     client_place_t *items; // owned, by path as bytes
     size_t count;
     size_t capacity;
+    bool keeps_all; // It is not a cache, so CLIENT_PLACES_MAX does not apply.
 } client_places_t;
 
 void client_places_deinit (client_places_t *self);

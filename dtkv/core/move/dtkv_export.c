@@ -384,17 +384,15 @@ void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out)
     const dt_buffer_t *top = &tree->migration.departure.path;
     const dtkv_quotas_t *quotas = &tree->quotas;
     dt_buffer_t text = {0};
-    for (uint32_t i = 0; i < quotas->count; i++) {
-        const dtkv_quota_t *quota = &quotas->items[i];
-        if (!quota->bound &&
-            dtkv_path_is_below (quota->path, quota->path_bytes, top->data, top->bytes)) {
-            dt_buffer_clear (&text);
-            protocol_quota_name_write (quota->path, quota->path_bytes, &text);
-            msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
-            dt_buffer_clear (&text);
-            protocol_quota_write (&quota->limits, &text);
-            msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
-        }
+    size_t at = dtkv_by_path_before (&quotas->items, top->data, top->bytes);
+    for (const dtkv_quota_t *quota;
+         (quota = dtkv_quotas_next_own (quotas, &at, top->data, top->bytes));) {
+        dt_buffer_clear (&text);
+        protocol_quota_name_write (quota->path, quota->path_bytes, &text);
+        msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
+        dt_buffer_clear (&text);
+        protocol_quota_write (&quota->limits, &text);
+        msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
     }
     dt_buffer_deinit (&text);
 }
@@ -405,7 +403,7 @@ bool dtkv_export_mounts_target (const dtkv_tree_t *tree)
     const dtkv_mounts_t *mounts = &tree->mounts;
     for (uint32_t i = dtkv_mounts_before (mounts, move->path.data, move->path.bytes);
          i < mounts->count; i++) {
-        const dtkv_mount_t *mount = &mounts->items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (mounts, i);
         if (!dtkv_path_is_below (mount->path, mount->path_bytes, move->path.data,
                                  move->path.bytes)) {
             return false;

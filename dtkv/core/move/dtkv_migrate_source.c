@@ -83,18 +83,15 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     return DTKV_SUCCESS;
 }
 
-// The index of quotas is rebuilt only after the entry, so it can be walked while they are removed.
+// The index of quotas changes only after the entry, so it can be walked while they are removed.
 static void s_remove_quotas (dtkv_stepping_t *self, const dtkv_path_t *top)
 {
     const dtkv_quotas_t *quotas = &self->mover->tree->quotas;
     dt_buffer_t key = {0};
-    for (uint32_t i = 0; i < quotas->count; i++) {
-        const dtkv_quota_t *quota = &quotas->items[i];
+    size_t at = dtkv_by_path_before (&quotas->items, top->data, top->bytes);
+    for (const dtkv_quota_t *quota;
+         (quota = dtkv_quotas_next_own (quotas, &at, top->data, top->bytes));) {
         dtkv_path_t path;
-        if (quota->bound ||
-            !dtkv_path_is_below (quota->path, quota->path_bytes, top->data, top->bytes)) {
-            continue;
-        }
         dt_buffer_clear (&key);
         dt_buffer_printf (&key, PROTOCOL_QUOTA_PATH ".");
         protocol_quota_name_write (quota->path, quota->path_bytes, &key);

@@ -162,9 +162,12 @@ static int s_take_topics (dtkv_stepping_t *self)
     dtkv_tree_t *tree = self->mover->tree;
     const dtkv_step_t *step = &self->step;
     uint64_t index = self->context.change.index;
-    const int code = step->topics.bytes > 0
-                         ? dtkv_topic_import (tree, step->topics, &index, self->context.why)
-                         : 0;
+    const int code =
+        step->topics.bytes > 0
+            ? dtkv_topic_import (tree, step->topics,
+                                 dtkv_topics_max (self->mover->agreed->has_corrections), &index,
+                                 self->context.why)
+            : 0;
     dtkv_stepping_exceed (self, index - 1);
     if (code != 0 || !step->is_last) {
         return code;

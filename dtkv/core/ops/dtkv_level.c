@@ -98,7 +98,9 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
         return DT_LEVEL_ACCESS;
     }
     if (operation == DTKV_REMOTE_SET) {
-        return DT_LEVEL_REMOTE_USAGE;
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, body, bytes);
+        return msgpack_cursor_array (&cursor) == 2 ? DT_LEVEL_CORRECTIONS : DT_LEVEL_REMOTE_USAGE;
     }
     if (operation == DTKV_JOB_COPY) {
         return DT_LEVEL_TOPICS;

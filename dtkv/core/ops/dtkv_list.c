@@ -122,22 +122,32 @@ static void s_fill_mounts (s_page_t *self)
     const dtkv_request_t *request = self->request;
     const dtkv_path_t *top = &request->path;
     uint32_t skip = top->bytes ? top->bytes + 1 : 0;
-    uint32_t i = dtkv_mounts_before (&tree->mounts, top->data, top->bytes);
-    for (; i < tree->mounts.count; i++) {
-        const dtkv_mount_t *mount = &tree->mounts.items[i];
-        if (!dtkv_path_is_below (mount->path, mount->path_bytes, top->data, top->bytes)) {
-            return;
-        }
+    const dt_ranked_t *mounts = &tree->mounts.items;
+    const size_t end = dtkv_by_path_end (mounts, top->data, top->bytes);
+    dt_buffer_t from = {0};
+    dt_buffer_append (&from, top->data, top->bytes);
+    dt_buffer_append (&from, ".", top->bytes > 0);
+    dt_buffer_append (&from, request->after.data, request->after.bytes);
+    size_t i = dtkv_by_path_through (mounts, from.data, from.bytes, NULL);
+    dt_buffer_deinit (&from);
+    const uint32_t counts_all = PROTOCOL_FLAG_COUNT_ONLY | PROTOCOL_FLAG_RECURSIVE;
+    if ((request->flags & (counts_all | PROTOCOL_FLAG_DIRECTORIES_ONLY)) == counts_all) {
+        self->counted += request->flags & PROTOCOL_FLAG_KEYS_ONLY
+                             ? dt_ranked_range (mounts, i, end).of[DTKV_MOUNT_LEADS]
+                             : end - i;
+        return;
+    }
+    for (; i < end; i++) {
+        const dtkv_mount_t *mount = dt_ranked_at (mounts, i);
         const uint8_t *name = mount->path + skip;
         uint32_t bytes = mount->path_bytes - skip;
-        bool nested = memchr (name, '.', bytes);
-        bool seen = request->after.bytes &&
-                    dtkv_path_compare (name, bytes, request->after.data, request->after.bytes) <= 0;
-        // A name alone would not show that the mount point leads nowhere.
-        if (mount->group == 0 && (request->flags & PROTOCOL_FLAG_KEYS_ONLY)) {
+        const uint8_t *dot = memchr (name, '.', bytes);
+        if (dot && !(request->flags & PROTOCOL_FLAG_RECURSIVE)) {
+            i = dtkv_by_path_end (mounts, mount->path, (size_t) (dot - mount->path)) - 1;
             continue;
         }
-        if (seen || (nested && !(request->flags & PROTOCOL_FLAG_RECURSIVE))) {
+        // A name alone would not show that the mount point leads nowhere.
+        if (mount->group == 0 && (request->flags & PROTOCOL_FLAG_KEYS_ONLY)) {
             continue;
         }
         if (!s_look (self, name, bytes, dtkv_tree_find (tree, mount->path, mount->path_bytes))) {

@@ -50,6 +50,15 @@ static int s_may_replace (const dtkv_context_t *self, const dtkv_node_t *node,
     return dtkv_tree_temporary_above (node->parent) ? DTKV_UNDER_TEMP_DIR : 0;
 }
 
+static bool s_is_table_full (const dtkv_context_t *self, const dtkv_path_t *path)
+{
+    const dtkv_mounts_t *mounts = &self->tree->mounts;
+    const bool fits =
+        mounts->count < DTKV_MOUNTS_MAX &&
+        (path->bytes <= DTKV_MOUNT_SHORT_BYTES || mounts->path_bytes < DTKV_MOUNTS_PATH_BYTES_MAX);
+    return mounts->count >= self->limits->batch_items_max && !(self->has_corrections && fits);
+}
+
 static size_t s_value_bytes (uint32_t group)
 {
     dt_buffer_t value = {0};
@@ -104,7 +113,7 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
         code = dtkv_versions_judge_leaving (self->tree, path, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
                                             self->why);
     }
-    if (!code && self->tree->mounts.count >= self->limits->batch_items_max) {
+    if (!code && s_is_table_full (self, path)) {
         code = DTKV_BATCH_TOO_LARGE;
     }
     if (!code && node) {

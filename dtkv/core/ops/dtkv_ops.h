@@ -38,6 +38,7 @@ typedef struct {
     uint64_t now_ms;        // cluster time
     const dtkv_sessions_t *sessions; // which of them live
     const dtkv_principal_t *who;     // for whom it is done; NULL: he is not judged
+    const dtkv_access_t *access;     // The rules by which `who` is judged.
     dtkv_lifetime_t lifetime;        // of the node that a put or mkdir creates, and of a value that
                                      // is attached in place of what was there
     bool is_reply_full; // The current operation has hit body_bytes_max.

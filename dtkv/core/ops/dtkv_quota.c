@@ -4,8 +4,10 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_quota_keys.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_versions.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 
 enum { SHOWN_MAX = 200 }; // bytes of a path, in a text
 
@@ -121,30 +123,51 @@ static const dtkv_directory_t *s_climb (const dtkv_directory_t *directory, size_
     return directory;
 }
 
-// A subtree brings with it what the quotas at and below its new path allow, or more.
+// What will be stored below a quota's path is now as deep below `from`. `path` is for reuse.
+static int s_judge_brought (const dtkv_context_t *self, const dtkv_quota_t *quota,
+                            const dtkv_path_t *from, const dtkv_path_t *to, dt_buffer_t *path)
+{
+    dtkv_buffer_set (path, from->data, from->bytes);
+    dt_buffer_append (path, quota->path + to->bytes, quota->path_bytes - to->bytes);
+    dtkv_used_t used = dtkv_tree_used (self->tree, path->data, path->bytes);
+    // Versions stay at their paths.
+    used.bytes -= dtkv_versions_bytes (self->tree->versions, path->data, path->bytes);
+    used.bytes += s_kept (self, quota);
+    return used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max
+               ? s_refuse (self, quota, &(dtkv_used_t){0}, false)
+               : 0;
+}
+
+// A subtree brings with it what the quotas at and below its new path allow, or more. Only the quotas on
+// its own paths can refuse it, so the walk through it skips the others. Below DT_LEVEL_CORRECTIONS,
+// another quota that kept versions have overfilled refuses it too.
 static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
                           const dtkv_path_t *to)
 {
-    const dtkv_quotas_t *quotas = &self->tree->quotas;
+    const dt_ranked_t *quotas = &self->tree->quotas.items;
+    const size_t end = dtkv_by_path_end (quotas, to->data, to->bytes);
+    const dtkv_node_t *node = dtkv_tree_find (self->tree, from->data, from->bytes);
+    const dtkv_directory_t *top =
+        node && dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
     int code = 0;
     dt_buffer_t path = {0};
-    const dtkv_quota_t *end = quotas->items + quotas->count;
-    const dtkv_quota_t *quota =
-        quotas->items + dtkv_quotas_from (quotas, to->data, to->bytes, false);
-    for (; !code && quota < end &&
-           dtkv_path_is_below (quota->path, quota->path_bytes, to->data, to->bytes);
-         quota++) {
-        // What will stand there stands as deep below where it comes from.
-        dtkv_buffer_set (&path, from->data, from->bytes);
-        dt_buffer_append (&path, quota->path + to->bytes, quota->path_bytes - to->bytes);
-        dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
-        // Versions stay at their paths.
-        used.bytes -= dtkv_versions_bytes (self->tree->versions, path.data, path.bytes);
-        used.bytes += s_kept (self, quota);
-        if (used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max) {
-            code = s_refuse (self, quota, &(dtkv_used_t){0}, false);
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, top ? top : self->tree->root, to->data, to->bytes);
+    dtkv_pathed_t reached = {to->data, to->bytes};
+    for (size_t at = dtkv_by_path_before (quotas, to->data, to->bytes); !code && at < end;) {
+        const dtkv_quota_t *quota = dt_ranked_at (quotas, at);
+        if (!self->has_corrections || dtkv_path_compare (quota->path, quota->path_bytes,
+                                                         reached.path, reached.path_bytes) == 0) {
+            code = s_judge_brought (self, quota, from, to, &path);
+            at++;
+        } else if (top && dtkv_walk_next (&walk)) {
+            reached = (dtkv_pathed_t){walk.path.data, (uint32_t) walk.path.bytes};
+            at = dtkv_by_path_before (quotas, reached.path, reached.path_bytes);
+        } else {
+            break;
         }
     }
+    dtkv_walk_deinit (&walk);
     dt_buffer_deinit (&path);
     return code;
 }
@@ -170,9 +193,11 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
                           size_t directory_bytes, const dtkv_path_t *path, const dtkv_load_t *load)
 {
     const dtkv_quotas_t *quotas = &self->tree->quotas;
-    if (quotas->count == 0 ||
-        s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
+    if (quotas->count == 0) {
         return 0;
+    }
+    if (s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
+        return dtkv_quota_judge_key (self, path, load);
     }
     if (self->tree->versions && dtkv_quota_judge_versions (self, path)) {
         return DTKV_OVER_QUOTA;
@@ -180,7 +205,7 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
     const size_t there = directory_bytes;
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, path->parent_bytes);
     for (; quota; quota = quota->above) {
-        dtkv_used_t used = quota->elsewhere;
+        dtkv_used_t used = dtkv_quota_elsewhere (quota, self->tree);
         used.bytes += s_kept (self, quota);
         if (quota->path_bytes <= there) {
             directory = s_climb (directory, &directory_bytes, quota->path_bytes);
@@ -209,17 +234,21 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     }
     const int64_t growth =
         (int64_t) value_bytes - (int64_t) (dtkv_node_subtree_bytes (node) - node->name_bytes);
-    if (growth <= 0 || s_is_free (path, path->bytes)) {
+    if (growth <= 0) {
         return 0;
+    }
+    if (s_is_free (path, path->bytes)) {
+        return dtkv_quota_judge_key (self, path, &(dtkv_load_t){.bytes = value_bytes});
     }
     const dtkv_directory_t *directory = node->parent;
     size_t directory_bytes = path->parent_bytes;
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, directory_bytes);
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
-        const dtkv_used_t used = {
-            directory->descendants + quota->elsewhere.keys,
-            directory->below_bytes + quota->elsewhere.bytes + s_kept (self, quota), 0};
+        const dtkv_used_t elsewhere = dtkv_quota_elsewhere (quota, self->tree);
+        const dtkv_used_t used = {directory->descendants + elsewhere.keys,
+                                  directory->below_bytes + elsewhere.bytes + s_kept (self, quota),
+                                  0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }

@@ -2,7 +2,8 @@
 //
 // Asked before anything is done. What makes nothing larger is never refused, even above a quota
 // that is full; nor is what stands below `@quota` or `@access`: who is to give more room, or to
-// take somebody's rights, must be able to.
+// take somebody's rights, must be able to. The keys below `@quota` have a limit of their own
+// (dtkv_quota_keys.h).
 
 #ifndef DTKV_QUOTA_H
 #define DTKV_QUOTA_H

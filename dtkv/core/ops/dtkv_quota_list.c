@@ -30,39 +30,26 @@ static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buff
     }
 }
 
-// The first quota from a position on that is set in this group, if it is at or below the path.
-static const dtkv_quota_t *s_own_from (const dtkv_quotas_t *quotas, size_t at,
-                                       const dtkv_path_t *path)
-{
-    while (at < quotas->count && quotas->items[at].bound) {
-        at++;
-    }
-    const dtkv_quota_t *quota = at < quotas->count ? &quotas->items[at] : NULL;
-    return quota && dtkv_path_is_below (quota->path, quota->path_bytes, path->data, path->bytes)
-               ? quota
-               : NULL;
-}
-
 int dtkv_quota_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_quotas_t *quotas = &view->tree->quotas;
     const dtkv_path_t *path = &request->path;
     const msgpack_slice_t after = request->after;
-    uint32_t first = dtkv_quotas_from (quotas, path->data, path->bytes, false);
+    size_t at = dtkv_by_path_before (&quotas->items, path->data, path->bytes);
     if (after.data) { // the root's path has no bytes
-        const uint32_t behind = dtkv_quotas_from (quotas, after.data, after.bytes, true);
-        first = behind > first ? behind : first;
+        const size_t behind = dtkv_by_path_through (&quotas->items, after.data, after.bytes, NULL);
+        at = behind > at ? behind : at;
     }
     dt_buffer_t items = {0};
     uint32_t count = 0;
     size_t bytes = 0;
     const dtkv_quota_t *last = NULL;
-    const dtkv_quota_t *next = s_own_from (quotas, first, path);
+    const dtkv_quota_t *next = dtkv_quotas_next_own (quotas, &at, path->data, path->bytes);
     for (; next && count < request->items_max && bytes < view->limits->list_bytes_max; count++) {
         s_write (view, next, &items);
         bytes += next->path_bytes;
         last = next;
-        next = s_own_from (quotas, (size_t) (last - quotas->items) + 1, path);
+        next = dtkv_quotas_next_own (quotas, &at, path->data, path->bytes);
     }
     msgpack_write_array (reply, 2);
     msgpack_write_array (reply, count);

@@ -63,10 +63,10 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
         return dtkv_refuse (self->why, DTKV_INVALID_KEY,
                             "no name in the path of a topic can begin with @");
     }
-    if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
+    if (self->tree->topics->count >= dtkv_topics_max (self->has_corrections)) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_FIXED_LIMIT,
-                            "the group already has %d topics, which is the limit",
-                            PROTOCOL_TOPICS_MAX);
+                            "the group already has %zu topics, which is the limit",
+                            dtkv_topics_max (self->has_corrections));
     }
     return 0;
 }

@@ -46,14 +46,9 @@ int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_
 bool dtkv_topic_is_unfinished_below (const dtkv_tree_t *tree, const dtkv_path_t *path)
 {
     const dtkv_topics_t *topics = tree->topics;
-    for (size_t at = dtkv_topics_before (topics, path->data, path->bytes); at < topics->count;
-         at++) {
-        const dtkv_topic_t *topic = topics->items[at];
-        if (dtkv_topic_is_unfinished (topic)) {
-            return dtkv_path_is_below (topic->path, topic->path_bytes, path->data, path->bytes);
-        }
-    }
-    return false;
+    const size_t first = dtkv_topics_before (topics, path->data, path->bytes);
+    return dt_ranked_next (&topics->items, first, (dt_ranked_filter_t){DTKV_TOPIC_UNFINISHED, 1}) <
+           dtkv_by_path_end (&topics->items, path->data, path->bytes);
 }
 
 int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)

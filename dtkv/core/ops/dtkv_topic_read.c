@@ -108,7 +108,7 @@ int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     uint32_t count = 0;
     bool has_more = false;
     for (size_t at = s_first_listed (topics, request); at < topics->count; at++) {
-        const dtkv_topic_t *topic = topics->items[at];
+        const dtkv_topic_t *topic = dtkv_topics_at (topics, at);
         if (!dtkv_path_is_below (topic->path, topic->path_bytes, request->path.data,
                                  request->path.bytes)) {
             break;

@@ -106,10 +106,10 @@ bool dtkv_job_copy_plan (dtkv_topics_t *topics, uint64_t cluster_ms, bool has_me
                          dt_buffer_t *plan, dt_buffer_t *payload)
 {
     size_t count;
-    const size_t *positions = dtkv_queues_topics (topics, &count);
+    dtkv_topic_t *const *busy = dtkv_topics_select (topics, DTKV_TOPIC_TO_COPY, 1, &count);
     for (size_t i = 0; i < count; i++) {
         const uint64_t turn = topics->copy_turn++;
-        const dtkv_topic_t *topic = topics->items[positions[turn % count]];
+        const dtkv_topic_t *topic = busy[turn % count];
         for (size_t j = 0; j < topic->queue_count; j++) {
             const dtkv_queue_t *queue = topic->queues[(turn / count + j) % topic->queue_count];
             dtkv_job_t *job = has_memory && s_has_space (topics, queue)

@@ -16,20 +16,6 @@ typedef struct {
     dtkv_settlement_t settlement;
 } s_staged_t;
 
-const size_t *dtkv_queues_topics (dtkv_topics_t *self, size_t *count)
-{
-    dt_buffer_t *list = &self->with_queues;
-    if (list->bytes == 0 && dtkv_topics_totals (self)->queues > 0) {
-        for (size_t i = 0; i < self->count; i++) {
-            if (self->items[i]->queue_count > 0 && !self->items[i]->is_hidden) {
-                dt_buffer_append (list, &i, sizeof i);
-            }
-        }
-    }
-    *count = list->bytes / sizeof (size_t);
-    return (const void *) list->data;
-}
-
 static void s_mark (const s_staged_t *staged, bool is_settling)
 {
     dtkv_job_t *jobs = dtkv_jobs_from (&staged->queue->jobs, staged->settlement.offset);
@@ -77,17 +63,27 @@ static bool s_is_due (dtkv_queue_t *queue, uint64_t cluster_ms)
     return queue->due_ms <= cluster_ms;
 }
 
+// The entry may already have changed the queues of the topics that it has opened.
+static void s_refigure_open (dtkv_topics_t *self)
+{
+    dtkv_topic_t *const *open = (const void *) self->open.data;
+    for (size_t i = 0; i < self->open.bytes / sizeof *open; i++) {
+        dtkv_topics_refigure (self, open[i]);
+    }
+}
+
 void dtkv_queues_expire (dtkv_topics_t *self, dtkv_topic_now_t now)
 {
     if (now.cluster_ms < self->queues_due_ms) {
         return;
     }
+    s_refigure_open (self);
     size_t count;
-    const size_t *positions = dtkv_queues_topics (self, &count);
+    dtkv_topic_t *const *topics =
+        dtkv_topics_select (self, DTKV_TOPIC_QUEUES_DUE, UINT64_MAX - now.cluster_ms, &count);
     uint64_t work = 0;
-    self->queues_due_ms = UINT64_MAX;
-    for (size_t i = 0; i < count; i++) {
-        dtkv_topic_t *topic = self->items[positions[i]];
+    for (size_t i = 0; i < count && work < EXPIRED_JOBS_MAX; i++) {
+        dtkv_topic_t *topic = topics[i];
         for (size_t j = 0; j < topic->queue_count; j++) {
             if (work < EXPIRED_JOBS_MAX && s_is_due (topic->queues[j], now.cluster_ms)) {
                 topic = dtkv_topics_open (self, topic);
@@ -96,10 +92,13 @@ void dtkv_queues_expire (dtkv_topics_t *self, dtkv_topic_now_t now)
                 work += JOBS_PER_QUEUE + dtkv_queue_open_jobs (queue) + queue->take_count;
                 dtkv_queue_expire (queue, &context);
             }
-            const uint64_t due_ms = topic->queues[j]->due_ms;
-            self->queues_due_ms = due_ms < self->queues_due_ms ? due_ms : self->queues_due_ms;
         }
-        dtkv_job_copy_note_due (self, topic, now.cluster_ms);
+        dtkv_topics_refigure (self, topic);
+    }
+    self->queues_due_ms = UINT64_MAX - dt_ranked_total (&self->items)->of[DTKV_TOPIC_QUEUES_DUE];
+    topics = dtkv_topics_select (self, DTKV_TOPIC_TO_COPY, 1, &count);
+    for (size_t i = 0; i < count; i++) {
+        dtkv_job_copy_note_due (self, topics[i], now.cluster_ms);
     }
 }
 
@@ -119,9 +118,9 @@ uint64_t dtkv_queues_end_session (dtkv_topics_t *self, uint64_t session, dtkv_to
         return 0;
     }
     size_t count;
-    const size_t *positions = dtkv_queues_topics (self, &count);
+    dtkv_topic_t *const *topics = dtkv_topics_select (self, DTKV_TOPIC_IN_USE, 1, &count);
     for (size_t i = 0; i < count; i++) {
-        dtkv_topic_t *topic = self->items[positions[i]];
+        dtkv_topic_t *topic = topics[i];
         for (size_t j = 0; j < topic->queue_count; j++) {
             if (dtkv_queue_has_session (topic->queues[j], session)) {
                 topic = dtkv_topics_open (self, topic);

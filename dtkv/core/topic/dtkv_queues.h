@@ -7,9 +7,6 @@
 
 #include "dtkv/core/topic/dtkv_topics.h"
 
-// The positions in self->items of the topics that have queues and are not hidden.
-const size_t *dtkv_queues_topics (dtkv_topics_t *self, size_t *count);
-
 // The topic is open, and the jobs are held. The reason stays in memory until the entry ends.
 void dtkv_queues_stage (dtkv_topics_t *self, dtkv_topic_t *topic, dtkv_queue_t *queue,
                         const dtkv_settlement_t *settlement);

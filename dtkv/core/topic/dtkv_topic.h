@@ -19,10 +19,10 @@ typedef struct {
 } dtkv_topic_file_t;
 
 typedef struct {
+    uint8_t *path; // Owned.
+    uint32_t path_bytes;
     uint64_t file_index; // Its files are named after the index at which it was created or arrived.
     uint64_t id;         // What clients see: the create index, raised by each restore. Or 0.
-    uint8_t *path;       // Owned.
-    size_t path_bytes;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     uint64_t first;   // The offset of the oldest message. It lies in the first file.
     uint64_t end;     // The offset of the next message. If it equals `first`, there are no files.

@@ -80,10 +80,11 @@ static void s_begin_round (dtkv_topic_export_t *self)
     const dtkv_topic_span_t span = dtkv_topic_move_span (self->topics, self->top);
     s_release (&self->old);
     self->old = (s_version_t){self->wanted.items, self->wanted.count, 0};
-    self->wanted = (s_version_t){dt_zalloc (span.count + 1, sizeof *span.items), span.count, 0};
+    self->wanted =
+        (s_version_t){dt_zalloc (span.count + 1, sizeof (dtkv_topic_t *)), span.count, 0};
     for (size_t i = 0; i < span.count; i++) {
-        self->wanted.items[i] = span.items[i];
-        span.items[i]->references++;
+        self->wanted.items[i] = dtkv_topics_at (self->topics, span.first + i);
+        self->wanted.items[i]->references++;
     }
     self->previous_bytes = self->round_bytes;
     self->pages = self->round_bytes = 0;
@@ -210,7 +211,7 @@ static bool s_is_current (const dtkv_topic_export_t *self)
     const dtkv_topic_span_t span = dtkv_topic_move_span (self->topics, self->top);
     bool is_equal = s_is_finished (self) && span.count == self->wanted.count;
     for (size_t i = 0; is_equal && i < span.count; i++) {
-        is_equal = span.items[i] == self->wanted.items[i];
+        is_equal = dtkv_topics_at (self->topics, span.first + i) == self->wanted.items[i];
     }
     return is_equal;
 }

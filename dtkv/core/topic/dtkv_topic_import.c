@@ -228,8 +228,8 @@ static bool s_remove_jobs (s_import_t *self)
     return true;
 }
 
-int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, uint64_t *index,
-                       dt_buffer_t *why)
+int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, size_t topics_max,
+                       uint64_t *index, dt_buffer_t *why)
 {
     static bool (*const handlers[]) (s_import_t *) = {
         [DTKV_IMPORT_TOPIC] = s_take_topic,        [DTKV_IMPORT_TOPIC_GONE] = s_remove_topic,
@@ -249,11 +249,10 @@ int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, uint64_t *ind
     }
     s_end_topic (&self);
     *index = self.index;
-    if (tree->topics->count > PROTOCOL_TOPICS_MAX ||
-        tree->topics->sums.queues > PROTOCOL_QUEUES_MAX) {
+    if (tree->topics->count > topics_max || tree->topics->sums.queues > PROTOCOL_QUEUES_MAX) {
         return dtkv_refuse (why, DTKV_BAD_CHANGE,
-                            "the target would have more than %d topics or %d queues",
-                            PROTOCOL_TOPICS_MAX, PROTOCOL_QUEUES_MAX);
+                            "the target would have more than %zu topics or %d queues", topics_max,
+                            PROTOCOL_QUEUES_MAX);
     }
     return self.cursor.rc == 0 ? 0 : DTKV_CLIENT_REQ_ERROR;
 }

@@ -25,7 +25,7 @@ typedef enum {
 
 // Apply a run of records. Each new topic raises *index by one, and names its files after the result.
 // Returns 0, DTKV_CLIENT_REQ_ERROR, or DTKV_BAD_CHANGE with `why` if the group is at a limit.
-int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, uint64_t *index,
-                       dt_buffer_t *why);
+int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, size_t topics_max,
+                       uint64_t *index, dt_buffer_t *why);
 
 #endif // DTKV_TOPIC_IMPORT_H

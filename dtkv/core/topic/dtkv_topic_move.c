@@ -11,17 +11,8 @@ dtkv_topic_span_t dtkv_topic_move_span (const dtkv_topics_t *topics, const dt_bu
         return (dtkv_topic_span_t){0};
     }
     const size_t first = dtkv_topics_before (topics, top->data, top->bytes);
-    size_t low = first;
-    for (size_t high = topics->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const dtkv_topic_t *topic = topics->items[middle];
-        if (dtkv_path_is_below (topic->path, topic->path_bytes, top->data, top->bytes)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return (dtkv_topic_span_t){topics->items + first, low - first};
+    return (dtkv_topic_span_t){first,
+                               dtkv_by_path_end (&topics->items, top->data, top->bytes) - first};
 }
 
 uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *top)
@@ -29,7 +20,7 @@ uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *
     const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
     uint64_t bytes = 0;
     for (size_t i = 0; i < span.count; i++) {
-        bytes += span.items[i]->bytes;
+        bytes += dtkv_topics_at (topics, span.first + i)->bytes;
     }
     return bytes;
 }
@@ -39,7 +30,7 @@ uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dt_buffer_t 
     const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
     uint64_t digest = 0;
     for (size_t i = 0; i < span.count; i++) {
-        const dtkv_topic_t *topic = span.items[i];
+        const dtkv_topic_t *topic = dtkv_topics_at (topics, span.first + i);
         const uint64_t words[] = {topic->id, topic->first, topic->end, topic->time_ms};
         digest = dtkv_words_hash (digest, words, sizeof words / sizeof *words);
         digest = dtkv_words_hash (digest, topic->settings, PROTOCOL_TOPIC_SETTINGS);
@@ -57,9 +48,10 @@ bool dtkv_topic_move_is_whole (const dtkv_tree_t *tree)
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
     bool is_whole = true;
     for (size_t i = 0; is_whole && i < span.count; i++) {
-        dtkv_topic_t revealed = *span.items[i];
+        dtkv_topic_t revealed = *dtkv_topics_at (tree->topics, span.first + i);
         revealed.is_hidden = false;
-        is_whole = dtkv_topic_is_sound (&revealed) && dtkv_topic_is_in_tree (span.items[i], tree);
+        is_whole = dtkv_topic_is_sound (&revealed) &&
+                   dtkv_topic_is_in_tree (dtkv_topics_at (tree->topics, span.first + i), tree);
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
     }
     return is_whole;
@@ -70,7 +62,8 @@ size_t dtkv_topic_move_count_feeds (const dtkv_tree_t *tree)
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
     size_t feeds = 0;
     for (size_t i = 0; i < span.count; i++) {
-        const dtkv_directory_t *directory = dtkv_topic_directory (span.items[i], tree);
+        const dtkv_directory_t *directory =
+            dtkv_topic_directory (dtkv_topics_at (tree->topics, span.first + i), tree);
         feeds += dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY) != NULL;
     }
     return feeds;
@@ -80,7 +73,8 @@ void dtkv_topic_move_hide (dtkv_tree_t *tree, const dt_buffer_t *top)
 {
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
     for (size_t i = 0; i < span.count; i++) {
-        dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
+        dtkv_topic_t *topic =
+            dtkv_topics_edit (tree->topics, dtkv_topics_at (tree->topics, span.first + i));
         dtkv_topic_count_disk (topic, tree, 0);
         dtkv_topics_end_waits (tree->topics, topic);
         topic->is_hidden = true;
@@ -116,7 +110,8 @@ void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
     shift_ms = dt_planted (DT_PLANTED_SUBTREE_TOPIC_TIME_KEPT) ? 0 : shift_ms;
     for (size_t i = 0; i < span.count; i++) {
-        dtkv_topic_t *topic = dtkv_topics_edit (tree->topics, span.items[i]);
+        dtkv_topic_t *topic =
+            dtkv_topics_edit (tree->topics, dtkv_topics_at (tree->topics, span.first + i));
         dt_assert (topic->is_hidden);
         topic->is_hidden = false;
         topic->timers = dtkv_topic_directory (topic, tree)->sums.temporaries;
@@ -138,7 +133,8 @@ void dtkv_topic_move_purge (dtkv_tree_t *tree, uint64_t *budget)
         if (span.count == 0) {
             return;
         }
-        dt_assert (span.items[span.count - 1]->is_hidden);
-        dtkv_topics_remove (tree->topics, span.items[span.count - 1]);
+        dt_assert (dtkv_topics_at (tree->topics, span.first + span.count - 1)->is_hidden);
+        dtkv_topics_remove (tree->topics,
+                            dtkv_topics_at (tree->topics, span.first + span.count - 1));
     }
 }

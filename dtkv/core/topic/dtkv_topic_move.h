@@ -11,7 +11,7 @@
 
 // A part of the group's array of topics. It is valid until a topic is added or removed.
 typedef struct {
-    dtkv_topic_t **items;
+    size_t first; // A position in the table.
     size_t count;
 } dtkv_topic_span_t;
 

@@ -32,6 +32,7 @@ dtkv_directory_t *dtkv_topic_directory (const dtkv_topic_t *topic, const dtkv_tr
 void dtkv_topic_count_disk (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t bytes)
 {
     dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    dtkv_quotas_note_usage ((dtkv_quotas_t *) &tree->quotas, topic->path, topic->path_bytes);
     for (const uint64_t growth = bytes - directory->disk_bytes; directory;
          directory = directory->node.parent) {
         directory->disk_bytes += growth;

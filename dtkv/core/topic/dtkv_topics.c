@@ -6,6 +6,9 @@
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
+
+DTKV_BY_PATH_ITEM (dtkv_topic_t);
 
 enum { KEPT_SCRATCH_BYTES = 4096, EXPIRED_TOPICS_MAX = 1000 };
 
@@ -14,37 +17,29 @@ void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox)
     *self = (dtkv_topics_t){.outbox = outbox, .due_ms = UINT64_MAX, .queues_due_ms = UINT64_MAX};
 }
 
+static void s_release (void *item)
+{
+    dtkv_topic_t *topic = item;
+    dtkv_topic_release (&topic);
+}
+
 void dtkv_topics_deinit (dtkv_topics_t *self)
 {
-    for (size_t i = 0; i < self->count; i++) {
-        dtkv_topic_release (&self->items[i]);
-    }
-    free (self->items);
+    dt_ranked_deinit (&self->items, s_release);
     dt_buffer_deinit (&self->open);
     dt_buffer_deinit (&self->staged);
-    dt_buffer_deinit (&self->with_queues);
+    dt_buffer_deinit (&self->selected);
     dtkv_feeds_deinit (&self->feeds);
 }
 
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
 {
-    size_t low = 0;
-    for (size_t high = self->count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const dtkv_topic_t *topic = self->items[middle];
-        if (dtkv_path_compare (topic->path, topic->path_bytes, path, bytes) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return dtkv_by_path_before (&self->items, path, bytes);
 }
 
 const dtkv_topic_t *dtkv_topics_below (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
 {
-    const size_t at = dtkv_topics_before (self, path, bytes);
-    const dtkv_topic_t *topic = at < self->count ? self->items[at] : NULL;
+    const dtkv_topic_t *topic = dtkv_topics_at (self, dtkv_topics_before (self, path, bytes));
     return topic && dtkv_path_is_below (topic->path, topic->path_bytes, path, bytes) ? topic : NULL;
 }
 
@@ -84,14 +79,48 @@ static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
     }
 }
 
-static void s_note_due (dtkv_topics_t *self, const dtkv_topic_t *topic)
+static dt_figures_t s_figures (const dtkv_topic_t *topic)
 {
-    const uint64_t due_ms = dtkv_topic_due_ms (topic);
-    self->due_ms = due_ms < self->due_ms ? due_ms : self->due_ms;
-    for (size_t i = 0; i < topic->queue_count; i++) {
-        const uint64_t queue_ms = topic->queues[i]->due_ms;
-        self->queues_due_ms = queue_ms < self->queues_due_ms ? queue_ms : self->queues_due_ms;
+    dt_figures_t figures = {{[DTKV_TOPIC_QUEUES] = topic->queue_count,
+                             [DTKV_TOPIC_UNFINISHED] = dtkv_topic_is_unfinished (topic),
+                             [DTKV_TOPIC_FILES_DUE] = UINT64_MAX - dtkv_topic_due_ms (topic)}};
+    for (size_t i = 0; !topic->is_hidden && i < topic->queue_count; i++) {
+        const dtkv_queue_t *queue = topic->queues[i];
+        const uint64_t open = dtkv_queue_open_jobs (queue);
+        figures.of[DTKV_TOPIC_TO_COPY] +=
+            open > 0 || queue->jobs.sums.counts[PROTOCOL_JOB_DEAD] > 0 ||
+            (queue->settings[PROTOCOL_QUEUE_ORDER_BY_KEY] && queue->next < topic->end);
+        figures.of[DTKV_TOPIC_IN_USE] += open > 0 || queue->take_count > 0;
+        figures.of[DTKV_TOPIC_QUEUES_DUE] =
+            dtkv_most (figures.of[DTKV_TOPIC_QUEUES_DUE], UINT64_MAX - queue->due_ms);
     }
+    return figures;
+}
+
+void dtkv_topics_refigure (dtkv_topics_t *self, dtkv_topic_t *topic)
+{
+    const dt_figures_t figures = s_figures (topic);
+    dt_ranked_set (&self->items, dtkv_topics_before (self, topic->path, topic->path_bytes), topic,
+                   &figures);
+    self->due_ms = UINT64_MAX - dt_ranked_total (&self->items)->of[DTKV_TOPIC_FILES_DUE];
+    self->queues_due_ms =
+        dtkv_least (self->queues_due_ms, UINT64_MAX - figures.of[DTKV_TOPIC_QUEUES_DUE]);
+}
+
+dtkv_topic_t *const *dtkv_topics_select (dtkv_topics_t *self, dtkv_topic_figure_t figure,
+                                         uint64_t least, size_t *count)
+{
+    dt_buffer_clear (&self->selected);
+    dt_ranked_collect (&self->items, (dt_ranked_filter_t){figure, least}, &self->selected);
+    *count = self->selected.bytes / sizeof (dtkv_topic_t *);
+    return (dtkv_topic_t *const *) self->selected.data;
+}
+
+dtkv_topic_t **dtkv_topics_list (const dtkv_topics_t *self)
+{
+    dt_buffer_t list = {0};
+    dt_ranked_collect (&self->items, (dt_ranked_filter_t){0}, &list);
+    return (dtkv_topic_t **) list.data;
 }
 
 static void s_end_takes (dtkv_topic_t *topic, size_t from, size_t to, raft_topic_outbox_t *outbox)
@@ -110,44 +139,35 @@ static void s_wake (const dtkv_topics_t *self, const dtkv_topic_t *topic)
 
 void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic)
 {
-    const size_t at = dtkv_topics_before (self, topic->path, topic->path_bytes);
-    if (self->count == self->capacity) {
-        self->capacity = 2 * self->capacity + 4;
-        self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
-    }
-    memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof *self->items);
-    self->items[at] = topic;
+    dt_ranked_insert (&self->items, dtkv_topics_before (self, topic->path, topic->path_bytes),
+                      topic);
+    self->count++;
     dtkv_topics_keep (self, topic);
 }
 
 void dtkv_topics_keep (dtkv_topics_t *self, dtkv_topic_t *topic)
 {
-    dt_buffer_clear (&self->with_queues);
     s_sum (&self->sums, topic, 1);
+    dtkv_topics_refigure (self, topic);
     if (!topic->is_hidden) {
-        s_note_due (self, topic);
         dtkv_job_copy_note_due (self, topic, 0);
     }
 }
 
-// Take a topic out of the sums, and away from a snapshot. Returns its position.
-static size_t s_withdraw (dtkv_topics_t *self, const dtkv_topic_t *topic)
-{
-    const size_t at = dtkv_topics_before (self, topic->path, topic->path_bytes);
-    dt_assert (self->items[at] == topic);
-    dt_assert (!topic->is_open);
-    if (topic->references > 1) {
-        self->items[at]->references--;
-        self->items[at] = dtkv_topic_copy (topic);
-    }
-    s_sum (&self->sums, self->items[at], -1);
-    self->changes++;
-    return at;
-}
-
+// This takes the topic out of the sums, and away from a snapshot.
 dtkv_topic_t *dtkv_topics_edit (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
-    return self->items[s_withdraw (self, topic)];
+    dt_assert (!topic->is_open);
+    dtkv_topic_t *own = (dtkv_topic_t *) topic;
+    if (own->references > 1) {
+        dt_assert (dtkv_topics_find (self, topic->path, topic->path_bytes) == topic);
+        own->references--;
+        own = dtkv_topic_copy (topic);
+        dtkv_topics_refigure (self, own);
+    }
+    s_sum (&self->sums, own, -1);
+    self->changes++;
+    return own;
 }
 
 void dtkv_topics_end_waits (dtkv_topics_t *self, dtkv_topic_t *topic)
@@ -158,21 +178,22 @@ void dtkv_topics_end_waits (dtkv_topics_t *self, dtkv_topic_t *topic)
 
 void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic)
 {
-    const size_t at = s_withdraw (self, topic);
-    dtkv_topic_delete_before (self->items[at], topic->end, self->outbox);
-    dtkv_topics_end_waits (self, self->items[at]);
-    dt_buffer_clear (&self->with_queues);
-    dtkv_topic_release (&self->items[at]);
-    memmove (self->items + at, self->items + at + 1, (--self->count - at) * sizeof *self->items);
+    dtkv_topic_t *own = dtkv_topics_edit (self, topic);
+    dtkv_topic_delete_before (own, own->end, self->outbox);
+    dtkv_topics_end_waits (self, own);
+    s_release (
+        dt_ranked_remove (&self->items, dtkv_topics_before (self, own->path, own->path_bytes)));
+    self->count--;
+    self->due_ms = UINT64_MAX - dt_ranked_total (&self->items)->of[DTKV_TOPIC_FILES_DUE];
 }
 
 void dtkv_topics_raise_ids (dtkv_topics_t *self, uint64_t step)
 {
     for (size_t i = 0; i < self->count; i++) {
-        (void) s_withdraw (self, self->items[i]);
-        self->items[i]->id += dtkv_topic_is_unfinished (self->items[i]) ? 0 : step;
-        s_end_takes (self->items[i], 0, self->items[i]->queue_count, NULL);
-        s_sum (&self->sums, self->items[i], 1);
+        dtkv_topic_t *topic = dtkv_topics_edit (self, dtkv_topics_at (self, i));
+        topic->id += dtkv_topic_is_unfinished (topic) ? 0 : step;
+        s_end_takes (topic, 0, topic->queue_count, NULL);
+        dtkv_topics_keep (self, topic);
     }
 }
 
@@ -185,7 +206,7 @@ dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
     if (self->open.bytes == 0) {
         self->before = self->sums;
     }
-    dtkv_topic_t *open = self->items[s_withdraw (self, topic)];
+    dtkv_topic_t *open = dtkv_topics_edit (self, topic);
     open->is_open = true;
     dt_buffer_append (&self->open, &open, sizeof open);
     return open;
@@ -194,7 +215,6 @@ dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
 void dtkv_topics_add_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, uint64_t id)
 {
     dtkv_topic_add_queue (dtkv_topics_open (self, topic), dtkv_queue_new (id, topic->first));
-    dt_buffer_clear (&self->with_queues);
 }
 
 void dtkv_topics_remove_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, size_t at)
@@ -202,7 +222,6 @@ void dtkv_topics_remove_queue (dtkv_topics_t *self, const dtkv_topic_t *topic, s
     dtkv_topic_t *open = dtkv_topics_open (self, topic);
     s_end_takes (open, at, at + 1, self->outbox);
     dtkv_topic_remove_queue (open, at);
-    dt_buffer_clear (&self->with_queues);
 }
 
 void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish)
@@ -230,21 +249,13 @@ void dtkv_topics_unstage (dtkv_topics_t *self)
 
 void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms)
 {
-    if (cluster_ms < self->due_ms) {
-        return;
+    // If more are due, due_ms stays in the past, so another CLOCK entry follows.
+    const dt_ranked_filter_t due = {DTKV_TOPIC_FILES_DUE, UINT64_MAX - cluster_ms};
+    for (size_t at = 0, opened = 0;
+         opened < EXPIRED_TOPICS_MAX && (at = dt_ranked_next (&self->items, at, due)) < self->count;
+         at++, opened++) {
+        (void) dtkv_topics_open (self, dtkv_topics_at (self, at));
     }
-    uint64_t next_ms = UINT64_MAX;
-    for (size_t i = 0, opened = 0; i < self->count; i++) {
-        const uint64_t due_ms = dtkv_topic_due_ms (self->items[i]);
-        if (due_ms > cluster_ms) {
-            next_ms = due_ms < next_ms ? due_ms : next_ms;
-        } else if (opened++ < EXPIRED_TOPICS_MAX) {
-            (void) dtkv_topics_open (self, self->items[i]);
-        } else {
-            return; // due_ms is still in the past, so another CLOCK entry follows.
-        }
-    }
-    self->due_ms = next_ms;
 }
 
 // The lowest offset that a consumer needs. It is 0 without consumers, so such a topic keeps its messages.
@@ -329,7 +340,7 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
                                                     departure->path.data, departure->path.bytes);
     dtkv_topic_count_disk (topic, tree, topic->bytes);
     s_sum (&self->sums, topic, 1);
-    s_note_due (self, topic);
+    dtkv_topics_refigure (self, topic);
     dtkv_job_copy_note_due (self, topic, now.cluster_ms);
 }
 
@@ -354,8 +365,12 @@ void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
     dtkv_topic_sums_t sums = {0};
     uint64_t disk_bytes = 0;
     dt_assert (self->open.bytes == 0);
+    dt_ranked_check (&self->items);
     for (size_t i = 0; i < self->count; i++) {
-        dtkv_topic_t *topic = self->items[i];
+        dtkv_topic_t *topic = dtkv_topics_at (self, i);
+        const dt_figures_t stored = dt_ranked_range (&self->items, i, i + 1);
+        const dt_figures_t figures = s_figures (topic);
+        dt_assert (memcmp (&stored, &figures, sizeof figures) == 0);
         dt_assert (dtkv_topics_before (self, topic->path, topic->path_bytes) == i);
         dt_assert (dtkv_topic_is_sound (topic));
         dt_assert (topic->is_hidden == dtkv_topic_has_hidden_path (topic, tree));

@@ -28,10 +28,20 @@ typedef struct {
     uint64_t queues_low;    // Those of them that are running out of jobs.
 } dtkv_topic_sums_t;
 
+// The figures of a topic in the table (dt_ranked.h). A hidden topic has only the first two. A time is
+// stored as UINT64_MAX minus that time, so the earliest is the greatest.
+typedef enum {
+    DTKV_TOPIC_QUEUES,     // How many it has.
+    DTKV_TOPIC_UNFINISHED, // 1 while it is being restored.
+    DTKV_TOPIC_TO_COPY,    // Its queues that have jobs, or do not know the keys of all messages.
+    DTKV_TOPIC_IN_USE,     // Its queues that have open jobs or waiting takes.
+    DTKV_TOPIC_FILES_DUE,
+    DTKV_TOPIC_QUEUES_DUE,
+} dtkv_topic_figure_t;
+
 typedef struct dtkv_topics {
-    dtkv_topic_t **items; // A reference to each topic, in the order of paths.
+    dt_ranked_t items; // A reference to each topic, in the order of paths.
     size_t count;
-    size_t capacity;
     raft_topic_outbox_t *outbox; // Borrowed; NULL if messages are not kept.
     dtkv_topic_sums_t sums;      // Over the topics that are not open.
     uint64_t due_ms;             // No file expires before this cluster time.
@@ -46,7 +56,7 @@ typedef struct dtkv_topics {
 
     // These are for dtkv_queues.h and dtkv_job_copy.h.
     dt_buffer_t settlements; // Of the current entry.
-    dt_buffer_t with_queues; // A list of topics. It is emptied when it may be out of date.
+    dt_buffer_t selected;    // The last result of dtkv_topics_select.
     uint64_t queues_due_ms;  // Nothing of a queue is due before this cluster time.
     uint64_t copy_turn;
 } dtkv_topics_t;
@@ -67,6 +77,28 @@ dtkv_topics_context (dtkv_topics_t *self, const dtkv_topic_t *topic, dtkv_topic_
     return (dtkv_queue_context_t){
         topic->first, topic->end, now.wall_ms, now.cluster_ms, &self->before.jobs_and_takes,
         self->outbox};
+}
+
+// The topic at a position; NULL beyond the end.
+static inline dtkv_topic_t *dtkv_topics_at (const dtkv_topics_t *self, size_t at)
+{
+    return dt_ranked_at (&self->items, at);
+}
+
+// All topics, in an array that the caller frees. They get no further reference.
+dtkv_topic_t **dtkv_topics_list (const dtkv_topics_t *self);
+
+// The topics in which a figure is at least `least`, in order. The array is valid until the next call.
+dtkv_topic_t *const *dtkv_topics_select (dtkv_topics_t *self, dtkv_topic_figure_t figure,
+                                         uint64_t least, size_t *count);
+
+// Compute the figures of a topic again. Those of an open one are otherwise as they were before.
+void dtkv_topics_refigure (dtkv_topics_t *self, dtkv_topic_t *topic);
+
+// How many topics a group may have.
+static inline size_t dtkv_topics_max (bool has_corrections)
+{
+    return has_corrections ? PROTOCOL_TOPICS_MAX : PROTOCOL_TOPICS_MAX_AT_LEVEL_10;
 }
 
 // How many topics come before a path. Those at the path and below it follow from there on.

@@ -1,6 +1,8 @@
 #include "dtkv/core/tree/dtkv_hidden.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 // Forget the subtree, whose top the caller has taken.
@@ -60,14 +62,20 @@ void dtkv_hidden_open (dtkv_tree_t *tree, const dtkv_node_t *mount)
 }
 
 // Move the entries at and below a path from one index to another.
-static void s_move_mounts (dtkv_mounts_t *from, dtkv_mounts_t *to, const dt_buffer_t *path)
+static void s_move_mounts (dtkv_tree_t *tree, dtkv_mounts_t *from, dtkv_mounts_t *to,
+                           const dt_buffer_t *path)
 {
     const uint32_t first = dtkv_mounts_before (from, path->data, path->bytes);
+    dt_buffer_t moved = {0};
     while (dtkv_mounts_below (from, path->data, path->bytes)) {
-        const dtkv_mount_t *mount = &from->items[first];
-        dtkv_mounts_add (to, mount->path, mount->path_bytes, mount->group);
-        dtkv_mounts_remove (from, mount->path, mount->path_bytes);
+        const dtkv_mount_t *mount = dtkv_mounts_at (from, first);
+        dtkv_buffer_set (&moved, mount->path, mount->path_bytes);
+        dtkv_mounts_add (to, moved.data, moved.bytes, mount->group);
+        dtkv_mounts_remove (from, moved.data, moved.bytes);
+        dtkv_quotas_note_mount (tree, moved.data, moved.bytes);
+        raft_pacer_charge (tree->pacer, 4 * dtkv_cost_of_item (moved.bytes));
     }
+    dt_buffer_deinit (&moved);
 }
 
 void dtkv_hidden_hide (dtkv_tree_t *tree, dtkv_directory_t *directory, dtkv_node_t *mount)
@@ -79,7 +87,7 @@ void dtkv_hidden_hide (dtkv_tree_t *tree, dtkv_directory_t *directory, dtkv_node
     dtkv_node_path (&directory->node, &path);
     dtkv_tree_unlink (tree, &directory->node, path.data, path.bytes);
     s_begin (self, directory, parent);
-    s_move_mounts (&tree->mounts, &self->mounts, &path);
+    s_move_mounts (tree, &tree->mounts, &self->mounts, &path);
     dtkv_tree_attach (tree, parent, path.data, path.bytes, mount);
     dt_buffer_deinit (&path);
 }
@@ -94,7 +102,7 @@ void dtkv_hidden_reveal (dtkv_tree_t *tree)
     dt_assert (dtkv_node_is_mount (mount));
     dtkv_tree_detach (tree, mount, self->path.data, self->path.bytes);
     dtkv_node_destroy (&mount);
-    s_move_mounts (&self->mounts, &tree->mounts, &self->path);
+    s_move_mounts (tree, &self->mounts, &tree->mounts, &self->path);
     self->top->is_hidden = false;
     top->parent = NULL;
     dtkv_tree_link (tree, parent, self->path.data, self->path.bytes, top);

@@ -4,75 +4,151 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
+DTKV_BY_PATH_ITEM (dtkv_mount_t);
+
+enum { JOURNAL_BYTES_MAX = 1024 * 1024 };
+
+// A change in the journal. Its path follows.
+typedef struct {
+    enum { S_ADD, S_REMOVE, S_CLEAR } kind;
+    uint32_t group;
+    uint32_t path_bytes;
+} s_change_t;
+
 void dtkv_mounts_deinit (dtkv_mounts_t *self)
 {
-    for (uint32_t i = 0; i < self->count; i++) {
-        free (self->items[i].path);
-    }
-    free (self->items);
+    dt_ranked_deinit (&self->by_group, NULL);
+    dt_ranked_deinit (&self->items, free);
+    dt_buffer_deinit (&self->journal);
     *self = (dtkv_mounts_t){0};
 }
 
 uint32_t dtkv_mounts_before (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    uint32_t low = 0;
-    uint32_t high = self->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        const dtkv_mount_t *mount = &self->items[middle];
-        if (dtkv_path_compare (mount->path, mount->path_bytes, path, bytes) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return (uint32_t) dtkv_by_path_before (&self->items, path, bytes);
 }
 
 bool dtkv_mounts_below (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    uint32_t i = dtkv_mounts_before (self, path, bytes);
-    return i < self->count &&
-           dtkv_path_is_below (self->items[i].path, self->items[i].path_bytes, path, bytes);
+    const dtkv_mount_t *next =
+        self->count > 0 ? dtkv_mounts_at (self, dtkv_mounts_before (self, path, bytes)) : NULL;
+    return next && dtkv_path_is_below (next->path, next->path_bytes, path, bytes);
 }
 
 const dtkv_mount_t *dtkv_mounts_above (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    uint32_t i = dtkv_mounts_before (self, path, bytes);
-    if (i < self->count && self->items[i].path_bytes == bytes &&
-        memcmp (self->items[i].path, path, bytes) == 0) {
-        return &self->items[i];
-    }
-    const dtkv_mount_t *last = i ? &self->items[i - 1] : NULL;
+    void *found;
+    (void) dtkv_by_path_through (&self->items, path, bytes, &found);
+    const dtkv_mount_t *last = found;
     return last && dtkv_path_is_below (path, bytes, last->path, last->path_bytes) ? last : NULL;
+}
+
+static bool s_is_before_in_group (const void *item, const void *key)
+{
+    const dtkv_mount_t *one = item;
+    const dtkv_mount_t *other = key;
+    return one->group != other->group             ? one->group < other->group
+           : one->path_bytes != other->path_bytes ? one->path_bytes < other->path_bytes
+                                                  : memcmp (one->path, other->path, one->path_bytes) < 0;
+}
+
+static size_t s_position_in_group (const dtkv_mounts_t *self, const dtkv_mount_t *mount)
+{
+    return dt_ranked_search (&self->by_group, s_is_before_in_group, mount, NULL);
+}
+
+size_t dtkv_mounts_after_group (const dtkv_mounts_t *self, uint32_t group)
+{
+    return s_position_in_group (self, &(dtkv_mount_t){NULL, UINT32_MAX, group});
+}
+
+static void s_write_change (s_change_t change, const uint8_t *path, dt_buffer_t *out)
+{
+    dt_buffer_append (out, &change, sizeof change);
+    dt_buffer_append (out, path, change.path_bytes);
+}
+
+// Readers start at a version, so it does no harm that the oldest change may be cut in two.
+static void s_note_change (dtkv_mounts_t *self, s_change_t change, const uint8_t *path)
+{
+    dt_buffer_t *journal = &self->journal;
+    if (journal->bytes > JOURNAL_BYTES_MAX) {
+        memmove (journal->data, journal->data + journal->bytes - JOURNAL_BYTES_MAX / 2,
+                 JOURNAL_BYTES_MAX / 2);
+        journal->bytes = JOURNAL_BYTES_MAX / 2;
+    }
+    s_write_change (change, path, journal);
+    self->version += sizeof change + change.path_bytes;
 }
 
 void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, uint32_t group)
 {
     dt_assert (!dtkv_mounts_above (self, path, bytes));
     dt_assert (!dtkv_mounts_below (self, path, bytes));
-    if (self->count == self->capacity) {
-        self->capacity = self->capacity ? self->capacity * 2 : 8;
-        self->items = dt_realloc (self->items, self->capacity * sizeof self->items[0]);
+    dtkv_mount_t *mount = dt_malloc (sizeof *mount + bytes);
+    *mount = (dtkv_mount_t){(uint8_t *) (mount + 1), (uint32_t) bytes, group};
+    if (bytes > 0) {
+        memcpy (mount->path, path, bytes);
     }
-    uint32_t i = dtkv_mounts_before (self, path, bytes);
-    memmove (self->items + i + 1, self->items + i, (self->count - i) * sizeof self->items[0]);
-    self->items[i] = (dtkv_mount_t){dt_memdup (path, bytes), (uint32_t) bytes, group};
+    dt_ranked_insert (&self->items, dtkv_mounts_before (self, path, bytes), mount);
+    dt_ranked_insert (&self->by_group, s_position_in_group (self, mount), mount);
     self->count++;
     self->changes++;
+    self->path_bytes += bytes;
+    self->digest += dt_hash64 (path, bytes, group);
+    s_note_change (self, (s_change_t){S_ADD, group, (uint32_t) bytes}, path);
 }
 
 void dtkv_mounts_remove (dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    uint32_t i = dtkv_mounts_before (self, path, bytes);
-    dt_assert (i < self->count);
-    dt_assert (self->items[i].path_bytes == bytes);
-    free (self->items[i].path);
+    dtkv_mount_t *mount = dt_ranked_remove (&self->items, dtkv_mounts_before (self, path, bytes));
+    dt_assert (mount->path_bytes == bytes);
+    (void) dt_ranked_remove (&self->by_group, s_position_in_group (self, mount));
     self->count--;
-    memmove (self->items + i, self->items + i + 1, (self->count - i) * sizeof self->items[0]);
+    self->path_bytes -= bytes;
+    self->digest -= dt_hash64 (path, bytes, mount->group);
+    s_note_change (self, (s_change_t){S_REMOVE, 0, (uint32_t) bytes}, path);
+    free (mount);
+}
+
+void dtkv_mounts_write_since (const dtkv_mounts_t *self, uint64_t version, dt_buffer_t *changes)
+{
+    dt_assert (version <= self->version);
+    const uint64_t missed = self->version - version;
+    if (missed == 0) {
+        return;
+    }
+    if (missed <= self->journal.bytes) {
+        dt_buffer_append (changes, self->journal.data + self->journal.bytes - missed, missed);
+        return;
+    }
+    s_write_change ((s_change_t){S_CLEAR, 0, 0}, NULL, changes);
+    for (uint32_t i = 0; i < self->count; i++) {
+        const dtkv_mount_t *mount = dtkv_mounts_at (self, i);
+        s_write_change ((s_change_t){S_ADD, mount->group, mount->path_bytes}, mount->path, changes);
+    }
+}
+
+void dtkv_mounts_replay (dtkv_mounts_t *self, const dt_buffer_t *changes)
+{
+    s_change_t change;
+    for (size_t at = 0; at < changes->bytes; at += sizeof change + change.path_bytes) {
+        memcpy (&change, changes->data + at, sizeof change);
+        const uint8_t *path = changes->data + at + sizeof change;
+        if (change.kind == S_ADD) {
+            dtkv_mounts_add (self, path, change.path_bytes, change.group);
+        } else if (change.kind == S_REMOVE) {
+            dtkv_mounts_remove (self, path, change.path_bytes);
+        } else {
+            const uint64_t additions = self->changes;
+            dtkv_mounts_deinit (self);
+            self->changes = additions;
+        }
+    }
 }
 
 void dtkv_mount_write (uint32_t group, dt_buffer_t *value)

@@ -15,22 +15,58 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/dt_buffer.h"
+#include "dtkv/core/tree/dtkv_by_path.h"
+
+// From DT_LEVEL_CORRECTIONS on, a group can have more mount points than its batch-items-max.
+enum {
+    DTKV_MOUNTS_MAX = 150000,
+    // A backup's manifest lists all paths. When they take so many bytes, only short ones are added.
+    DTKV_MOUNTS_PATH_BYTES_MAX = 32 * 1024 * 1024,
+    DTKV_MOUNT_SHORT_BYTES = 256,
+    DTKV_MOUNT_MEMORY = 2 * DT_RANKED_ITEM_MEMORY + 32, // Without its path.
+};
+
+// The figures of `items`. Only the index of a tree has them (dtkv_quotas_note_mount).
+enum {
+    DTKV_MOUNT_KEYS, // This and the next two: what the other group is recorded to hold.
+    DTKV_MOUNT_BYTES,
+    DTKV_MOUNT_DISK,
+    DTKV_MOUNT_LEADS,                       // 1 unless its group is 0.
+    DTKV_MOUNT_UNRECORDED = DT_RANKED_SUMS, // 1 if it leads to a group and has no record.
+};
 
 typedef struct {
-    uint8_t *path; // owned
+    uint8_t *path; // In an index, it is in the same allocation.
     uint32_t path_bytes;
     uint32_t group;
 } dtkv_mount_t;
 
 typedef struct {
-    dtkv_mount_t *items; // owned, in the order of paths
+    dt_ranked_t items;    // Owned, in the order of paths.
+    dt_ranked_t by_group; // The same, by group, and then with the shortest path first.
     uint32_t count;
-    uint32_t capacity;
-    uint64_t changes; // counts additions
+    uint64_t path_bytes; // Of all of them.
+    uint64_t digest;     // Of their paths and groups.
+    uint64_t changes;    // counts additions
+    uint64_t version;    // It rises with each change, by the bytes that this adds to `journal`.
+    dt_buffer_t journal; // The latest changes.
 } dtkv_mounts_t;
 
 void dtkv_mounts_deinit (dtkv_mounts_t *self);
+
+// The mount point at a position in the order of paths; NULL beyond the end.
+static inline const dtkv_mount_t *dtkv_mounts_at (const dtkv_mounts_t *self, size_t at)
+{
+    return dt_ranked_at (&self->items, at);
+}
+
+// The position in `by_group` of the first mount point that leads to a group above `group`.
+size_t dtkv_mounts_after_group (const dtkv_mounts_t *self, uint32_t group);
+
+// Keep a copy up to date, in this process: append what has changed since a version, which is 0 for an
+// empty copy, and pass that to the second function.
+void dtkv_mounts_write_since (const dtkv_mounts_t *self, uint64_t version, dt_buffer_t *changes);
+void dtkv_mounts_replay (dtkv_mounts_t *self, const dt_buffer_t *changes);
 
 // Enter a path at or below which there is none; take one out that is there (both asserted).
 void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, uint32_t group);

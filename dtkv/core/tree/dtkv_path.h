@@ -59,6 +59,21 @@ static inline uint8_t dtkv_path_sort_byte (uint8_t byte)
     return byte == '.' ? 0 : byte < '.' ? (uint8_t) (byte + 1) : byte;
 }
 
+// How many bytes two paths have in common at their start.
+static inline size_t dtkv_path_shared (const uint8_t *a, size_t a_bytes, const uint8_t *b,
+                                       size_t b_bytes)
+{
+    const size_t common = a_bytes < b_bytes ? a_bytes : b_bytes;
+    size_t shared = 0;
+    while (shared + 8 <= common && memcmp (a + shared, b + shared, 8) == 0) {
+        shared += 8;
+    }
+    while (shared < common && a[shared] == b[shared]) {
+        shared++;
+    }
+    return shared;
+}
+
 // Compare two paths in their order: < 0, 0, > 0.
 int dtkv_path_compare (const uint8_t *a, size_t a_bytes, const uint8_t *b, size_t b_bytes);
 

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -93,9 +94,6 @@ static bool s_follows (const dtkv_remote_t *before, const dtkv_remote_t *record)
 
 bool dtkv_remotes_read (dtkv_remotes_t *self, const void *data, size_t bytes)
 {
-    if (bytes > DTKV_REMOTE_BYTES_MAX) {
-        return false;
-    }
     dtkv_remotes_t read = {0};
     dt_buffer_append (&read.encoded, data, bytes);
     msgpack_cursor_t cursor;
@@ -123,24 +121,93 @@ void dtkv_remotes_deinit (dtkv_remotes_t *self)
     *self = (dtkv_remotes_t){0};
 }
 
-uint32_t dtkv_remotes_from (const dtkv_remotes_t *self, const dtkv_link_t *link)
+static void s_destroy (void *records)
 {
-    uint32_t low = 0;
-    uint32_t high = self->count;
-    while (low < high) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (dtkv_link_compare (&self->items[middle].link, link) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    dtkv_remotes_deinit (records);
+    free (records);
 }
 
-const dtkv_remote_t *dtkv_remotes_find (const dtkv_remotes_t *self, const dtkv_link_t *link)
+void dtkv_links_deinit (dtkv_links_t *self)
 {
-    const uint32_t i = dtkv_remotes_from (self, link);
-    const bool is_found = i < self->count && dtkv_link_compare (&self->items[i].link, link) == 0;
-    return is_found ? &self->items[i] : NULL;
+    dt_ranked_deinit (&self->items, s_destroy);
+    *self = (dtkv_links_t){0};
+}
+
+static bool s_is_not_after (const void *item, const void *link)
+{
+    return dtkv_link_compare (&((const dtkv_remotes_t *) item)->items->link, link) <= 0;
+}
+
+// *end is set to the position after the link.
+static dtkv_remotes_t *s_find (const dtkv_links_t *self, const dtkv_link_t *link, size_t *end)
+{
+    void *last;
+    *end = dt_ranked_search (&self->items, s_is_not_after, link, &last);
+    dtkv_remotes_t *records = last;
+    return records && dtkv_link_compare (&records->items->link, link) == 0 ? records : NULL;
+}
+
+const dtkv_remotes_t *dtkv_links_find (const dtkv_links_t *self, const dtkv_link_t *link)
+{
+    return s_find (self, link, &(size_t){0});
+}
+
+// `sign` is 1 or -1. The sums wrap around.
+static void s_account (dtkv_links_t *self, const dtkv_remotes_t *records, int64_t sign)
+{
+    const dt_buffer_t *encoded = &records->encoded;
+    self->count += (uint32_t) sign;
+    self->bytes += (uint64_t) sign * encoded->bytes;
+    self->memory += (uint64_t) sign * (DT_RANKED_ITEM_MEMORY + sizeof *records + encoded->capacity +
+                                       records->count * sizeof *records->items);
+    self->hashes += (uint64_t) sign * dt_hash64 (encoded->data, encoded->bytes, 0);
+    self->digest = 0;
+}
+
+const dtkv_remotes_t *dtkv_links_put (dtkv_links_t *self, const dtkv_remote_t *first,
+                                      uint32_t count)
+{
+    size_t at;
+    dtkv_remotes_t *records = s_find (self, &first->link, &at);
+    if (records) {
+        s_account (self, records, -1);
+        s_destroy (dt_ranked_remove (&self->items, --at));
+    }
+    if (count == 0) {
+        return NULL;
+    }
+    dt_buffer_t encoded = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        dtkv_remote_write (&first[i], &encoded);
+    }
+    records = dt_zalloc (1, sizeof *records);
+    const bool is_sound = dtkv_remotes_read (records, encoded.data, encoded.bytes);
+    dt_assert (is_sound);
+    dt_buffer_deinit (&encoded);
+    dt_ranked_insert (&self->items, at, records);
+    s_account (self, records, 1);
+    return records;
+}
+
+void dtkv_links_write (const dtkv_links_t *self, dt_buffer_t *out)
+{
+    for (uint32_t i = 0; i < self->count; i++) {
+        const dtkv_remotes_t *records = dt_ranked_at (&self->items, i);
+        dt_buffer_append (out, records->encoded.data, records->encoded.bytes);
+    }
+}
+
+// As far as older versions can hold the records, this is their digest.
+uint64_t dtkv_links_digest (dtkv_links_t *self)
+{
+    if (self->count == 0 || self->bytes > DTKV_REMOTE_BYTES_MAX) {
+        return self->hashes;
+    }
+    if (self->digest == 0) {
+        dt_buffer_t all = {0};
+        dtkv_links_write (self, &all);
+        self->digest = dt_hash64 (all.data, all.bytes, 0);
+        dt_buffer_deinit (&all);
+    }
+    return self->digest;
 }

@@ -1,7 +1,7 @@
 // dtkv_remote - what a group knows about the usage of quotas in other groups.
 //
 // Replicas must refuse the same writes, so these figures are part of the replicated state. The leader
-// replaces all of them with one log entry (dtkv/core/ops/dtkv_exchange.h). They are in snapshots and
+// changes them with log entries (dtkv/core/ops/dtkv_exchange.h). They are in snapshots and
 // digests, but they are not keys, so clients can neither see nor write them.
 //
 // The encoding is a run of msgpack arrays, in the order of dtkv_link_compare:
@@ -16,14 +16,19 @@
 #ifndef DTKV_REMOTE_H
 #define DTKV_REMOTE_H
 
-#include "base/dt_buffer.h"
+#include "base/dt_ranked.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 enum {
-    // The operation of the log entry, whose payload is [ encoded records ]. Like DTKV_RULES_COPY,
-    // it has no row in the protocol, so no client can send it.
+    // The operation of the log entry. Like DTKV_RULES_COPY, it has no row in the protocol, so no
+    // client can send it. Its payload is one of:
+    //
+    //     [ records ]           These replace all records.
+    //     [ records, dropped ]  The links of `dropped` lose their records, and those of `records` get
+    //                           new ones. It needs DT_LEVEL_CORRECTIONS.
     DTKV_REMOTE_SET = 257,
-    DTKV_REMOTE_BYTES_MAX = 1024 * 1024, // Of all encoded records of a group.
+    DTKV_REMOTE_BYTES_MAX = 1024 * 1024,       // Of the records in the first form.
+    DTKV_LINKS_BYTES_MAX = 1024 * 1024 * 1024, // Of all encoded records of a group.
 };
 
 #define DTKV_USED_MAX (UINT64_C (1) << 60) // Sums stop here, so they cannot overflow.
@@ -73,16 +78,36 @@ int dtkv_link_compare (const dtkv_link_t *one, const dtkv_link_t *other);
 // Append the encoding of a record.
 void dtkv_remote_write (const dtkv_remote_t *self, dt_buffer_t *out);
 
-// Replace the records by a copy of encoded ones. If these are malformed, too long or out of order,
+// Replace the records by a copy of encoded ones. If these are malformed or out of order,
 // return false and change nothing.
 bool dtkv_remotes_read (dtkv_remotes_t *self, const void *data, size_t bytes);
 
 void dtkv_remotes_deinit (dtkv_remotes_t *self);
 
-// The position of the first record whose link does not come before `link`.
-uint32_t dtkv_remotes_from (const dtkv_remotes_t *self, const dtkv_link_t *link);
+// All records of a group. All zero is an empty table.
+typedef struct {
+    dt_ranked_t items; // Owned: a dtkv_remotes_t for each link, in their order.
+    uint32_t count;    // Of links.
+    uint64_t bytes;    // Of the encoded records.
+    uint64_t memory;
+    uint64_t hashes; // The sum of the hashes of the items.
+    uint64_t digest; // 0 if it has to be computed.
+} dtkv_links_t;
 
-// The first record of a link; NULL if there is none.
-const dtkv_remote_t *dtkv_remotes_find (const dtkv_remotes_t *self, const dtkv_link_t *link);
+void dtkv_links_deinit (dtkv_links_t *self);
+
+// The records of a link; NULL if it has none.
+const dtkv_remotes_t *dtkv_links_find (const dtkv_links_t *self, const dtkv_link_t *link);
+
+// Give the link of `first` a copy of the `count` records that begin there. Returns the copy, or NULL
+// if `count` is 0.
+const dtkv_remotes_t *dtkv_links_put (dtkv_links_t *self, const dtkv_remote_t *first,
+                                      uint32_t count);
+
+// Append the encoding of all records.
+void dtkv_links_write (const dtkv_links_t *self, dt_buffer_t *out);
+
+// 0 if there are no records.
+uint64_t dtkv_links_digest (dtkv_links_t *self);
 
 #endif // DTKV_REMOTE_H

@@ -107,6 +107,9 @@ void dtkv_removal_commit (dtkv_removal_t **self_p)
     if (self->moved_index > self->top->moved_index) {
         self->top->moved_index = self->moved_index;
     }
+    if (!self->is_span) {
+        dtkv_quotas_note_emptied (&self->tree->quotas, self->path.data, self->path.bytes);
+    }
     dtkv_sweep_add (self->tree, self->top, self->is_span ? self->parent : NULL, self->path.data,
                     self->path.bytes);
     s_destroy (self_p);

@@ -84,7 +84,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_gap_deinit (&self->recording.gap);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
-    dtkv_remotes_deinit (&self->remotes);
+    dtkv_links_deinit (&self->remotes);
     dtkv_migration_deinit (&self->migration);
     dtkv_hidden_deinit (&self->hidden);
     dtkv_versions_destroy (&self->versions);
@@ -191,20 +191,30 @@ static dtkv_mounts_t *s_mounts_of (dtkv_tree_t *self, const uint8_t *path, size_
     return dtkv_hidden_covers (&self->hidden, path, path_bytes) ? &self->hidden.mounts : &self->mounts;
 }
 
+static bool s_is_of_quotas (const uint8_t *path, size_t path_bytes)
+{
+    return dtkv_path_is_below (path, path_bytes, (const uint8_t *) PROTOCOL_QUOTA_PATH,
+                               sizeof PROTOCOL_QUOTA_PATH - 1);
+}
+
 static __attribute__ ((noinline)) void s_note_special_change (dtkv_tree_t *self,
                                                               const uint8_t *path, size_t path_bytes)
 {
     s_observe (self, path, path_bytes);
     self->access_changes += dtkv_path_is_below (
         path, path_bytes, (const uint8_t *) DTKV_ACCESS_PATH, sizeof DTKV_ACCESS_PATH - 1);
-    self->quota_changes += dtkv_path_is_below (
-        path, path_bytes, (const uint8_t *) PROTOCOL_QUOTA_PATH, sizeof PROTOCOL_QUOTA_PATH - 1);
+    if (s_is_of_quotas (path, path_bytes)) {
+        self->quota_changes++;
+        dtkv_quotas_note_key (&self->quotas, path, path_bytes);
+    }
+    dtkv_quotas_note_usage (&self->quotas, path, path_bytes);
 }
 
 // Something of a node changes, or it comes or goes: do other rules hold?
 static inline void s_note_change (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
 {
-    if (__builtin_expect (self->observe != NULL || (path_bytes > 0 && *path == '@'), 0)) {
+    if (__builtin_expect (self->observe != NULL || self->quotas.has_many ||
+                              (path_bytes > 0 && *path == '@'), 0)) {
         s_note_special_change (self, path, path_bytes);
     }
 }
@@ -225,7 +235,7 @@ static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
         bool sound = dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group);
         dt_assert (sound);
         dtkv_mounts_add (s_mounts_of (self, path, path_bytes), path, path_bytes, group);
-        self->quota_changes += self->quotas.count > 0;
+        dtkv_quotas_note_mount (self, path, path_bytes);
     }
 }
 
@@ -236,7 +246,7 @@ static void s_leave (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
     s_unindex (self, node);
     if (dtkv_node_is_mount (node)) {
         dtkv_mounts_remove (s_mounts_of (self, path, path_bytes), path, path_bytes);
-        self->quota_changes += self->quotas.count > 0;
+        dtkv_quotas_note_mount (self, path, path_bytes);
     }
     dtkv_table_remove (&self->table, s_hash (self, path, path_bytes), node);
     dtkv_tree_digest_drop (self, node);
@@ -582,6 +592,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count)
 {
     return !dtkv_hidden_covers (&self->hidden, path->data, path->bytes) &&
+           !s_is_of_quotas (path->data, path->bytes) &&
            !(self->observe && self->observe (self->observe_context, path->data, path->bytes, count));
 }
 

@@ -59,7 +59,7 @@ typedef struct dtkv_tree {
     dtkv_temporaries_t temporaries; // which nodes are temporary
     dtkv_mounts_t mounts;           // which nodes are mount points
     dtkv_quotas_t quotas;           // how much may stand where; as it was before this entry
-    dtkv_remotes_t remotes;         // what other groups use of quotas
+    dtkv_links_t remotes;           // what other groups use of quotas
     uint64_t access_changes;        // of nodes at and below @access (dtkv_access.h)
     uint64_t quota_changes;         // the same of @quota, and of what else quotas depend on
     uint64_t lifetime_changes;      // Renewals that changed more than a deadline. They have no event.

@@ -22,6 +22,7 @@ dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree)
         tree->versions = dt_zalloc (1, sizeof *tree->versions);
         tree->versions->due_ms = UINT64_MAX;
     }
+    tree->versions->quotas = &tree->quotas;
     return tree->versions;
 }
 
@@ -162,6 +163,7 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
     const msgpack_slice_t key = s_scope_key (buffer, scope->path, scope->path_bytes);
     const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
                               scope->oldest_index, scope->versions, scope->bytes};
+    dtkv_quotas_note_usage (self->quotas, scope->path, scope->path_bytes);
     if (dtkv_scope_is_on (scope) || scope->bytes > 0) {
         dtkv_rows_put (&self->rows, key,
                        (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});

@@ -86,7 +86,8 @@ typedef struct {
 
 typedef struct dtkv_versions {
     dtkv_rows_t rows;
-    uint64_t due_ms; // There is nothing to trim before this cluster time.
+    dtkv_quotas_t *quotas; // Borrowed from the tree.
+    uint64_t due_ms;       // There is nothing to trim before this cluster time.
 
     // Since the rows were loaded, they have had a rename that release 0.3.0 cannot load.
     bool had_long_rename;

@@ -28,9 +28,7 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
     if (self->access) {
         dtkv_access_deinit (self->access);
     }
-    if (self->mounts) {
-        dtkv_mounts_deinit (self->mounts);
-    }
+    dt_buffer_deinit (&self->mounts);
     if (self->switches) {
         dtkv_switches_deinit (self->switches);
     }
@@ -39,7 +37,6 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
     }
     free (self->gap);
     free (self->access);
-    free (self->mounts);
     free (self->switches);
     dtkv_watch_query_destroy (&self->answer);
     free (self);

@@ -45,8 +45,8 @@ typedef struct {
     uint64_t applied;     // The store's applied index.
     dtkv_limits_t limits; // The store's limits.
     dtkv_history_part_t changes; // Owned.
-    dtkv_access_t *access;       // Owned. NULL if unchanged, as are the next two.
-    dtkv_mounts_t *mounts;       // Owned.
+    dt_buffer_t mounts;          // Owned: for dtkv_mounts_replay.
+    dtkv_access_t *access;       // Owned. NULL if unchanged, as is the next.
     dtkv_switches_t *switches;   // Owned.
     dtkv_gap_t *gap;             // Owned: what the new changes leave out; or NULL.
     dtkv_watch_query_t *answer;  // Owned; or NULL.

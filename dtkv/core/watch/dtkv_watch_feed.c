@@ -118,17 +118,6 @@ static void s_add_access (dtkv_watch_block_t *block, const dtkv_access_t *access
     block->bytes += 2 * access->bytes;
 }
 
-static void s_add_mounts (dtkv_watch_block_t *block, const dtkv_mounts_t *mounts)
-{
-    block->mounts = dt_zalloc (1, sizeof *block->mounts);
-    for (uint32_t i = 0; i < mounts->count; i++) {
-        const dtkv_mount_t *mount = &mounts->items[i];
-        dtkv_mounts_add (block->mounts, mount->path, mount->path_bytes, mount->group);
-        block->bytes += sizeof *mount + mount->path_bytes;
-    }
-    block->mounts->changes = mounts->changes;
-}
-
 static void s_add_switches (dtkv_watch_block_t *block, const dtkv_switches_t *switches)
 {
     block->switches = dt_zalloc (1, sizeof *block->switches);
@@ -168,9 +157,8 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     if (has_new_rules) {
         s_add_access (block, access);
     }
-    if (mounts->changes != self->mounts_added || mounts->count != self->mounts_count) {
-        s_add_mounts (block, mounts);
-    }
+    dtkv_mounts_write_since (mounts, self->mounts_version, &block->mounts);
+    block->bytes += block->mounts.bytes;
     if (switch_index != self->switch_index) {
         s_add_switches (block, switches);
     }
@@ -186,8 +174,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
         .gaps = history->gaps,
         .access = access,
         .access_built_from = access->built_from,
-        .mounts_added = mounts->changes,
-        .mounts_count = mounts->count,
+        .mounts_version = mounts->version,
         .switch_index = switch_index,
     };
     return block;

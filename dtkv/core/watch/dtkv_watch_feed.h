@@ -17,8 +17,7 @@ typedef struct {
     uint64_t gaps;               // How many gaps it had then.
     const dtkv_access_t *access; // The rules that were sent. Only the address is used,
     uint64_t access_built_from;  // together with this version.
-    uint64_t mounts_added;       // The mount points change if one of
-    uint32_t mounts_count;       // these two numbers does.
+    uint64_t mounts_version;     // Of the mount points that were sent.
     uint64_t switch_index;       // Of the last switch that was sent.
 } dtkv_watch_feed_t;
 

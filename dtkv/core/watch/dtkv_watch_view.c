@@ -35,11 +35,7 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
         self->access = *block->access;
         *block->access = (dtkv_access_t){0};
     }
-    if (block->mounts) {
-        dtkv_mounts_deinit (&self->mounts);
-        self->mounts = *block->mounts;
-        *block->mounts = (dtkv_mounts_t){0};
-    }
+    dtkv_mounts_replay (&self->mounts, &block->mounts);
     if (block->switches) {
         dtkv_switches_deinit (&self->switches);
         self->switches = *block->switches;

@@ -129,7 +129,7 @@ static bool s_send_content (s_snapshot_t *self, const void *data, size_t bytes)
 static bool s_lacks_keys (const backup_group_t *group, dt_bytes_t root)
 {
     for (uint32_t i = 0; i < group->mounts.count; i++) {
-        const dtkv_mount_t *mount = &group->mounts.items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, i);
         if (mount->path_bytes <= root.bytes &&
             memcmp (mount->path, root.data, mount->path_bytes) == 0 &&
             (mount->path_bytes == root.bytes ||

@@ -41,7 +41,8 @@ static const dtkv_topics_t *s_topics (const node_backup_t *backup)
     }
     const dtkv_topics_t *topics = dtkv_store_tree (dtkv_machine_store (backup->machine))->topics;
     for (size_t i = 0; i < topics->count; i++) {
-        if (topics->items[i]->file_count > 0 && topics->items[i]->files[0].extent.blocks > 0) {
+        if (dtkv_topics_at (topics, i)->file_count > 0 &&
+            dtkv_topics_at (topics, i)->files[0].extent.blocks > 0) {
             return topics;
         }
     }
@@ -270,7 +271,7 @@ int node_backup_messages_write (node_backup_t *backup, vfs_t *target, bool salva
     data_dir_topics_path (self.directory, backup->group_id);
     int rc = target->ops->mkdir (target, self.directory);
     for (size_t i = 0; i < topics->count; i++) {
-        self.topic = topics->items[i];
+        self.topic = dtkv_topics_at (topics, i);
         for (size_t j = 0; rc == 0 && j < self.topic->file_count; j++) {
             self.file = &self.topic->files[j];
             rc = self.file->extent.blocks > 0 ? s_copy_file (&self) : 0;

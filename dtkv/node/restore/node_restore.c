@@ -404,8 +404,8 @@ static void s_note_restored (restore_t *self)
     }
     const dtkv_mounts_t *mounts = &tree->mounts;
     for (uint32_t i = 0; i < mounts->count; i++) {
-        if (mounts->items[i].group != 0) {
-            (void) node_backup_groups_add (&self->mounted, mounts->items[i].group);
+        if (dtkv_mounts_at (mounts, i)->group != 0) {
+            (void) node_backup_groups_add (&self->mounted, dtkv_mounts_at (mounts, i)->group);
         }
     }
 }

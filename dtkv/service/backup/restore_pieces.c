@@ -174,7 +174,7 @@ static void s_cut (s_job_t *self, size_t number, const dtkv_mounts_t *live)
     const size_t skipped = from.bytes ? from.bytes + 1 : 0;
     backup_group_t saved = {0};
     for (uint32_t i = 0; i < piece.saved->mounts.count; i++) {
-        const dtkv_mount_t *mount = &piece.saved->mounts.items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (&piece.saved->mounts, i);
         if (mount->group == 0 ||
             !dtkv_path_is_below (mount->path, mount->path_bytes, from.data, from.bytes)) {
             continue;
@@ -186,7 +186,7 @@ static void s_cut (s_job_t *self, size_t number, const dtkv_mounts_t *live)
         }
     }
     for (uint32_t i = 0; i < live->count; i++) {
-        const dtkv_mount_t *mount = &live->items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (live, i);
         if (!dtkv_mounts_above (&saved.mounts, mount->path, mount->path_bytes)) {
             s_add_piece (self, from, restore_bytes (&piece.to),
                          dt_bytes (mount->path, mount->path_bytes), true);
@@ -204,7 +204,7 @@ static int s_check_cuts (const s_job_t *self, const restore_piece_t *piece,
     int rc = s_list_mounts (self, piece->group, restore_bytes (&piece->to), &now);
     bool is_same = now.found.mounts.count == before->mounts.count;
     for (uint32_t i = 0; is_same && i < now.found.mounts.count; i++) {
-        is_same = backup_group_has_mount (before, &now.found.mounts.items[i]);
+        is_same = backup_group_has_mount (before, dtkv_mounts_at (&now.found.mounts, i));
     }
     backup_group_deinit (&now.found);
     return rc || is_same
@@ -227,7 +227,7 @@ static int s_check_below (const s_job_t *self, dt_bytes_t from, uint32_t owner)
     const int listed = s_list_mounts (self, owner, from, &below);
     int rc = listed;
     for (uint32_t i = 0; listed == 0 && i < below.found.mounts.count; i++) {
-        const dtkv_mount_t *mount = &below.found.mounts.items[i];
+        const dtkv_mount_t *mount = dtkv_mounts_at (&below.found.mounts, i);
         if (mount->group == self->saved_root) {
             rc = service_refuse (self->caller, SERVICE_IN_THE_WAY,
                                  "nothing was done: the file is a backup of group %" PRIu32
@@ -491,7 +491,7 @@ static int s_plan_other_groups (s_job_t *self, uint32_t first)
     backup_queue_push (&reached, first);
     for (size_t i = 0; i < manifest->groups_count; i++) {
         for (uint32_t j = 0; j < manifest->groups[i].mounts.count; j++) {
-            backup_queue_push (&reached, manifest->groups[i].mounts.items[j].group);
+            backup_queue_push (&reached, dtkv_mounts_at (&manifest->groups[i].mounts, j)->group);
         }
     }
     // A group may hold a subtree of a tree that is planned later, or not at all.

@@ -84,6 +84,7 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
         if (mount) {
             mount->group = found->group;
         }
+        self->view->knows_mounts &= mount != NULL;
     }
 }
 

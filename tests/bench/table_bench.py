@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Print a node's processor time for the first and the last thousand of many quotas, mount points and topics.
+
+Each kind gets a new node. Names come in a scattered order, each in its own request, below a directory that has a quota.
+"""
+
+import argparse
+import pathlib
+import subprocess
+import tempfile
+import time
+
+import msgpack
+import zmq
+
+PUT, STATUS, MOUNT, TOPIC_SET = 6, 46, 101, 132
+PARENTS = 1
+STEP = 1000
+KINDS = {
+    "quotas": lambda name: (PUT, [f"@quota.team/{name}", "keys 100\n", PARENTS]),
+    "mounts": lambda name: (MOUNT, [f"team.{name}", 2, PARENTS]),
+    "topics": lambda name: (TOPIC_SET, [f"team.{name}", 0, [], PARENTS]),
+}
+
+
+def processor_ms(pid):
+    threads = pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")
+    return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e6
+
+
+def call(socket, requests):
+    """Send requests in one frame, and return the first code that is not 0, or 0."""
+    socket.send(
+        b"".join(msgpack.packb([n, op, 1, 60000, body]) for n, (op, body) in enumerate(requests))
+    )
+    codes = []
+    while len(codes) < len(requests):
+        unpacker = msgpack.Unpacker(strict_map_key=False)
+        unpacker.feed(socket.recv())
+        codes += [reply[1] for reply in unpacker]
+    return next((code for code in codes if code), 0)
+
+
+def measure(socket, pid, kind, options):
+    def timed(requests):
+        before = processor_ms(pid)
+        code = call(socket, requests)
+        return code, processor_ms(pid) - before
+
+    if call(socket, [(PUT, ["@quota.team", "keys 10000000\n", PARENTS])]):
+        raise SystemExit("cannot set the first quota")
+    times = []
+    for first in range(0, options.count, STEP):
+        names = (f"{n * 7919 % 1000003:0{options.name_bytes}}" for n in range(first, first + STEP))
+        code, taken = timed([KINDS[kind](name) for name in names])
+        if code:
+            print(f"{kind}: code {code} after {first}")
+            break
+        times.append(taken)
+    if not times:
+        return
+    status = min(timed([(STATUS, [])])[1] for _ in range(3))
+    before = processor_ms(pid)
+    time.sleep(2)
+    print(
+        f"{kind}: {len(times) * STEP} added; first thousand {times[0]:.1f} ms, last {times[-1]:.1f} ms, "
+        f"mean {sum(times) / len(times):.1f} ms; a status {status:.2f} ms; "
+        f"at rest {(processor_ms(pid) - before) / 2:.1f} ms a second"
+    )
+
+
+def run(kind, options, directory):
+    programs = pathlib.Path(options.build) / "dtkv"
+    endpoint = f"ipc://{directory}/service"
+    with open(f"{directory}/log", "w") as log:
+        node = subprocess.Popen(
+            [
+                next(programs.glob("*/dtd")),
+                "--data-dir",
+                f"{directory}/data",
+                "--service",
+                endpoint,
+            ],
+            stdout=log,
+            stderr=log,
+        )
+    try:
+        dtctl = [next(programs.glob("*/dtctl")), "--endpoint", endpoint, "-t", "30s"]
+        for command in (["put", "ready", "yes"], ["group", "create", "2"]):
+            subprocess.run(dtctl + command, check=True, stdout=subprocess.DEVNULL)
+        with zmq.Context() as context, context.socket(zmq.DEALER) as socket:
+            socket.linger, socket.rcvtimeo = 0, 70000
+            socket.connect(endpoint)
+            measure(socket, node.pid, kind, options)
+    finally:
+        node.kill()
+        node.wait()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build", help="a build directory")
+    parser.add_argument("--kind", choices=KINDS, action="append", help="default: all")
+    parser.add_argument("--count", type=int, default=100000)
+    parser.add_argument("--name-bytes", type=int, default=16)
+    options = parser.parse_args()
+    for kind in options.kind or KINDS:
+        with tempfile.TemporaryDirectory() as directory:
+            run(kind, options, directory)
+
+
+if __name__ == "__main__":
+    main()
