@@ -75,9 +75,11 @@ def run(kind, options, directory):
     with open(f"{directory}/log", "w") as log:
         node = subprocess.Popen(
             [
-                next(programs.glob("*/dtd")),
+                programs / "dtd",
                 "--data-dir",
                 f"{directory}/data",
+                "--groups",
+                "1-2",
                 "--service",
                 endpoint,
             ],
@@ -85,9 +87,8 @@ def run(kind, options, directory):
             stderr=log,
         )
     try:
-        dtctl = [next(programs.glob("*/dtctl")), "--endpoint", endpoint, "-t", "30s"]
-        for command in (["put", "ready", "yes"], ["group", "create", "2"]):
-            subprocess.run(dtctl + command, check=True, stdout=subprocess.DEVNULL)
+        ready = [programs / "cli/dtctl", "--endpoint", endpoint, "-t", "30s", "put", "ready", "yes"]
+        subprocess.run(ready, check=True, stdout=subprocess.DEVNULL)
         with zmq.Context() as context, context.socket(zmq.DEALER) as socket:
             socket.linger, socket.rcvtimeo = 0, 70000
             socket.connect(endpoint)

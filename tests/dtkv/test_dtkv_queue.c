@@ -33,7 +33,7 @@ static dtkv_topics_t *s_topics (void)
 
 static const dtkv_topic_t *s_topic (void)
 {
-    return s_topics ()->items[0];
+    return dtkv_topics_at (s_topics (), 0);
 }
 
 static const dtkv_queue_t *s_queue (void)

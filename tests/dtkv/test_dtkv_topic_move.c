@@ -58,7 +58,7 @@ static void s_move_all (void)
 
 static const dtkv_topic_t *s_topic (const kv_group_t *group)
 {
-    return kv_group_topics (group)->items[0];
+    return dtkv_topics_at (kv_group_topics (group), 0);
 }
 
 static int s_wakes (uint64_t id)
@@ -154,7 +154,7 @@ START_TEST (two_topics_with_one_id_keep_their_own_files)
     APPLY (s_two, TOPIC_SET, SUCCESS, "['b' 1 []]");
     APPLY (s_two, PUBLISH, SUCCESS, "['b' [['%5000d']]]", 2);
     s_move_all ();
-    ck_assert_uint_eq (s_topic (&s_two)->id, kv_group_topics (&s_two)->items[1]->id);
+    ck_assert_uint_eq (s_topic (&s_two)->id, dtkv_topics_at (kv_group_topics (&s_two), 1)->id);
     ck_assert_uint_eq (kv_group_files (&s_two), 2);
 }
 END_TEST

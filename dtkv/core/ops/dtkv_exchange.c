@@ -11,7 +11,7 @@ enum {
     // A round takes so many bytes of paths from the known links, as many from the new mount points, and
     // twice as many from the hints. Each link counts LINK_BYTES more than its path.
     TURN_BYTES = 128 * 1024,
-    LINK_BYTES = 32,
+    LINK_BYTES = 160,
     CHANGES_BYTES_MAX = 4 * 1024 * 1024, // Of one entry.
     BOUNDS_BYTES = 512, // Beyond this, an answer has only the bounds that leave the least space.
 };

@@ -9,7 +9,7 @@
 // A mounted group does not know who mounts it. It finds out when it is asked for its usage, and passes
 // that link as a hint to its next round.
 //
-// From DT_LEVEL_CORRECTIONS on, a round asks about some 2,000 links, which take turns, and records only
+// From DT_LEVEL_CORRECTIONS on, a round asks about some 700 links, which take turns, and records only
 // what has changed. Below that level it asks about all, and the records must fit into one entry.
 
 #ifndef DTKV_EXCHANGE_H

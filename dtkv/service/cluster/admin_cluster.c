@@ -84,8 +84,8 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
         if (mount) {
             mount->group = found->group;
         }
-        self->view->knows_mounts &= mount != NULL;
     }
+    self->view->knows_mounts &= catalog->mounts_count < CLUSTER_MOUNTS_MAX;
 }
 
 // This adds probes, and so moves them.
