@@ -44,6 +44,7 @@ typedef struct {
     // Returns 0 to pass over the failure. May be NULL.
     int (*on_failure) (void *context, const admin_quotas_failure_t *failure);
     void *context;
+    size_t mounts_max; // The walk ends after so many mount points. 0: there is no limit.
 } admin_quotas_query_t;
 
 // Replace the contents of `self`. A group that fails does not keep the others from being asked.
