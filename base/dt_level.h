@@ -25,6 +25,7 @@
 //    11  timers for a time of day, revived groups, restored topics, imported versions of keys,
 //        the permissions publish and create, queues that workers declare,
 //        revocations that end feeds, timers, takes, locks and owned keys,
+//        more topics and mount points, a budget for the quotas that a team sets,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL;
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //

@@ -24,7 +24,7 @@ static sim_pools_t s_count_topics (const dtkv_topics_t *topics, const uint8_t *t
 {
     sim_pools_t pools = {0};
     for (size_t i = 0; i < topics->count; i++) {
-        const dtkv_topic_t *topic = topics->items[i];
+        const dtkv_topic_t *topic = dtkv_topics_at (topics, i);
         if (topic->is_hidden || !dtkv_path_is_below (topic->path, topic->path_bytes, top, bytes)) {
             continue;
         }
@@ -85,7 +85,8 @@ static const char *s_judge_directory (const dtkv_tree_t *tree, const uint8_t *pa
 static const char *s_judge_sums (const dtkv_tree_t *tree, uint64_t turn)
 {
     const dtkv_topics_t *topics = tree->topics;
-    const dtkv_topic_t *topic = topics->count > 0 ? topics->items[turn % topics->count] : NULL;
+    const dtkv_topic_t *topic =
+        topics->count > 0 ? dtkv_topics_at (topics, turn % topics->count) : NULL;
     const char *wrong = s_judge_directory (tree, NULL, 0);
     for (size_t bytes = 1; !wrong && topic && !topic->is_hidden && bytes <= topic->path_bytes;
          bytes++) {

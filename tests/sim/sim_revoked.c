@@ -193,7 +193,7 @@ const char *sim_revoked_see_entry (sim_revoked_t *self, const dtkv_store_t *stor
     }
     const char *wrong = NULL;
     for (size_t i = 0; !wrong && i < tree->topics->count; i++) {
-        const dtkv_topic_t *topic = tree->topics->items[i];
+        const dtkv_topic_t *topic = dtkv_topics_at (tree->topics, i);
         if (!topic->is_hidden && !is_applied) {
             s_watch (&scene, self, topic, entry);
         } else if (!topic->is_hidden) {

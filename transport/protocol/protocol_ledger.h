@@ -112,13 +112,13 @@ typedef enum {
     X (TRACKS, "tracked-paths", GRANTS, GROUP, COUNT, 3, \
        "Paths whose last change is tracked, such as the root of an etcd gateway.", "64.", "OVER_QUOTA.") \
     X (TOPICS, "topics", GRANTS, GROUP, COUNT, 3, \
-       "Topics, also while they are being restored.", "100,000.", "OVER_QUOTA.") \
+       "Topics, also while they are being restored.", "150,000.", "OVER_QUOTA.") \
     X (QUEUES, "queues", GRANTS, GROUP, COUNT, 3, \
        "Work queues.", "10,000.", "OVER_QUOTA.") \
     X (FEEDS, "feeds", GRANTS, GROUP, COUNT, 3, \
        "Change feeds.", "100.", "OVER_QUOTA.") \
     X (MOUNTS, "mount-points", GRANTS, GROUP, COUNT, 3, \
-       "Mount points.", "`batch-items-max`.", "OVER_QUOTA.") \
+       "Mount points.", "150,000.", "OVER_QUOTA.") \
     X (JOBS, "jobs", QUOTA, GROUP, COUNT, 3, \
        "Unfinished jobs, dead letters and waiting workers. Each top-level directory also has a share.", \
        "250,000.", "Each queue can have only 100 jobs and 100 waiting workers.") \

@@ -207,25 +207,13 @@ static const dtkv_topic_t *s_review_queue (s_review_t *self, const dtkv_topic_t 
     return open;
 }
 
-static bool s_has_workers (const dtkv_topic_t *topic)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < topic->queue_count; i++) {
-        count +=
-            topic->queues[i]->take_count + topic->queues[i]->jobs.sums.counts[PROTOCOL_JOB_HELD];
-    }
-    return count > 0;
-}
-
 static void s_review_queues (s_review_t *self)
 {
     size_t count;
-    const size_t *positions = dtkv_queues_topics (self->tree->topics, &count);
+    dtkv_topic_t *const *busy =
+        dtkv_topics_select (self->tree->topics, DTKV_TOPIC_IN_USE, 1, &count);
     for (size_t i = 0; i < count; i++) {
-        const dtkv_topic_t *topic = self->tree->topics->items[positions[i]];
-        if (!s_has_workers (topic)) {
-            continue;
-        }
+        const dtkv_topic_t *topic = busy[i];
         const dtkv_order_t *consumers = &dtkv_topic_directory (topic, self->tree)->children;
         dtkv_position_t at = {0};
         for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));

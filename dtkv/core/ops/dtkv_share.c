@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
+#include "dtkv/core/tree/dtkv_by_path.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_versions.h"
@@ -49,14 +50,17 @@ static int s_judge (s_share_t share, protocol_pool_t pool, int code, dt_buffer_t
 
 // --- tables --------------------------------------------------------------------------------------
 
-static uint64_t s_size (protocol_pool_t pool, const dtkv_limits_t *limits)
+static uint64_t s_size (const dtkv_tree_t *tree, protocol_pool_t pool, const dtkv_limits_t *limits)
 {
     static const uint64_t sizes[PROTOCOL_POOLS] = {
         [PROTOCOL_POOL_VERSIONED] = DTKV_SCOPES_MAX,  [PROTOCOL_POOL_TRACKS] = DTKV_TRACKS_MAX,
         [PROTOCOL_POOL_TOPICS] = PROTOCOL_TOPICS_MAX, [PROTOCOL_POOL_QUEUES] = PROTOCOL_QUEUES_MAX,
-        [PROTOCOL_POOL_FEEDS] = PROTOCOL_FEEDS_MAX,
+        [PROTOCOL_POOL_FEEDS] = PROTOCOL_FEEDS_MAX,   [PROTOCOL_POOL_MOUNTS] = DTKV_MOUNTS_MAX,
     };
-    return pool == PROTOCOL_POOL_MOUNTS ? limits->batch_items_max : sizes[pool];
+    if (!tree->has_shares && (pool == PROTOCOL_POOL_MOUNTS || pool == PROTOCOL_POOL_TOPICS)) {
+        return pool == PROTOCOL_POOL_MOUNTS ? limits->batch_items_max : dtkv_topics_max (false);
+    }
+    return sizes[pool];
 }
 
 static bool s_is_below (const uint8_t *path, size_t bytes, msgpack_slice_t top)
@@ -84,17 +88,6 @@ static uint64_t s_count_feeds (const dtkv_feeds_t *feeds, msgpack_slice_t top)
     return count;
 }
 
-static uint64_t s_count_mounts (const dtkv_mounts_t *mounts, msgpack_slice_t top)
-{
-    const uint32_t first = dtkv_mounts_before (mounts, top.data, top.bytes);
-    uint32_t end = top.bytes > 0 ? first : mounts->count;
-    while (end < mounts->count &&
-           s_is_below (mounts->items[end].path, mounts->items[end].path_bytes, top)) {
-        end++;
-    }
-    return end - first;
-}
-
 static dtkv_topic_use_t s_topic_use (const dtkv_tree_t *tree, msgpack_slice_t top)
 {
     const dtkv_directory_t *directory = dtkv_find_directory (tree, top.data, top.bytes);
@@ -118,7 +111,8 @@ static uint64_t s_count (const dtkv_tree_t *tree, protocol_pool_t pool, msgpack_
         return s_count_feeds (&tree->topics->feeds, top);
     default:
         dt_assert (pool == PROTOCOL_POOL_MOUNTS);
-        return s_count_mounts (&tree->mounts, top);
+        return dtkv_by_path_end (&tree->mounts.items, top.data, top.bytes) -
+               dtkv_by_path_before (&tree->mounts.items, top.data, top.bytes);
     }
 }
 
@@ -165,7 +159,7 @@ static s_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal
 static s_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
                                 protocol_pool_t pool)
 {
-    return (s_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (pool, limits)};
+    return (s_share_t){s_count (tree, pool, (msgpack_slice_t){0}), s_size (tree, pool, limits)};
 }
 
 static bool s_is_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)

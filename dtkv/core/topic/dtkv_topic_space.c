@@ -5,8 +5,11 @@
 
 enum { NESTED_SHARES_MAX = 3 }; // Only the outermost directories on a path have a share.
 
-static void s_record (dtkv_directory_t *directory, uint64_t disk_bytes, dtkv_topic_use_t use)
+static void s_record (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t disk_bytes,
+                      dtkv_topic_use_t use)
 {
+    dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    dtkv_quotas_note_usage ((dtkv_quotas_t *) &tree->quotas, topic->path, topic->path_bytes);
     const uint64_t disk_growth = disk_bytes - directory->disk_bytes;
     const dtkv_topic_use_t old = directory->topic_use;
     for (; directory; directory = directory->node.parent) {
@@ -36,12 +39,12 @@ void dtkv_topic_charge (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
             (uint32_t) (dtkv_most (jobs * DTKV_JOB_MEMORY, DTKV_QUEUE_MEMORY) + sums->reason_bytes);
         use.jobs += (uint32_t) jobs;
     }
-    s_record (dtkv_topic_directory (topic, tree), topic->bytes, use);
+    s_record (topic, tree, topic->bytes, use);
 }
 
 void dtkv_topic_refund (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
 {
-    s_record (dtkv_topic_directory (topic, tree), 0, (dtkv_topic_use_t){0});
+    s_record (topic, tree, 0, (dtkv_topic_use_t){0});
 }
 
 static uint64_t s_used (const dtkv_directory_t *directory, protocol_pool_t pool)

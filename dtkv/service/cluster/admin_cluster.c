@@ -85,6 +85,7 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
             mount->group = found->group;
         }
     }
+    self->view->knows_mounts &= catalog->mounts_count < CLUSTER_MOUNTS_MAX;
 }
 
 // This adds probes, and so moves them.
