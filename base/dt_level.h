@@ -23,6 +23,7 @@
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
 //        the setting transaction-work-max, kept versions, tracked paths, and topics
 //    11  timers for a time of day, revived groups, restored topics, imported versions of keys,
+//        access rules of more than 1 MiB, which are copied as changes,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
@@ -56,6 +57,7 @@ enum {
     DT_LEVEL_TOPIC_RESTORE = 11,
     DT_LEVEL_IMPORTED_VERSIONS = 11,
     DT_LEVEL_CORRECTIONS = 11,
+    DT_LEVEL_LARGE_RULES = 11,
     DT_LEVEL = 11, // of this version
 };
 

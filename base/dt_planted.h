@@ -156,6 +156,8 @@
     X (UNKNOWN_RULES_ARE_NONE, "unknown-rules-are-none",                                           \
        "a node serves clients before it knows the access rules")                                   \
     X (RULES_FORGOTTEN, "rules-forgotten", "a node does not read its file of access rules")        \
+    X (RULE_CHANGES_UNCHECKED, "rule-changes-unchecked",                                           \
+       "a node takes changes of the access rules although it has missed earlier ones")             \
     X (RULES_ASKED_ONCE, "rules-asked-once",                                                       \
        "a node that knows the access rules does not ask for newer ones")                           \
     X (SEEDS_NOT_ASKED, "seeds-not-asked",                                                         \

@@ -5,30 +5,31 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "transport/security/zap_rules.h"
 
-typedef struct {
-    uint64_t who;
-    client_account_t *account;
-} s_key_t;
+enum { CHAINS_MIN = 16 };
 
 struct client_accounts {
     uint64_t sizes[PROTOCOL_POOLS_OF_PORTS];
     atomic_uint_least64_t totals[PROTOCOL_POOLS_OF_PORTS];
-    atomic_bool has_rules;       // `anyone` is not NULL. Read without the lock.
-    pthread_mutex_t lock;        // Protects the fields below.
-    client_account_t **accounts; // Owned, in the order of names.
-    size_t count;                // Of `accounts`.
-    s_key_t *keys;               // Owned, ascending by `who`.
-    size_t keys_count;           // Of `keys`.
-    client_account_t *anyone;    // Has the clients whose key is not in `keys`.
+    uint64_t seed;
+    atomic_bool has_rules;        // `rules` is not NULL. Read without the lock.
+    pthread_mutex_t lock;         // Protects the fields below. Nothing else is locked inside it.
+    client_account_t **chains;    // Owned, with their accounts.
+    size_t chains_count;          // A power of 2.
+    size_t count;                 // Of accounts.
+    client_principal_fn *look_up; // In `rules`.
+    const void *rules;            // Borrowed.
 };
 
 client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS])
 {
     client_accounts_t *self = dt_zalloc (1, sizeof *self);
     memcpy (self->sizes, sizes, sizeof self->sizes);
+    self->chains_count = CHAINS_MIN;
+    self->chains = dt_zalloc (CHAINS_MIN, sizeof (client_account_t *));
     pthread_mutex_init (&self->lock, NULL);
     return self;
 }
@@ -40,85 +41,98 @@ void client_accounts_destroy (client_accounts_t **self_p)
     if (!self) {
         return;
     }
-    for (size_t i = 0; i < self->count; i++) {
-        free (self->accounts[i]);
+    for (size_t i = 0; i < self->chains_count; i++) {
+        for (client_account_t *account = self->chains[i], *next; account; account = next) {
+            next = account->next;
+            free (account);
+        }
     }
-    free (self->accounts);
-    free (self->keys);
+    free (self->chains);
     pthread_mutex_destroy (&self->lock);
     free (self);
 }
 
-static int s_compare_name (const void *name, const void *element)
+void client_accounts_seed (client_accounts_t *self, uint64_t seed)
 {
-    const msgpack_slice_t *one = name;
-    const client_account_t *other = *(client_account_t *const *) element;
-    const size_t bytes = one->bytes < other->name_bytes ? one->bytes : other->name_bytes;
-    const int order = memcmp (one->data, other->name, bytes);
-    return order ? order : (one->bytes > bytes) - (other->name_bytes > bytes);
+    dt_assert (self->count == 0);
+    self->seed = seed;
 }
 
-static int s_compare_accounts (const void *one, const void *other)
+static client_account_t **s_chain (const client_accounts_t *self, uint64_t hash)
 {
-    const client_account_t *account = *(client_account_t *const *) one;
-    return s_compare_name (&(msgpack_slice_t){account->name, account->name_bytes}, other);
+    return &self->chains[hash & (self->chains_count - 1)];
 }
 
-static int s_compare_keys (const void *one, const void *other)
+static void s_link (client_accounts_t *self, client_account_t *account)
 {
-    const uint64_t a = ((const s_key_t *) one)->who;
-    const uint64_t b = ((const s_key_t *) other)->who;
-    return (a > b) - (a < b);
+    account->next = *s_chain (self, account->hash);
+    *s_chain (self, account->hash) = account;
 }
 
-// Find a principal among the first `sorted` accounts, or append an account for it.
-static client_account_t *s_list (client_accounts_t *self, size_t sorted,
-                                 const client_principal_t *principal)
+static void s_grow (client_accounts_t *self)
 {
-    client_account_t **found = bsearch (&principal->name, self->accounts, sorted,
-                                        sizeof (client_account_t *), s_compare_name);
-    client_account_t *account =
-        found ? *found : dt_zalloc (1, sizeof *account + principal->name.bytes);
-    if (!found) {
-        account->name_bytes = principal->name.bytes;
-        memcpy (account->name, principal->name.data, principal->name.bytes);
-        self->accounts[self->count++] = account;
-        account->number = self->count;
+    client_account_t **chains = self->chains;
+    self->chains_count *= 2;
+    self->chains = dt_zalloc (self->chains_count, sizeof (client_account_t *));
+    for (size_t i = 0; i < self->chains_count / 2; i++) {
+        for (client_account_t *account = chains[i], *next; account; account = next) {
+            next = account->next;
+            s_link (self, account);
+        }
     }
-    account->is_listed = true;
-    for (int pool = 0; pool < PROTOCOL_POOLS_OF_PORTS; pool++) {
-        atomic_store (&account->limits[pool], principal->limits.values[pool]);
+    free (chains);
+}
+
+// The lock is held. NULL if there is no such account and none is to be made.
+static client_account_t *s_account (client_accounts_t *self, msgpack_slice_t name, bool makes)
+{
+    const uint64_t hash = dt_hash64 (name.data, name.bytes, self->seed);
+    client_account_t *account = *s_chain (self, hash);
+    while (account && (account->name_bytes != name.bytes ||
+                       memcmp (account->name, name.data, name.bytes) != 0)) {
+        account = account->next;
     }
+    if (account || !makes) {
+        return account;
+    }
+    if (self->count == self->chains_count) {
+        s_grow (self);
+    }
+    account = dt_zalloc (1, sizeof *account + name.bytes);
+    account->number = ++self->count;
+    account->hash = hash;
+    account->name_bytes = name.bytes;
+    memcpy (account->name, name.data, name.bytes);
+    s_link (self, account);
     return account;
 }
 
-void client_accounts_set (client_accounts_t *self, const client_rules_t *rules)
+static void s_list (client_account_t *account, const protocol_own_limits_t *limits, bool is_listed)
 {
-    client_account_t **listed =
-        dt_zalloc (rules->principals_count + 1, sizeof (client_account_t *));
-    pthread_mutex_lock (&self->lock);
-    const size_t sorted = self->count;
-    self->accounts = dt_realloc (self->accounts, (sorted + rules->principals_count + 1) *
-                                                     sizeof (client_account_t *));
-    for (size_t i = 0; i < sorted; i++) {
-        self->accounts[i]->is_listed = false;
+    account->is_listed = is_listed;
+    for (int pool = 0; pool < PROTOCOL_POOLS_OF_PORTS; pool++) {
+        atomic_store (&account->limits[pool], limits ? limits->values[pool] : 0);
     }
-    for (uint32_t i = 0; i < rules->principals_count; i++) {
-        listed[i] = s_list (self, sorted, &rules->principals[i]);
-    }
-    qsort (self->accounts, self->count, sizeof (client_account_t *), s_compare_accounts);
+}
 
-    self->keys_count = rules->keys_count;
-    self->keys = dt_realloc (self->keys, (self->keys_count + 1) * sizeof *self->keys);
-    for (size_t i = 0; i < self->keys_count; i++) {
-        dt_assert (rules->keys[i].principal < rules->principals_count);
-        self->keys[i] = (s_key_t){rules->keys[i].who, listed[rules->keys[i].principal]};
-    }
-    qsort (self->keys, self->keys_count, sizeof *self->keys, s_compare_keys);
-    self->anyone = listed[0];
-    atomic_store (&self->has_rules, self->anyone != NULL);
+void client_accounts_set (client_accounts_t *self, client_principal_fn *fn, const void *rules)
+{
+    pthread_mutex_lock (&self->lock);
+    self->look_up = fn;
+    self->rules = rules;
+    atomic_store (&self->has_rules, rules != NULL);
     pthread_mutex_unlock (&self->lock);
-    free (listed);
+}
+
+void client_accounts_update (client_accounts_t *self, const client_principal_t *principal,
+                             bool is_listed)
+{
+    pthread_mutex_lock (&self->lock);
+    client_account_t *account = s_account (self, principal->name, is_listed && principal->limits);
+    if (account) {
+        s_list (account, principal->limits, is_listed);
+    }
+    pthread_mutex_unlock (&self->lock);
 }
 
 client_account_t *client_accounts_find (client_accounts_t *self, uint64_t who)
@@ -126,23 +140,56 @@ client_account_t *client_accounts_find (client_accounts_t *self, uint64_t who)
     if (who == ZAP_ADMINISTRATOR || zap_is_surplus (who) || !atomic_load (&self->has_rules)) {
         return NULL;
     }
+    client_account_t *account = NULL;
     pthread_mutex_lock (&self->lock);
-    const s_key_t *key =
-        bsearch (&(s_key_t){.who = who}, self->keys, self->keys_count, sizeof *key, s_compare_keys);
-    client_account_t *account = key ? key->account : self->anyone;
+    if (self->rules) {
+        const client_principal_t principal = self->look_up (self->rules, who);
+        account = s_account (self, principal.name, true);
+        if (!account->is_listed) {
+            s_list (account, principal.limits, true);
+        }
+    }
     pthread_mutex_unlock (&self->lock);
     return account;
 }
 
-void client_accounts_each (client_accounts_t *self, client_account_fn *fn, void *argument)
+uint64_t client_accounts_limit (client_accounts_t *self, uint64_t hash, protocol_pool_t pool)
 {
     pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < self->count; i++) {
-        if (self->accounts[i]->is_listed) {
-            fn (argument, self->accounts[i]);
+    const client_account_t *account = *s_chain (self, hash);
+    while (account && account->hash != hash) {
+        account = account->next;
+    }
+    pthread_mutex_unlock (&self->lock);
+    return account ? atomic_load (&account->limits[pool]) : 0;
+}
+
+static int s_compare_accounts (const void *one, const void *other)
+{
+    const client_account_t *a = *(client_account_t *const *) one;
+    const client_account_t *b = *(client_account_t *const *) other;
+    const size_t bytes = a->name_bytes < b->name_bytes ? a->name_bytes : b->name_bytes;
+    const int order = memcmp (a->name, b->name, bytes);
+    return order ? order : (a->name_bytes > bytes) - (b->name_bytes > bytes);
+}
+
+void client_accounts_each (client_accounts_t *self, client_account_fn *fn, void *argument)
+{
+    size_t count = 0;
+    pthread_mutex_lock (&self->lock);
+    client_account_t **listed = dt_zalloc (self->count + 1, sizeof (client_account_t *));
+    for (size_t i = 0; self->rules && i < self->chains_count; i++) {
+        for (client_account_t *account = self->chains[i]; account; account = account->next) {
+            listed[count] = account;
+            count += account->is_listed;
         }
     }
     pthread_mutex_unlock (&self->lock);
+    qsort (listed, count, sizeof (client_account_t *), s_compare_accounts);
+    for (size_t i = 0; i < count; i++) {
+        fn (argument, listed[i]);
+    }
+    free (listed);
 }
 
 void client_accounts_add (client_accounts_t *self, client_account_t *account, protocol_pool_t pool,

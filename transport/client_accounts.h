@@ -2,7 +2,8 @@
 //
 // A node has one table. Its ports and net actors count in it, and the access rules say which client
 // keys belong to which account. Without access rules there are no accounts, and only the totals are
-// counted. Accounts live as long as the table, so a pointer to one may be kept.
+// counted. An account is made when its principal first comes or gets limits. It lives as long as the
+// table, so a pointer to one may be kept.
 //
 // A principal may use its share of a pool (protocol_share.h), or its own limit if that is lower.
 
@@ -19,7 +20,9 @@ typedef struct client_account {
     atomic_uint_least64_t used[PROTOCOL_POOLS_OF_PORTS];
     atomic_uint_least64_t limits[PROTOCOL_POOLS_OF_PORTS]; // Those set for this principal; 0: none.
     uint64_t number;                                       // Unique in the table, and never 0.
-    bool is_listed; // The rules name it. Protected by the table's lock.
+    bool is_listed;              // The rules name it. Protected by the table's lock.
+    uint64_t hash;               // Of the name.
+    struct client_account *next; // In its chain of the table.
     size_t name_bytes;
     uint8_t name[];
 } client_account_t;
@@ -32,30 +35,29 @@ void client_accounts_destroy (client_accounts_t **self_p);
 
 typedef struct {
     msgpack_slice_t name;
-    protocol_own_limits_t limits;
+    const protocol_own_limits_t *limits; // NULL: it has none.
 } client_principal_t;
 
-typedef struct {
-    uint64_t who;       // As in transport_message_t.
-    uint32_t principal; // Its position in client_rules_t.principals.
-} client_key_t;
+// The principal of a client (transport_message_t.who) under some access rules.
+typedef client_principal_t (client_principal_fn) (const void *rules, uint64_t who);
 
-// All zero: there are no access rules.
-typedef struct {
-    const client_principal_t *principals; // The first has all clients with no other principal.
-    uint32_t principals_count;
-    const client_key_t *keys;
-    uint32_t keys_count;
-} client_rules_t;
+// Set the secret seed of dt_hash64 for names, before there are accounts.
+void client_accounts_seed (client_accounts_t *self, uint64_t seed);
 
-// Follow new access rules, which are borrowed until the call returns.
-void client_accounts_set (client_accounts_t *self, const client_rules_t *rules);
+// Find principals in these rules, which are borrowed until the next call. NULL: there are none.
+void client_accounts_set (client_accounts_t *self, client_principal_fn *fn, const void *rules);
+
+// A principal was added, has other limits, or is no longer listed in the rules.
+void client_accounts_update (client_accounts_t *self, const client_principal_t *principal,
+                             bool is_listed);
+
+// The own limit of the principal whose name has this hash; 0: none.
+uint64_t client_accounts_limit (client_accounts_t *self, uint64_t hash, protocol_pool_t pool);
 
 // The account of a client. NULL without access rules, and for the local administrator.
 client_account_t *client_accounts_find (client_accounts_t *self, uint64_t who);
 
-// Tell of each account that the rules name, in the order of names. `fn` must not call
-// client_accounts_find or client_accounts_set.
+// Tell of each account that the rules name, in the order of names.
 typedef void (client_account_fn) (void *argument, const client_account_t *account);
 void client_accounts_each (client_accounts_t *self, client_account_fn *fn, void *argument);
 

@@ -116,7 +116,9 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
 void dtkv_store_renew_access (dtkv_store_t *self)
 {
     if (__builtin_expect (self->access.built_from != self->tree.access_changes, 0)) {
-        dtkv_access_build (&self->access, &self->tree, &self->usual);
+        dtkv_access_renew (&self->access, &self->tree, &self->usual);
+        dt_buffer_deinit (&self->tree.access_paths);
+        self->tree.has_new_access = false;
     }
 }
 

@@ -18,6 +18,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
            dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
-           (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
-           (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
+           self->access.memory_bytes + (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY +
+           self->sessions.bytes + (uint64_t) self->sessions.count * SESSION_MEMORY +
+           self->sessions.ring_bytes;
 }

@@ -1,9 +1,7 @@
 // Sessions whose principal was removed from the access rules.
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 
@@ -18,44 +16,18 @@ static const dtkv_access_t *s_newest_rules (const dtkv_store_t *self)
     return continues ? heard : own;
 }
 
-static int s_compare_numbers (const void *one, const void *other)
+// May it own a session?
+static bool s_is_known (const dtkv_access_t *rules, uint64_t principal)
 {
-    uint64_t a = *(const uint64_t *) one;
-    uint64_t b = *(const uint64_t *) other;
-    return (a > b) - (a < b);
+    return principal == DTKV_ACCESS_NOBODY
+               ? rules->has_anyone
+               : principal == DTKV_SESSION_SHARED || dtkv_access_numbered (rules, principal);
 }
 
-// The numbers of all who may own a session, sorted.
-typedef struct {
-    uint64_t *numbers; // owned
-    size_t count;
-} s_known_t;
-
-static s_known_t s_known_by (const dtkv_access_t *rules)
-{
-    s_known_t known = {dt_zalloc ((size_t) rules->principals_count + 3, sizeof (uint64_t)), 0};
-    for (uint32_t i = 0; i < rules->principals_count; i++) {
-        known.numbers[known.count++] = rules->principals[i].number;
-    }
-    known.numbers[known.count++] = DTKV_ACCESS_LOCAL;
-    known.numbers[known.count++] = DTKV_SESSION_SHARED;
-    if (rules->has_anyone) {
-        known.numbers[known.count++] = DTKV_ACCESS_NOBODY;
-    }
-    qsort (known.numbers, known.count, sizeof *known.numbers, s_compare_numbers);
-    return known;
-}
-
-static bool s_is_known (const s_known_t *known, uint64_t principal)
-{
-    return bsearch (&principal, known->numbers, known->count, sizeof principal,
-                    s_compare_numbers) != NULL;
-}
-
-static bool s_knows_all_owners (const s_known_t *known, const dtkv_session_owners_t *owners)
+static bool s_knows_all_owners (const dtkv_access_t *rules, const dtkv_session_owners_t *owners)
 {
     for (uint32_t i = 0; i < owners->count; i++) {
-        if (!s_is_known (known, owners->items[i].principal)) {
+        if (!s_is_known (rules, owners->items[i].principal)) {
             return false;
         }
     }
@@ -67,11 +39,11 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
     const dtkv_access_t *rules = s_newest_rules (self);
     const dtkv_node_t *top =
         dtkv_tree_find (&self->tree, (const uint8_t *) DTKV_ACCESS_PATH, strlen (DTKV_ACCESS_PATH));
-    if (!top || !self->access.in_force || !rules->in_force || self->sessions.count == 0) {
+    if (!top || !self->access.in_force || !rules->in_force || rules->is_partial ||
+        self->sessions.count == 0) {
         return 0;
     }
-    s_known_t known = s_known_by (rules);
-    const dtkv_session_t *session = s_knows_all_owners (&known, &self->sessions.owners)
+    const dtkv_session_t *session = s_knows_all_owners (rules, &self->sessions.owners)
                                         ? NULL
                                         : dtkv_sessions_behind (&self->sessions, 0);
     uint32_t count = 0;
@@ -81,10 +53,9 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
         bool had_owner = session->principal != DTKV_ACCESS_NOBODY ||
                          (session->opened > top->create_index && !dtkv_session_is_guest (session));
         if (had_owner && session->deadline_ms > self->cluster_time_ms &&
-            !s_is_known (&known, session->principal)) {
+            !s_is_known (rules, session->principal)) {
             session_ids[count++] = session->id;
         }
     }
-    free (known.numbers);
     return count;
 }

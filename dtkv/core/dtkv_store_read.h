@@ -19,6 +19,7 @@ static inline dtkv_permit_t dtkv_store_permit (const dtkv_store_t *self,
         .limits = &self->limits,
         .who = who,
         .why = self->why,
+        .takes_large_rules = self->agreed.has_corrections,
         .takes_limits = self->agreed.reply_shares, // Both came with the same level.
     };
 }

@@ -1,7 +1,5 @@
 #include "dtkv/machine/rules_board.h"
 
-#include <pthread.h>
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
@@ -10,35 +8,12 @@
 #include "base/dt_planted.h"
 #include "base/dt_sorted.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/machine/rules_board_private.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define EDITION (UINT64_C (1) << 63) // no tree counts so many changes of its rules
 
-// What a group's own state says.
-typedef struct {
-    uint32_t group_id; // first, for dt_sorted.h
-    uint32_t source;   // a copy of this group's; 0: none, or its own
-    uint64_t index;    // of the copy
-    bool own;          // rules that were made here
-    uint64_t offset;   // As dtkv_store_rules_offset says.
-} s_group_t;
-
-struct rules_board {
-    rules_board_options_t options;
-    pthread_mutex_t lock;
-    atomic_uint_least64_t editions; // Counts editions that are in force or remove the rules.
-    rules_edition_t *latest;        // NULL: nothing is known, so the board is not sure.
-    atomic_int knowledge;           // A net_rules_t. It only grows.
-    bool has_recalled;              // The node's file was read, or found missing.
-    bool has_remembered;            // The file had an edition.
-    bool has_caught_up;             // Some group has, though perhaps not the one with the rules.
-    bool is_confirmed;              // By a group or by another node; implies NET_RULES_SURE.
-    s_group_t *groups;              // owned, ascending by id
-    size_t groups_count;
-    rules_board_fn *news;
-    void *argument;
-};
+enum { WHOLE_BYTES = 8 * 1024, PAGE_BYTES = 256 * 1024 };
 
 // --- the board -----------------------------------------------------------------------------------
 
@@ -47,8 +22,22 @@ rules_board_t *rules_board_new (const rules_board_options_t *options)
     dt_assert (options->is_founder || options->first_group == 0);
     rules_board_t *self = dt_zalloc (1, sizeof *self);
     self->options = *options;
+    rules_board_set_sizes (self, WHOLE_BYTES, PAGE_BYTES);
     pthread_mutex_init (&self->lock, NULL);
     return self;
+}
+
+void rules_board_set_sizes (rules_board_t *self, size_t whole_bytes, size_t page_bytes)
+{
+    self->whole_bytes = whole_bytes;
+    self->page_bytes = page_bytes;
+}
+
+static void s_clear_group (rules_group_t *group)
+{
+    dtkv_access_deinit (&group->access);
+    rules_edition_release (&group->proposed);
+    *group = (rules_group_t){.group_id = group->group_id};
 }
 
 void rules_board_destroy (rules_board_t **self_p)
@@ -57,6 +46,14 @@ void rules_board_destroy (rules_board_t **self_p)
     *self_p = NULL;
     if (self) {
         rules_edition_release (&self->latest);
+        rules_edition_release (&self->told);
+        rules_edition_release (&self->draft);
+        for (size_t i = 0; i < RULES_ANSWERED_MAX; i++) {
+            rules_edition_release (&self->answered[i]);
+        }
+        for (size_t i = 0; i < self->groups_count; i++) {
+            s_clear_group (&self->groups[i]);
+        }
         pthread_mutex_destroy (&self->lock);
         free (self->groups);
         free (self);
@@ -69,8 +66,7 @@ void rules_board_on_news (rules_board_t *self, rules_board_fn *news, void *argum
     self->argument = argument;
 }
 
-// The lock is held.
-static rules_version_t s_version (const rules_board_t *self)
+rules_version_t rules_board_version (const rules_board_t *self)
 {
     return self->latest ? self->latest->version : (rules_version_t){0};
 }
@@ -78,6 +74,12 @@ static rules_version_t s_version (const rules_board_t *self)
 // The lock is held. Takes the edition over.
 static void s_replace (rules_board_t *self, rules_edition_t *edition)
 {
+    if (!self->latest || dtkv_access_has_lost (&self->latest->access, &edition->access)) {
+        atomic_fetch_add (&self->losses, 1);
+    }
+    if (self->draft && !rules_version_outranks (&self->draft->version, &edition->version)) {
+        rules_edition_release (&self->draft);
+    }
     rules_edition_release (&self->latest);
     self->latest = edition;
     if (edition->version.index == 0) {
@@ -92,7 +94,7 @@ static void s_replace (rules_board_t *self, rules_edition_t *edition)
 // The lock is held. Takes the edition over, which may be NULL. Returns whether it was news.
 static bool s_offer (rules_board_t *self, rules_edition_t *edition)
 {
-    const rules_version_t known = s_version (self);
+    const rules_version_t known = rules_board_version (self);
     if (!edition || !rules_version_outranks (&edition->version, &known)) {
         rules_edition_release (&edition);
         return false;
@@ -113,8 +115,7 @@ static void s_unlock (rules_board_t *self, bool has_news)
     }
 }
 
-// The lock is held.
-static s_group_t *s_group (rules_board_t *self, uint32_t group_id)
+rules_group_t *rules_board_group (rules_board_t *self, uint32_t group_id)
 {
     return dt_sorted_put (&self->groups, &self->groups_count, sizeof *self->groups, group_id);
 }
@@ -125,22 +126,26 @@ void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_
     const rules_version_t version = rules_version_of_store (group_id, store);
     bool own = version.in_force && !version.is_copy;
     pthread_mutex_lock (&self->lock);
-    s_group_t *group = s_group (self, group_id);
-    const rules_version_t known = s_version (self);
+    rules_group_t *group = rules_board_group (self, group_id);
+    const rules_version_t known = rules_board_version (self);
     // The local administrator removed this group's copy, and the group has got one again since.
     bool is_back = version.is_copy && known.group == group_id && known.index != 0 &&
                    !known.in_force && version.group != group_id;
     bool is_news =
         is_back || ((version.in_force || group->own) && rules_version_outranks (&version, &known));
-    *group = (s_group_t){group_id, access->source, access->source_index, own,
-                         dtkv_store_rules_offset (store)};
+    dtkv_access_t former = group->access;
+    dtkv_access_copy (&group->access, access);
+    group->own = own;
+    group->offset = dtkv_store_rules_offset (store);
+    group->store = store;
     pthread_mutex_unlock (&self->lock);
+    dtkv_access_deinit (&former);
     rules_edition_t *edition = is_news ? rules_edition_of_store (group_id, store) : NULL;
     if (!edition) {
         return;
     }
     pthread_mutex_lock (&self->lock);
-    if (is_back && s_version (self).group == group_id) {
+    if (is_back && rules_board_version (self).group == group_id) {
         s_replace (self, edition);
     } else {
         is_news = s_offer (self, edition);
@@ -153,7 +158,7 @@ void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_
 static void s_drop_copy (rules_board_t *self, uint32_t group_id, uint64_t index)
 {
     pthread_mutex_lock (&self->lock);
-    bool drops = s_version (self).is_copy;
+    bool drops = rules_board_version (self).is_copy;
     if (drops) {
         s_replace (self, rules_edition_of_none (group_id, index));
     }
@@ -170,34 +175,6 @@ void rules_board_take (rules_board_t *self, rules_edition_t **held)
     pthread_mutex_lock (&self->lock);
     *held = rules_edition_hold (self->latest);
     pthread_mutex_unlock (&self->lock);
-}
-
-static bool s_group_has (const s_group_t *group, const rules_version_t *latest, bool first)
-{
-    if (group->own || (group->group_id == latest->group && !latest->is_copy)) {
-        return true; // They are made here, though the group may still have to replay them.
-    }
-    if (!latest->in_force) {
-        return group->source == 0 ||
-               (group->source == latest->group && group->index >= latest->index);
-    }
-    return (group->source == latest->group && group->index >= latest->index) ||
-           (first && group->source != 0);
-}
-
-bool rules_board_lacks (rules_board_t *self, uint32_t group_id, bool first, dt_buffer_t *payload)
-{
-    if (atomic_load_explicit (&self->editions, memory_order_acquire) == 0) {
-        return false;
-    }
-    pthread_mutex_lock (&self->lock);
-    const rules_edition_t *latest = self->latest;
-    bool has = s_group_has (s_group (self, group_id), &latest->version, first);
-    if (!has) {
-        dt_buffer_append (payload, latest->written.data, latest->written.bytes);
-    }
-    pthread_mutex_unlock (&self->lock);
-    return !has;
 }
 
 // --- becoming sure -------------------------------------------------------------------------------
@@ -242,7 +219,7 @@ static bool s_is_awaited (const rules_board_t *self, uint32_t group_id)
         return false;
     }
     // The first group stands in for the source as long as the node does not know that there is one.
-    const rules_version_t known = s_version (self);
+    const rules_version_t known = rules_board_version (self);
     return group_id == known.group ||
            (group_id == self->options.first_group && (known.group == 0 || known.is_copy));
 }
@@ -265,12 +242,12 @@ static void s_caught_up (void *argument, uint32_t group_id, uint64_t applied)
     pthread_mutex_lock (&self->lock);
     self->has_caught_up = true;
     bool awaited = s_is_awaited (self, group_id);
-    const rules_version_t known = s_version (self);
-    applied += awaited ? s_group (self, group_id)->offset : 0;
+    const rules_version_t known = rules_board_version (self);
+    applied += awaited ? rules_board_group (self, group_id)->offset : 0;
     if (awaited && known.group == 0) {
         s_replace (self, rules_edition_of_none (group_id, 0));
     } else if (awaited && known.in_force && !known.is_copy && applied > known.index &&
-               !s_group (self, group_id)->own) {
+               !rules_board_group (self, group_id)->own) {
         // This very group made them and has none now. They were removed while the node was down.
         s_replace (self, rules_edition_of_none (group_id, applied));
     }
@@ -306,7 +283,7 @@ static uint32_t s_source (void *argument)
 {
     rules_board_t *self = argument;
     pthread_mutex_lock (&self->lock);
-    uint32_t group_id = s_version (self).group;
+    uint32_t group_id = rules_board_version (self).group;
     pthread_mutex_unlock (&self->lock);
     return group_id;
 }
@@ -315,55 +292,16 @@ static void s_write_version (void *argument, dt_buffer_t *out)
 {
     rules_board_t *self = argument;
     pthread_mutex_lock (&self->lock);
-    const rules_version_t version = s_version (self);
+    const rules_version_t version = rules_board_version (self);
     pthread_mutex_unlock (&self->lock);
-    rules_version_write (&version, out);
+    rules_version_write (&version, NULL, out);
 }
 
-static void s_write_record (void *argument, const uint8_t *unless, size_t bytes, dt_buffer_t *out)
+void rules_board_hear (rules_board_t *self, rules_edition_t *edition, bool confirms)
 {
-    rules_board_t *self = argument;
-    rules_version_t other = {0};
-    if (bytes > 0 && !rules_version_read (&other, unless, bytes)) {
-        return;
-    }
     pthread_mutex_lock (&self->lock);
-    if (atomic_load (&self->knowledge) == NET_RULES_SURE &&
-        rules_version_outranks (&self->latest->version, &other)) {
-        rules_edition_write_record (self->latest, out);
-    }
-    pthread_mutex_unlock (&self->lock);
-}
-
-static void s_hear_record (void *argument, const uint8_t *record, size_t bytes)
-{
-    rules_board_t *self = argument;
-    rules_edition_t *edition = rules_edition_read_record (record, bytes);
-    if (edition) {
-        pthread_mutex_lock (&self->lock);
-        bool is_news = s_offer (self, edition);
-        s_unlock (self, s_confirm (self) || is_news);
-    }
-}
-
-// Copies stay here: a node of version 0.2.0 would take them for the real rules.
-static void s_tell (void *argument, dt_buffer_t *rules)
-{
-    rules_board_t *self = argument;
-    rules_edition_t *latest = NULL;
-    rules_board_take (self, &latest);
-    if (latest && !latest->version.is_copy) {
-        dt_buffer_append (rules, latest->written.data, latest->written.bytes);
-    }
-    rules_edition_release (&latest);
-}
-
-static void s_hear (void *argument, const uint8_t *rules, size_t bytes)
-{
-    rules_board_t *self = argument;
-    rules_edition_t *edition = rules_edition_read (rules, bytes);
-    pthread_mutex_lock (&self->lock);
-    s_unlock (self, s_offer (self, edition));
+    const bool is_news = s_offer (self, edition);
+    s_unlock (self, (confirms && s_confirm (self)) || is_news);
 }
 
 // --- what no state machine sees ------------------------------------------------------------------
@@ -375,7 +313,6 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
     int code = 0;
     if (latest && latest->access.in_force) {
         const dtkv_permit_t permit = {
-            .tree = &latest->tree,
             .access = &latest->access,
             .who = dtkv_access_who (&latest->access, who),
             .why = why,
@@ -386,18 +323,14 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
     return code ? DT_ERR_DENIED : 0;
 }
 
-bool rules_board_each_key (rules_board_t *self, dtkv_access_key_fn *fn, void *context)
+bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_BYTES])
 {
-    const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    static const dtkv_access_t no_rules = {0};
     rules_edition_t *latest = NULL;
     rules_board_take (self, &latest);
-    bool others = !latest || !latest->access.in_force;
-    if (!others) {
-        others = dtkv_access_may_anything (dtkv_access_who (&latest->access, DTKV_ACCESS_NOBODY));
-        dtkv_access_each_key (&latest->tree, &limits, fn, context);
-    }
+    const bool admits = dtkv_access_admits (latest ? &latest->access : &no_rules, key);
     rules_edition_release (&latest);
-    return others;
+    return admits;
 }
 
 // --- as raft asks --------------------------------------------------------------------------------
@@ -434,31 +367,30 @@ static void s_name (void *argument, uint64_t who, dt_buffer_t *name)
     rules_edition_release (&edition);
 }
 
-static uint16_t s_lacks (void *argument, uint32_t group_id, bool first, dt_buffer_t *payload)
+static uint64_t s_losses (void *argument)
 {
-    return rules_board_lacks (argument, group_id, first, payload) ? DTKV_RULES_COPY : 0;
+    const rules_board_t *self = argument;
+    return atomic_load (&self->losses);
 }
 
 net_guard_t rules_board_guard (rules_board_t *self)
 {
-    return (net_guard_t){
+    net_guard_t guard = {
         .argument = self,
         .judge = s_judge,
         .number = s_number,
         .name = s_name,
-        .lacks = s_lacks,
+        .losses = s_losses,
         .knowledge = s_knowledge,
         .recall = s_recall,
         .awaits = s_awaits,
         .caught_up = s_caught_up,
         .go_by_memory = s_go_by_memory,
         .source = s_source,
-        .tell = s_tell,
-        .hear = s_hear,
         .write_version = s_write_version,
-        .write_record = s_write_record,
-        .hear_record = s_hear_record,
     };
+    rules_transfer_connect (&guard);
+    return guard;
 }
 
 // --- in front of it ------------------------------------------------------------------------------
@@ -466,6 +398,14 @@ net_guard_t rules_board_guard (rules_board_t *self)
 void rules_reader_deinit (rules_reader_t *self)
 {
     rules_edition_release (&self->held);
+    if (self->store) { // A replica that takes this one's place starts without its rules.
+        pthread_mutex_lock (&self->board->lock);
+        rules_group_t *group = rules_board_group (self->board, self->group_id);
+        if (group->store == self->store) {
+            s_clear_group (group);
+        }
+        pthread_mutex_unlock (&self->board->lock);
+    }
 }
 
 void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store)
@@ -487,6 +427,7 @@ s_note_change (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entr
         s_drop_copy (self->board, self->group_id, entry->index);
     }
     self->noted = access->built_from;
+    self->store = store;
     self->has_copy = access->in_force && access->source != 0;
     rules_board_note (self->board, self->group_id, store);
     rules_reader_renew (self, store);

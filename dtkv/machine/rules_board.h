@@ -16,6 +16,8 @@
 //                               v  or nobody can be asked and the node has something to go by
 //                             SURE
 //
+// Large rules travel as changes (docs/adr/0084-access-rules-travel-as-changes.md).
+//
 // One for a node; any thread.
 
 #ifndef RULES_BOARD_H
@@ -38,6 +40,9 @@ typedef void (rules_board_fn) (void *argument);
 rules_board_t *rules_board_new (const rules_board_options_t *options);
 void rules_board_destroy (rules_board_t **self_p); // accepts NULL
 
+// For tests, before there are groups: rules up to whole_bytes travel whole, others in pages of this size.
+void rules_board_set_sizes (rules_board_t *self, size_t whole_bytes, size_t page_bytes);
+
 // Tell it whom to call; before there are groups.
 void rules_board_on_news (rules_board_t *self, rules_board_fn *news, void *argument);
 
@@ -48,10 +53,6 @@ void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_
 // there have never been any rules. The caller releases it in the end.
 void rules_board_take (rules_board_t *self, rules_edition_t **held);
 
-// Does a group's state lack the newest rules? Then append the payload of the entry that brings them
-// (DTKV_RULES_COPY). first: only if it has none at all, or has some that were removed.
-bool rules_board_lacks (rules_board_t *self, uint32_t group_id, bool first, dt_buffer_t *payload);
-
 // The board as the engine sees it.
 net_guard_t rules_board_guard (rules_board_t *self);
 
@@ -59,15 +60,15 @@ net_guard_t rules_board_guard (rules_board_t *self);
 // permission is enough. 0 or DT_ERR_DENIED, with a text in *why.
 int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buffer_t *why);
 
-// Tell of all keys that principals have. Returns whether others are let in, too: there are no rules,
-// or rules for anyone.
-bool rules_board_each_key (rules_board_t *self, dtkv_access_key_fn *fn, void *context);
+// As dtkv_access_admits, by the newest rules.
+bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_BYTES]);
 
 // A group's machine, in front of the board.
 typedef struct {
     rules_board_t *board; // borrowed; NULL: the machine is alone
     uint32_t group_id;
     uint64_t noted;        // changes of its own rules that the board knows
+    const void *store;     // by which the board knows this replica; NULL: it does not
     bool has_copy;         // its state had a copy of another group's rules then
     rules_edition_t *held; // owned: what reads are judged by; NULL: by its own
 } rules_reader_t;

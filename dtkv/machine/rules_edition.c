@@ -4,7 +4,6 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/ops/dtkv_rules.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { RECORD_ELEMENTS = 2, VERSION_ELEMENTS = 4 };
@@ -31,13 +30,16 @@ bool rules_version_outranks (const rules_version_t *offered, const rules_version
     return offered->in_force && (offered->group < known->group || !known->in_force);
 }
 
-void rules_version_write (const rules_version_t *self, dt_buffer_t *out)
+void rules_version_write (const rules_version_t *self, const dt_buffer_t *digests, dt_buffer_t *out)
 {
-    msgpack_write_array (out, VERSION_ELEMENTS);
+    msgpack_write_array (out, VERSION_ELEMENTS + (digests != NULL));
     msgpack_write_uint (out, self->group);
     msgpack_write_uint (out, self->index);
     msgpack_write_uint (out, self->in_force);
     msgpack_write_uint (out, self->is_copy);
+    if (digests) {
+        msgpack_write_bin (out, digests->data, (uint32_t) digests->bytes);
+    }
 }
 
 bool rules_version_read (rules_version_t *self, const void *data, size_t bytes)
@@ -52,101 +54,98 @@ bool rules_version_read (rules_version_t *self, const void *data, size_t bytes)
     return elements >= VERSION_ELEMENTS && cursor.rc == 0;
 }
 
+bool rules_version_digests (const void *data, size_t bytes, msgpack_slice_t *digests)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, data, bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    for (int i = 0; i < VERSION_ELEMENTS; i++) {
+        (void) msgpack_cursor_uint (&cursor);
+    }
+    *digests = msgpack_cursor_bytes (&cursor);
+    return elements > VERSION_ELEMENTS && cursor.rc == 0;
+}
+
 rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *store)
 {
     const dtkv_access_t *access = dtkv_store_own_access (store);
     if (access->in_force && access->source != 0) {
-        return (rules_version_t){access->source, access->source_index, true, true};
+        // A partial copy says only that there are rules, so every edition of them outranks it.
+        const uint64_t index = access->is_partial ? 1 : access->source_index;
+        return (rules_version_t){access->source, index, true, true};
     }
     const uint64_t index = dtkv_store_log_index (store) + dtkv_store_rules_offset (store);
     return (rules_version_t){group_id, index, access->in_force, false};
 }
 
-// `pacer` may be NULL. The edition does not keep it.
-static rules_edition_t *s_read (const void *rules, size_t bytes, struct raft_pacer *pacer)
+rules_edition_t *rules_edition_new (const rules_version_t *version, const dtkv_access_t *access)
 {
-    const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
-    const dtkv_access_t none = {0};
-    dt_buffer_t body = {0};
+    dt_assert (version->group != 0);
+    dt_assert (version->in_force == access->in_force);
     rules_edition_t *self = dt_zalloc (1, sizeof *self);
     atomic_init (&self->references, 1);
-    dtkv_tree_init (&self->tree, 1);
-    self->tree.pacer = pacer;
-    dtkv_context_t context = {
-        .tree = &self->tree,
-        .limits = &limits,
-        .change = {1, 0, DTKV_ACCESS_LOCAL},
-        .body = &body,
-        .body_bytes_max = SIZE_MAX,
-        .parents_left = limits.batch_items_max,
-    };
-    int code = dtkv_rules_take (&context, &none, rules, bytes);
-    dt_buffer_deinit (&body);
-    dt_buffer_append (&self->written, rules, bytes);
-    dtkv_rules_origin (rules, bytes, &self->version.group, &self->version.index);
-    dtkv_access_build (&self->access, &self->tree, &limits);
-    self->tree.pacer = NULL;
-    self->version.in_force = self->access.in_force;
-    if (code != 0 || (self->version.in_force && self->version.index == 0)) {
-        rules_edition_release (&self);
-    }
-    dt_assert (!self || self->version.group != 0);
-    return self;
-}
-
-rules_edition_t *rules_edition_read (const void *rules, size_t bytes)
-{
-    return s_read (rules, bytes, NULL);
-}
-
-static rules_edition_t *s_of_tree (const dtkv_tree_t *tree, const dtkv_access_t *access,
-                                   const rules_version_t *version)
-{
-    dt_buffer_t written = {0};
-    dtkv_rules_write (tree, access, version->group, version->index, &written);
-    rules_edition_t *self = s_read (written.data, written.bytes, tree ? tree->pacer : NULL);
-    dt_buffer_deinit (&written);
-    if (self) {
-        self->version.is_copy = version->is_copy;
-    }
+    self->version = *version;
+    dtkv_access_copy (&self->access, access);
+    self->access.source = access->in_force ? version->group : 0;
+    self->access.source_index = access->in_force ? version->index : 0;
     return self;
 }
 
 rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *store)
 {
     const rules_version_t version = rules_version_of_store (group_id, store);
-    return s_of_tree (dtkv_store_tree (store), dtkv_store_own_access (store), &version);
+    const bool is_sound = version.group != 0 && (version.index != 0 || !version.in_force);
+    return is_sound ? rules_edition_new (&version, dtkv_store_own_access (store)) : NULL;
 }
 
 rules_edition_t *rules_edition_of_none (uint32_t group_id, uint64_t index)
 {
-    dt_assert (group_id != 0);
-    return s_of_tree (NULL, &(dtkv_access_t){0},
-                      &(rules_version_t){.group = group_id, .index = index});
+    dtkv_access_t none = {0};
+    dtkv_access_finish (&(dtkv_access_editor_t){.access = &none});
+    return rules_edition_new (&(rules_version_t){.group = group_id, .index = index}, &none);
 }
 
-rules_edition_t *rules_edition_read_record (const void *record, size_t bytes)
+bool rules_record_read (dtkv_rules_t *rules, rules_version_t *version, const void *record,
+                        size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, record, bytes);
     uint32_t elements = msgpack_cursor_array (&cursor);
     bool is_copy = msgpack_cursor_uint_max (&cursor, 1);
-    msgpack_slice_t rules = msgpack_cursor_bytes (&cursor);
-    if (elements < RECORD_ELEMENTS || cursor.rc != 0) {
-        return NULL;
+    msgpack_slice_t written = msgpack_cursor_bytes (&cursor);
+    if (elements < RECORD_ELEMENTS || cursor.rc != 0 ||
+        !dtkv_rules_read (rules, written.data, written.bytes)) {
+        return false;
     }
-    rules_edition_t *self = rules_edition_read (rules.data, rules.bytes);
-    if (self) {
-        self->version.is_copy = is_copy;
-    }
+    *version = (rules_version_t){rules->group, rules->index, rules->in_force, is_copy};
+    return true;
+}
+
+rules_edition_t *rules_edition_read_record (const void *record, size_t bytes)
+{
+    dtkv_rules_t rules;
+    rules_version_t version;
+    dtkv_access_t access = {0};
+    const bool is_read =
+        rules_record_read (&rules, &version, record, bytes) && dtkv_rules_apply (&rules, &access);
+    rules_edition_t *self = is_read ? rules_edition_new (&version, &access) : NULL;
+    dtkv_access_deinit (&access);
     return self;
 }
 
-void rules_edition_write_record (const rules_edition_t *self, dt_buffer_t *out)
+void rules_edition_write_record (const rules_edition_t *self, const dt_buffer_t *rules,
+                                 dt_buffer_t *out)
 {
     msgpack_write_array (out, RECORD_ELEMENTS);
     msgpack_write_uint (out, self->version.is_copy);
-    msgpack_write_bin (out, self->written.data, (uint32_t) self->written.bytes);
+    msgpack_write_bin (out, rules->data, (uint32_t) rules->bytes);
+}
+
+void rules_edition_write (const rules_edition_t *self, dt_buffer_t *out)
+{
+    const dtkv_rules_writing_t writing = {
+        .access = &self->access, .group = self->version.group, .index = self->version.index};
+    dtkv_rules_write (&writing, out);
 }
 
 rules_edition_t *rules_edition_hold (rules_edition_t *self)
@@ -162,8 +161,6 @@ void rules_edition_release (rules_edition_t **self_p)
     if (!self || atomic_fetch_sub (&self->references, 1) > 1) {
         return;
     }
-    dt_buffer_deinit (&self->written);
     dtkv_access_deinit (&self->access);
-    dtkv_tree_deinit (&self->tree);
     free (self);
 }

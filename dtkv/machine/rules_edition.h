@@ -3,7 +3,7 @@
 // An edition never changes, so any thread may read it. It is freed with its last reference.
 // Editions travel between nodes, and to the disk, as records:
 //
-//     record  = [ is-copy, rules ]                  ; rules: bin, as dtkv_rules_write writes them
+//     record  = [ is-copy, rules ]                  ; rules: bin, as in dtkv_rules.h
 //     version = [ group, index, in-force, is-copy ] ; names an edition without its content
 
 #ifndef RULES_EDITION_H
@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 
 // Which edition this is. All zero: none is known.
 typedef struct {
@@ -24,21 +25,27 @@ typedef struct {
 typedef struct rules_edition {
     atomic_uint references;  // At least 1.
     rules_version_t version; // Its group is not 0.
-    dt_buffer_t written;     // The rules as dtkv_rules_write writes them.
-    dtkv_tree_t tree;        // Holds nothing but the rules.
-    dtkv_access_t access;    // Built from the tree.
+    dtkv_access_t access;    // Shares its memory with the store or edition that it came from.
 } rules_edition_t;
 
 // Whether a node that has `known` should replace it by `offered`.
 bool rules_version_outranks (const rules_version_t *offered, const rules_version_t *known);
 
-void rules_version_write (const rules_version_t *self, dt_buffer_t *out);
+// With `digests`, which may be NULL, it is a question (docs/internals/PEER_PROTOCOL.md).
+void rules_version_write (const rules_version_t *self, const dt_buffer_t *digests,
+                          dt_buffer_t *out);
 
 // False: the bytes are not a version.
 bool rules_version_read (rules_version_t *self, const void *data, size_t bytes);
 
+// False: the version has no digests, so a node of 0.3.0 has written it.
+bool rules_version_digests (const void *data, size_t bytes, msgpack_slice_t *digests);
+
 // The version of the rules in a group's state, be they its own or a copy.
 rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *store);
+
+// Make an edition of a copy of an index.
+rules_edition_t *rules_edition_new (const rules_version_t *version, const dtkv_access_t *access);
 
 // The rules in a group's state, be they its own or a copy.
 rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *store);
@@ -46,11 +53,19 @@ rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *
 // An edition which says that a group has no rules at an index.
 rules_edition_t *rules_edition_of_none (uint32_t group_id, uint64_t index);
 
-// Read rules as dtkv_rules_write writes them, or a record. NULL: the bytes cannot be read.
-rules_edition_t *rules_edition_read (const void *rules, size_t bytes);
+// Find the rules in a record, and their version. False: the bytes cannot be read.
+bool rules_record_read (dtkv_rules_t *rules, rules_version_t *version, const void *record,
+                        size_t bytes);
+
+// The edition in a record that has all rules, or NULL.
 rules_edition_t *rules_edition_read_record (const void *record, size_t bytes);
 
-void rules_edition_write_record (const rules_edition_t *self, dt_buffer_t *out);
+// Make a record of written rules.
+void rules_edition_write_record (const rules_edition_t *self, const dt_buffer_t *rules,
+                                 dt_buffer_t *out);
+
+// Append the whole rules.
+void rules_edition_write (const rules_edition_t *self, dt_buffer_t *out);
 
 // Take one more reference, or give one up. Releasing accepts a NULL edition.
 rules_edition_t *rules_edition_hold (rules_edition_t *self);

@@ -1,22 +1,14 @@
 #include "dtkv/node/node_rules.h"
 
-#include <string.h>
-
-static void s_add_key (void *context, const uint8_t bytes[CURVE_KEY_BYTES])
+// Existing connections stay open: each of their requests is checked.
+static bool s_admits (void *board, const curve_key_t *key)
 {
-    curve_key_t key;
-    memcpy (key.bytes, bytes, sizeof key.bytes);
-    key_table_put (context, &key, curve_key_number (bytes));
+    return rules_board_admits (board, key->bytes);
 }
 
-// Existing connections stay open: each of their requests is checked.
 static void s_on_news (void *argument)
 {
     const node_rules_t *self = argument;
-    key_table_t clients = {0};
-    bool others = rules_board_each_key (self->board, s_add_key, &clients);
-    clients.others = others ? KEY_LET_IN : KEY_REFUSED;
-    zap_server_set (self->judge, ZAP_CLIENTS, &clients);
     if (*self->node) {
         node_shares_renew (self->shares, self->board, raft_node_net (*self->node));
     }
@@ -40,9 +32,13 @@ void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *ju
 {
     *self = (node_rules_t){board, judge, node, shares};
     rules_board_on_news (self->board, s_on_news, self);
+    zap_server_set (judge, ZAP_CLIENTS, &(key_table_t){.admits = s_admits, .argument = board});
 }
 
 void node_rules_deinit (node_rules_t *self)
 {
+    if (self->judge) {
+        zap_server_set (self->judge, ZAP_CLIENTS, &(key_table_t){.others = KEY_LATER});
+    }
     rules_board_destroy (&self->board);
 }

@@ -8,18 +8,11 @@
 #include "dtkv/machine/watch_memory.h"
 #include "transport/protocol/msgpack_writer.h"
 
-typedef struct {
-    uint64_t client; // As the watch pool knows the principal.
-    uint64_t bytes_max;
-} s_watch_limit_t;
-
 struct node_shares {
-    client_accounts_t *accounts;   // Owned.
-    dtkv_watch_pool_t *watches;    // Borrowed.
-    pthread_mutex_t renewing;      // Keeps older rules from replacing newer ones.
-    pthread_mutex_t lock;          // Protects the fields below. Nothing else is locked inside it.
-    s_watch_limit_t *watch_limits; // Owned, ascending by client.
-    size_t watch_limits_count;
+    client_accounts_t *accounts; // Owned.
+    dtkv_watch_pool_t *watches;  // Borrowed.
+    pthread_mutex_t renewing;    // Keeps older rules from replacing newer ones.
+    rules_edition_t *edition;    // Held, or NULL: the rules that the accounts follow.
 };
 
 static uint64_t s_watch_client (const node_shares_t *self, msgpack_slice_t name)
@@ -27,25 +20,10 @@ static uint64_t s_watch_client (const node_shares_t *self, msgpack_slice_t name)
     return dt_hash64 (name.data, name.bytes, self->watches->seed);
 }
 
-static int s_compare_watch_limits (const void *one, const void *other)
-{
-    const uint64_t a = ((const s_watch_limit_t *) one)->client;
-    const uint64_t b = ((const s_watch_limit_t *) other)->client;
-    return (a > b) - (a < b);
-}
-
 static uint64_t s_watch_limit (void *argument, uint64_t client)
 {
-    node_shares_t *self = argument;
-    pthread_mutex_lock (&self->lock);
-    const s_watch_limit_t *found =
-        self->watch_limits_count > 0
-            ? bsearch (&(s_watch_limit_t){.client = client}, self->watch_limits,
-                       self->watch_limits_count, sizeof *found, s_compare_watch_limits)
-            : NULL;
-    const uint64_t bytes_max = found ? found->bytes_max : 0;
-    pthread_mutex_unlock (&self->lock);
-    return bytes_max;
+    const node_shares_t *self = argument;
+    return client_accounts_limit (self->accounts, client, PROTOCOL_POOL_WATCH_BYTES);
 }
 
 node_shares_t *node_shares_new (const node_shares_options_t *options)
@@ -60,7 +38,7 @@ node_shares_t *node_shares_new (const node_shares_options_t *options)
     self->accounts = client_accounts_new (sizes);
     self->watches = options->watches;
     pthread_mutex_init (&self->renewing, NULL);
-    pthread_mutex_init (&self->lock, NULL);
+    client_accounts_seed (self->accounts, self->watches->seed);
     watch_memory_limit_by (self->watches, s_watch_limit, self);
     return self;
 }
@@ -72,8 +50,7 @@ void node_shares_destroy (node_shares_t **self_p)
     if (self) {
         client_accounts_destroy (&self->accounts);
         pthread_mutex_destroy (&self->renewing);
-        pthread_mutex_destroy (&self->lock);
-        free (self->watch_limits);
+        rules_edition_release (&self->edition);
         free (self);
     }
 }
@@ -83,83 +60,53 @@ client_accounts_t *node_shares_accounts (const node_shares_t *self)
     return self->accounts;
 }
 
-static void s_limit_watches (node_shares_t *self, const client_rules_t *rules)
-{
-    s_watch_limit_t *limits = dt_zalloc (rules->principals_count + 1, sizeof *limits);
-    size_t count = 0;
-    for (uint32_t i = 0; i < rules->principals_count; i++) {
-        const client_principal_t *principal = &rules->principals[i];
-        const uint64_t bytes_max = principal->limits.values[PROTOCOL_POOL_WATCH_BYTES];
-        if (bytes_max > 0) {
-            limits[count++] = (s_watch_limit_t){s_watch_client (self, principal->name), bytes_max};
-        }
-    }
-    qsort (limits, count, sizeof *limits, s_compare_watch_limits);
-    pthread_mutex_lock (&self->lock);
-    free (self->watch_limits);
-    self->watch_limits = limits;
-    self->watch_limits_count = count;
-    pthread_mutex_unlock (&self->lock);
-}
-
-static void s_follow (node_shares_t *self, const client_rules_t *rules, net_common_t *net)
-{
-    bool has_rates = false;
-    for (uint32_t i = 0; i < rules->principals_count; i++) {
-        const uint64_t *values = rules->principals[i].limits.values;
-        has_rates = has_rates || values[PROTOCOL_POOL_IN_FLIGHT] || values[PROTOCOL_POOL_WRITES];
-    }
-    client_accounts_set (self->accounts, rules);
-    s_limit_watches (self, rules);
-    net_common_renew_accounts (net, has_rates);
-}
-
 static client_principal_t s_principal (const dtkv_principal_t *who)
 {
-    client_principal_t principal = {.name = {who->name, who->name_bytes}};
-    if (who->limits) {
-        principal.limits = *who->limits;
-    }
-    return principal;
+    return (client_principal_t){{who->name, who->name_bytes}, who->limits};
 }
 
-static void s_follow_access (node_shares_t *self, const dtkv_access_t *access, net_common_t *net)
+static client_principal_t s_look_up (const void *access, uint64_t who)
 {
-    client_principal_t *principals = dt_zalloc (access->principals_count + 1, sizeof *principals);
-    uint32_t *places = dt_zalloc (access->principals_count + 1, sizeof *places);
-    client_key_t *keys = dt_zalloc (access->keys_capacity + 1, sizeof *keys);
-    client_rules_t rules = {principals, 1, keys, 0};
-    principals[0] = s_principal (&access->anyone);
-    for (uint32_t i = 0; i < access->principals_count; i++) {
-        if (access->principals[i].name != access->anyone.name) {
-            places[i] = rules.principals_count++;
-            principals[places[i]] = s_principal (&access->principals[i]);
-        }
+    return s_principal (dtkv_access_who (access, who));
+}
+
+static bool s_follow_rule (void *argument, dtkv_access_rule_t *before, dtkv_access_rule_t *after)
+{
+    const node_shares_t *self = argument;
+    const dtkv_rule_t *rule = after ? &after->written : &before->written;
+    if (rule->kind != DTKV_RULE_ROLE) {
+        const dtkv_access_rule_t *principal =
+            dtkv_access_find (&self->edition->access,
+                              &(dtkv_rule_t){.kind = DTKV_RULE_PRINCIPAL, .name = rule->name});
+        client_accounts_update (
+            self->accounts,
+            &(client_principal_t){rule->name, principal ? principal->who.limits : NULL},
+            principal != NULL);
     }
-    for (uint32_t i = 0; i < access->keys_capacity; i++) {
-        if (access->keys[i].key != 0) {
-            keys[rules.keys_count++] =
-                (client_key_t){access->keys[i].key, places[access->keys[i].who]};
-        }
-    }
-    s_follow (self, &rules, net);
-    free (keys);
-    free (places);
-    free (principals);
+    return true;
+}
+
+static void s_follow (node_shares_t *self, const rules_edition_t *before, net_common_t *net)
+{
+    const dtkv_access_t *access = &self->edition->access;
+    client_accounts_set (self->accounts, s_look_up, access->in_force ? access : NULL);
+    dtkv_access_map_compare (before ? before->access.rules : NULL, access->rules, DTKV_NUMBERS_ALL,
+                             s_follow_rule, self);
+    const client_principal_t anyone = s_principal (&access->anyone);
+    client_accounts_update (self->accounts, &anyone, access->in_force);
+    net_common_renew_accounts (net, access->limits_rates > 0);
 }
 
 void node_shares_renew (node_shares_t *self, rules_board_t *board, net_common_t *net)
 {
-    rules_edition_t *edition = NULL;
     pthread_mutex_lock (&self->renewing);
-    rules_board_take (board, &edition);
-    if (edition && edition->access.in_force) {
-        s_follow_access (self, &edition->access, net);
-    } else if (edition) {
-        s_follow (self, &(client_rules_t){0}, net);
+    rules_edition_t *before = self->edition ? rules_edition_hold (self->edition) : NULL;
+    rules_board_take (board, &self->edition);
+    if (self->edition != before) {
+        s_follow (self, before, net);
     }
     pthread_mutex_unlock (&self->renewing);
-    rules_edition_release (&edition);
+    rules_edition_release (&before);
 }
 
 typedef struct {

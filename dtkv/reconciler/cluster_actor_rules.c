@@ -71,10 +71,12 @@ void cluster_actor_take_rules (cluster_actor_t *self, bool are_current)
     bool is_news = are_current && !known.in_force ? rules_version_outranks (&offered, &known)
                                                   : cluster_actor_rules_follow (&offered, &known);
     if (is_news && guard->hear && !dt_planted (DT_PLANTED_CATALOG_RULES_IGNORED)) {
-        guard->hear (guard->argument, rules->content.data, rules->content.bytes);
+        (void) guard->hear (guard->argument, rules->content.data, rules->content.bytes);
         (void) cluster_actor_rules (self, &known);
     }
-    if (are_current && (offered.index == 0 || offered.group == known.group)) {
+    // Of large rules the catalog has only the version, so a node that is behind has to keep asking.
+    if (are_current &&
+        (offered.index == 0 || (offered.group == known.group && offered.index <= known.index))) {
         atomic_store (&self->rules_current_until_ns,
                       self->env->now_ns (self->env) + CLUSTER_LONELY_NS);
     }
@@ -100,7 +102,7 @@ bool cluster_actor_report_rules (const cluster_actor_t *self, bool are_current, 
                          : !are_current && cluster_actor_rules_follow (&own, &listed);
     bool have_moved = listed.in_force && own.group != listed.group && s_leads (self, listed.group);
     if (is_news || have_moved) {
-        guard->tell (guard->argument, rules);
+        guard->tell (guard->argument, NET_TELL_CATALOG, rules);
     }
     return leads && own.index == listed.index && (own.index == 0 || own.group == listed.group);
 }

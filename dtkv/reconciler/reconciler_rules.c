@@ -40,13 +40,12 @@ void reconciler_take_rules (reconciler_node_t *node, const cluster_polled_t *pol
         (dt_planted (DT_PLANTED_CATALOG_RULES_KEPT) && self->rules.index != 0)) {
         return;
     }
-    rules_edition_t *edition = rules_edition_read (content.data, content.bytes);
-    if (edition && s_replaces (node, &edition->version)) {
-        const rules_version_t *version = &edition->version;
-        cluster_access_copy (&self->rules,
-                             &(cluster_access_t){version->group, version->index, version->in_force,
-                                                 edition->written});
+    dtkv_rules_t rules;
+    if (dtkv_rules_read (&rules, content.data, content.bytes) &&
+        s_replaces (node, &(rules_version_t){rules.group, rules.index, rules.in_force, false})) {
+        const dt_buffer_t written = {.data = (uint8_t *) content.data, .bytes = content.bytes};
+        cluster_access_copy (
+            &self->rules, &(cluster_access_t){rules.group, rules.index, rules.in_force, written});
         self->is_dirty = true;
     }
-    rules_edition_release (&edition);
 }

@@ -131,6 +131,7 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
                                "the group's access rules are being updated; try again soon");
         return;
     }
+    raft_group_refuse_large_rules (self, requests);
     raft_group_hold_publishes (self, requests);
     if (requests->count == 0) {
         net_requests_free (requests);

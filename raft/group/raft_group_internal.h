@@ -47,6 +47,15 @@ typedef struct {
     int64_t next_ns; // No read is begun before this time.
 } raft_group_barrier_t;
 
+// What a leader does so that its group has the newest access rules.
+typedef struct {
+    uint64_t term;         // In which the index was set.
+    uint64_t index;        // The last entry that may change the group's copy of the rules.
+    bool is_unfinished;    // More has to be proposed once that entry is applied.
+    uint64_t sought_term;  // In which term it last looked for sessions of removed principals,
+    uint64_t losses;       // and net_guard_t.losses then.
+} raft_group_rules_t;
+
 // Which snapshots are fit to be backups (raft_group_backup.c).
 typedef struct {
     actor_message_t *queued;    // Requests for a snapshot whose read has ended in this round.
@@ -130,7 +139,7 @@ struct raft_group {
     raft_node_id_t leader;                    // 0: not known
     raft_room_t memory_room;                  // the core was told last
     uint32_t referred;                        // of nodes: clients are sent to one after the other
-    uint64_t rules;                           // put into the log last, and in which term: a hash
+    raft_group_rules_t rules;                 // access rules on their way into the log
     bool unled;                               // the machine was told so
     int64_t leader_lost_ns;  // When the last period without a working leader began.
     int64_t leader_found_ns; // When that period ended; INT64_MAX while it lasts.
@@ -149,6 +158,8 @@ enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
 // Put rules of who may do what into the log that it lacks, if this node leads; first: only if it has
 // none at all. False: that cannot be done now, so no client's write may follow.
 bool raft_group_renew_rules (raft_group_t *self, bool first);
+// Refuse and take out the writes that would make the rules too large for an older node.
+void raft_group_refuse_large_rules (raft_group_t *self, net_requests_t *requests);
 // The guard has news, or the group has started.
 void raft_group_on_rules (raft_group_t *self);
 // Tell the keeper who the members are, if the rules are made in this group.

@@ -18,11 +18,28 @@ void raft_orphans_on_applied (raft_group_t *group)
     actor_answer (group->actor, group->machine, raft_machine_message_new (MACHINE_ORPHANS));
 }
 
+// Within one term, a leader looks again only if the rules have lost something.
+static bool s_may_have_new_orphans (raft_group_t *group)
+{
+    const net_guard_t *guard = &group->options.guard;
+    raft_group_rules_t *rules = &group->rules;
+    if (!guard->losses || raft_group_last_as_leader (group) == 0) {
+        return true;
+    }
+    raft_status_t status;
+    raft_core_status (group->core, &status);
+    const uint64_t losses = guard->losses (guard->argument);
+    const bool may = rules->sought_term != status.hard_state.term || rules->losses != losses;
+    rules->sought_term = status.hard_state.term;
+    rules->losses = losses;
+    return may;
+}
+
 // An entry that is in the log but not applied yet may still open a session under the old rules, so
 // the machine is asked only after the last one. Later writes come after the new rules.
 void raft_orphans_seek (raft_group_t *group)
 {
-    if (group->options.closes_orphans) {
+    if (group->options.closes_orphans && s_may_have_new_orphans (group)) {
         group->orphans.due_index = raft_group_last_as_leader (group);
         raft_orphans_on_applied (group);
     }

@@ -5,19 +5,28 @@
 // After a start the node does not know whether the rules changed while it was down. The group where
 // they are made finds out by a linearizable read, the barrier.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_hash.h"
+#include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "raft/group/raft_group_internal.h"
 
 #define BARRIER_NS       (2 * INT64_C (1000000000)) // for one read
 #define BARRIER_PAUSE_NS (20 * INT64_C (1000000))   // before the next one, if that failed
 
-static uint64_t s_propose (raft_group_t *self, uint16_t operation, dt_buffer_t *payload)
+typedef struct {
+    net_log_t log; // First.
+    raft_group_t *group;
+} s_log_t;
+
+static bool s_propose (net_log_t *log, uint16_t operation, dt_buffer_t *payload)
 {
+    raft_group_t *self = ((s_log_t *) log)->group;
+    const uint64_t before = raft_group_last_as_leader (self);
     size_t bytes;
     uint8_t *data = dt_buffer_detach (payload, &bytes);
     log_batch_t *batch = log_batch_new (1);
@@ -36,32 +45,69 @@ static uint64_t s_propose (raft_group_t *self, uint16_t operation, dt_buffer_t *
         self,
         &(raft_event_t){.kind = RAFT_EVENT_PROPOSE,
                         .propose = {.batch = batch, .level = level, .needs = RAFT_ROOM_REMOVALS}});
-    raft_status_t status;
-    raft_core_status (self->core, &status);
-    return status.last;
+    // If the level had to be raised first, that entry alone may have been taken.
+    const uint64_t last = raft_group_last_as_leader (self);
+    self->rules.index = last > before ? last : self->rules.index;
+    return last > before + (level > log->level);
+}
+
+// Entries of earlier terms may bring rules of which this node does not know yet.
+static bool s_leads (raft_group_t *self, raft_status_t *status)
+{
+    raft_core_status (self->core, status);
+    if (status->role == RAFT_LEADER && self->rules.term != status->hard_state.term) {
+        self->rules.term = status->hard_state.term;
+        self->rules.index = status->last;
+    }
+    return status->role == RAFT_LEADER;
 }
 
 bool raft_group_renew_rules (raft_group_t *self, bool first)
 {
     const net_guard_t *guard = &self->options.guard;
-    dt_buffer_t payload = {0};
-    uint16_t operation =
-        guard->lacks && self->core
-            ? guard->lacks (guard->argument, self->options.group_id, first, &payload)
-            : 0;
-    if (operation == 0) {
+    raft_group_rules_t *rules = &self->rules;
+    raft_status_t status;
+    if (!guard->lacks || !self->core ||
+        !guard->lacks (guard->argument, self->options.group_id, first) ||
+        !s_leads (self, &status)) {
         return true;
     }
+    s_log_t log = {
+        {self->options.group_id, status.level, rules->term, self->applied >= rules->index,
+         s_propose},
+        self,
+    };
+    const bool is_done = guard->renew (guard->argument, &log.log);
+    rules->is_unfinished = !is_done && self->applied < rules->index;
+    return is_done;
+}
+
+static bool s_outgrows (void *argument, const net_request_t *request)
+{
+    const net_guard_t *guard = argument;
+    return guard->outgrows (guard->argument, request->operation, request->body,
+                            request->body_bytes);
+}
+
+// Below the feature level, the state machine refuses such writes by itself.
+void raft_group_refuse_large_rules (raft_group_t *self, net_requests_t *requests)
+{
+    net_guard_t *guard = &self->options.guard;
+    const uint32_t older =
+        guard->older ? guard->older (guard->argument, self->options.group_id) : 0;
     raft_status_t status;
-    raft_core_status (self->core, &status);
-    uint64_t rules = dt_hash64 (payload.data, payload.bytes, status.hard_state.term);
-    bool done = status.role != RAFT_LEADER || self->rules == rules;
-    if (!done && s_propose (self, operation, &payload) > status.last) {
-        self->rules = rules; // it is in this term's log; whoever leads next looks again
-        done = true;
+    net_requests_t *refused =
+        older != 0 && s_leads (self, &status) && status.level >= DT_LEVEL_LARGE_RULES
+            ? net_requests_split (requests, s_outgrows, guard)
+            : NULL;
+    if (refused) {
+        char text[200];
+        snprintf (text, sizeof text,
+                  "the access rules would exceed 1 MiB (or 256 KiB of limits), which node %u does "
+                  "not support because it runs an older version; upgrade that node first",
+                  older);
+        raft_group_refuse_all (self, refused, DT_ERR_UNKNOWN_OPERATION, text);
     }
-    dt_buffer_deinit (&payload);
-    return done;
 }
 
 static void s_free_message (actor_message_t *message)
@@ -91,6 +137,10 @@ void raft_group_tell_members (raft_group_t *self)
 void raft_group_on_rules (raft_group_t *self)
 {
     const net_guard_t *guard = &self->options.guard;
+    raft_status_t status;
+    if (self->core) {
+        (void) s_leads (self, &status); // So that the first write of a term need not wait.
+    }
     raft_group_tell_members (self);
     self->barrier.is_wanted =
         guard->awaits && guard->awaits (guard->argument, self->options.group_id);
@@ -141,6 +191,12 @@ int64_t raft_group_follow_rules (raft_group_t *self)
     raft_group_barrier_t *barrier = &self->barrier;
     if (self->core && !atomic_load_explicit (&self->replayed, memory_order_relaxed)) {
         s_note_replayed (self);
+    }
+    if (self->rules.is_unfinished && self->applied >= self->rules.index && self->core &&
+        !self->stop_told) {
+        self->rules.is_unfinished = false;
+        (void) raft_group_renew_rules (self, false);
+        raft_group_carry_out (self);
     }
     if (!barrier->is_wanted || !self->core || self->stop_told) {
         return FIBER_FOREVER;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -20,7 +21,7 @@ void raft_hosts_deinit (raft_hosts_t *self)
 void raft_hosts_write (dt_buffer_t *buffer, const char *service, const uint32_t *groups,
                        uint32_t count, const msgpack_slice_t *question)
 {
-    msgpack_write_array (buffer, question ? 3 : 2);
+    msgpack_write_array (buffer, question ? 4 : 2);
     msgpack_write_text (buffer, service);
     msgpack_write_array (buffer, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -28,6 +29,7 @@ void raft_hosts_write (dt_buffer_t *buffer, const char *service, const uint32_t 
     }
     if (question) {
         msgpack_write_bin (buffer, question->data, (uint32_t) question->bytes);
+        msgpack_write_uint (buffer, DT_LEVEL);
     }
 }
 
@@ -66,6 +68,8 @@ static bool s_read (const uint8_t *data, size_t bytes, raft_host_t *host)
     }
     host->is_older = elements == 2;
     for (uint32_t i = 2; i < elements && cursor.rc == 0; i++) {
+        msgpack_cursor_t element = cursor;
+        host->level = i == 3 ? (uint32_t) msgpack_cursor_uint (&element) : host->level;
         msgpack_cursor_skip (&cursor, 1);
     }
     return msgpack_cursor_finished (&cursor);
@@ -103,6 +107,12 @@ static uint32_t s_place (const raft_hosts_t *self, uint32_t node_id)
 bool raft_hosts_has_told (const raft_hosts_t *self, uint32_t node_id)
 {
     return s_place (self, node_id) < self->count;
+}
+
+bool raft_hosts_is_below (const raft_hosts_t *self, uint32_t node_id, uint32_t level)
+{
+    const uint32_t place = s_place (self, node_id);
+    return place < self->count && self->nodes[place].level < level;
 }
 
 int raft_hosts_take (raft_hosts_t *self, uint32_t node_id, const uint8_t *data, size_t bytes)

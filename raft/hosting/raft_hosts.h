@@ -2,11 +2,12 @@
 //
 // Keepers tell each other, in messages of the group PEER_GROUP_OF_NODE, which no real group can be:
 //
-//     [ service, [ group ... ], question ? ]
+//     [ service, [ group ... ], question ?, level ? ]
 //
 //     service  where clients reach the sender; "": not known
 //     group    one that it hosts, ascending
 //     question bin, for the access rules (raft_keeper_rules.c); nodes before 0.3.0 send none
+//     level    the feature level that the sender knows, from 11 on
 //
 // So a node can say of a group it does not host who does. What is told may be old by the time it is
 // used: it is a hint for clients, nothing is decided by it. Pure.
@@ -32,6 +33,7 @@ typedef struct {
     char service[RAFT_ENDPOINT_BYTES_MAX + 1];
     uint32_t *groups; // owned, ascending
     uint32_t count;
+    uint32_t level; // 0 if it is below 11.
     bool is_older; // It has sent no question, so it is older than 0.3.0.
 } raft_host_t;
 
@@ -55,6 +57,9 @@ int raft_hosts_take (raft_hosts_t *self, uint32_t node_id, const uint8_t *data, 
 
 // Whether this node has told what it hosts.
 bool raft_hosts_has_told (const raft_hosts_t *self, uint32_t node_id);
+
+// Whether this node has told what it hosts, and does not know a feature level of 11 or more.
+bool raft_hosts_is_below (const raft_hosts_t *self, uint32_t node_id, uint32_t level);
 
 // A node that hosts the group, another one each time if there are several; NULL: nobody is known.
 const raft_host_t *raft_hosts_find (raft_hosts_t *self, uint32_t group_id);

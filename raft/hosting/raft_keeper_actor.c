@@ -303,7 +303,6 @@ void raft_keeper_destroy (raft_keeper_t **self_p)
         raft_hosts_deinit (&self->hosts);
         fiber_condition_destroy (&self->change_ended);
         fiber_condition_destroy (&self->catalog_free);
-        dt_buffer_deinit (&self->rules.saved);
         free (self->hubs);
         free (self->near);
         free (self);

@@ -122,6 +122,7 @@ void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
     if (s_is_restored_elsewhere (self, self->options->default_group)) {
         s_say_gone (self, node_id, self->options->default_group, 0);
     }
+    raft_keeper_note_older (self, node_id);
     raft_keeper_near_t *near = s_near (self, node_id);
     if (near && !near->answered) {
         near->answered = true;

@@ -20,7 +20,7 @@ enum { KEEPER_CALL = 600 }; // raft_keeper_call_t
 enum {
     RAFT_KEEPER_TELLS_HOSTED = 1, // raft_hosts.h
     RAFT_KEEPER_TELLS_RULES = 2,  // net_guard_t.tell
-    RAFT_KEEPER_ANSWERS = 3,      // net_guard_t.write_record
+    RAFT_KEEPER_ANSWERS = 3,      // net_guard_t.write_answer
     RAFT_KEEPER_TELLS_SEEDS = 4,  // raft_seeds.h
 };
 
@@ -34,7 +34,13 @@ typedef struct {
     int64_t warn_ns;     // The log does not say again before this time that none does.
     int64_t warn_directory_ns; // Nor before this time that a node has the wrong directory.
     int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
-    dt_buffer_t saved;   // What the file holds.
+    int64_t rest_ns;     // It is not written again before this time.
+    uint64_t saved;      // A hash of what the file holds; 0: not known.
+    uint32_t ahead;      // This node has newer rules and is yet to be asked; 0: none.
+    int64_t ask_ahead_ns; // It is not asked before this time.
+    uint32_t older;      // This node runs a version before feature level 11; 0: none is known.
+    int64_t older_ns;    // It is taken to be gone after this time.
+    int64_t warn_older_ns; // The log does not say before this time that it lacks the rules.
     bool is_recalled;    // The file was read.
     bool is_saving;      // A fiber writes it.
     bool has_warned;     // The log says that the node still waits.
@@ -175,6 +181,8 @@ int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *req
 void raft_keeper_on_rules (raft_keeper_t *self);
 // Append the question that goes with what this node hosts.
 void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *question);
+// Take note if a node that has told what it hosts reads only whole rules.
+void raft_keeper_note_older (raft_keeper_t *self, uint32_t node_id);
 // Tell a node this one's rules unasked, if there are any.
 void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id);
 // Take the part of another keeper's message that is about rules.

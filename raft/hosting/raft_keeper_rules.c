@@ -3,9 +3,9 @@
 // Changes also arrive with the cluster's catalog. These messages remain for nodes that are not sure
 // of the rules yet, for a catalog without a quorum, and for nodes of 0.2.0.
 //
-// Each message that says what a node hosts carries a question: empty while the node is not sure of
-// the rules, else the version that it has. The answer is empty unless the other node is sure and
-// has something better.
+// Each message that says what a node hosts carries a question, which names the rules that the node is
+// sure of. The answer is empty unless the other node is sure and has something better. Large rules
+// take several questions and answers.
 // Questions are repeated, because messages get lost and because a hub has no link on which it could
 // push news to a node that shares no group with it.
 //
@@ -15,6 +15,8 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_hash.h"
+#include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "storage/node/record_file.h"
@@ -30,12 +32,16 @@
 #define UNANSWERED_NS MS (10000) // Then the log says that the rules may be outdated.
 #define WARN_AGAIN_NS MS (600000)
 #define SAVE_AGAIN_NS MS (10000)
-#define FOUND_NS      MS (3000) // A new group waits so long for the node to learn the rules.
+#define OLDER_NS      MS (60000) // An older node that has no link is remembered for so long.
+#define FOUND_NS      MS (3000)  // A new group waits so long for the node to learn the rules.
 
 enum {
     ELECTION_TIMEOUT_MS_DEFAULT = 1000,
     GRACE_TIMEOUTS = 3, // A cluster that starts has a leader after two election timeouts at most.
     DEFAULT_GROUP = 1,
+    // A large file rests so long for each byte, so that writing it takes a fixed share of the time.
+    LARGE_FILE_BYTES = 64 * 1024,
+    REST_NS_PER_BYTE = 250,
 };
 
 static const net_guard_t *s_guard (const raft_keeper_t *self)
@@ -57,10 +63,10 @@ static int64_t s_earlier (int64_t one_ns, int64_t other_ns)
 // --- the file ------------------------------------------------------------------------------------
 
 // Take the seeds from what the file holds, and find the guard's record in it.
-static int s_read_file (raft_keeper_t *self, msgpack_slice_t *record)
+static int s_read_file (raft_keeper_t *self, const dt_buffer_t *file, msgpack_slice_t *record)
 {
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, self->rules.saved.data, self->rules.saved.bytes);
+    msgpack_cursor_init (&cursor, file->data, file->bytes);
     uint32_t elements = msgpack_cursor_array (&cursor);
     msgpack_slice_t found = msgpack_cursor_bytes (&cursor);
     msgpack_slice_t seeds = msgpack_cursor_bytes (&cursor);
@@ -78,7 +84,7 @@ static void s_write_file (const raft_keeper_t *self, dt_buffer_t *out)
 {
     const net_guard_t *guard = s_guard (self);
     dt_buffer_t part = {0};
-    guard->write_record (guard->argument, NULL, 0, &part);
+    guard->write_record (guard->argument, fiber_yield, &part);
     if (part.bytes > 0) {
         msgpack_write_array (out, 2);
         msgpack_write_bin (out, part.data, (uint32_t) part.bytes);
@@ -97,9 +103,11 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
     if (!guard->recall) {
         return;
     }
-    int rc = record_file_load (&rules_file, self->vfs, self->options->cluster_id, &rules->saved);
+    dt_buffer_t file = {0};
+    int rc = record_file_load (&rules_file, self->vfs, self->options->cluster_id, &file);
     msgpack_slice_t record = {0};
-    rc = rc ? rc : s_read_file (self, &record);
+    rc = rc ? rc : s_read_file (self, &file, &record);
+    rules->saved = rc == 0 ? dt_hash64 (file.data, file.bytes, 0) : 0;
     if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
         dt_log_warn (self->env, actor_name (self->actor),
                      "%s/" RULES_FILE_NAME
@@ -109,6 +117,7 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
     }
     rules->is_recalled = true;
     guard->recall (guard->argument, record.data, record.bytes);
+    dt_buffer_deinit (&file);
     raft_keeper_review_hubs (self);
 }
 
@@ -118,20 +127,22 @@ static void s_save (void *argument)
     raft_keeper_rules_t *rules = &self->rules;
     dt_buffer_t record = {0};
     s_write_file (self, &record);
-    bool is_saved =
-        record.bytes == 0 || (record.bytes == rules->saved.bytes &&
-                              memcmp (record.data, rules->saved.data, record.bytes) == 0);
-    if (!is_saved) {
-        dt_buffer_clear (&rules->saved);
+    const uint64_t hash =
+        record.bytes > 0 ? dt_hash64 (record.data, record.bytes, 0) : rules->saved;
+    if (hash != rules->saved) {
+        rules->saved = 0;
         int rc = record_file_save (&rules_file, self->vfs, self->options->cluster_id, &record);
         if (rc == 0) {
-            dt_buffer_append (&rules->saved, record.data, record.bytes);
+            rules->saved = hash;
         } else {
             dt_log_warn (self->env, actor_name (self->actor),
                          "%s/" RULES_FILE_NAME " cannot be written (%s); trying again soon",
                          self->options->data_name, dt_error_text (rc));
             rules->save_ns = s_earlier (rules->save_ns, fiber_now_ns () + SAVE_AGAIN_NS);
         }
+    }
+    if (record.bytes > LARGE_FILE_BYTES) {
+        rules->rest_ns = fiber_now_ns () + (int64_t) record.bytes * REST_NS_PER_BYTE;
     }
     dt_buffer_deinit (&record);
     rules->is_saving = false;
@@ -141,6 +152,7 @@ static void s_save (void *argument)
 static int64_t s_save_if_due (raft_keeper_t *self, int64_t now_ns)
 {
     raft_keeper_rules_t *rules = &self->rules;
+    rules->save_ns = rules->save_ns > rules->rest_ns ? rules->save_ns : rules->rest_ns;
     if (!rules->is_saving && now_ns >= rules->save_ns) {
         rules->is_saving = fiber_start (actor_group (self->actor), "rules", s_save, self, NULL);
         rules->save_ns = rules->is_saving ? FIBER_FOREVER : now_ns + SAVE_AGAIN_NS;
@@ -150,40 +162,101 @@ static int64_t s_save_if_due (raft_keeper_t *self, int64_t now_ns)
 
 // --- other nodes ---------------------------------------------------------------------------------
 
+static bool s_is_older (const raft_keeper_t *self, uint32_t node_id)
+{
+    return raft_hosts_is_below (&self->hosts, node_id, DT_LEVEL_LARGE_RULES);
+}
+
+static void s_write_rules (const raft_keeper_t *self, net_telling_t telling, dt_buffer_t *rules)
+{
+    const net_guard_t *guard = s_guard (self);
+    if (guard->tell && raft_node_knows_rules (self->node)) {
+        guard->tell (guard->argument, telling, rules);
+    }
+}
+
+static void s_send_rules (raft_keeper_t *self, uint32_t node_id, const dt_buffer_t *rules)
+{
+    if (rules->bytes > 0) {
+        peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_TELLS_RULES);
+        dt_buffer_append (&message->head, rules->data, rules->bytes);
+        actor_answer (self->actor, self->peers, &message->message);
+    }
+}
+
+void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id)
+{
+    dt_buffer_t rules = {0};
+    s_write_rules (self, s_is_older (self, node_id) ? NET_TELL_OLDER : NET_TELL_VERSION, &rules);
+    s_send_rules (self, node_id, &rules);
+    dt_buffer_deinit (&rules);
+}
+
 void raft_keeper_on_rules (raft_keeper_t *self)
 {
     self->rules.save_ns = 0;
-    for (uint32_t i = 0; i < self->near_count; i++) {
-        raft_keeper_tell_rules (self, self->near[i].node_id);
+    dt_buffer_t news = {0};
+    s_write_rules (self, NET_TELL_NEWS, &news);
+    for (uint32_t i = 0; news.bytes > 0 && i < self->near_count; i++) {
+        if (s_is_older (self, self->near[i].node_id)) {
+            raft_keeper_tell_rules (self, self->near[i].node_id);
+        } else {
+            s_send_rules (self, self->near[i].node_id, &news);
+        }
     }
+    dt_buffer_deinit (&news);
     raft_node_pass_on_rules (self->node, self->actor);
 }
 
 void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *question)
 {
     const net_guard_t *guard = s_guard (self);
-    if (guard->write_version && raft_node_knows_rules (self->node)) {
-        guard->write_version (guard->argument, question);
+    if (guard->write_question) {
+        guard->write_question (guard->argument, question);
     }
 }
 
-static void s_send (raft_keeper_t *self, peer_message_t *message)
-{
-    if (message->head.bytes > 0) {
-        actor_answer (self->actor, self->peers, &message->message);
-    } else {
-        peer_message_destroy (&message);
-    }
-}
-
-void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id)
+void raft_keeper_note_older (raft_keeper_t *self, uint32_t node_id)
 {
     const net_guard_t *guard = s_guard (self);
-    if (guard->tell && raft_node_knows_rules (self->node)) {
-        peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_TELLS_RULES);
-        guard->tell (guard->argument, &message->head);
-        s_send (self, message);
+    raft_keeper_rules_t *rules = &self->rules;
+    const int64_t now_ns = fiber_now_ns ();
+    if (s_is_older (self, node_id)) {
+        rules->older = node_id;
+        rules->older_ns = now_ns + OLDER_NS;
+    } else if (rules->older == node_id || now_ns >= rules->older_ns) {
+        rules->older = 0;
     }
+    if (guard->note_older && !guard->note_older (guard->argument, rules->older) &&
+        now_ns >= rules->warn_older_ns) {
+        rules->warn_older_ns = now_ns + WARN_AGAIN_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "node %u runs an older version, for which the access rules are too large. It "
+                      "does not learn of new or revoked permissions; stop it or upgrade it",
+                      rules->older);
+    }
+}
+
+static void s_ask_for_more (raft_keeper_t *self, uint32_t node_id, net_heard_t heard)
+{
+    if (heard == NET_HEARD_PAGE) {
+        // A node that is being answered does not fall back on what it remembers.
+        self->rules.replayed_ns = 0;
+        raft_keeper_tell_hosted (self, node_id);
+    } else if (heard == NET_HEARD_GAP) {
+        self->rules.ahead = node_id;
+    }
+}
+
+static int64_t s_ask_ahead_if_due (raft_keeper_t *self, int64_t now_ns)
+{
+    raft_keeper_rules_t *rules = &self->rules;
+    if (rules->ahead != 0 && now_ns >= rules->ask_ahead_ns) {
+        raft_keeper_tell_hosted (self, rules->ahead);
+        rules->ahead = 0;
+        rules->ask_ahead_ns = now_ns + ASK_UNSURE_NS;
+    }
+    return rules->ahead != 0 ? rules->ask_ahead_ns : FIBER_FOREVER;
 }
 
 static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice_t *question)
@@ -191,7 +264,7 @@ static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice
     const net_guard_t *guard = s_guard (self);
     peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_ANSWERS);
     message->is_answer = true;
-    guard->write_record (guard->argument, question->data, question->bytes, &message->head);
+    guard->write_answer (guard->argument, question->data, question->bytes, &message->head);
     // Even an empty answer tells the other node that it would hear of a change.
     actor_answer (self->actor, self->peers, &message->message);
     raft_keeper_tell_seeds (self, node_id);
@@ -235,14 +308,16 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
         return;
     }
     if (told->kind == RAFT_KEEPER_TELLS_RULES) {
-        guard->hear (guard->argument, told->data, told->bytes);
+        s_ask_for_more (self, told->node_id,
+                        guard->hear (guard->argument, told->data, told->bytes));
     } else if (told->kind == RAFT_KEEPER_TELLS_SEEDS) {
         raft_keeper_hear_seeds (self, told);
     } else if (told->kind == RAFT_KEEPER_ANSWERS) {
         if (is_hub) {
             self->rules.answered_ns = fiber_now_ns ();
         }
-        guard->hear_record (guard->argument, told->data, told->bytes);
+        s_ask_for_more (self, told->node_id,
+                        guard->hear_record (guard->argument, told->data, told->bytes));
     } else if (told->kind == RAFT_KEEPER_TELLS_HOSTED &&
                raft_hosts_question (told->data, told->bytes, &question)) {
         s_answer (self, told->node_id, &question);
@@ -280,6 +355,10 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
     }
     if (now_ns >= rules->ask_near_ns) {
         raft_keeper_review_hubs (self);
+        raft_keeper_note_older (self, 0);
+        for (uint32_t i = 0; i < self->near_count; i++) {
+            raft_keeper_note_older (self, self->near[i].node_id);
+        }
         if (!is_sure || !s_is_catalog_current (self) ||
             now_ns - rules->asked_near_ns >= ASK_RARELY_NS) {
             rules->asked_near_ns = now_ns;
@@ -387,6 +466,7 @@ int64_t raft_keeper_follow_rules (raft_keeper_t *self)
 {
     int64_t now_ns = fiber_now_ns ();
     int64_t next_ns = s_ask_if_due (self, now_ns);
+    next_ns = s_earlier (next_ns, s_ask_ahead_if_due (self, now_ns));
     if (!self->rules.is_recalled) {
         return next_ns;
     }

@@ -22,9 +22,9 @@ const record_file_t address_file = {ADDRESS_FILE_NAME, ADDRESS_FILE_NAME ".tmp",
                                     ADDRESS_FILE_VERSION, MIB};
 const record_file_t catalog_file = {CATALOG_FILE_NAME, CATALOG_FILE_NAME ".tmp", "DTCATLG",
                                     CATALOG_FILE_VERSION, 64 * (size_t) MIB};
-// Rules have 1 MiB of names and values at most.
+// Rules take 64 MiB at most.
 const record_file_t rules_file = {RULES_FILE_NAME, RULES_FILE_NAME ".tmp", "DTRULES",
-                                  RULES_FILE_VERSION, 16 * (size_t) MIB};
+                                  RULES_FILE_VERSION, 80 * (size_t) MIB};
 const record_file_t seed_file = {SEED_FILE_NAME, SEED_FILE_NAME ".tmp", "DTSEED", SEED_FILE_VERSION,
                                  64 * (size_t) KIB};
 

@@ -29,8 +29,17 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         dt_assert (code == DTKV_SUCCESS || code == DTKV_CLIENT_REQ_ERROR);
         dtkv_store_check (kv.store);
     }
-    dtkv_rules_write (dtkv_store_tree (kv.store), dtkv_store_own_access (kv.store), 9, UINT64_MAX,
+    const dtkv_access_t *own = dtkv_store_own_access (kv.store);
+    dtkv_rules_write (&(dtkv_rules_writing_t){.access = own, .group = 9, .index = UINT64_MAX},
                       &written);
+    dtkv_rules_t rules;
+    if (dtkv_rules_read (&rules, data, bytes)) { // As a node takes them.
+        dtkv_access_t access;
+        dtkv_access_copy (&access, own);
+        (void) dtkv_rules_apply (&rules, &access);
+        dtkv_access_map_check (access.rules);
+        dtkv_access_deinit (&access);
+    }
     kv_fixture_deinit (&kv);
     kv_fixture_init (&kv, &DTKV_LIMITS_DEFAULT);
     dt_assert (s_take (&kv, written.data, written.bytes) == DTKV_SUCCESS);

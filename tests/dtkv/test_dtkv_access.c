@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
@@ -276,6 +277,130 @@ START_TEST (random_rules_say_what_the_naive_twin_says)
 }
 END_TEST
 
+// --- against an index that is built afresh -------------------------------------------------------
+
+static void s_assert_same (const dtkv_access_t *one, const dtkv_access_t *other)
+{
+    const dtkv_access_map_t *const maps[][2] = {{one->rules, other->rules},
+                                                {one->keys, other->keys},
+                                                {one->numbers, other->numbers},
+                                                {one->holders, other->holders}};
+    for (size_t i = 0; i < COUNT (maps); i++) {
+        dtkv_access_map_check (maps[i][0]);
+        ck_assert_uint_eq (dtkv_access_map_digest (maps[i][0], DTKV_NUMBERS_ALL),
+                           dtkv_access_map_digest (maps[i][1], DTKV_NUMBERS_ALL));
+    }
+    ck_assert (one->in_force == other->in_force && one->has_anyone == other->has_anyone);
+    ck_assert (one->count == other->count && one->memory_bytes == other->memory_bytes);
+    ck_assert (one->bytes == other->bytes && one->limits_bytes == other->limits_bytes);
+    ck_assert_uint_eq (one->limits_rates, other->limits_rates);
+    for (uint64_t key = 0; key < 8; key++) {
+        const dtkv_principal_t *a = dtkv_access_who (one, key);
+        const dtkv_principal_t *b = dtkv_access_who (other, key);
+        ck_assert (a->number == b->number && a->roles_count == b->roles_count);
+        ck_assert (a->limits && b->limits ? memcmp (a->limits, b->limits, sizeof *a->limits) == 0
+                                          : a->limits == b->limits);
+    }
+}
+
+// A bit for each key and path on which it has a right.
+static uint64_t s_allowed (const dtkv_access_t *access, uint32_t right)
+{
+    uint64_t allowed = 0;
+    for (uint64_t key = 0; key < 8; key++) {
+        for (size_t i = 0; i < COUNT (s_paths); i++) {
+            allowed = allowed << 1 | dtkv_access_may (access, dtkv_access_who (access, key), right,
+                                                      (const uint8_t *) s_paths[i],
+                                                      i ? strlen (s_paths[i]) : 0);
+        }
+    }
+    return allowed;
+}
+
+// The result does not matter: refused and undone changes must leave the index right too.
+static void s_change_at_random (dt_random_t *random)
+{
+    char text[ACCESS_MODEL_TEXT];
+    char path[64];
+    char body[2 * ACCESS_MODEL_TEXT];
+    const dtkv_rule_kind_t kind = (dtkv_rule_kind_t) dt_random_below (random, DTKV_RULE_KINDS);
+    snprintf (path, sizeof path, "%s.%s", dtkv_access_directory (kind), PICK (random, s_names));
+    s_random_text (random, kind == DTKV_RULE_ROLE, text, sizeof text);
+    if (kind == DTKV_RULE_LIMITS) {
+        snprintf (text, sizeof text, "writes %u", 1 + (unsigned) dt_random_below (random, 3));
+    }
+    const uint64_t choice = dt_random_below (random, 100);
+    if (choice < 55) {
+        kv_put (&s_kv, path, text, PROTOCOL_FLAG_PARENTS);
+    } else if (choice < 75) {
+        kv_remove (&s_kv, path, 0);
+    } else if (choice < 90) { // Its last step fails.
+        snprintf (body, sizeof body, "[[] [[%d ['%s']] [%d ['%s' '']] [%d ['no.parent' '']]] []]",
+                  PROTOCOL_REMOVE, path, PROTOCOL_PUT, path, PROTOCOL_PUT);
+        const uint64_t changes = dtkv_store_tree (s_kv.store)->access_changes;
+        const bool exists = kv_get (&s_kv, path, 0) == DTKV_SUCCESS;
+        ck_assert_int_ne (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION, body), DTKV_SUCCESS);
+        ck_assert (!exists || dtkv_store_tree (s_kv.store)->access_changes > changes);
+    } else if (choice < 98) {
+        kv_remove (&s_kv, dtkv_access_directory (kind), PROTOCOL_FLAG_RECURSIVE);
+    } else {
+        kv_remove (&s_kv, DTKV_ACCESS_PATH, PROTOCOL_FLAG_RECURSIVE);
+    }
+}
+
+START_TEST (the_index_follows_random_changes_and_its_copies_do_not)
+{
+    dt_random_t random;
+    dt_random_init (&random, (uint64_t) _i + 1);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    const dtkv_access_t *own = dtkv_store_own_access (s_kv.store);
+    s_build ();
+    for (int step = 0; step < 300; step++) {
+        dtkv_access_t before;
+        dtkv_access_copy (&before, own);
+        s_change_at_random (&random);
+        s_assert_same (&before, &s_access);
+        s_build ();
+        s_assert_same (own, &s_access);
+        const bool has_lost = dtkv_access_has_lost (&before, &s_access);
+        for (size_t i = 0; i < COUNT (s_rights); i++) {
+            const uint64_t allowed = s_allowed (own, s_rights[i].right);
+            ck_assert_uint_eq (allowed, s_allowed (&s_access, s_rights[i].right));
+            ck_assert (has_lost || (s_allowed (&before, s_rights[i].right) & ~allowed) == 0);
+        }
+        dtkv_access_deinit (&before);
+    }
+}
+END_TEST
+
+static void s_count_grant (void *count, const dtkv_grant_t *grant)
+{
+    (void) grant;
+    ++*(unsigned *) count;
+}
+
+START_TEST (many_grants_of_a_role_are_searched_by_path)
+{
+    dt_buffer_t text = {0};
+    for (int i = 0; i < 1000; i++) {
+        dt_buffer_printf (&text, "read t.c%d\nwrite t.c%d\n", i, i);
+    }
+    dt_buffer_append (&text, "list .", sizeof "list .");
+    s_put ("@access.who.alice", "key " KEY_A "\nrole many\nlock x");
+    s_put ("@access.roles.many", (const char *) text.data);
+    dt_buffer_deinit (&text);
+    s_build ();
+    ck_assert (s_may (0xaa, PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WRITE, "t.c999"));
+    ck_assert (s_may (0xaa, PROTOCOL_RIGHT_WRITE, "t.c5.a.b"));
+    ck_assert (!s_may (0xaa, PROTOCOL_RIGHT_WRITE, "t.c5x"));
+    ck_assert (!s_may (0xaa, PROTOCOL_RIGHT_READ, "t"));
+    ck_assert (s_may (0xaa, PROTOCOL_RIGHT_LIST, ""));
+    unsigned count = 0;
+    dtkv_access_each_grant (&s_access, dtkv_access_who (&s_access, 0xaa), s_count_grant, &count);
+    ck_assert_uint_eq (count, 1002);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_access");
@@ -287,6 +412,8 @@ int main (void)
     tcase_add_test (tcase, a_grant_covers_its_subtree_and_nothing_beside_it);
     tcase_add_test (tcase, who_has_no_key_or_lost_his_is_anyone);
     tcase_add_loop_test (tcase, random_rules_say_what_the_naive_twin_says, 0, 10);
+    tcase_add_loop_test (tcase, the_index_follows_random_changes_and_its_copies_do_not, 0, 3);
+    tcase_add_test (tcase, many_grants_of_a_role_are_searched_by_path);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

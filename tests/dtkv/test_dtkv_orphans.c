@@ -51,8 +51,10 @@ static void s_copy (kv_fixture_t *kv)
 {
     kv_fixture_init (kv, &DTKV_LIMITS_DEFAULT);
     s_ask_as (kv, DTKV_ACCESS_LOCAL);
-    dtkv_rules_write (dtkv_store_tree (s_source.store), dtkv_store_own_access (s_source.store), 1,
-                      dtkv_store_applied_index (s_source.store), &kv->body);
+    dtkv_rules_write (&(dtkv_rules_writing_t){.access = dtkv_store_own_access (s_source.store),
+                                              .group = 1,
+                                              .index = dtkv_store_applied_index (s_source.store)},
+                      &kv->body);
     ck_assert_int_eq (kv_apply (kv, DTKV_RULES_COPY), DTKV_SUCCESS);
 }
 

@@ -164,6 +164,18 @@ START_TEST (all_rules_together_have_a_limit)
     ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much, PROTOCOL_FLAG_PARENTS),
                       DTKV_SUCCESS);
     ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.b", much, 0), DTKV_VALUE_TOO_LONG);
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL_LARGE_RULES);
+    char path[40];
+    int code = DTKV_SUCCESS;
+    int count = 1;
+    for (; code == DTKV_SUCCESS && count < 200; count += code == DTKV_SUCCESS) {
+        snprintf (path, sizeof path, "@access.roles.r%d", count);
+        code = kv_put (&permit_kv, path, much, 0);
+    }
+    ck_assert_int_eq (code, DTKV_VALUE_TOO_LONG);
+    ck_assert_int_eq (count, 64 * 1024 / 600);
+    // A rule can be shortened even then.
+    ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much + 1, 0), DTKV_SUCCESS_OVERWRITE);
     free (much);
 }
 END_TEST

@@ -10,4 +10,5 @@ dt_test (test_machine_check SOURCES test_machine_check.c LINK dt_machine_check d
 dt_test (test_watch_memory SOURCES test_watch_memory.c LINK dt_dtkv dt_kv_model)
 dt_test (test_machine_warnings SOURCES test_machine_warnings.c LINK dt_dtkv dt_kv_model)
 dt_test (test_rules_board SOURCES test_rules_board.c LINK dt_dtkv dt_kv_model)
+dt_test (test_rules_transfer SOURCES test_rules_transfer.c LINK dt_dtkv dt_kv_model)
 dt_test (test_machine_rights SOURCES test_machine_rights.c LINK dt_tally dt_dtkv dt_kv_model)

@@ -66,7 +66,8 @@ static void s_grant (const char *grant)
     int code = kv_put (&s_source, "@access.who.alice", value, PROTOCOL_FLAG_PARENTS);
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE);
     rules_board_note (s_board, 1, s_source.store);
-    ck_assert (rules_board_lacks (s_board, GROUP, false, &copy));
+    ck_assert (rules_board_guard (s_board).lacks (s_board, GROUP, false));
+    rules_board_guard (s_board).tell (s_board, NET_TELL_OLDER, &copy);
     ck_assert_int_eq (s_apply (DTKV_RULES_COPY, &copy, DTKV_ACCESS_NOBODY), DTKV_SUCCESS);
     dt_buffer_deinit (&copy);
 }

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/machine/rules_board.h"
 #include "tests/dtkv/kv_request.h"
@@ -54,15 +55,24 @@ static void s_end (void)
     kv_fixture_deinit (&s_other);
 }
 
+static bool s_apply (net_log_t *log, uint16_t operation, dt_buffer_t *payload)
+{
+    (void) log;
+    dt_buffer_clear (&s_other.body);
+    dt_buffer_append (&s_other.body, payload->data, payload->bytes);
+    ck_assert_int_eq (kv_apply (&s_other, operation), DTKV_SUCCESS);
+    rules_board_note (s_board, 5, s_other.store);
+    return true;
+}
+
 // Have group 5 apply what it lacks. False: it lacks nothing.
 static bool s_bring (bool first)
 {
-    dt_buffer_clear (&s_other.body);
-    if (!rules_board_lacks (s_board, 5, first, &s_other.body)) {
+    const net_guard_t guard = rules_board_guard (s_board);
+    if (!guard.lacks (s_board, 5, first)) {
         return false;
     }
-    ck_assert_int_eq (kv_apply (&s_other, DTKV_RULES_COPY), DTKV_SUCCESS);
-    rules_board_note (s_board, 5, s_other.store);
+    ck_assert (guard.renew (s_board, &(net_log_t){5, DT_LEVEL, 1, true, s_apply}));
     return true;
 }
 
@@ -145,9 +155,9 @@ START_TEST (what_other_nodes_tell_counts_if_it_is_news)
     dt_buffer_t old = {0};
     dt_buffer_t new = {0};
     s_rule ("@access.who.alice", KEY_ALICE "read a");
-    rules_board_guard (s_board).tell (s_board, &old);
+    rules_board_guard (s_board).tell (s_board, NET_TELL_NEWS, &old);
     s_rule ("@access.who.alice", KEY_ALICE "operate");
-    rules_board_guard (s_board).tell (s_board, &new);
+    rules_board_guard (s_board).tell (s_board, NET_TELL_NEWS, &new);
     rules_board_t *elsewhere = rules_board_new (&s_joiner);
     const net_guard_t guard = rules_board_guard (elsewhere);
     dt_buffer_t why = {0};
@@ -166,21 +176,21 @@ START_TEST (what_other_nodes_tell_counts_if_it_is_news)
 }
 END_TEST
 
-static void s_count_key (void *context, const uint8_t key[32])
-{
-    ck_assert_uint_eq (key[7], ALICE);
-    (*(unsigned *) context)++;
-}
-
 START_TEST (who_is_let_in_follows_from_the_rules)
 {
-    unsigned keys = 0;
-    ck_assert (rules_board_each_key (s_board, s_count_key, &keys));
+    const uint8_t alice[32] = {[7] = ALICE};
+    const uint8_t forged[32] = {[7] = ALICE, [31] = 1};
+    const uint8_t stranger[32] = {[7] = ALICE + 1};
+    const uint8_t local[32] = {[7] = DTKV_ACCESS_LOCAL};
+    ck_assert (rules_board_admits (s_board, stranger));
+    ck_assert (!rules_board_admits (s_board, local));
     s_rule ("@access.who.alice", KEY_ALICE "read a");
-    ck_assert (!rules_board_each_key (s_board, s_count_key, &keys));
-    ck_assert_uint_eq (keys, 1);
+    ck_assert (rules_board_admits (s_board, alice));
+    ck_assert (!rules_board_admits (s_board, stranger));
     s_rule ("@access.who.anyone", "read a");
-    ck_assert (rules_board_each_key (s_board, s_count_key, &keys));
+    ck_assert (rules_board_admits (s_board, stranger));
+    ck_assert (!rules_board_admits (s_board, forged));
+    ck_assert (!rules_board_admits (s_board, local));
 }
 END_TEST
 
@@ -189,7 +199,7 @@ static net_guard_t s_restart (const rules_board_options_t *options, bool keeps)
 {
     dt_buffer_t record = {0};
     if (keeps) {
-        rules_board_guard (s_board).write_record (s_board, NULL, 0, &record);
+        rules_board_guard (s_board).write_record (s_board, NULL, &record);
         ck_assert_uint_gt (record.bytes, 0);
     }
     rules_board_destroy (&s_board);
@@ -205,7 +215,7 @@ static net_guard_t s_restart (const rules_board_options_t *options, bool keeps)
 static bool s_vouches (void)
 {
     dt_buffer_t record = {0};
-    rules_board_guard (s_board).write_record (s_board, NULL, 0, &record);
+    rules_board_guard (s_board).write_record (s_board, NULL, &record);
     bool vouches = record.bytes > 0;
     dt_buffer_deinit (&record);
     return vouches;
@@ -256,7 +266,7 @@ START_TEST (remembered_rules_hold_but_are_not_sure)
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_RECALLED);
     ck_assert (!s_vouches ());
     ck_assert (guard.awaits (s_board, 1));
-    ck_assert (!rules_board_lacks (s_board, 1, false, &s_other.body)); // It has yet to replay them.
+    ck_assert (!guard.lacks (s_board, 1, false)); // It has yet to replay them.
     ck_assert (guard.go_by_memory (s_board, &s_unanswered));
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
     ck_assert (s_vouches ());

@@ -603,7 +603,10 @@ static void s_save_rules (void)
                               .payload_bytes = sizeof mkdir_access - 1};
     ck_assert_int_eq (machine->ops->apply (machine, &entry, &content), 0);
     rules_edition_t *rules = rules_edition_of_store (2, dtkv_machine_store (machine));
-    rules_edition_write_record (rules, &record);
+    dt_buffer_t written = {0};
+    rules_edition_write (rules, &written);
+    rules_edition_write_record (rules, &written, &record);
+    dt_buffer_deinit (&written);
     dt_buffer_clear (&content);
     msgpack_write_array (&content, 1);
     msgpack_write_bin (&content, record.data, (uint32_t) record.bytes);

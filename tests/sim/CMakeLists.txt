@@ -154,7 +154,7 @@ sim_preset (cluster SAMPLE 10 MANY 20 LONG 500
             removed-forgotten older-vote-believed cluster-time-from-boot expiry-forgotten time-stands-still)
 sim_preset (access SAMPLE 4 MANY 30 LONG 300
     PLANTED unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked catalog-rules-ignored
-            catalog-rules-kept)
+            catalog-rules-kept rule-changes-unchecked)
 sim_preset (plans SAMPLE 2 MANY 9 LONG 300
     PLANTED source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone
             leftover-forgotten old-copy-taken copy-not-saved copy-saved-at-rest mounts-kept untrusted-obeyed

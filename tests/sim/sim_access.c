@@ -63,6 +63,7 @@ typedef struct {
     bool has_moved;        // The joiner alone hosts the group where the rules are made.
     bool has_catalog;      // The nodes run the cluster actor.
     bool is_catalog_alone; // Nodes that start ignore the rules that other keepers send.
+    size_t page_bytes;     // As sim_node_options_t.rules_page_bytes.
 } s_world_t;
 
 static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, const char *format,
@@ -246,6 +247,7 @@ static void s_start (s_world_t *self, uint32_t id)
         .net = self->lan.net,
         .who = sim_access_who,
         .has_cluster_actor = self->has_catalog && id != RESTORED,
+        .rules_page_bytes = self->page_bytes,
         .ignores_told_rules = self->is_catalog_alone,
     };
     self->editions[id] = self->listed[id] = 0;
@@ -631,6 +633,8 @@ static void s_init (s_world_t *self, uint64_t seed, bool verbose)
     sim_lan_init (&self->lan, seed);
     dt_random_init_stream (&self->lan.random, seed, "access");
     self->has_catalog = seed % 2 == 1;
+    static const size_t pages[] = {0, 1, 4096}; // Whole rules, one rule in a page, or all in one.
+    self->page_bytes = pages[seed % 3];
     if (s_chance (self, 2)) {
         sim_net_encrypt (self->lan.net);
     }

@@ -227,11 +227,12 @@ static sim_port_t *s_new_port (const sim_node_t *self)
     return port;
 }
 
-static void s_ignore_rules (void *argument, const uint8_t *rules, size_t bytes)
+static net_heard_t s_ignore_rules (void *argument, const uint8_t *rules, size_t bytes)
 {
     (void) argument;
     (void) rules;
     (void) bytes;
+    return NET_HEARD_ALL;
 }
 
 static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
@@ -256,6 +257,9 @@ static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
 static void s_start_node (sim_node_t *self)
 {
     self->rules = node_rules_new_board (&self->config, &self->groups);
+    if (self->options.rules_page_bytes > 0) {
+        rules_board_set_sizes (self->rules, 0, self->options.rules_page_bytes);
+    }
     rules_board_on_news (self->rules, s_on_rules, self);
     if (self->options.has_migrator) {
         self->quotas = quota_sync_new (self->options.env);

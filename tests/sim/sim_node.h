@@ -87,6 +87,8 @@ typedef struct {
     // It ignores the rules in the messages of other keepers, so changes reach it only through the
     // catalog and its own groups.
     bool ignores_told_rules;
+    // If not 0, access rules of any size travel as changes, in pages of this size.
+    size_t rules_page_bytes;
     // It moves subtrees and counts quotas across groups, as dtd does. Its groups have no `wrap`.
     bool has_migrator;
     dt_machine_t *(*unwrap) (dt_machine_t *machine); // See cluster_actor_options_t.

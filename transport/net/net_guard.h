@@ -25,6 +25,31 @@ typedef struct {
     bool is_alone;          // No other node could know more.
 } net_memory_t;
 
+// The log of a group that this node leads.
+typedef struct net_log {
+    uint32_t group_id;
+    uint32_t level;  // The group's feature level.
+    uint64_t term;   // In which this node leads.
+    bool is_settled; // The state has all entries of earlier terms, and all that the guard proposed.
+    // Append an entry, which takes the payload's memory. False: the log does not take it now.
+    bool (*propose) (struct net_log *self, uint16_t operation, dt_buffer_t *payload);
+} net_log_t;
+
+// Who is told the rules. Small rules are always told whole.
+typedef enum {
+    NET_TELL_NEWS,    // All linked nodes: what has changed since the last such call.
+    NET_TELL_VERSION, // One node, which asks for what it lacks.
+    NET_TELL_OLDER,   // A node before feature level 11, which reads only whole rules.
+    NET_TELL_CATALOG, // The cluster's catalog: the whole rules if it can hold them.
+} net_telling_t;
+
+// What has come of another node's rules.
+typedef enum {
+    NET_HEARD_ALL,  // There is nothing more to get from that node.
+    NET_HEARD_PAGE, // They brought the guard nearer to that node's rules. Ask it again at once.
+    NET_HEARD_GAP,  // That node has newer rules, and these were not enough. Ask it.
+} net_heard_t;
+
 typedef struct {
     void *argument; // of all of them
     // May he (transport_message_t.who) send such a request? 0, or a DT_ERR_* with a text in *why.
@@ -33,9 +58,19 @@ typedef struct {
     uint64_t (*number) (void *argument, uint64_t who);
     // Append the name of the client's principal, as text with its NUL.
     void (*name) (void *argument, uint64_t who, dt_buffer_t *name);
-    // Rules that a group's log lacks: append the payload of an entry that brings them, and return its
-    // operation. 0: it lacks none. first: only if it has none at all.
-    uint16_t (*lacks) (void *argument, uint32_t group_id, bool first, dt_buffer_t *payload);
+    // Whether a group's state lacks the newest rules. first: only if it has none at all.
+    bool (*lacks) (void *argument, uint32_t group_id, bool first);
+    // Propose what it lacks, or the next page of that. Returns whether writes may follow. If not, call
+    // again once the log is settled.
+    bool (*renew) (void *argument, net_log_t *log);
+    // A number that rises whenever a permission, a client key or a principal may have been lost.
+    uint64_t (*losses) (void *argument);
+    // A node before feature level 11 is running; 0: none is. Returns false if it cannot get the rules.
+    bool (*note_older) (void *argument, uint32_t node_id);
+    // That node, if the rules are made in this group; else 0.
+    uint32_t (*older) (void *argument, uint32_t group_id);
+    // Whether a write there would make the rules larger than such a node allows.
+    bool (*outgrows) (void *argument, uint16_t operation, const uint8_t *body, size_t bytes);
 
     net_rules_t (*knowledge) (void *argument);
     // Take the record that the node kept on its disk; no bytes: there is none. Called once.
@@ -51,16 +86,20 @@ typedef struct {
     // The group where the rules are made, or would be; 0: not known.
     uint32_t (*source) (void *argument);
     // New rules for other nodes (nothing: none), and what one has told. They make nobody sure.
-    void (*tell) (void *argument, dt_buffer_t *rules);
-    void (*hear) (void *argument, const uint8_t *rules, size_t bytes);
+    void (*tell) (void *argument, net_telling_t telling, dt_buffer_t *rules);
+    net_heard_t (*hear) (void *argument, const uint8_t *rules, size_t bytes);
     // Append a few bytes that name what the guard has.
     void (*write_version) (void *argument, dt_buffer_t *version);
-    // Append a record of what the guard has, for the disk or another node. Nothing is appended if
-    // the guard is not sure, or if it is no news beside `version` (no bytes: nothing).
-    void (*write_record) (void *argument, const uint8_t *version, size_t bytes,
+    // Append a question for what the guard lacks.
+    void (*write_question) (void *argument, dt_buffer_t *question);
+    // Append the record that answers it. Nothing is appended if the guard is not sure, or has no news.
+    void (*write_answer) (void *argument, const uint8_t *question, size_t bytes,
                           dt_buffer_t *record);
-    // Another node has answered with a record, which makes the guard sure.
-    void (*hear_record) (void *argument, const uint8_t *record, size_t bytes);
+    // Another node has answered with a record. The guard is sure once it has all of its rules.
+    net_heard_t (*hear_record) (void *argument, const uint8_t *record, size_t bytes);
+    // Append a record of all rules for the disk, unless the guard is not sure. Calls `pause` now and
+    // then, with nothing locked.
+    void (*write_record) (void *argument, void (*pause) (void), dt_buffer_t *record);
 } net_guard_t;
 
 #endif // NET_GUARD_H

@@ -54,6 +54,11 @@ static bool s_is_taken (const key_table_t *self, size_t place, uint64_t number)
 
 key_verdict_t key_table_judge (const key_table_t *self, const curve_key_t *key, uint64_t *number)
 {
+    if (self->admits) {
+        const bool admits = self->admits (self->argument, key);
+        *number = admits ? curve_key_number (key->bytes) : *number;
+        return admits ? KEY_LET_IN : KEY_REFUSED;
+    }
     bool found;
     size_t place = s_place (self, key, &found);
     if (!found && self->others != KEY_LET_IN) {

@@ -6,6 +6,7 @@
 #ifndef KEY_TABLE_H
 #define KEY_TABLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -28,6 +29,9 @@ typedef struct {
     size_t count;
     size_t capacity;
     key_verdict_t others; // what keys get that are not there; let in, they have their own number
+    // If it is set, it decides instead, and a key is let in with its own number.
+    bool (*admits) (void *argument, const curve_key_t *key);
+    void *argument;
 } key_table_t;
 
 void key_table_deinit (key_table_t *self);

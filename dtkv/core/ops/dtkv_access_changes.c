@@ -41,7 +41,7 @@ static void s_begin (dt_buffer_t *out, const char *words)
 }
 
 // Name the lines that `others` lacks.
-static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_access_rule_t *rule,
+static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_rule_t *rule,
                               const s_lines_t *lines, const s_lines_t *others)
 {
     bool first = true;
@@ -52,7 +52,7 @@ static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_acc
         }
         if (first) {
             s_begin (out, verb);
-            dt_buffer_printf (out, "%s", rule->is_role ? "role " : "");
+            dt_buffer_printf (out, "%s", rule->kind == DTKV_RULE_ROLE ? "role " : "");
             dt_buffer_append (out, rule->name.data, rule->name.bytes);
         }
         dt_buffer_printf (out, "%s", first ? ": " : ", ");
@@ -61,39 +61,53 @@ static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_acc
     }
 }
 
-static void s_describe_presence (dt_buffer_t *out, const char *verb, const dtkv_access_rule_t *rule)
+static void s_describe_presence (dt_buffer_t *out, const char *verb, const dtkv_rule_t *rule)
 {
     s_begin (out, verb);
-    dt_buffer_printf (out, "%s", rule->is_role ? "role " : "principal ");
+    dt_buffer_printf (out, "%s", rule->kind == DTKV_RULE_ROLE ? "role " : "principal ");
     dt_buffer_append (out, rule->name.data, rule->name.bytes);
 }
 
-static void s_describe_texts (dt_buffer_t *out, const dtkv_access_rule_t *rule,
-                              msgpack_slice_t before, msgpack_slice_t after)
+static void s_describe_texts (dt_buffer_t *out, const dtkv_rule_t *rule, msgpack_slice_t before,
+                              msgpack_slice_t after)
 {
     if (s_compare_texts (&before, &after) == 0) {
         return;
     }
+    const bool is_limits = rule->kind == DTKV_RULE_LIMITS;
     s_lines_t old_lines = s_lines_of (before);
     s_lines_t new_lines = s_lines_of (after);
-    s_describe_lines (out, rule->is_limits ? "set limits of " : "granted ", rule, &new_lines,
-                      &old_lines);
-    s_describe_lines (out, rule->is_limits ? "lifted limits of " : "revoked from ", rule,
-                      &old_lines, &new_lines);
+    s_describe_lines (out, is_limits ? "set limits of " : "granted ", rule, &new_lines, &old_lines);
+    s_describe_lines (out, is_limits ? "lifted limits of " : "revoked from ", rule, &old_lines,
+                      &new_lines);
     free (old_lines.items);
     free (new_lines.items);
 }
 
-// In the order of dtkv_access_t.rules.
-static int s_compare_rules (const dtkv_access_rule_t *one, const dtkv_access_rule_t *other)
+// One of the two may be NULL.
+typedef struct {
+    const dtkv_rule_t *before, *after;
+} s_change_t;
+
+static bool s_collect (void *changes, dtkv_access_rule_t *before, dtkv_access_rule_t *after)
 {
-    if (one->is_limits != other->is_limits) {
-        return one->is_limits ? 1 : -1;
-    }
-    if (one->is_role != other->is_role) {
-        return one->is_role ? -1 : 1;
-    }
-    return s_compare_texts (&one->name, &other->name);
+    const s_change_t change = {before ? &before->written : NULL, after ? &after->written : NULL};
+    dt_buffer_append (changes, &change, sizeof change);
+    return true;
+}
+
+static const dtkv_rule_t *s_rule (const s_change_t *change)
+{
+    return change->after ? change->after : change->before;
+}
+
+// Roles, principals and limits, each in the order of names.
+static int s_compare_changes (const void *one, const void *other)
+{
+    const dtkv_rule_t *a = s_rule (one);
+    const dtkv_rule_t *b = s_rule (other);
+    const int order = (a->kind == DTKV_RULE_LIMITS) - (b->kind == DTKV_RULE_LIMITS);
+    return order ? order : dtkv_rule_compare (a, b);
 }
 
 void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
@@ -102,21 +116,22 @@ void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before
     if (before->in_force != after->in_force) {
         s_begin (out, after->in_force ? "turned access rules on" : "turned access rules off");
     }
-    uint32_t old_at = 0;
-    uint32_t new_at = 0;
-    while (old_at < before->rules_count || new_at < after->rules_count) {
-        int order = old_at == before->rules_count ? 1
-                    : new_at == after->rules_count
-                        ? -1
-                        : s_compare_rules (&before->rules[old_at], &after->rules[new_at]);
-        const dtkv_access_rule_t *rule = order < 0 ? &before->rules[old_at] : &after->rules[new_at];
-        if (order != 0 && !rule->is_limits) {
-            s_describe_presence (out, order < 0 ? "removed " : "added ", rule);
+    dt_buffer_t buffer = {0};
+    (void) dt_buffer_reserve (&buffer, 0);
+    dtkv_access_map_compare (before->rules, after->rules, DTKV_NUMBERS_ALL, s_collect, &buffer);
+    s_change_t *changes = (void *) buffer.data;
+    const size_t count = buffer.bytes / sizeof *changes;
+    qsort (changes, count, sizeof *changes, s_compare_changes);
+    for (const s_change_t *change = changes; change < changes + count; change++) {
+        const dtkv_rule_t *rule = s_rule (change);
+        if ((!change->before || !change->after) && rule->kind != DTKV_RULE_LIMITS) {
+            s_describe_presence (out, change->before ? "removed " : "added ", rule);
         }
         const msgpack_slice_t none = {(const uint8_t *) "", 0};
-        const msgpack_slice_t old_text = order <= 0 ? before->rules[old_at++].text : none;
-        const msgpack_slice_t new_text = order >= 0 ? after->rules[new_at++].text : none;
+        const msgpack_slice_t old_text = change->before ? change->before->text : none;
+        const msgpack_slice_t new_text = change->after ? change->after->text : none;
         s_describe_texts (out, rule, old_text, new_text);
         raft_pacer_charge (pacer, dtkv_cost_of_item (old_text.bytes + new_text.bytes));
     }
+    dt_buffer_deinit (&buffer);
 }

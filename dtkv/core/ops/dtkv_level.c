@@ -95,7 +95,7 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
         return DT_LEVEL_FIRST;
     }
     if (operation == DTKV_RULES_COPY) {
-        return DT_LEVEL_ACCESS;
+        return dtkv_rules_level (body, bytes);
     }
     if (operation == DTKV_REMOTE_SET) {
         return DT_LEVEL_REMOTE_USAGE;

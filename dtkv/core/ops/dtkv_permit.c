@@ -170,6 +170,36 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
                : 0;
 }
 
+// A change that does not lengthen a rule always fits, so that permissions can be revoked at the limit.
+static int s_judge_size (s_judge_t *judge, const dtkv_place_t *place, bool of_limits)
+{
+    const dtkv_permit_t *self = judge->permit;
+    const dtkv_access_t *access = self->access;
+    const uint64_t bytes = place->path.bytes + place->value->bytes;
+    const char *why = NULL;
+    if (self->takes_large_rules) {
+        const uint64_t growth = dtkv_access_growth (access, &place->path, place->value->bytes);
+        judge->bytes += growth;
+        if (growth > 0 && bytes > DTKV_ACCESS_BYTES_MAX / (of_limits ? 4 : 1)) {
+            why = of_limits ? "the limits of one principal must not exceed 256 KiB of text"
+                            : "a principal or a role must not exceed 1 MiB; move some of its "
+                              "permissions into another role";
+        } else if (growth > 0 && dtkv_access_size (access) + judge->bytes > DTKV_ACCESS_SIZE_MAX) {
+            why = "the access rules would exceed 64 MiB; move shared permissions into roles";
+        }
+    } else if (of_limits) {
+        judge->bytes += bytes;
+        if (access->limits_bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX / 4) {
+            why = "the limits of all principals would exceed 256 KiB of text; feature level 11 "
+                  "allows more (dtctl level raise)";
+        }
+    } else if (access->bytes + (judge->bytes += bytes) > DTKV_ACCESS_BYTES_MAX) {
+        why = "the access rules would exceed 1 MiB; move shared permissions into roles, or upgrade "
+              "all nodes and run dtctl level raise";
+    }
+    return why ? dtkv_refuse (self->why, DTKV_VALUE_TOO_LONG, "%s", why) : 0;
+}
+
 // Below the feature level the code is the one that version 0.2.0 gives for this path.
 static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
 {
@@ -179,10 +209,9 @@ static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
                             "limits for a principal need feature level 10; upgrade all nodes, and "
                             "then run dtctl level raise");
     }
-    judge->bytes += place->path.bytes + place->value->bytes;
-    if (self->access->limits_bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX / 4) {
-        return dtkv_refuse (self->why, DTKV_VALUE_TOO_LONG,
-                            "the limits of all principals would exceed 256 KiB of text");
+    const int code = s_judge_size (judge, place, true);
+    if (code) {
+        return code;
     }
     protocol_own_limits_t limits;
     uint32_t line;
@@ -210,13 +239,8 @@ static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
         return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
                             "a request can create only one principal");
     }
-    judge->bytes += path->bytes + place->value->bytes;
-    if (self->access->bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX) {
-        return dtkv_refuse (
-            self->why, DTKV_VALUE_TOO_LONG,
-            "the access rules would exceed 1 MiB; move shared permissions into roles");
-    }
-    return s_judge_text (self, name, of_role, place->value);
+    const int code = s_judge_size (judge, place, false);
+    return code ? code : s_judge_text (self, name, of_role, place->value);
 }
 
 static bool s_changes_rules (const dtkv_place_t *place)

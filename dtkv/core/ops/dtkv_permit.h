@@ -22,6 +22,7 @@ typedef struct {
     const dtkv_limits_t *limits;
     const dtkv_principal_t *who; // who asks
     dt_buffer_t *why;            // becomes a text, with its zero, when something is refused
+    bool takes_large_rules;      // It is at DT_LEVEL_LARGE_RULES.
     bool takes_limits;           // The group's feature level allows `@access.limits`.
 } dtkv_permit_t;
 

@@ -1,22 +1,15 @@
 #include "dtkv/core/tree/dtkv_access.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "transport/protocol/protocol_operation.h"
-
-enum { SLOTS_MIN = 8 };
-
-typedef dtkv_access_slot_t s_slot_t;
+#include "transport/security/curve_key.h"
 
 static const dtkv_principal_t s_local = {
     .number = DTKV_ACCESS_LOCAL,
@@ -24,174 +17,30 @@ static const dtkv_principal_t s_local = {
     .name_bytes = 23,
 };
 
+static const dtkv_principal_t s_nobody = {
+    .name = (const uint8_t *) DTKV_ACCESS_ANYONE,
+    .name_bytes = sizeof DTKV_ACCESS_ANYONE - 1,
+};
+
 void dtkv_access_deinit (dtkv_access_t *self)
 {
-    free (self->text);
-    free (self->grants);
-    free (self->roles);
-    free (self->principals);
-    free (self->keys);
-    free (self->rules);
-    free (self->limits);
+    dtkv_access_map_release (&self->rules);
+    dtkv_access_map_release (&self->keys);
+    dtkv_access_map_release (&self->numbers);
+    dtkv_access_map_release (&self->holders);
     *self = (dtkv_access_t){0};
 }
 
-// --- building ------------------------------------------------------------------------------------
-
-typedef struct {
-    msgpack_slice_t name;
-    dtkv_span_t grants;
-    uint32_t named_by; // the principal read last that has it; from 1
-} s_role_t;
-
-// What grows while the rules are read.
-typedef struct {
-    dtkv_access_t *self;
-    const dtkv_limits_t *limits;
-    uint32_t grants_capacity;
-    uint32_t roles_capacity;
-
-    uint32_t keys;
-    s_role_t *known; // owned: all roles, by name
-    uint32_t known_count;
-    size_t text;           // bytes used
-    uint32_t limits_count; // Of self->limits, read so far.
-    raft_pacer_t *pacer;   // Of the tree.
-} s_build_t;
-
-// The directory at a path; NULL: there is none that can hold rules.
-static const dtkv_directory_t *s_directory (const dtkv_tree_t *tree, const char *path)
+void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self)
 {
-    const dtkv_node_t *node = dtkv_tree_find (tree, (const uint8_t *) path, strlen (path));
-    return node && dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
+    *copy = *self;
+    dtkv_access_map_hold (copy->rules);
+    dtkv_access_map_hold (copy->keys);
+    dtkv_access_map_hold (copy->numbers);
+    dtkv_access_map_hold (copy->holders);
 }
 
-// Clients of an open node cannot claim to be the local administrator, so they cannot lock everybody
-// out by making this directory.
-static bool s_in_force (const dtkv_tree_t *tree)
-{
-    const dtkv_directory_t *top = s_directory (tree, DTKV_ACCESS_PATH);
-    return top && top->node.writer == DTKV_ACCESS_LOCAL && !dtkv_node_is_temporary (&top->node);
-}
-
-static msgpack_slice_t s_copy (s_build_t *build, const void *data, size_t bytes)
-{
-    uint8_t *copy = build->self->text + build->text;
-    if (bytes) {
-        memcpy (copy, data, bytes);
-    }
-    build->text += bytes;
-    return (msgpack_slice_t){copy, bytes};
-}
-
-static void s_add_grant (s_build_t *build, const dtkv_access_line_t *line)
-{
-    dtkv_access_t *self = build->self;
-    if (self->grants_count == build->grants_capacity) {
-        build->grants_capacity = build->grants_capacity ? 2 * build->grants_capacity : 16;
-        self->grants = dt_realloc (self->grants, build->grants_capacity * sizeof self->grants[0]);
-    }
-    self->grants[self->grants_count++] =
-        (dtkv_grant_t){line->text.data, (uint32_t) line->text.bytes, line->rights};
-}
-
-static int s_compare_role (const void *name, const void *role)
-{
-    const msgpack_slice_t *a = name;
-    const msgpack_slice_t *b = &((const s_role_t *) role)->name;
-    return dtkv_bytes_compare (a->data, a->bytes, b->data, b->bytes);
-}
-
-// A role that is not there grants nothing; one that is named twice counts once.
-static void s_add_role (s_build_t *build, const msgpack_slice_t *name)
-{
-    dtkv_access_t *self = build->self;
-    s_role_t *role = build->known_count > 0 ? bsearch (name, build->known, build->known_count,
-                                                       sizeof *role, s_compare_role)
-                                            : NULL;
-    if (!role || role->named_by == self->principals_count + 1) {
-        return;
-    }
-    role->named_by = self->principals_count + 1;
-    if (self->roles_count == build->roles_capacity) {
-        build->roles_capacity = build->roles_capacity ? 2 * build->roles_capacity : 16;
-        self->roles = dt_realloc (self->roles, build->roles_capacity * sizeof self->roles[0]);
-    }
-    self->roles[self->roles_count++] = role->grants;
-}
-
-static s_slot_t *s_slot (const dtkv_access_t *self, uint64_t key)
-{
-    uint32_t mask = self->keys_capacity - 1;
-    uint32_t at = (uint32_t) dt_hash_mix (key) & mask;
-    while (self->keys[at].key && self->keys[at].key != key) {
-        at = (at + 1) & mask;
-    }
-    return &self->keys[at];
-}
-
-static void s_grow_keys (dtkv_access_t *self)
-{
-    s_slot_t *old = self->keys;
-    uint32_t old_capacity = self->keys_capacity;
-    self->keys_capacity = old_capacity ? old_capacity * 2 : SLOTS_MIN;
-    self->keys = dt_zalloc (self->keys_capacity, sizeof self->keys[0]);
-    for (uint32_t i = 0; i < old_capacity; i++) {
-        if (old[i].key) {
-            *s_slot (self, old[i].key) = old[i];
-        }
-    }
-    free (old);
-}
-
-// A key that two have is the first one's, in the order of names.
-static void s_add_key (s_build_t *build, uint64_t key)
-{
-    dtkv_access_t *self = build->self;
-    if (2 * (build->keys + 1) > self->keys_capacity) {
-        s_grow_keys (self);
-    }
-    s_slot_t *slot = s_slot (self, key);
-    if (!slot->key) {
-        *slot = (s_slot_t){key, self->principals_count};
-        build->keys++;
-    }
-}
-
-// Read a value's lines; who NULL: of a role. What is behind a line that cannot be read is not believed either.
-static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_slice_t name,
-                           dtkv_principal_t *who)
-{
-    dtkv_span_t grants = {build->self->grants_count, build->self->grants_count};
-    dtkv_access_line_t line;
-    dtkv_access_text_t text = {
-        .left = s_copy (build, dtkv_node_value (node), node->value_bytes),
-        .of_role = !who,
-        .of_copy = who && build->self->source != 0,
-    };
-    build->self->rules[build->self->rules_count++] =
-        (dtkv_access_rule_t){name, text.left, !who, false};
-    while (dtkv_access_text_next (&text, build->limits, &line)) {
-        raft_pacer_charge (build->pacer, DTKV_COST_NODE_NS + line.text.bytes);
-        switch (line.kind) {
-        case DTKV_ACCESS_GRANT:
-            s_add_grant (build, &line);
-            break;
-        case DTKV_ACCESS_ROLE:
-            s_add_role (build, &line.text);
-            break;
-        case DTKV_ACCESS_KEY:
-            s_add_key (build, line.number);
-            break;
-        case DTKV_ACCESS_NUMBER:
-            dt_assert (who); // roles have none
-            who->number = line.number;
-            break;
-        }
-    }
-    grants.to = build->self->grants_count;
-    return grants;
-}
+// --- names ---------------------------------------------------------------------------------------
 
 bool dtkv_access_is_rule (const dtkv_node_t *node)
 {
@@ -209,207 +58,414 @@ bool dtkv_access_name_below (const dtkv_path_t *path, const char *directory, msg
     return true;
 }
 
-static void s_read_role (s_build_t *build, const dtkv_node_t *node)
+const char *dtkv_access_directory (dtkv_rule_kind_t kind)
 {
-    const msgpack_slice_t name = s_copy (build, dtkv_node_name (node), node->name_bytes);
-    build->known[build->known_count++] = (s_role_t){name, s_read (build, node, name, NULL), 0};
+    static const char *const directories[DTKV_RULE_KINDS] = {
+        DTKV_ACCESS_PATH_LIMITS, DTKV_ACCESS_PATH_ROLES, DTKV_ACCESS_PATH_WHO};
+    return directories[kind];
 }
 
-static void s_read_principal (s_build_t *build, const dtkv_node_t *node)
+bool dtkv_access_name_rule (msgpack_slice_t path, dtkv_rule_t *named)
 {
-    dtkv_access_t *self = build->self;
-    const msgpack_slice_t name = s_copy (build, dtkv_node_name (node), node->name_bytes);
-    dtkv_principal_t who = {
-        .number = node->create_index,
-        .name = name.data,
-        .name_bytes = (uint32_t) name.bytes,
-        .roles = {self->roles_count, self->roles_count},
-    };
-    who.grants = s_read (build, node, name, &who);
-    who.roles.to = self->roles_count;
-    self->principals[self->principals_count++] = who;
-    if (name.bytes == strlen (DTKV_ACCESS_ANYONE) &&
-        memcmp (name.data, DTKV_ACCESS_ANYONE, name.bytes) == 0) {
-        who.number = DTKV_ACCESS_NOBODY;
-        self->anyone = who;
-        self->has_anyone = true;
-    }
-}
-
-static int s_compare_principal (const void *name, const void *principal)
-{
-    const msgpack_slice_t *a = name;
-    const dtkv_principal_t *b = principal;
-    return dtkv_bytes_compare (a->data, a->bytes, b->name, b->name_bytes);
-}
-
-// Limits for a name that no principal has are kept, but limit nobody.
-static void s_read_limits (s_build_t *build, const dtkv_node_t *node)
-{
-    dtkv_access_t *self = build->self;
-    const msgpack_slice_t name = s_copy (build, dtkv_node_name (node), node->name_bytes);
-    const msgpack_slice_t text = s_copy (build, dtkv_node_value (node), node->value_bytes);
-    self->rules[self->rules_count++] = (dtkv_access_rule_t){name, text, false, true};
-    protocol_own_limits_t *limits = &self->limits[build->limits_count++];
-    uint32_t line;
-    (void) dtkv_access_limits_read (limits, text, &line);
-    self->limits_kept_bytes |= limits->values[PROTOCOL_POOL_KEPT_BYTES] > 0;
-    dtkv_principal_t *who =
-        bsearch (&name, self->principals, self->principals_count, sizeof *who, s_compare_principal);
-    if (who) {
-        who->limits = limits;
-    }
-    if (s_compare_principal (&name, &self->anyone) == 0) {
-        self->anyone.limits = limits;
-    }
-}
-
-typedef void (s_read_fn) (s_build_t *build, const dtkv_node_t *node);
-
-static void s_read_all (s_build_t *build, const dtkv_directory_t *directory, s_read_fn *read)
-{
-    dtkv_position_t position = {0};
-    const dtkv_node_t *node;
-    while (directory && (node = dtkv_order_at (&directory->children, position))) {
-        if (dtkv_access_is_rule (node)) {
-            read (build, node);
-            raft_pacer_charge (build->pacer, DTKV_COST_NODE_NS);
+    dtkv_path_t parsed;
+    const bool is_path = dtkv_path_parse (&parsed, path.data, path.bytes, &DTKV_LIMITS_WIDEST) == 0;
+    for (dtkv_rule_kind_t kind = 0; is_path && kind < DTKV_RULE_KINDS; kind++) {
+        *named = (dtkv_rule_t){.kind = kind};
+        if (dtkv_access_name_below (&parsed, dtkv_access_directory (kind), &named->name)) {
+            return true;
         }
-        position = dtkv_order_next (&directory->children, position);
+    }
+    return false;
+}
+
+dtkv_access_rule_t *dtkv_access_find (const dtkv_access_t *self, const dtkv_rule_t *named)
+{
+    return dtkv_access_map_find (self->rules, dtkv_rule_hash (named->kind, named->name), named);
+}
+
+static dtkv_access_rule_t *s_find (const dtkv_access_t *self, dtkv_rule_kind_t kind,
+                                   msgpack_slice_t name)
+{
+    return dtkv_access_find (self, &(dtkv_rule_t){.kind = kind, .name = name});
+}
+
+// NULL: there is no such role.
+static const dtkv_principal_t *s_role (const dtkv_access_t *self, const dtkv_role_name_t *role)
+{
+    const dtkv_access_rule_t *rule = dtkv_access_map_find (
+        self->rules, role->hash, &(dtkv_rule_t){.kind = DTKV_RULE_ROLE, .name = role->name});
+    return rule ? &rule->who : NULL;
+}
+
+// --- changes -------------------------------------------------------------------------------------
+
+static void s_list (dtkv_access_editor_t *self, dtkv_access_map_t **map, uint64_t number,
+                    dtkv_access_rule_t *rule, bool enters)
+{
+    if (enters) {
+        dtkv_access_map_put (map, number, rule);
+    } else {
+        dtkv_access_map_remove (map, number, &rule->written);
+    }
+    raft_pacer_charge (self->reading.pacer, DTKV_COST_ITEM_NS);
+}
+
+// Enter a rule in the maps and the totals, or take it out. The caller holds it.
+static void s_account (dtkv_access_editor_t *self, dtkv_access_rule_t *rule, bool enters)
+{
+    dtkv_access_t *access = self->access;
+    const uint64_t sign = enters ? 1 : UINT64_MAX;
+    const uint64_t bytes = rule->written.name.bytes + rule->written.text.bytes;
+    const bool is_principal = rule->written.kind == DTKV_RULE_PRINCIPAL;
+    const uint64_t entries = UINT64_C (1) + is_principal + rule->keys_count + rule->named_count;
+    access->count += sign;
+    access->memory_bytes += sign * (rule->memory_bytes + entries * DTKV_ACCESS_MAP_ENTRY_BYTES);
+    if (rule->written.kind == DTKV_RULE_LIMITS) {
+        const uint64_t *values = rule->who.limits->values;
+        access->limits_bytes += sign * bytes;
+        access->limits_kept_bytes += sign * (values[PROTOCOL_POOL_KEPT_BYTES] > 0);
+        access->limits_rates +=
+            sign * (values[PROTOCOL_POOL_IN_FLIGHT] > 0 || values[PROTOCOL_POOL_WRITES] > 0);
+    } else {
+        access->bytes += sign * bytes;
+    }
+    s_list (self, &access->rules, rule->hash, rule, enters);
+    if (is_principal) {
+        s_list (self, &access->numbers, rule->who.number, rule, enters);
+    }
+    for (uint32_t i = 0; i < rule->keys_count; i++) {
+        s_list (self, &access->keys, curve_key_number (rule->keys[i]), rule, enters);
+    }
+    for (uint32_t i = 0; i < rule->named_count; i++) {
+        s_list (self, &access->holders, rule->who.roles[i].hash, rule, enters);
     }
 }
 
-// `@access.copy` says "GROUP INDEX".
-static void s_read_source (dtkv_access_t *self, const dtkv_tree_t *tree)
+// Give a new principal its limits, and find out which of its roles exist.
+static void s_link (const dtkv_access_t *self, dtkv_access_rule_t *rule)
 {
-    char text[40] = "";
+    dtkv_principal_t *who = &rule->who;
+    const dtkv_access_rule_t *limits = s_find (self, DTKV_RULE_LIMITS, rule->written.name);
+    who->limits = limits ? dt_memdup (limits->who.limits, sizeof *who->limits) : NULL;
+    for (uint32_t i = 0; i < rule->named_count; i++) {
+        const dtkv_role_name_t role = who->roles[i];
+        if (s_role (self, &role)) {
+            who->roles[i] = who->roles[who->roles_count];
+            who->roles[who->roles_count++] = role;
+        }
+    }
+}
+
+// Either may be NULL. `written` may point into `before`.
+static void s_replace (dtkv_access_editor_t *self, dtkv_access_rule_t *before,
+                       const dtkv_rule_t *written)
+{
+    dtkv_access_rule_t *after = written ? dtkv_access_rule_new (written, &self->reading) : NULL;
+    if (before) {
+        s_account (self, dtkv_access_rule_hold (before), false);
+        dtkv_access_rule_release (&before);
+    }
+    if (after) {
+        if (after->written.kind == DTKV_RULE_PRINCIPAL) {
+            s_link (self->access, after);
+        }
+        s_account (self, after, true);
+        dtkv_access_rule_release (&after);
+    }
+}
+
+static bool s_outdate (void *context, dtkv_access_rule_t *none, dtkv_access_rule_t *principal)
+{
+    (void) none;
+    dtkv_access_editor_t *self = context;
+    s_list (self, &self->outdated, principal->hash, principal, true);
+    return true;
+}
+
+// Principals look up the grants of their roles when they are judged, so a role that only changes
+// concerns none of them.
+static void s_outdate_dependants (dtkv_access_editor_t *self, const dtkv_rule_t *named,
+                                  bool comes_or_goes)
+{
+    if (named->kind == DTKV_RULE_ROLE && comes_or_goes) {
+        const uint64_t hash = dtkv_rule_hash (named->kind, named->name);
+        dtkv_access_map_compare (NULL, self->access->holders, (dtkv_numbers_t){hash, hash},
+                                 s_outdate, self);
+    } else if (named->kind == DTKV_RULE_LIMITS) {
+        dtkv_access_rule_t *principal = s_find (self->access, DTKV_RULE_PRINCIPAL, named->name);
+        if (principal) {
+            s_outdate (self, NULL, principal);
+        }
+    }
+}
+
+void dtkv_access_put (dtkv_access_editor_t *self, const dtkv_rule_t *written)
+{
+    dtkv_access_rule_t *before = dtkv_access_find (self->access, written);
+    if (!before || before->written.number != written->number ||
+        dtkv_bytes_compare (before->written.text.data, before->written.text.bytes,
+                            written->text.data, written->text.bytes) != 0) {
+        s_outdate_dependants (self, written, !before);
+        s_replace (self, before, written);
+    }
+}
+
+void dtkv_access_remove (dtkv_access_editor_t *self, const dtkv_rule_t *named)
+{
+    dtkv_access_rule_t *before = dtkv_access_find (self->access, named);
+    if (before) {
+        s_outdate_dependants (self, named, true);
+        s_replace (self, before, NULL);
+    }
+}
+
+static bool s_read_again (void *context, dtkv_access_rule_t *none, dtkv_access_rule_t *outdated)
+{
+    (void) none;
+    dtkv_access_editor_t *self = context;
+    dtkv_access_rule_t *rule = dtkv_access_find (self->access, &outdated->written);
+    if (rule) {
+        s_replace (self, rule, &rule->written);
+    }
+    return true;
+}
+
+void dtkv_access_finish (dtkv_access_editor_t *self)
+{
+    dtkv_access_t *access = self->access;
+    dtkv_access_map_compare (NULL, self->outdated, DTKV_NUMBERS_ALL, s_read_again, self);
+    dtkv_access_map_release (&self->outdated);
+    const msgpack_slice_t name = {s_nobody.name, s_nobody.name_bytes};
+    const dtkv_access_rule_t *anyone = s_find (access, DTKV_RULE_PRINCIPAL, name);
+    const dtkv_access_rule_t *limits = s_find (access, DTKV_RULE_LIMITS, name);
+    access->has_anyone = anyone != NULL;
+    access->anyone = anyone ? anyone->who : s_nobody;
+    access->anyone.number = DTKV_ACCESS_NOBODY;
+    access->anyone.limits = limits ? limits->who.limits : NULL;
+}
+
+// --- following a tree ----------------------------------------------------------------------------
+
+typedef struct {
+    dtkv_access_editor_t editor;
+    const dtkv_tree_t *tree;
+    dtkv_rule_kind_t kind;             // Whose directory is being read.
+    const dtkv_directory_t *directory; // NULL: there is none.
+} s_follower_t;
+
+// The directory at a path; NULL: there is none that can hold rules.
+static const dtkv_directory_t *s_directory (const dtkv_tree_t *tree, const char *path)
+{
+    const dtkv_node_t *node = dtkv_tree_find (tree, (const uint8_t *) path, strlen (path));
+    return node && dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
+}
+
+// What an index of this tree says beside its rules. Clients of an open node cannot claim to be the
+// local administrator, so they cannot lock everybody out by making the directory.
+static dtkv_access_t s_read_head (const dtkv_tree_t *tree)
+{
+    const dtkv_directory_t *top = s_directory (tree, DTKV_ACCESS_PATH);
+    dtkv_access_t head = {
+        .in_force =
+            top && top->node.writer == DTKV_ACCESS_LOCAL && !dtkv_node_is_temporary (&top->node),
+        .built_from = tree->access_changes,
+    };
+    char text[40] = ""; // "GROUP INDEX", perhaps followed by " partial"
     const dtkv_node_t *node = dtkv_tree_find (tree, (const uint8_t *) DTKV_ACCESS_PATH_COPY,
                                               strlen (DTKV_ACCESS_PATH_COPY));
-    if (node && node->value_bytes < sizeof text) {
-        unsigned long long index = 0;
+    if (head.in_force && node && node->value_bytes < sizeof text) {
+        char *rest;
         memcpy (text, dtkv_node_value (node), node->value_bytes);
-        sscanf (text, "%u %llu", &self->source, &index);
-        self->source_index = index;
+        head.source = (uint32_t) strtoul (text, &rest, 10);
+        head.source_index = strtoull (rest, &rest, 10);
+        head.is_partial = strcmp (rest, " partial") == 0;
     }
+    return head;
 }
 
-static uint64_t s_measure (const dtkv_directory_t *directory)
+// `node` is what the tree has at the rule's path, or NULL.
+static void s_follow_node (s_follower_t *self, dtkv_rule_t rule, const dtkv_node_t *node)
 {
-    uint64_t bytes = 0;
+    const dtkv_rule_reading_t *reading = &self->editor.reading;
+    raft_pacer_charge (reading->pacer, DTKV_COST_NODE_NS);
+    if (!node || !dtkv_access_is_rule (node)) {
+        dtkv_access_remove (&self->editor, &rule);
+        return;
+    }
+    rule.text = (msgpack_slice_t){dtkv_node_value (node), node->value_bytes};
+    rule.number = rule.kind == DTKV_RULE_PRINCIPAL ? node->create_index : 0;
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.left = rule.text, .of_copy = true};
+    if (rule.kind == DTKV_RULE_PRINCIPAL && reading->of_copy &&
+        dtkv_access_text_next (&text, reading->limits, &line) && line.kind == DTKV_ACCESS_NUMBER) {
+        rule.number = line.number;
+        rule.text = text.left;
+    }
+    dtkv_access_put (&self->editor, &rule);
+}
+
+static bool s_remove_if_gone (void *context, dtkv_access_rule_t *none, dtkv_access_rule_t *rule)
+{
+    (void) none;
+    s_follower_t *self = context;
+    const msgpack_slice_t name = rule->written.name;
+    dtkv_position_t position;
+    raft_pacer_charge (self->tree->pacer, DTKV_COST_NODE_NS);
+    if (rule->written.kind == self->kind &&
+        !(self->directory &&
+          dtkv_order_find (&self->directory->children, name.data, name.bytes, &position))) {
+        dtkv_access_remove (&self->editor, &rule->written);
+    }
+    return true;
+}
+
+static void s_follow_directory (s_follower_t *self, dtkv_rule_kind_t kind)
+{
+    self->kind = kind;
+    self->directory = s_directory (self->tree, dtkv_access_directory (kind));
+    dtkv_access_map_t *before = dtkv_access_map_hold (self->editor.access->rules);
+    dtkv_access_map_compare (NULL, before, DTKV_NUMBERS_ALL, s_remove_if_gone, self);
+    dtkv_access_map_release (&before);
     dtkv_position_t position = {0};
     const dtkv_node_t *node;
-    while (directory && (node = dtkv_order_at (&directory->children, position))) {
-        bytes += dtkv_access_is_rule (node) ? node->name_bytes + node->value_bytes : 0;
-        position = dtkv_order_next (&directory->children, position);
+    while (self->directory && (node = dtkv_order_at (&self->directory->children, position))) {
+        s_follow_node (
+            self, (dtkv_rule_t){.kind = kind, .name = {dtkv_node_name (node), node->name_bytes}},
+            node);
+        position = dtkv_order_next (&self->directory->children, position);
     }
-    return bytes;
 }
 
-static void s_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_limits_t *limits)
+// `directories` has a bit for each kind of which all rules are read.
+static void s_follow (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_limits_t *limits,
+                      unsigned directories)
 {
-    s_read_source (self, tree);
-    const dtkv_directory_t *roles = s_directory (tree, DTKV_ACCESS_PATH_ROLES);
-    const dtkv_directory_t *who = s_directory (tree, DTKV_ACCESS_PATH_WHO);
-    self->bytes = s_measure (roles) + s_measure (who);
-    const dtkv_directory_t *limited = s_directory (tree, DTKV_ACCESS_PATH_LIMITS);
-    const size_t limited_count = limited ? limited->children.nodes : 0;
-    self->limits_bytes = s_measure (limited);
-    self->limits = dt_zalloc (limited_count + 1, sizeof self->limits[0]);
-    self->text = dt_malloc (self->bytes + self->limits_bytes + 1);
-    s_build_t build = {.self = self, .limits = limits, .pacer = tree->pacer};
-    build.known = dt_zalloc ((roles ? roles->children.nodes : 0) + 1, sizeof *build.known);
-    self->principals = dt_zalloc ((who ? who->children.nodes : 0) + 1, sizeof self->principals[0]);
-    self->rules = dt_zalloc ((size_t) (roles ? roles->children.nodes : 0) +
-                                 (who ? who->children.nodes : 0) + limited_count + 1,
-                             sizeof self->rules[0]);
-    s_read_all (&build, roles, s_read_role);
-    s_read_all (&build, who, s_read_principal);
-    s_read_all (&build, limited, s_read_limits);
-    free (build.known);
+    s_follower_t follower = {
+        .editor = {.access = self, .reading = {limits, self->source != 0, tree->pacer}},
+        .tree = tree,
+    };
+    msgpack_cursor_t paths;
+    msgpack_cursor_init (&paths, tree->access_paths.data, tree->access_paths.bytes);
+    while (self->in_force && msgpack_cursor_left (&paths) > 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&paths);
+        dt_assert (paths.rc == 0);
+        dtkv_rule_t named;
+        if (dtkv_access_name_rule (path, &named)) {
+            s_follow_node (&follower, named, dtkv_tree_find (tree, path.data, path.bytes));
+        }
+        // The tree does not note each value of a large removal.
+        for (dtkv_rule_kind_t kind = 0; kind < DTKV_RULE_KINDS; kind++) {
+            const char *directory = dtkv_access_directory (kind);
+            const bool is_it =
+                path.bytes == strlen (directory) && memcmp (path.data, directory, path.bytes) == 0;
+            directories |= (unsigned) is_it << kind;
+        }
+    }
+    for (dtkv_rule_kind_t kind = 0; self->in_force && kind < DTKV_RULE_KINDS; kind++) {
+        if (directories >> kind & 1) {
+            s_follow_directory (&follower, kind);
+        }
+    }
+    dtkv_access_finish (&follower.editor);
 }
 
 void dtkv_access_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_limits_t *limits)
 {
-    dtkv_access_t fresh = {
-        .built_from = tree->access_changes,
-        .anyone.name = (const uint8_t *) DTKV_ACCESS_ANYONE,
-        .anyone.name_bytes = (uint32_t) strlen (DTKV_ACCESS_ANYONE),
-        .in_force = s_in_force (tree),
-    };
-    if (fresh.in_force) {
-        s_build (&fresh, tree, limits);
-    }
     dtkv_access_deinit (self);
-    *self = fresh;
+    *self = s_read_head (tree);
+    s_follow (self, tree, limits, ~0U);
 }
 
-static void *s_duplicate (const void *items, size_t count, size_t size)
+void dtkv_access_renew (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_limits_t *limits)
 {
-    return count > 0 ? dt_memdup (items, count * size) : NULL;
-}
-
-void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self)
-{
-    *copy = (dtkv_access_t){
-        .in_force = self->in_force,
-        .built_from = self->built_from,
-        .bytes = self->bytes,
-        .text = s_duplicate (self->text, self->bytes, 1),
-        .grants_count = self->grants_count,
-        .roles_count = self->roles_count,
-        .grants = s_duplicate (self->grants, self->grants_count, sizeof *self->grants),
-        .roles = s_duplicate (self->roles, self->roles_count, sizeof *self->roles),
-        .principals =
-            s_duplicate (self->principals, self->principals_count, sizeof *self->principals),
-        .principals_count = self->principals_count,
-        .keys = s_duplicate (self->keys, self->keys_capacity, sizeof *self->keys),
-        .keys_capacity = self->keys_capacity,
-        .anyone = self->anyone,
-        .has_anyone = self->has_anyone,
-    };
-    for (uint32_t i = 0; i < self->grants_count; i++) {
-        const dtkv_grant_t *grant = &self->grants[i];
-        copy->grants[i].path = copy->text + (grant->path_bytes > 0 ? grant->path - self->text : 0);
+    const dtkv_access_t head = s_read_head (tree);
+    if (tree->has_new_access || head.in_force != self->in_force ||
+        (head.source != 0) != (self->source != 0)) {
+        dtkv_access_build (self, tree, limits);
+        return;
     }
-    for (uint32_t i = 0; i < self->principals_count; i++) {
-        copy->principals[i].name = copy->text + (self->principals[i].name - self->text);
-    }
-    copy->anyone.name = (const uint8_t *) DTKV_ACCESS_ANYONE;
-}
-
-void dtkv_access_each_key (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
-                           dtkv_access_key_fn *fn, void *context)
-{
-    const dtkv_directory_t *who = s_directory (tree, DTKV_ACCESS_PATH_WHO);
-    dtkv_position_t position = {0};
-    const dtkv_node_t *node;
-    while (who && (node = dtkv_order_at (&who->children, position))) {
-        dtkv_access_line_t line;
-        dtkv_access_text_t text = {
-            .left = {dtkv_node_value (node), node->value_bytes},
-            .of_copy = true,
-        };
-        while (dtkv_access_is_rule (node) && dtkv_access_text_next (&text, limits, &line)) {
-            if (line.kind == DTKV_ACCESS_KEY) {
-                fn (context, line.key);
-            }
-        }
-        position = dtkv_order_next (&who->children, position);
-    }
+    self->source = head.source;
+    self->source_index = head.source_index;
+    self->is_partial = head.is_partial;
+    self->built_from = head.built_from;
+    s_follow (self, tree, limits, 0);
 }
 
 // --- use -----------------------------------------------------------------------------------------
 
+uint64_t dtkv_access_growth (const dtkv_access_t *self, const dtkv_path_t *path, size_t value_bytes)
+{
+    dtkv_rule_t named;
+    if (!dtkv_access_name_rule ((msgpack_slice_t){path->data, path->bytes}, &named)) {
+        return 0;
+    }
+    const dtkv_access_rule_t *rule = dtkv_access_find (self, &named);
+    if (!rule) {
+        return DTKV_ACCESS_RULE_BYTES + named.name.bytes + value_bytes;
+    }
+    return value_bytes > rule->written.text.bytes ? value_bytes - rule->written.text.bytes : 0;
+}
+
+// Whether a text has all lines of another one at its beginning.
+static bool s_continues (msgpack_slice_t text, msgpack_slice_t start)
+{
+    return start.bytes == 0 ||
+           (text.bytes > start.bytes && memcmp (text.data, start.data, start.bytes) == 0 &&
+            (start.data[start.bytes - 1] == '\n' || text.data[start.bytes] == '\n'));
+}
+
+static bool s_takes_nothing (void *context, dtkv_access_rule_t *before, dtkv_access_rule_t *after)
+{
+    const dtkv_access_t *former = context;
+    if ((after ? after : before)->written.kind == DTKV_RULE_LIMITS) {
+        return true;
+    }
+    if (!after || (before && (before->who.number != after->who.number ||
+                              !s_continues (after->written.text, before->written.text)))) {
+        return false;
+    }
+    // A client loses what it could do as somebody else when its key is registered.
+    for (uint32_t i = before ? before->keys_count : 0; i < after->keys_count; i++) {
+        const dtkv_principal_t *who = dtkv_access_who (former, curve_key_number (after->keys[i]));
+        if (dtkv_access_may_anything (who)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool dtkv_access_has_lost (const dtkv_access_t *before, const dtkv_access_t *after)
+{
+    return before->in_force != after->in_force || before->is_partial || after->is_partial ||
+           !dtkv_access_map_compare (before->rules, after->rules, DTKV_NUMBERS_ALL, s_takes_nothing,
+                                     (void *) before);
+}
+
+bool dtkv_access_admits (const dtkv_access_t *self, const uint8_t key[DTKV_ACCESS_KEY_BYTES])
+{
+    const uint64_t number = curve_key_number (key);
+    const dtkv_access_rule_t *owner = dtkv_access_map_find (self->keys, number, NULL);
+    for (uint32_t i = 0; owner && i < owner->keys_count; i++) {
+        if (memcmp (owner->keys[i], key, DTKV_ACCESS_KEY_BYTES) == 0) {
+            return true;
+        }
+    }
+    return !owner && number > DTKV_ACCESS_LOCAL &&
+           (!self->in_force || dtkv_access_may_anything (&self->anyone));
+}
+
+// A key that two have is the first one's, in the order of names.
 const dtkv_principal_t *dtkv_access_who (const dtkv_access_t *self, uint64_t key)
 {
     if (key == DTKV_ACCESS_LOCAL) {
         return &s_local;
     }
-    if (key == DTKV_ACCESS_NOBODY || !self->in_force) {
-        return &self->anyone;
+    if (self->is_partial) {
+        return &s_nobody;
     }
-    const s_slot_t *slot = self->keys_capacity > 0 ? s_slot (self, key) : NULL;
-    return slot && slot->key ? &self->principals[slot->who] : &self->anyone;
+    const dtkv_access_rule_t *owner =
+        key != DTKV_ACCESS_NOBODY ? dtkv_access_map_find (self->keys, key, NULL) : NULL;
+    return owner ? &owner->who : &self->anyone;
 }
 
 const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_t number)
@@ -417,32 +473,13 @@ const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_
     if (number == DTKV_ACCESS_LOCAL || number == DTKV_ACCESS_NOBODY) {
         return dtkv_access_who (self, number);
     }
-    for (uint32_t i = 0; i < self->principals_count; i++) {
-        if (self->principals[i].number == number) {
-            return &self->principals[i];
-        }
-    }
-    return NULL;
+    const dtkv_access_rule_t *rule = dtkv_access_map_find (self->numbers, number, NULL);
+    return rule ? &rule->who : NULL;
 }
 
 bool dtkv_access_may_anything (const dtkv_principal_t *who)
 {
-    return who == &s_local || who->grants.from < who->grants.to || who->roles.from < who->roles.to;
-}
-
-// The rights among `wanted` that some grants give on a path.
-static uint32_t s_given (const dtkv_access_t *self, dtkv_span_t grants, uint32_t wanted,
-                         const uint8_t *path, size_t bytes)
-{
-    uint32_t given = 0;
-    for (uint32_t i = grants.from; i < grants.to; i++) {
-        const dtkv_grant_t *grant = &self->grants[i];
-        if ((grant->rights & wanted) &&
-            dtkv_path_is_below (path, bytes, grant->path, grant->path_bytes)) {
-            given |= grant->rights;
-        }
-    }
-    return given & wanted;
+    return who == &s_local || who->grants_count > 0 || who->roles_count > 0;
 }
 
 bool dtkv_access_may (const dtkv_access_t *self, const dtkv_principal_t *who, uint32_t rights,
@@ -451,9 +488,23 @@ bool dtkv_access_may (const dtkv_access_t *self, const dtkv_principal_t *who, ui
     if (who == &s_local) {
         return true;
     }
-    uint32_t given = s_given (self, who->grants, rights, path, bytes);
-    for (uint32_t i = who->roles.from; given != rights && i < who->roles.to; i++) {
-        given |= s_given (self, self->roles[i], rights, path, bytes);
+    uint32_t missing = rights & ~dtkv_access_rule_given (who, path, bytes);
+    for (uint32_t i = 0; missing != 0 && i < who->roles_count; i++) {
+        const dtkv_principal_t *role = s_role (self, &who->roles[i]);
+        dt_assert (role);
+        missing &= ~dtkv_access_rule_given (role, path, bytes);
     }
-    return given == rights;
+    return missing == 0;
+}
+
+void dtkv_access_each_grant (const dtkv_access_t *self, const dtkv_principal_t *who,
+                             dtkv_access_grant_fn *fn, void *context)
+{
+    for (uint32_t at = 0; at <= who->roles_count; at++) {
+        const dtkv_principal_t *owner = at == 0 ? who : s_role (self, &who->roles[at - 1]);
+        dt_assert (owner);
+        for (uint32_t i = 0; i < owner->grants_count; i++) {
+            fn (context, &owner->grants[i]);
+        }
+    }
 }

@@ -12,6 +12,7 @@
 #include "dtkv/core/tree/dtkv_tree_digest.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/msgpack_writer.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
 enum {
@@ -95,6 +96,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     }
     dtkv_table_deinit (&self->table);
     free (self->owing);
+    dt_buffer_deinit (&self->access_paths);
     *self = (dtkv_tree_t){0};
 }
 
@@ -195,8 +197,14 @@ static __attribute__ ((noinline)) void s_note_special_change (dtkv_tree_t *self,
                                                               const uint8_t *path, size_t path_bytes)
 {
     s_observe (self, path, path_bytes);
-    self->access_changes += dtkv_path_is_below (
-        path, path_bytes, (const uint8_t *) DTKV_ACCESS_PATH, sizeof DTKV_ACCESS_PATH - 1);
+    if (dtkv_path_is_below (path, path_bytes, (const uint8_t *) DTKV_ACCESS_PATH,
+                            sizeof DTKV_ACCESS_PATH - 1)) {
+        self->access_changes++;
+        self->has_new_access |= path_bytes == sizeof DTKV_ACCESS_PATH - 1;
+        if (!self->has_new_access) {
+            msgpack_write_bin (&self->access_paths, path, (uint32_t) path_bytes);
+        }
+    }
     self->quota_changes += dtkv_path_is_below (
         path, path_bytes, (const uint8_t *) PROTOCOL_QUOTA_PATH, sizeof PROTOCOL_QUOTA_PATH - 1);
 }

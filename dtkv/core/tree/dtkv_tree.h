@@ -61,6 +61,8 @@ typedef struct dtkv_tree {
     dtkv_quotas_t quotas;           // how much may stand where; as it was before this entry
     dtkv_remotes_t remotes;         // what other groups use of quotas
     uint64_t access_changes;        // of nodes at and below @access (dtkv_access.h)
+    dt_buffer_t access_paths;       // Where, as bins, since the store last emptied it,
+    bool has_new_access;            // or that @access itself has changed.
     uint64_t quota_changes;         // the same of @quota, and of what else quotas depend on
     uint64_t lifetime_changes;      // Renewals that changed more than a deadline. They have no event.
     struct raft_pacer *pacer;       // Borrowed: long work is charged to it (dtkv_cost.h); or NULL.

@@ -115,7 +115,7 @@ static void s_add_access (dtkv_watch_block_t *block, const dtkv_access_t *access
 {
     block->access = dt_malloc (sizeof *block->access);
     dtkv_access_copy (block->access, access);
-    block->bytes += 2 * access->bytes;
+    block->bytes += sizeof *access;
 }
 
 static void s_add_mounts (dtkv_watch_block_t *block, const dtkv_mounts_t *mounts)

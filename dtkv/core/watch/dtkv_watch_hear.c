@@ -183,12 +183,12 @@ void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bo
     }
     // Every event that has yet to be heard is in the view.
     dt_assert (history->first <= self->heard && self->heard <= history->next);
-    if (!has_lost && !has_new_mounts && !block->access && !block->gap) {
+    if (!has_lost && !has_new_mounts && !self->view.has_lost_rights && !block->gap) {
         return;
     }
     int64_t gap_steps = GAP_STEPS;
     for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
-        if (block->access) {
+        if (self->view.has_lost_rights) {
             watch_sweep_begin (self, stream, WATCH_SWEEP_RULES);
         }
         if (has_new_mounts) {

@@ -30,6 +30,8 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
     self->applied = block->applied;
     self->limits = block->limits;
     dtkv_history_mirror_add (&self->mirror, &block->changes);
+    self->has_lost_rights =
+        block->access && (block->is_first || dtkv_access_has_lost (&self->access, block->access));
     if (block->access) {
         dtkv_access_deinit (&self->access);
         self->access = *block->access;

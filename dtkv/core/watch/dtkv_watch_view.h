@@ -12,6 +12,7 @@ typedef struct {
     dtkv_limits_t limits;         // The store's limits at that index,
     dtkv_history_mirror_t mirror; // its history,
     dtkv_access_t access;         // the rules by which it judges reads,
+    bool has_lost_rights;         // whether the last block took a permission away,
     dtkv_mounts_t mounts;         // its mount points,
     dtkv_switches_t switches;     // and the moves of subtrees.
     uint64_t *newest;             // Owned, or NULL: position + 1 of a path's newest event, by hash.

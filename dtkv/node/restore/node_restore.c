@@ -68,9 +68,9 @@ static uint64_t s_origin (const node_backup_t *backup)
 }
 
 // Turn the entry that raises the index into one that renews the group's copy of the access rules.
-static void s_renew_rules (restore_t *self, dt_entry_t *entry)
+static void s_renew_rules (restore_t *self, dt_entry_t *entry, dt_buffer_t *written)
 {
-    const dt_buffer_t *written = &self->rules->written;
+    rules_edition_write (self->rules, written);
     entry->type = DT_ENTRY_COMMAND;
     entry->operation = DTKV_RULES_COPY;
     entry->wall_ms = self->backup.wall_ms;
@@ -150,12 +150,14 @@ static int s_raise_index (restore_t *self)
         .term = backup->term,
         .cluster_time_ms = backup->cluster_time_ms,
     };
+    dt_buffer_t rules = {0};
     if (self->rules && node_survivors_rules_are_newer (self->rules, backup)) {
-        s_renew_rules (self, &entry);
+        s_renew_rules (self, &entry, &rules);
     }
     dt_buffer_t reply = {0};
     int rc = backup->machine->ops->apply (backup->machine, &entry, &reply);
     dt_buffer_deinit (&reply);
+    dt_buffer_deinit (&rules);
     return rc == DT_MACHINE_STOP ? DT_ERR_CORRUPT : 0;
 }
 
