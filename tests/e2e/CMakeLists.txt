@@ -25,7 +25,7 @@ endforeach ()
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               addresses
-              lineage rules_unknown
+              lineage rules_unknown large_rules
               revive
               seed shares usage move_topics
               bystander
