@@ -248,7 +248,8 @@ static void s_tell (void *argument, net_telling_t telling, dt_buffer_t *rules)
     rules_edition_release (&latest);
 }
 
-// Apply rules to the draft, or else to the newest edition.
+// Only answers go to the draft. They continue the edition with which it began, and would undo the
+// changes that are pushed meanwhile.
 static net_heard_t s_take (rules_board_t *self, const dtkv_rules_t *rules,
                            const rules_version_t *version, bool confirms)
 {
@@ -256,7 +257,7 @@ static net_heard_t s_take (rules_board_t *self, const dtkv_rules_t *rules,
     pthread_mutex_lock (&self->lock);
     const rules_version_t known = rules_board_version (self);
     const bool is_news = rules_version_outranks (version, &known);
-    const rules_edition_t *base = self->draft ? self->draft : self->latest;
+    const rules_edition_t *base = confirms && self->draft ? self->draft : self->latest;
     if (is_news && base) {
         dtkv_access_copy (&access, &base->access);
     }
@@ -274,13 +275,16 @@ static net_heard_t s_take (rules_board_t *self, const dtkv_rules_t *rules,
         rules_board_hear (self, edition, confirms);
         return NET_HEARD_ALL;
     }
+    if (!confirms) {
+        rules_edition_release (&edition);
+        return NET_HEARD_GAP;
+    }
     pthread_mutex_lock (&self->lock);
     rules_edition_t *former = self->draft;
     self->draft = edition;
     pthread_mutex_unlock (&self->lock);
     rules_edition_release (&former);
-    // When several nodes answer with the same page, only the first of them is asked for the next.
-    return confirms && has_changed ? NET_HEARD_PAGE : NET_HEARD_GAP;
+    return has_changed ? NET_HEARD_PAGE : NET_HEARD_GAP;
 }
 
 static net_heard_t s_hear (void *argument, const uint8_t *data, size_t bytes)

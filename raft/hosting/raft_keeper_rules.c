@@ -24,6 +24,7 @@
 
 #define MS(n) (INT64_C (1000000) * (n))
 
+#define ASK_PAGE_NS   MS (2)     // After a page of large rules.
 #define ASK_UNSURE_NS MS (100)   // Clients wait meanwhile.
 #define ASK_HUBS_NS   MS (500)   // So that a change holds everywhere within a second.
 #define ASK_NEAR_NS   MS (2000)  // These nodes push their news, so this only repairs a loss.
@@ -237,14 +238,24 @@ void raft_keeper_note_older (raft_keeper_t *self, uint32_t node_id)
     }
 }
 
-static void s_ask_for_more (raft_keeper_t *self, uint32_t node_id, net_heard_t heard)
+// Pages that arrive together lead to one question, and nobody else is asked while they keep coming.
+// Otherwise each repeated question would start a further stream of pages.
+static void s_ask_for_more (raft_keeper_t *self, const peer_message_t *told, net_heard_t heard)
 {
+    raft_keeper_rules_t *rules = &self->rules;
     if (heard == NET_HEARD_PAGE) {
-        // A node that is being answered does not fall back on what it remembers.
-        self->rules.replayed_ns = 0;
-        raft_keeper_tell_hosted (self, node_id);
-    } else if (heard == NET_HEARD_GAP) {
-        self->rules.ahead = node_id;
+        fiber_yield ();
+    }
+    const int64_t now_ns = fiber_now_ns ();
+    if (heard == NET_HEARD_PAGE) {
+        rules->ahead = told->node_id;
+        rules->ask_ahead_ns = now_ns + ASK_PAGE_NS;
+        rules->ask_near_ns = rules->ask_hubs_ns = now_ns + ASK_HUBS_NS;
+        rules->replayed_ns = 0; // A node that is being answered does not fall back on its memory.
+    } else if (heard == NET_HEARD_GAP && rules->ahead == 0) {
+        rules->ahead = told->node_id;
+    } else if (heard == NET_HEARD_ALL && told->kind == RAFT_KEEPER_ANSWERS && told->bytes > 0) {
+        rules->ask_ahead_ns = s_earlier (rules->ask_ahead_ns, now_ns + ASK_UNSURE_NS);
     }
 }
 
@@ -254,7 +265,7 @@ static int64_t s_ask_ahead_if_due (raft_keeper_t *self, int64_t now_ns)
     if (rules->ahead != 0 && now_ns >= rules->ask_ahead_ns) {
         raft_keeper_tell_hosted (self, rules->ahead);
         rules->ahead = 0;
-        rules->ask_ahead_ns = now_ns + ASK_UNSURE_NS;
+        rules->ask_ahead_ns = now_ns + ASK_HUBS_NS;
     }
     return rules->ahead != 0 ? rules->ask_ahead_ns : FIBER_FOREVER;
 }
@@ -308,16 +319,14 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
         return;
     }
     if (told->kind == RAFT_KEEPER_TELLS_RULES) {
-        s_ask_for_more (self, told->node_id,
-                        guard->hear (guard->argument, told->data, told->bytes));
+        s_ask_for_more (self, told, guard->hear (guard->argument, told->data, told->bytes));
     } else if (told->kind == RAFT_KEEPER_TELLS_SEEDS) {
         raft_keeper_hear_seeds (self, told);
     } else if (told->kind == RAFT_KEEPER_ANSWERS) {
         if (is_hub) {
             self->rules.answered_ns = fiber_now_ns ();
         }
-        s_ask_for_more (self, told->node_id,
-                        guard->hear_record (guard->argument, told->data, told->bytes));
+        s_ask_for_more (self, told, guard->hear_record (guard->argument, told->data, told->bytes));
     } else if (told->kind == RAFT_KEEPER_TELLS_HOSTED &&
                raft_hosts_question (told->data, told->bytes, &question)) {
         s_answer (self, told->node_id, &question);

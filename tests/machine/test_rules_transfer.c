@@ -267,6 +267,10 @@ START_TEST (a_new_node_becomes_sure_with_the_last_page_although_the_rules_keep_c
         for (unsigned i = 0; i < 40; i++) { // They are in more buckets than a page holds.
             s_set (i, pages % 2 ? "read a" : "read b");
         }
+        dt_buffer_t news = {0};
+        s_guard.tell (s_board, NET_TELL_NEWS, &news);
+        ck_assert_int_eq (s_guard.hear (s_other, news.data, news.bytes), NET_HEARD_GAP);
+        dt_buffer_deinit (&news);
     }
     ck_assert_uint_gt (pages, 10);
     ck_assert_int_eq (s_guard.knowledge (s_other), NET_RULES_SURE);
