@@ -75,11 +75,15 @@ def main():
             each_us = (processor_s(cluster) - before) * 1e6 / max(end - first, 1)
             print(f"{title}: {each_us:.0f} us of processor time for each", flush=True)
 
-        add("for comparison, ordinary keys", 0, MEASURED // 2, 1, lambda i: (f"keys.{i}", "value"))
+        def compare():
+            add("for comparison, ordinary keys", 0, MEASURED, 1, lambda i: (f"keys.{i}", "value"))
+
+        compare()
         last = options.principals - MEASURED
         add(f"first {MEASURED}, each with a write to a second group", 0, MEASURED, 1)
         add(f"the next {last - MEASURED}, {AT_ONCE} at a time", MEASURED, last, AT_ONCE)
         add(f"last {MEASURED}, each with a write to a second group", last, options.principals, 1)
+        compare()
         path = principal(options.principals - 1)[0]
         lib.check(other.clients[0].get(path), "the second group has the last principal")
         for node in cluster.nodes.values():
