@@ -26,6 +26,7 @@
 //        the permissions publish and create, queues that workers declare,
 //        revocations that end feeds, timers, takes, locks and owned keys,
 //        more topics and mount points, a budget for the quotas that a team sets,
+//        access rules of more than 1 MiB, which are copied as changes,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL;
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //
@@ -61,6 +62,7 @@ enum {
     DT_LEVEL_TOPIC_RESTORE = 11,
     DT_LEVEL_IMPORTED_VERSIONS = 11,
     DT_LEVEL_CORRECTIONS = 11,
+    DT_LEVEL_LARGE_RULES = 11,
     DT_LEVEL = 11, // of this version
 };
 

@@ -20,6 +20,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
            tree->quotas.memory + tree->remotes.memory + tree->mounts.path_bytes +
            (uint64_t) tree->mounts.count * DTKV_MOUNT_MEMORY +
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
-           (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
-           (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
+           self->access.memory_bytes + (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY +
+           self->sessions.bytes + (uint64_t) self->sessions.count * SESSION_MEMORY +
+           self->sessions.ring_bytes;
 }

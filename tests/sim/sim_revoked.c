@@ -188,7 +188,7 @@ const char *sim_revoked_see_entry (sim_revoked_t *self, const dtkv_store_t *stor
         dt_buffer_clear (&self->watched);
         self->rule_changes = tree->access_changes;
     }
-    if (!dtkv_store_own_access (store)->in_force || !tree->rules) {
+    if (!dtkv_store_own_access (store)->in_force || !tree->rules || tree->rules->is_partial) {
         return NULL;
     }
     const char *wrong = NULL;

@@ -46,7 +46,7 @@ typedef struct {
 typedef struct {
     uint64_t id, ttl_ms;
     uint64_t opened_after; // The index behind which a page of sessions begins.
-    uint64_t principals_before; // How many principals the earlier pages of group_usage have covered.
+    uint64_t first_principal; // The number with which a page of group_usage begins.
     bool is_shared;
 } dtkv_session_request_t;
 

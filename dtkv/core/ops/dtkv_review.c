@@ -230,6 +230,9 @@ void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv
                   uint64_t now_ms)
 {
     dt_assert (tree->rules);
+    if (tree->rules->is_partial) { // The last page of the copy brings another review.
+        return;
+    }
     s_review_t self = {.tree = tree, .sessions = sessions, .change = change, .now_ms = now_ms};
     s_review_feeds (&self);
     if (!tree->topics->has_no_held_timer) {

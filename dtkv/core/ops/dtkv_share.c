@@ -439,7 +439,7 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
 
 static void s_decode_usage (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->session.principals_before = dtkv_decoder_optional (decoder, UINT32_MAX);
+    request->session.first_principal = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
 static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *request,
@@ -452,13 +452,13 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
             report.tables[pool] = s_whole_table (tree, view->limits, pool);
         }
     }
-    uint64_t at = request->session.principals_before;
+    uint64_t at = request->session.first_principal;
     if (at == 0) {
         s_report_all (&report);
     }
     const dtkv_principal_t *who;
-    for (const uint64_t end = at + PAGE_PRINCIPALS;
-         (who = dtkv_access_principal_at (tree->access, at)) && at < end &&
+    for (size_t count = 0;
+         (who = dtkv_access_next (tree->access, &at)) && count++ < PAGE_PRINCIPALS &&
          report.rows.bytes <= view->limits->list_bytes_max;
          at++) {
         s_report_principal (&report, who);

@@ -30,7 +30,7 @@ bool dtkv_behalf_has_lost (const dtkv_tree_t *tree, const dtkv_session_t *sessio
     // A session from before the rules has no principal, even if it is the local administrator's.
     const bool is_local =
         session->principal == DTKV_ACCESS_NOBODY && node->writer == DTKV_ACCESS_LOCAL;
-    if (!rules || is_local || dtkv_node_is_attached (node)) {
+    if (!rules || rules->is_partial || is_local || dtkv_node_is_attached (node)) {
         return false;
     }
     const dtkv_principal_t *who = dtkv_behalf_of (rules, session->principal);
