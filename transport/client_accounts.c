@@ -164,23 +164,32 @@ uint64_t client_accounts_size (const client_accounts_t *self, protocol_pool_t po
     return self->sizes[pool];
 }
 
+protocol_usage_t client_accounts_usage (const client_accounts_t *self,
+                                        const client_account_t *account, protocol_pool_t pool)
+{
+    const uint64_t size = self->sizes[pool];
+    const uint64_t total = client_accounts_total (self, pool);
+    protocol_usage_t row = {
+        .pool = pool, .used = total, .limit = size ? size : PROTOCOL_USAGE_NONE};
+    if (account) {
+        row.used = atomic_load (&account->used[pool]);
+        row.limit = size ? protocol_ledger_share (pool, size, total, row.used) : row.limit;
+        protocol_usage_lower (&row, atomic_load (&account->limits[pool]));
+    }
+    return row;
+}
+
 client_verdict_t client_accounts_judge (const client_accounts_t *self,
                                         const client_account_t *account, protocol_pool_t pool,
                                         uint64_t amount)
 {
-    const uint64_t size = self->sizes[pool];
-    const uint64_t total = client_accounts_total (self, pool);
-    const uint64_t used = account ? atomic_load (&account->used[pool]) : 0;
-    if (used > 0) {
-        const uint64_t limit = atomic_load (&account->limits[pool]);
-        if (limit > 0 && used + amount > limit) {
-            return CLIENT_OVER_OWN_LIMIT;
-        }
-        if (used + amount > protocol_share (size, total, used)) {
-            return CLIENT_OVER_SHARE;
-        }
+    const protocol_usage_t usage = client_accounts_usage (self, account, pool);
+    if (account && usage.used > 0 && usage.used + amount > usage.limit) {
+        return usage.is_own_limit ? CLIENT_OVER_OWN_LIMIT : CLIENT_OVER_SHARE;
     }
-    return size > 0 && total + amount > size ? CLIENT_OVER_POOL : CLIENT_FITS;
+    const uint64_t size = self->sizes[pool];
+    return size > 0 && client_accounts_total (self, pool) + amount > size ? CLIENT_OVER_POOL
+                                                                          : CLIENT_FITS;
 }
 
 const char *client_verdict_of_connection (client_verdict_t verdict)

@@ -4,14 +4,14 @@
 // keys belong to which account. Without access rules there are no accounts, and only the totals are
 // counted. Accounts live as long as the table, so a pointer to one may be kept.
 //
-// A principal may use its share of a pool (protocol_share.h), or its own limit if that is lower.
+// A principal may use its share of a pool (protocol_ledger.h), or its own limit if that is lower.
 
 #ifndef CLIENT_ACCOUNTS_H
 #define CLIENT_ACCOUNTS_H
 
 #include <stdatomic.h>
 
-#include "transport/protocol/protocol_share.h"
+#include "transport/protocol/protocol_usage.h"
 
 typedef struct client_accounts client_accounts_t;
 
@@ -65,6 +65,11 @@ void client_accounts_add (client_accounts_t *self, client_account_t *account, pr
 
 uint64_t client_accounts_total (const client_accounts_t *self, protocol_pool_t pool);
 uint64_t client_accounts_size (const client_accounts_t *self, protocol_pool_t pool);
+
+// What an account uses of a pool that is counted here, and its share or its own limit, whichever is lower.
+// For NULL: the total and the size.
+protocol_usage_t client_accounts_usage (const client_accounts_t *self,
+                                        const client_account_t *account, protocol_pool_t pool);
 
 typedef enum {
     CLIENT_FITS,

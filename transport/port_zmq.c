@@ -139,6 +139,12 @@ static void *s_poll_socket (transport_port_t *base, size_t at)
     return NULL;
 }
 
+static transport_presence_t s_presence (transport_port_t *base, const transport_route_t *route)
+{
+    zmq_census_meter_t *meter = s_self (base)->doors[route->door].meter;
+    return meter ? zmq_census_presence (meter, route) : (transport_presence_t){0};
+}
+
 static const transport_counters_t *s_counters (transport_port_t *base)
 {
     return &((s_port_t *) base)->counters;
@@ -300,6 +306,7 @@ int port_zmq_new (transport_port_t **self_p, void *zmq_context, const dt_env_t *
         .send = s_send,
         .poll_socket = s_poll_socket,
         .show = s_show,
+        .presence = s_presence,
         .counters = s_counters,
         .close = s_close,
     };

@@ -9,6 +9,7 @@
 #ifndef TRANSPORT_PORT_H
 #define TRANSPORT_PORT_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -129,6 +130,17 @@ typedef struct {
     uint64_t gone;           // sends refused: the client is not connected
 } transport_counters_t;
 
+// Tells any thread whether a connection is still open, for as long as its port lives. All zero: unknown.
+typedef struct {
+    const atomic_uint *cell; // It has `value` until the port notices that the connection has ended.
+    unsigned value;
+} transport_presence_t;
+
+static inline bool transport_presence_is_gone (const transport_presence_t *self)
+{
+    return self->cell && atomic_load_explicit (self->cell, memory_order_relaxed) != self->value;
+}
+
 typedef struct transport_port transport_port_t;
 
 struct transport_port {
@@ -159,6 +171,9 @@ struct transport_port {
     // Show this pair where connections are encrypted. If it is another one, who came by such a
     // listener has to connect again. NULL: there are none.
     void (*show) (transport_port_t *self, const curve_pair_t *pair);
+
+    // The presence of the connection that the last message came from. NULL: the port cannot tell.
+    transport_presence_t (*presence) (transport_port_t *self, const transport_route_t *route);
 
     // Counters so far; the port's own, valid while it lives.
     const transport_counters_t *(*counters) (transport_port_t *self);

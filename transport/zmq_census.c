@@ -32,6 +32,7 @@ enum {
 typedef struct {
     atomic_uint_least64_t delivered; // Bytes handed out. It only grows, across connections.
     atomic_uint_least64_t who;       // The sender of the last frame.
+    atomic_uint number; // From that sender's route; 0 if the descriptor was closed since.
 } s_counter_t;
 
 struct zmq_census_meter {
@@ -102,16 +103,34 @@ zmq_census_meter_t *zmq_census_meter (zmq_census_t *self)
     return meter;
 }
 
+// libzmq's number for a connection; 0 if the client has chosen a name instead.
+static uint32_t s_number (const transport_route_t *route)
+{
+    uint32_t number = 0;
+    if (transport_route_connection_bytes (route) == ROUTE_BYTES && route->data[0] == 0) {
+        memcpy (&number, route->data + 1, sizeof number);
+    }
+    return number;
+}
+
+transport_presence_t zmq_census_presence (zmq_census_meter_t *meter, const transport_route_t *route)
+{
+    const uint32_t number = s_number (route);
+    const uint32_t at = __builtin_bswap32 (number) % METER_SLOTS;
+    if (number == 0 || meter->slots[at].number != number) {
+        return (transport_presence_t){0};
+    }
+    // A late frame of the descriptor's previous connection may have replaced the number.
+    atomic_store (&meter->slots[at].counter->number, number);
+    return (transport_presence_t){&meter->slots[at].counter->number, number};
+}
+
 // Asking libzmq for the descriptor is slow, so the answer is remembered by the route.
 void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *route, zmq_msg_t *frame,
                         uint64_t who)
 {
-    const bool is_numbered =
-        transport_route_connection_bytes (route) == ROUTE_BYTES && route->data[0] == 0;
-    uint32_t number = 0;
-    if (is_numbered) {
-        memcpy (&number, route->data + 1, sizeof number);
-    }
+    const uint32_t number = s_number (route);
+    const bool is_numbered = number != 0;
     const uint32_t at = __builtin_bswap32 (number) % METER_SLOTS;
     s_counter_t *counter = meter->slots[at].counter;
     if (!is_numbered || !counter || meter->slots[at].number != number) {
@@ -120,6 +139,7 @@ void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *rout
             return;
         }
         atomic_store (&counter->who, who);
+        atomic_store (&counter->number, number);
         if (is_numbered) {
             meter->slots[at].number = number;
             meter->slots[at].counter = counter;
@@ -178,12 +198,16 @@ static void s_close (zmq_census_t *self, s_connection_t *connection, const char 
 static void s_measure (zmq_census_t *self, s_connection_t *connection)
 {
     const uint64_t read_before = connection->socket.read;
-    if (!pending_handshakes_linux.measure (&connection->socket) ||
-        connection->socket.read < read_before / 2) { // The descriptor has another connection.
+    s_counter_t *counter = s_counter (self, connection->socket.fd);
+    unsigned number = atomic_load (&counter->number);
+    const bool is_open = pending_handshakes_linux.measure (&connection->socket);
+    if (!is_open) { // Meanwhile, the next connection may have got the descriptor.
+        (void) atomic_compare_exchange_strong (&counter->number, &number, 0);
+    }
+    if (!is_open || connection->socket.read < read_before / 2) { // It has another connection.
         s_forget (self, connection);
         return;
     }
-    s_counter_t *counter = s_counter (self, connection->socket.fd);
     const uint64_t delivered = atomic_load (&counter->delivered);
     const uint64_t handed_out = delivered - connection->delivered;
     uint64_t held = connection->held;
@@ -252,7 +276,8 @@ static void s_limit_principals (zmq_census_t *self)
         const uint64_t size = client_accounts_size (self->accounts, PROTOCOL_POOL_CONNECTIONS);
         if (own > 0 && used > own) {
             s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_OWN_LIMIT));
-        } else if (used > protocol_share (size, used, used)) {
+        } else if (size > 0 &&
+                   used > protocol_ledger_share (PROTOCOL_POOL_CONNECTIONS, size, 0, 0)) {
             s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_SHARE));
         }
     }

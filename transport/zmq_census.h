@@ -47,4 +47,8 @@ zmq_census_meter_t *zmq_census_meter (zmq_census_t *self);
 void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *route, zmq_msg_t *frame,
                         uint64_t who);
 
+// The presence of the connection that was reported last.
+transport_presence_t zmq_census_presence (zmq_census_meter_t *meter,
+                                          const transport_route_t *route);
+
 #endif // ZMQ_CENSUS_H

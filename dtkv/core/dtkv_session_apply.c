@@ -229,11 +229,15 @@ static size_t s_value_bytes (const void *tree, const uint8_t *path, size_t bytes
 }
 
 // A client cannot acknowledge later replies before it has the one for its oldest write. If that write
-// had to wait for them to go, it would wait for ever. So they do not count against it.
+// had to wait for them to go, it would wait for ever. So they do not count against it. Nor do they
+// count against a renewal or release, whose reply has a few bytes.
 static inline uint64_t s_ignored_bytes (const dtkv_store_t *self, const dt_entry_t *entry,
                                         const dtkv_session_t *session)
 {
-    return entry->session_seq == session->ack && self->agreed.reply_shares ? session->bytes : 0;
+    const bool is_exempt =
+        entry->session_seq == session->ack ||
+        (self->agreed.has_corrections && protocol_rows[entry->operation % PROTOCOL_ROWS].is_upkeep);
+    return is_exempt && self->agreed.reply_shares ? session->bytes : 0;
 }
 
 // The limit is read from the group's own copy of the rules, so all replicas decide alike.

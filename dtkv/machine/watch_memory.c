@@ -7,7 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_client.h"
-#include "transport/protocol/protocol_share.h"
+#include "transport/protocol/protocol_ledger.h"
 
 enum {
     BUCKETS = 4096,
@@ -76,6 +76,11 @@ static uint64_t s_capacity (const s_memory_t *self)
     return s_larger (s_minus (self->memory->bytes_max, data) / 2, s_reserve (self));
 }
 
+static uint64_t s_share (const s_memory_t *self, uint64_t held)
+{
+    return protocol_ledger_share (PROTOCOL_POOL_WATCH_BYTES, s_capacity (self), self->bytes, held);
+}
+
 static const char *s_refusal (const s_memory_t *self, uint64_t client, uint64_t held,
                               uint64_t bytes)
 {
@@ -93,7 +98,7 @@ static const char *s_refusal (const s_memory_t *self, uint64_t client, uint64_t 
     if (limit == 0 || (is_small && self->small_bytes + bytes <= s_reserve (self))) {
         return NULL;
     }
-    if (protocol_share_fits_watches (s_capacity (self), self->bytes + bytes, held + bytes)) {
+    if (held + bytes <= s_share (self, held)) {
         return NULL;
     }
     return is_small ? "other clients use all of this node's memory for watches; use another node, "
@@ -205,8 +210,7 @@ uint64_t watch_memory_share (dtkv_watch_pool_t *pool, uint64_t client)
     s_memory_t *self = (s_memory_t *) pool;
     pthread_mutex_lock (&self->lock);
     const s_account_t *account = *s_find (self, client);
-    const uint64_t share =
-        protocol_share_of_watches (s_capacity (self), self->bytes, account ? account->bytes : 0);
+    const uint64_t share = s_share (self, account ? account->bytes : 0);
     const uint64_t setting = s_own_limit (self, client) ? 0 : self->client_bytes_max;
     pthread_mutex_unlock (&self->lock);
     return setting > 0 && setting < share ? setting : share;

@@ -132,7 +132,7 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
                      (unsigned long long) plan.fitting_bytes >> 20);
     }
     const uint64_t connections = plan.pools.connection_bytes / connection_bytes;
-    const uint64_t share = protocol_share (connections, 0, 0);
+    const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_CONNECTIONS, connections, 0, 0);
     if (share < self->config->max_clients) {
         dt_log_warn (self->env, s_part,
                      "the memory beside memory-max is enough for %llu connections, and for %llu of "

@@ -225,7 +225,7 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
 static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body, size_t bytes)
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
-    uint64_t us = DTKV_WEIGHT_ITEM_US * (uint64_t) work.items;
+    uint64_t us = DTKV_COST_OPERATION_NS * (uint64_t) work.items / 1000;
     if (work.is_open_ended) {
         us += 1 + 1000 * dtkv_machine_transaction_ms_max (machine);
     }

@@ -96,9 +96,9 @@
        "Maximum number of unanswered requests on this node. Further requests are answered with BUSY.", \
        .low = 1, .high = 10000000, .is_live = true) \
     X (uint64_t, client_in_flight_max, "client-in-flight-max", NUMBER, "0", \
-       "Maximum number of unanswered requests per client. All connections with the same client key count " \
-       "as one client. Without client keys, each connection counts as a client. 0: only in-flight-max " \
-       "applies.", .high = 10000000, .is_live = true) \
+       "Maximum number of unanswered requests per client. All connections of a principal count as one " \
+       "client. Without access rules, each client key does, or each connection that has none. 0: only " \
+       "in-flight-max applies.", .high = 10000000, .is_live = true) \
     X (uint64_t, client_writes_max, "client-writes-max", NUMBER, "0", \
        "Maximum number of writes per second for each client. Further writes are answered with BUSY. 0: " \
        "no limit.", .high = 10000000, .is_live = true) \

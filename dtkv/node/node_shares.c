@@ -169,64 +169,61 @@ typedef struct {
     uint32_t count;
 } s_report_t;
 
-// What the node uses and allows in a pool, for an account or (NULL) for all clients.
-static protocol_usage_t s_usage (const s_report_t *report, const client_account_t *account,
-                                 protocol_pool_t pool)
+// Fill in a row for each pool: what an account, or (NULL) all clients, use and may use.
+static void s_usage (const s_report_t *report, const client_account_t *account,
+                     protocol_usage_t rows[PROTOCOL_POOLS])
 {
     const node_shares_t *self = report->shares;
-    protocol_usage_t row = {
-        .pool = pool, .used = PROTOCOL_USAGE_NONE, .limit = PROTOCOL_USAGE_NONE};
-    if (account) {
-        row.principal = (msgpack_slice_t){account->name, account->name_bytes};
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        const bool is_counted =
+            pool < PROTOCOL_POOLS_OF_PORTS && (client_accounts_size (self->accounts, pool) > 0 ||
+                                               client_accounts_total (self->accounts, pool) > 0);
+        rows[pool] = is_counted ? client_accounts_usage (self->accounts, account, pool)
+                                : (protocol_usage_t){.pool = pool,
+                                                     .used = PROTOCOL_USAGE_NONE,
+                                                     .limit = PROTOCOL_USAGE_NONE};
     }
-    switch (pool) {
-    case PROTOCOL_POOL_KEPT_BYTES: // Only the groups know.
-        break;
-    case PROTOCOL_POOL_WATCH_BYTES:
-        if (account) {
-            const uint64_t client = s_watch_client (self, row.principal);
-            row.used = self->watches->held (self->watches, client);
-            row.limit = watch_memory_share (self->watches, client);
-        } else {
-            watch_memory_total (self->watches, &row.used, &row.limit);
-        }
-        break;
-    case PROTOCOL_POOL_REQUEST_BYTES:
-    case PROTOCOL_POOL_IN_FLIGHT:
-    case PROTOCOL_POOL_WRITES:
-        net_common_usage (report->net, account, &row);
-        break;
-    default: {
-        const uint64_t size = client_accounts_size (self->accounts, pool);
-        const uint64_t total = client_accounts_total (self->accounts, pool);
-        row.used = account ? atomic_load (&account->used[pool]) : total;
-        row.limit = account ? protocol_share (size, total, row.used) : size;
+    net_common_usage (report->net, account, rows);
+    protocol_usage_t *watches = &rows[PROTOCOL_POOL_WATCH_BYTES];
+    if (!account) {
+        watch_memory_total (self->watches, &watches->used, &watches->limit);
+        return;
     }
-    }
-    return row;
+    const uint64_t client =
+        s_watch_client (self, (msgpack_slice_t){account->name, account->name_bytes});
+    watches->used = self->watches->held (self->watches, client);
+    watches->limit = watch_memory_share (self->watches, client);
 }
 
 // An account gets a row only for the pools that it uses or has its own limit for.
 static void s_report (void *argument, const client_account_t *account)
 {
     s_report_t *report = argument;
-    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOL_WAITS; pool++) {
-        protocol_usage_t row = s_usage (report, account, pool);
-        const uint64_t own = account ? atomic_load (&account->limits[pool]) : 0;
-        row.is_own_limit = own > 0 && own <= row.limit;
-        row.limit = row.is_own_limit ? own : row.limit;
-        if (own > 0 || (row.used != PROTOCOL_USAGE_NONE && (row.used > 0 || !account))) {
-            protocol_usage_write (&report->rows, &row);
+    protocol_usage_t rows[PROTOCOL_POOLS];
+    s_usage (report, account, rows);
+    for (protocol_usage_t *row = rows; row < rows + PROTOCOL_POOLS; row++) {
+        const uint64_t own = account && row->pool < PROTOCOL_POOLS_LIMITED
+                                 ? atomic_load (&account->limits[row->pool])
+                                 : 0;
+        protocol_usage_lower (row, own);
+        if (account) {
+            row->principal = (msgpack_slice_t){account->name, account->name_bytes};
+        }
+        if (own > 0 || (row->used != PROTOCOL_USAGE_NONE && (row->used > 0 || !account))) {
+            protocol_usage_write (&report->rows, row);
             report->count++;
         }
     }
 }
 
-void node_shares_write_usage (void *self, net_common_t *net, dt_buffer_t *body)
+void node_shares_write_usage (void *self, net_common_t *net, const client_account_t *only,
+                              dt_buffer_t *body)
 {
     s_report_t report = {.shares = self, .net = net};
-    s_report (&report, NULL);
-    client_accounts_each (report.shares->accounts, s_report, &report);
+    s_report (&report, only);
+    if (!only) {
+        client_accounts_each (report.shares->accounts, s_report, &report);
+    }
     msgpack_write_array (body, report.count);
     dt_buffer_append (body, report.rows.data, report.rows.bytes);
     dt_buffer_deinit (&report.rows);

@@ -28,7 +28,8 @@ client_accounts_t *node_shares_accounts (const node_shares_t *self);
 // Follow the newest access rules of the board. Any thread.
 void node_shares_renew (node_shares_t *self, rules_board_t *board, net_common_t *net);
 
-// Append the reply to `usage`. `self` is a node_shares_t. Any thread.
-void node_shares_write_usage (void *self, net_common_t *net, dt_buffer_t *body);
+// Append the reply to `usage`, as net_pools_t.write_usage. `self` is a node_shares_t.
+void node_shares_write_usage (void *self, net_common_t *net, const client_account_t *only,
+                              dt_buffer_t *body);
 
 #endif // NODE_SHARES_H

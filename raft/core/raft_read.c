@@ -226,6 +226,14 @@ static void s_want_time (raft_core_t *self, raft_pending_read_t *read, raft_effe
     read->index = raft_propose_time (self, effects);
 }
 
+// The index that a client names may never come, so such reads leave a quarter of the places to others.
+static uint32_t s_reads_max (const raft_core_t *self, const raft_pending_read_t *read)
+{
+    const uint32_t most = self->options.reads_max;
+    const raft_index_t needed = raft_read_needed (self, read);
+    return needed > read->index && needed > self->commit ? most - most / 4 : most;
+}
+
 void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     raft_pending_read_t read = {
@@ -247,7 +255,7 @@ void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *ef
                s_is_served (self, raft_read_needed (self, &read))) {
         s_answer_host (read.request, 0, raft_read_needed (self, &read), effects);
         return;
-    } else if (rc == 0 && self->reads.count >= self->options.reads_max) {
+    } else if (rc == 0 && self->reads.count >= s_reads_max (self, &read)) {
         rc = DT_ERR_BUSY;
         why = "reads_max";
     }

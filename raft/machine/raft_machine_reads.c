@@ -68,8 +68,10 @@ void raft_machine_defer_reads (raft_machine_host_t *self, net_requests_t *reques
         for (; run->to < requests->count && items[run->to].client == client; run->to++) {
             run->job.bytes += sizeof *items + items[run->to].body_bytes;
         }
-        if (raft_turns_add (self->turns, net_client_owner (&requests->clients[client]),
-                            &run->job)) {
+        if (requests->clients[client].terms.of_class > NET_CLASS_WORK) {
+            run->job.bytes = 0; // The net actor has limited these, and work must not keep them out.
+        }
+        if (raft_turns_add (self->turns, net_client_turn (&requests->clients[client]), &run->job)) {
             batch->references++;
         } else {
             s_refuse (self, run, DT_ERR_BUSY,

@@ -2,10 +2,11 @@
 // the end of a topic.
 //
 // A waiting read costs nothing while other keys and topics change. When its own topic changes, it is
-// run again in its owner's turn, so its permissions are checked again too. Waiting reads are requests
-// in flight, and the limits on those bound their number.
+// run again in its owner's turn, so its permissions are checked again too. The net actor counts waiting
+// reads in the pool `waits`.
 
 #include "base/dt_assert.h"
+#include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_internal.h"
@@ -13,6 +14,8 @@
 #include "transport/protocol/protocol_hello.h"
 
 enum { BUCKETS = 1024, MS_NS = 1000000, SWEEP_EVERY_NS = 20 * MS_NS };
+
+enum { PRESENCE_EVERY_NS = 1000 * MS_NS }; // How often waits are checked for closed connections.
 
 // The lists hold raft_topic_read_t, linked by message.next. job.deadline_ns is the end of the wait.
 struct raft_topic_waiters {
@@ -95,6 +98,21 @@ void raft_machine_send_outbox (raft_machine_host_t *self)
     actor_answer (self->actor, self->snapshot, &message->message);
 }
 
+// When a read that waits at this time is looked at again.
+static int64_t s_due_ns (const raft_topic_read_t *read, int64_t now_ns)
+{
+    const bool is_later = read->job.deadline_ns - now_ns > PRESENCE_EVERY_NS;
+    return is_later && read->requests->clients->presence.cell ? now_ns + PRESENCE_EVERY_NS
+                                                              : read->job.deadline_ns;
+}
+
+static void s_refuse (raft_machine_host_t *self, raft_topic_read_t *read, const char *why)
+{
+    net_replies_refuse (raft_machine_replies_to (self, read->requests->net), read->requests, 0, 1,
+                        DT_ERR_BUSY, why, NULL);
+    s_free_read (&read->message);
+}
+
 // The wait ends early enough for the empty reply to arrive before the client's own timeout.
 static void s_let_wait (raft_machine_host_t *self, raft_topic_read_t *read)
 {
@@ -107,8 +125,8 @@ static void s_let_wait (raft_machine_host_t *self, raft_topic_read_t *read)
     const int64_t allowed_ns = (read->requests->deadline_ns - now_ns) / 4 * 3;
     const int64_t wanted_ns = (int64_t) read->plan.wait_ms * MS_NS;
     read->job.deadline_ns = now_ns + (wanted_ns < allowed_ns ? wanted_ns : allowed_ns);
-    if (read->job.deadline_ns < waiters->sweep_ns) {
-        waiters->sweep_ns = read->job.deadline_ns;
+    if (s_due_ns (read, now_ns) < waiters->sweep_ns) {
+        waiters->sweep_ns = s_due_ns (read, now_ns);
     }
     s_push (s_bucket (waiters, read->plan.page.topic), read);
     waiters->count++;
@@ -150,7 +168,9 @@ void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *re
     read->requests = net_requests_copy (requests, at);
     read->index = index;
     read->digest = requests->items[at].want_digest ? self->machine->ops->digest (self->machine) : 0;
-    if (read->plan.wait_ms > 0) {
+    if (read->plan.wait_ms > 0 && read->requests->clients->terms.may_not_wait) {
+        s_refuse (self, read, "this client has reached its share of waits (see dtctl usage)");
+    } else if (read->plan.wait_ms > 0) {
         s_let_wait (self, read);
     } else {
         read->requests->received_ns =
@@ -178,7 +198,13 @@ static void s_answer_empty (raft_machine_host_t *self, raft_topic_read_t *read)
 static void s_sweep (raft_machine_host_t *self, actor_message_t **link, int64_t until_ns)
 {
     while (*link) {
-        const int64_t deadline_ns = ((raft_topic_read_t *) *link)->job.deadline_ns;
+        const raft_topic_read_t *read = (raft_topic_read_t *) *link;
+        if (transport_presence_is_gone (&read->requests->clients->presence)) {
+            self->topic_waiters->count--;
+            s_refuse (self, s_pop (link), "the connection seemed to be closed; try again");
+            continue;
+        }
+        const int64_t deadline_ns = s_due_ns (read, until_ns);
         if (deadline_ns <= until_ns) {
             s_answer_empty (self, s_pop (link));
             continue;

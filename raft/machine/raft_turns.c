@@ -106,8 +106,9 @@ bool raft_turns_add (raft_turns_t *self, uint64_t id, raft_job_t *job)
         *owner = (s_owner_t){.id = id, .credit_ns = self->options.quantum_ns};
         s_line_push (&self->newcomers, owner);
     }
-    if (owner->first && (owner->bytes + job->bytes > self->options.owner_bytes_max ||
-                         self->bytes + job->bytes > self->options.bytes_max)) {
+    if (owner->first && job->bytes > 0 &&
+        (owner->bytes + job->bytes > self->options.owner_bytes_max ||
+         self->bytes + job->bytes > self->options.bytes_max)) {
         return false;
     }
     job->next = NULL;

@@ -42,7 +42,7 @@ raft_turns_t *raft_turns_new (const raft_turns_options_t *options);
 void raft_turns_destroy (raft_turns_t **self_p);
 
 // Queue a job. Returns false if it would exceed a limit on bytes. An owner's only job is always
-// accepted, so that no owner can lock the others out.
+// accepted, so that no owner can lock the others out, and so is a job of 0 bytes.
 bool raft_turns_add (raft_turns_t *self, uint64_t owner, raft_job_t *job);
 
 bool raft_turns_is_empty (const raft_turns_t *self);

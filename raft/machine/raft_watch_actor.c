@@ -179,7 +179,7 @@ static void s_defer (s_group_t *group, raft_watch_message_t *message)
     }
     message->job.deadline_ns = FIBER_FOREVER;
     const bool is_added =
-        raft_turns_add (group->turns, net_client_owner (message->request->clients), &message->job);
+        raft_turns_add (group->turns, net_client_turn (message->request->clients), &message->job);
     dt_assert (is_added);
 }
 

@@ -292,7 +292,7 @@ static void s_queue (raft_files_t *self, int queue, raft_topic_read_t *read)
     const net_requests_t *requests = read->requests;
     read->job = (raft_job_t){.bytes = READ_BYTES + read->tail_bytes +
                                       (requests ? requests->items->body_bytes : 0)};
-    if (!raft_turns_add (self->reads[queue], requests ? net_client_owner (requests->clients) : 0,
+    if (!raft_turns_add (self->reads[queue], requests ? net_client_turn (requests->clients) : 0,
                          &read->job)) {
         s_answer (self, read,
                   (net_answer_t){

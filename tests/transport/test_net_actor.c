@@ -62,7 +62,7 @@ static int s_check (void *argument, uint32_t operation, const uint8_t *body, siz
     (void) body;
     (void) bytes;
     (void) text;
-    *kind = operation == READ || operation == PROTOCOL_WATCH_ADD ? NET_READ : NET_WRITE;
+    *kind = protocol_is (operation, PROTOCOL_KIND_WRITE) ? NET_WRITE : NET_READ;
     return operation == UNKNOWN ? DT_ERR_UNKNOWN_OPERATION : 0;
 }
 
@@ -398,6 +398,67 @@ START_TEST (what_cannot_be_taken_is_refused_at_once_and_reaches_no_group)
 }
 END_TEST
 
+static void s_push (uint32_t client, protocol_request_t request)
+{
+    dt_buffer_t frame = {0};
+    request.group = 1;
+    protocol_request_write (&frame, &request);
+    sim_port_push (s_world.port, client, frame.data, frame.bytes);
+    dt_buffer_deinit (&frame);
+}
+
+#define BODY(text) {(const uint8_t *) (text), sizeof (text) - 1}
+
+static const struct {
+    uint32_t operation;
+    net_class_t of_class; // NET_CLASS_WORK: it is refused.
+    msgpack_slice_t body;
+} s_classes[] = {
+    {PROTOCOL_TAKE_EXTEND, NET_CLASS_RENEWAL, BODY ("\x90")},
+    {PROTOCOL_WATCH_ACK, NET_CLASS_RENEWAL, BODY ("\x90")},
+    {PROTOCOL_SETTLE, NET_CLASS_RELEASE, BODY ("\x90")},
+    {PROTOCOL_TAKE, NET_CLASS_WORK, BODY ("\x90")},
+    {PROTOCOL_TAKE_READ, NET_CLASS_RENEWAL, BODY ("\x92\xa0\x01")},
+    {PROTOCOL_TAKE_READ, NET_CLASS_WAIT, BODY ("\x94\xa0\x01\xc0\x01")},
+    {PROTOCOL_TOPIC_READ, NET_CLASS_WAIT, BODY ("\x96\xa0\x00\x00\xc0\xc0\x01")},
+    {PROTOCOL_TOPIC_READ, NET_CLASS_WORK, BODY ("\x96\xa0\x00\x00\x01\x01\xc0")},
+    {PROTOCOL_BATCH_REMOVE, NET_CLASS_RELEASE, BODY ("\x91\x90")},
+    {PROTOCOL_BATCH_REMOVE, NET_CLASS_WORK, BODY ("\x91\x91\xa0")},
+    // A put and a settle; the same with the settle in the other branch; a guarded settle and put.
+    {PROTOCOL_TRANSACTION, NET_CLASS_RELEASE, BODY ("\x92\x90\x92\x92\x06\x90\x92\xcc\x94\x90")},
+    {PROTOCOL_TRANSACTION, NET_CLASS_WORK, BODY ("\x93\x90\x91\x92\x06\x90\x91\x92\xcc\x94\x90")},
+    {PROTOCOL_GUARDED, NET_CLASS_RELEASE, BODY ("\x93\x90\xcc\x94\x90")},
+    {PROTOCOL_GUARDED, NET_CLASS_WORK, BODY ("\x93\x90\x06\x90")},
+};
+
+START_TEST (a_full_node_admits_only_waits_and_upkeep)
+{
+    s_fill ();
+    s_push (8, (protocol_request_t){.operation = s_classes[_i].operation, .body = s_classes[_i].body});
+    s_turn ();
+    const net_class_t wanted = s_classes[_i].of_class;
+    ck_assert_uint_eq (s_world.refused, wanted == NET_CLASS_WORK);
+    ck_assert_uint_eq (s_world.common.shares.all.amounts[wanted], wanted != NET_CLASS_WORK);
+    s_answer_all ();
+    ck_assert_uint_eq (s_world.common.shares.all.amounts[wanted], 0);
+}
+END_TEST
+
+START_TEST (no_read_waits_for_the_index_of_another_client)
+{
+    s_push (1, (protocol_request_t){.operation = READ});
+    s_push (2, (protocol_request_t){.operation = READ, .min_index = 1000});
+    s_push (2, (protocol_request_t){.operation = READ, .min_index = 2000});
+    s_push (3, (protocol_request_t){.operation = READ});
+    s_push (4, (protocol_request_t){.operation = READ});
+    s_turn ();
+    ck_assert_int_eq (s_world.groups[0].count, 3);
+    for (int i = 0; i < 3; i++) {
+        ck_assert_uint_eq (s_world.groups[0].batches[i]->min_index, i == 1 ? 2000 : 0);
+    }
+}
+END_TEST
+
 START_TEST (a_frame_full_of_nonsense_is_not_answered_with_a_book)
 {
     s_ask_at_once (5000, UNKNOWN, 1, 0);
@@ -508,6 +569,9 @@ int main (void)
     tcase_add_test (facts, what_waits_for_a_group_that_is_removed_goes_with_it);
     tcase_add_loop_test (facts, what_cannot_be_taken_is_refused_at_once_and_reaches_no_group, 0,
                          sizeof s_refusals / sizeof *s_refusals);
+    tcase_add_loop_test (facts, a_full_node_admits_only_waits_and_upkeep, 0,
+                         sizeof s_classes / sizeof *s_classes);
+    tcase_add_test (facts, no_read_waits_for_the_index_of_another_client);
     tcase_add_test (facts, a_frame_full_of_nonsense_is_not_answered_with_a_book);
     tcase_add_test (facts, a_group_is_told_how_long_its_clients_wait);
     tcase_add_test (facts, answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its_id);

@@ -7,7 +7,8 @@
 
 enum { LARGE_BYTES = 1024 * 1024 };
 
-static const net_window_key_t s_alice = {1, 1}, s_bob = {2, 1}, s_alice_elsewhere = {1, 2};
+static const net_window_key_t s_alice = {1, 1, NET_CLASS_WORK}, s_bob = {2, 1, NET_CLASS_WORK},
+                              s_alice_elsewhere = {1, 2, NET_CLASS_WORK};
 static const net_weight_t s_light = {0}, s_half = {.us = NET_WINDOW_US / 2},
                           s_open = {.us = 1, .is_open_ended = true};
 
@@ -91,7 +92,8 @@ START_TEST (held_bytes_are_limited_but_no_owner_is_locked_out)
         size_t held = 0;
         net_window_verdict_t verdict;
         do {
-            verdict = s_offer_bytes ((net_window_key_t){owner, 1}, s_half, LARGE_BYTES);
+            verdict =
+                s_offer_bytes ((net_window_key_t){owner, 1, NET_CLASS_WORK}, s_half, LARGE_BYTES);
             held += verdict == NET_WINDOW_HELD;
         } while (verdict != NET_WINDOW_FULL);
         ck_assert_uint_eq (held, owner < 5 ? NET_WINDOW_HELD_BYTES_MAX / LARGE_BYTES : 1);
@@ -103,6 +105,35 @@ START_TEST (held_bytes_are_limited_but_no_owner_is_locked_out)
 }
 END_TEST
 
+// Offer a write of one of Alice's connections. Returns the class of its window.
+static net_class_t s_offer_as (uint8_t connection, net_class_t of_class,
+                               net_window_verdict_t wanted)
+{
+    const net_client_t client = {
+        .route = {.bytes = 1, .data = {connection}}, .terms.of_class = of_class, .owner = 1};
+    const protocol_request_t request = {.body = {s_body, 1}};
+    const net_window_key_t key = net_windows_choose (&s_windows, &client, 1);
+    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client, &request, s_open, 1};
+    ck_assert_int_eq (net_windows_offer (&s_windows, key, &write), wanted);
+    return key.of_class;
+}
+
+START_TEST (upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection)
+{
+    s_offer_as (1, NET_CLASS_WORK, NET_WINDOW_PASSED);
+    s_offer_as (1, NET_CLASS_WORK, NET_WINDOW_HELD);
+    s_offer_as (1, NET_CLASS_RENEWAL, NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer_as (1, NET_CLASS_RELEASE, NET_WINDOW_HELD), NET_CLASS_WORK);
+    s_offer_as (2, NET_CLASS_RELEASE, NET_WINDOW_PASSED);
+    // Upkeep has a window too, and later work does not overtake it.
+    ck_assert_int_eq (s_offer_as (2, NET_CLASS_RELEASE, NET_WINDOW_HELD), NET_CLASS_RELEASE);
+    ck_assert_int_eq (s_offer_as (2, NET_CLASS_WORK, NET_WINDOW_HELD), NET_CLASS_RELEASE);
+    while (s_offer_bytes (s_alice, s_half, LARGE_BYTES) != NET_WINDOW_FULL) {
+    }
+    s_offer_as (1, NET_CLASS_RELEASE, NET_WINDOW_HELD);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_windows");
@@ -111,6 +142,7 @@ int main (void)
     tcase_add_test (facts, a_full_window_holds_back_only_its_owners_writes_to_its_group);
     tcase_add_test (facts, the_window_follows_the_time_that_open_ended_writes_take);
     tcase_add_test (facts, held_bytes_are_limited_but_no_owner_is_locked_out);
+    tcase_add_test (facts, upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

@@ -28,6 +28,7 @@ enum {
     WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
     CROWDED = 12000,     // With so many of a group's requests in flight, short ones count too.
     RESERVED_PART = 16,  // This part of in-flight-max is kept for clients that have little waiting.
+    JOBS_PART = 8,       // Messages of jobs may exceed a share by this part of reply-bytes.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
 };
 
@@ -152,38 +153,85 @@ static void s_refuse_connection (net_t *self, const net_client_t *client, uint64
                     : "this principal has used up its share of `connections` (see dtctl usage)");
 }
 
-// False: the client has to wait, and was told so. The local administrator never has.
-static bool s_take_share (net_t *self, const net_client_t *client,
-                          const protocol_request_t *request, uint16_t kind)
+static net_applicant_t s_applicant (net_t *self, const net_client_t *client,
+                                    const protocol_request_t *request)
 {
-    const protocol_row_t *row = protocol_row (request->operation);
-    const char *refusal = client->who == ZAP_ADMINISTRATOR
-                              ? NULL
-                              : net_common_take_share (self->common, client, kind == NET_WRITE,
-                                                       row && row->is_upkeep);
-    if (refusal) {
-        s_refuse_busy (self, client, request->id, refusal);
-    }
-    return !refusal;
+    dt_buffer_clear (&self->why);
+    return (net_applicant_t){client->owner, self->account, request->body.bytes, .why = &self->why};
 }
 
-// Refuse a request that has been counted as in flight for its client.
-static void s_take_back (net_t *self, const net_client_t *client, uint64_t id, const char *why)
+// Refuse a request that has been counted for its client, with so many request-bytes.
+static void s_take_back (net_t *self, const net_client_t *client, uint64_t bytes, const char *why)
 {
-    if (net_common_limits (self->common)) {
-        net_common_give_back (self->common, client, 1);
-    }
-    s_refuse_busy (self, client, id, why);
+    const net_class_t of_class = client->terms.of_class;
+    dt_assert (of_class <= NET_CLASS_WORK);
+    net_common_give_back (
+        self->common, &(net_use_t){client->owner, of_class, net_class_amount (of_class, 0), bytes});
+    s_refuse_busy (self, client, self->request->id, why);
 }
 
-static uint64_t s_charged_bytes (const protocol_request_t *request)
+// The work that this actor has in flight.
+static inline size_t s_own_in_flight (const net_t *self)
 {
-    return request->body.bytes + NET_CHARGED_BYTES_MORE;
+    return atomic_load_explicit (&self->in_flight, memory_order_relaxed) - self->aside;
 }
 
 static inline size_t s_in_flight (const net_t *self)
 {
-    return atomic_load_explicit (&self->in_flight, memory_order_relaxed) + self->others_in_flight;
+    return s_own_in_flight (self) + self->others_in_flight;
+}
+
+// Count a request that waits, renews or releases in the pool for that. False: it is work.
+static bool s_set_aside (net_t *self, net_client_t *client, const protocol_request_t *request,
+                         net_applicant_t who)
+{
+    const net_claim_t claim = net_class_claim (request);
+    transport_port_t *port = self->options.port;
+    who.is_on_credit = claim.is_on_credit;
+    if (claim.may_wait && net_common_take (self->common, &who, NET_CLASS_WAIT)) {
+        client->terms.of_class = NET_CLASS_WAIT;
+        if (port->presence) {
+            transport_route_t route = client->route;
+            route.door -= self->options.number * TRANSPORT_DOORS_MAX;
+            client->presence = port->presence (port, &route);
+        }
+    } else {
+        client->terms.may_not_wait = claim.may_wait && client->who != ZAP_ADMINISTRATOR;
+        if (claim.upkeep == NET_CLASS_WORK || !net_common_take (self->common, &who, claim.upkeep)) {
+            return false;
+        }
+        client->terms.of_class = (uint8_t) claim.upkeep;
+    }
+    client->terms.overtakes = claim.upkeep == NET_CLASS_RENEWAL;
+    return true;
+}
+
+// Apply the limits to a request, and set the client's terms. False: it was refused. The local
+// administrator has no limits of its own.
+static __attribute__ ((noinline)) bool s_admit (net_t *self, net_served_t *group, uint16_t kind,
+                                                net_client_t *client)
+{
+    const protocol_request_t *request = self->request;
+    const bool is_limited = client->who != ZAP_ADMINISTRATOR && net_common_limits (self->common);
+    client->owner = net_client_owner (client);
+    net_applicant_t who = s_applicant (self, client, request);
+    who.is_write = kind == NET_WRITE && is_limited;
+    if (kind != NET_ADMIN && s_set_aside (self, client, request, who)) {
+        self->aside++;
+        group->aside++;
+        return true;
+    }
+    if (s_in_flight (self) >= net_common_in_flight_max (self->common)) {
+        s_refuse_busy (self, client, request->id,
+                       "too many requests in flight on this node (in-flight-max); try again");
+        return false;
+    }
+    if (is_limited && !net_common_take (self->common, &who, NET_CLASS_WORK)) {
+        s_refuse_busy (self, client, request->id, (const char *) self->why.data);
+        return false;
+    }
+    client->terms.of_class = is_limited ? NET_CLASS_WORK : NET_CLASS_UNCOUNTED;
+    return true;
 }
 
 // The request-bytes from which a client must leave the rest of in-flight-max to others; 0: there is none.
@@ -199,12 +247,25 @@ static uint64_t s_yielding_bytes (const net_t *self)
 // Count the memory of a request until it is answered. False: it was refused.
 static bool s_charge (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
-    const char *refusal = net_common_take_bytes (self->common, client, s_charged_bytes (request),
-                                                 s_yielding_bytes (self));
-    if (refusal) {
-        s_take_back (self, client, request->id, refusal);
+    const net_applicant_t who = s_applicant (self, client, request);
+    const bool fits = net_common_take_bytes (self->common, &who, s_yielding_bytes (self));
+    if (!fits) {
+        s_take_back (self, client, 0, (const char *) self->why.data);
     }
-    return !refusal;
+    return fits;
+}
+
+// A batch waits for the highest min-index of its reads, which may never come. So a read must not join
+// those of another owner, or of another class, that wait for a different index.
+static __attribute__ ((noinline)) void s_part_by_index (net_t *self, net_served_t *group,
+                                                        const net_client_t *client)
+{
+    net_batch_t *batch = &group->batches[NET_READ - NET_WRITE];
+    const net_requests_t *requests = batch->requests;
+    if (requests->clients_count > 1 || requests->clients->terms.of_class != client->terms.of_class ||
+        net_client_owner (requests->clients) != net_client_owner (client)) {
+        net_seal (self, group, batch);
+    }
 }
 
 // The read may wait for long, so it is copied: it must not keep a larger frame in memory.
@@ -237,11 +298,11 @@ static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t
 
 // Pass a write through its owner's window.
 static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t *group,
-                                                      const net_client_t *client,
+                                                      net_client_t *client,
                                                       const protocol_request_t *request,
                                                       dt_blob_t *frame, bool is_charged)
 {
-    const net_weight_t weight = s_weigh (group, request, is_charged);
+    net_weight_t weight = s_weigh (group, request, is_charged);
     if (weight.us == 0 && self->windows.held_bytes == 0) {
         s_add (self, group, NET_WRITE, client, request, frame);
         return;
@@ -249,7 +310,9 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     if (weight.is_charged && !s_charge (self, client, request)) {
         return;
     }
-    const net_window_key_t key = {net_client_owner (client), group->incarnation};
+    const net_window_key_t key = net_windows_choose (&self->windows, client, group->incarnation);
+    client->owner = key.owner;
+    weight.window = (uint8_t) key.of_class;
     const net_window_write_t write = {{NET_WRITE, group->group.group_id, frame},
                                       client,
                                       request,
@@ -263,9 +326,8 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     } else if (verdict == NET_WINDOW_HELD) {
         net_count_in_flight (self, group, 1);
     } else {
-        net_common_give_bytes (self->common, client,
-                               weight.is_charged ? s_charged_bytes (request) : 0);
-        s_take_back (self, client, request->id,
+        s_take_back (self, client,
+                     weight.is_charged ? request->body.bytes + NET_CHARGED_BYTES_MORE : 0,
                      "this client has too many writes waiting for their turn; try again");
     }
 }
@@ -277,8 +339,46 @@ static inline bool s_is_plain_put (const protocol_request_t *request)
            request->body.data[0] == TWO_ELEMENTS;
 }
 
-static void s_on_request (net_t *self, const net_client_t *client,
-                          const protocol_request_t *request, dt_blob_t *frame)
+// Add a request that has passed its group's check to a batch, unless a limit refuses it.
+static inline void s_pass_on (net_t *self, net_served_t *group, uint16_t kind, net_client_t *client,
+                              const protocol_request_t *request, dt_blob_t *frame)
+{
+    const protocol_row_t *row = &protocol_rows[request->operation % PROTOCOL_ROWS];
+    const size_t in_flight = s_in_flight (self);
+    bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max ||
+                      group->in_flight - group->aside >= CROWDED;
+    client->terms = (net_terms_t){0};
+    if (__builtin_expect (is_charged || row->is_upkeep || row->charge & PROTOCOL_IN (WAITS) ||
+                              in_flight >= net_common_in_flight_max (self->common) ||
+                              net_common_limits (self->common) || self->windows.held_bytes > 0,
+                          0)) {
+        if (!s_admit (self, group, kind, client)) {
+            return;
+        }
+        is_charged = is_charged && client->terms.of_class <= NET_CLASS_WORK;
+    }
+    const net_requests_t *reads = group->batches[NET_READ - NET_WRITE].requests;
+    if (kind == NET_READ && reads && __builtin_expect (reads->min_index != request->min_index, 0)) {
+        s_part_by_index (self, group, client);
+    }
+    if (kind == NET_WRITE &&
+        (!s_is_plain_put (request) || is_charged || self->windows.held_bytes > 0)) {
+        s_add_weighed (self, group, client, request, frame, is_charged);
+    } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
+        s_add_charged_read (self, group, client, request);
+    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ ||
+                                     request->operation == PROTOCOL_GROUP_LIST,
+                                 0)) {
+        net_client_t reader = *client;
+        reader.predates_topics = net_old_clients_have (&self->old_clients, request, self->strict);
+        s_add (self, group, kind, &reader, request, NULL);
+    } else { // A request that waits for an index must not keep its whole frame in memory.
+        s_add (self, group, kind, client, request, request->min_index ? NULL : frame);
+    }
+}
+
+static void s_on_request (net_t *self, net_client_t *client, const protocol_request_t *request,
+                          dt_blob_t *frame)
 {
     net_count (&self->counters.requests, 1);
     if (__builtin_expect (zap_is_surplus (client->who), 0)) {
@@ -322,32 +422,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
                                    : "this node is stopping");
         return;
     }
-    const size_t in_flight = s_in_flight (self);
-    if (in_flight >= net_common_in_flight_max (self->common)) {
-        net_count (&self->counters.busy, 1);
-        net_refuse (self, client, request->id, DT_ERR_BUSY,
-                    "too many requests in flight on this node (in-flight-max); try again");
-        return;
-    }
-    if (net_common_limits (self->common) && !s_take_share (self, client, request, kind)) {
-        return;
-    }
-    const bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max ||
-                            group->in_flight >= CROWDED;
-    if (kind == NET_WRITE &&
-        (!s_is_plain_put (request) || is_charged || self->windows.held_bytes > 0)) {
-        s_add_weighed (self, group, client, request, frame, is_charged);
-    } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
-        s_add_charged_read (self, group, client, request);
-    } else if (__builtin_expect (request->operation == PROTOCOL_SNAPSHOT_READ ||
-                                     request->operation == PROTOCOL_GROUP_LIST,
-                                 0)) {
-        net_client_t reader = *client;
-        reader.predates_topics = net_old_clients_have (&self->old_clients, request, self->strict);
-        s_add (self, group, kind, &reader, request, NULL);
-    } else { // A request that waits for an index must not keep its whole frame in memory.
-        s_add (self, group, kind, client, request, request->min_index ? NULL : frame);
-    }
+    s_pass_on (self, group, kind, client, request, frame);
 }
 
 static void s_on_frame (net_t *self, transport_message_t *message)
@@ -356,6 +431,10 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     client.delimiter = message->delimiter;
     client.who = message->who;
     client.predates_topics = false;
+    client.presence = (transport_presence_t){0};
+    client_accounts_t *accounts = self->common->pools.accounts;
+    self->account = accounts ? client_accounts_find (accounts, client.who) : NULL;
+    client.owner = self->account ? net_account_owner (self->account) : 0;
     transport_route_copy (&client.route, &message->route);
     client.route.door += self->options.number * TRANSPORT_DOORS_MAX;
     net_count (&self->counters.frames, 1);
@@ -397,7 +476,7 @@ static bool s_is_enough (const net_t *self, uint32_t frames, size_t bytes)
 // Tell the others how many requests are in flight here, and hear how many are there.
 static void s_exchange (net_t *self)
 {
-    size_t mine = atomic_load_explicit (&self->in_flight, memory_order_relaxed);
+    size_t mine = s_own_in_flight (self);
     atomic_size_t *all = &self->common->in_flight;
     if (mine != self->told_in_flight) {
         atomic_fetch_add_explicit (all, mine - self->told_in_flight, memory_order_relaxed);
@@ -458,18 +537,21 @@ static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame
     client_account_t *account = accounts && frame->client.route.door != NET_DOOR_OF_CALLS
                                     ? client_accounts_find (accounts, frame->client.who)
                                     : NULL;
-    const client_verdict_t verdict =
-        account ? client_accounts_judge (accounts, account, PROTOCOL_POOL_REPLY_BYTES,
-                                         frame->frame.bytes)
-                : CLIENT_FITS;
-    if (verdict == CLIENT_OVER_OWN_LIMIT || verdict == CLIENT_OVER_SHARE) {
-        // Pushes and short replies cannot be shortened. They go out if their connection has space.
-        const char *why = verdict == CLIENT_OVER_OWN_LIMIT
-                              ? "this principal has too many unread replies for its limit "
-                                "`reply-bytes` on this node (see dtctl usage); try again"
-                              : "this principal has too many unread replies for its share of "
-                                "memory-max on this node (reply-bytes in dtctl usage); try again";
-        net_count (&self->counters.replies_lost, net_reply_frame_shorten (frame, why));
+    if (account) {
+        // Its other connections may have stopped reading, and that must not keep a worker from its jobs.
+        const uint64_t size = client_accounts_size (accounts, PROTOCOL_POOL_REPLY_BYTES);
+        const uint64_t grace = frame->has_jobs ? size / JOBS_PART : 0;
+        const uint64_t used = atomic_load (&account->used[PROTOCOL_POOL_REPLY_BYTES]);
+        const protocol_usage_t usage =
+            client_accounts_usage (accounts, account, PROTOCOL_POOL_REPLY_BYTES);
+        if (used > 0 && used + frame->frame.bytes > usage.limit &&
+            used + frame->frame.bytes - usage.limit > grace) {
+            // Pushes and short replies cannot be shortened. They go out if their connection has space.
+            dt_buffer_clear (&self->why);
+            protocol_ledger_refuse (&self->why, usage.pool, usage.limit, usage.is_own_limit);
+            net_count (&self->counters.replies_lost,
+                       net_reply_frame_shorten (frame, (const char *) self->why.data));
+        }
     }
     self->options.port->payer = account;
     s_send (self, frame);
@@ -545,10 +627,10 @@ static net_served_t *s_whose (net_t *self, const net_replies_t *replies)
 }
 
 // Replies to weighed writes make room for the writes that their owner has waiting.
-static void s_release_held (net_t *self, net_served_t *group, const net_reply_frame_t *frame)
+static void s_release_held (net_t *self, net_served_t *group, const net_refund_t *refund)
 {
-    const net_window_key_t key = {net_client_owner (&frame->client), group->incarnation};
-    net_windows_answered (&self->windows, key, &frame->load);
+    const net_window_key_t key = {refund->use.owner, group->incarnation, refund->window};
+    net_windows_answered (&self->windows, key, &refund->load);
     for (net_requests_t *held; (held = net_windows_release (&self->windows, key));) {
         net_seal (self, group, &group->batches[WRITES]); // It may have the owner's earlier writes.
         s_stamp (self, group, held, 0);                  // Writes do not time out.
@@ -561,13 +643,18 @@ static void s_release_held (net_t *self, net_served_t *group, const net_reply_fr
 }
 
 // `group` is NULL if it was removed meanwhile.
-static void s_settle (net_t *self, net_served_t *group, const net_reply_frame_t *frame)
+static void s_settle (net_t *self, net_served_t *group, const net_refund_t *refund)
 {
-    if (frame->charged_bytes > 0) {
-        net_common_give_bytes (self->common, &frame->client, frame->charged_bytes);
+    if (refund->use.amount > 0 || refund->use.bytes > 0) {
+        net_common_give_back (self->common, &refund->use);
     }
-    if (group && frame->load.us > 0) {
-        s_release_held (self, group, frame);
+    if (group && refund->use.of_class > NET_CLASS_WORK) {
+        dt_assert (group->aside >= refund->replies);
+        group->aside -= refund->replies;
+        self->aside -= refund->replies;
+    }
+    if (group && refund->load.us > 0) {
+        s_release_held (self, group, refund);
     }
 }
 
@@ -581,15 +668,11 @@ static void s_on_mail (net_t *self, actor_message_t *message)
     }
     net_replies_t *replies = (net_replies_t *) message;
     s_tell_witness (self, replies);
-    for (uint32_t i = 0; i < replies->count && net_common_limits (self->common); i++) {
-        net_common_give_back (self->common, &replies->frames[i].client, replies->frames[i].replies);
-    }
     net_served_t *group = replies->replies > 0 ? s_whose (self, replies) : NULL;
+    for (size_t at = 0; at < replies->refunds.bytes; at += sizeof (net_refund_t)) {
+        s_settle (self, group, (const net_refund_t *) (void *) (replies->refunds.data + at));
+    }
     for (uint32_t i = 0; i < replies->count; i++) {
-        const net_reply_frame_t *frame = &replies->frames[i];
-        if (__builtin_expect ((frame->load.us | frame->charged_bytes) != 0, 0)) {
-            s_settle (self, group, frame);
-        }
         s_join (self, &replies->frames[i]);
     }
     net_common_measure (self->common, &replies->answered);
@@ -694,6 +777,7 @@ void net_destroy (net_t **self_p)
         return;
     }
     net_free_groups (self);
+    dt_buffer_deinit (&self->why);
     net_old_clients_deinit (&self->old_clients);
     self->options.port->close (&self->options.port);
     free (self);

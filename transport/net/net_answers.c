@@ -185,7 +185,8 @@ bool net_may (net_t *self, const net_client_t *client, const protocol_request_t 
 }
 
 // Answer slow, report or usage. An empty body is sent as nil.
-static void s_tell (net_t *self, const net_client_t *client, const protocol_request_t *request)
+static void s_tell (net_t *self, const net_client_t *client, const protocol_request_t *request,
+                    const client_account_t *only)
 {
     uint64_t items_max = 0;
     if (request->operation == PROTOCOL_SLOW &&
@@ -201,11 +202,19 @@ static void s_tell (net_t *self, const net_client_t *client, const protocol_requ
     } else if (request->operation == PROTOCOL_REPORT) {
         net_common_report (self->common, &body);
     } else if (pools->write_usage) {
-        pools->write_usage (pools->argument, self->common, &body);
+        pools->write_usage (pools->argument, self->common, only, &body);
     }
     net_reply (self, client,
                &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
     dt_buffer_deinit (&body);
+}
+
+// A principal needs no permission to see its own usage.
+static bool s_asks_for_own_usage (const net_t *self, const protocol_request_t *request)
+{
+    uint64_t own = 0;
+    return request->operation == PROTOCOL_USAGE && self->account && !self->call &&
+           protocol_number_read (request->body, &own) == 0 && own == 1;
 }
 
 void net_answer_here (net_t *self, const net_client_t *client, const protocol_request_t *request)
@@ -217,8 +226,10 @@ void net_answer_here (net_t *self, const net_client_t *client, const protocol_re
     case PROTOCOL_SLOW:
     case PROTOCOL_REPORT:
     case PROTOCOL_USAGE:
-        if (net_may (self, client, request)) {
-            s_tell (self, client, request);
+        if (s_asks_for_own_usage (self, request)) {
+            s_tell (self, client, request, self->account);
+        } else if (net_may (self, client, request)) {
+            s_tell (self, client, request, NULL);
         }
         break;
     default: // PROTOCOL_PING

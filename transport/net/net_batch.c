@@ -1,6 +1,7 @@
 #include "transport/net/net_batch.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
@@ -55,7 +56,8 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     uint32_t count = requests->clients_count;
     if (count > 0) {
         const net_client_t *last = &requests->clients[count - 1];
-        if (last->delimiter == client->delimiter &&
+        if (last->delimiter == client->delimiter && last->owner == client->owner &&
+            memcmp (&last->terms, &client->terms, sizeof client->terms) == 0 &&
             transport_route_equal (&last->route, &client->route)) {
             return count - 1;
         }
@@ -67,6 +69,9 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     }
     requests->clients[count].delimiter = client->delimiter;
     requests->clients[count].who = client->who;
+    requests->clients[count].terms = client->terms;
+    requests->clients[count].owner = client->owner;
+    requests->clients[count].presence = client->presence;
     requests->clients[count].predates_topics = client->predates_topics;
     transport_route_copy (&requests->clients[count].route, &client->route);
     requests->clients_count++;

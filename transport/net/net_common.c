@@ -11,10 +11,9 @@
 
 void net_common_init (net_common_t *self, const dt_env_t *env, const net_limits_t *limits)
 {
-    *self = (net_common_t){.env = env, .slow_ns = limits->slow_ns};
+    *self = (net_common_t){.env = env, .settings = limits->shares, .slow_ns = limits->slow_ns};
     pthread_mutex_init (&self->lock, NULL);
-    net_shares_init (&self->shares, &limits->shares);
-    atomic_init (&self->limits, net_shares_limit (&self->shares));
+    net_common_note_limits (self);
     atomic_init (&self->in_flight_max, limits->in_flight_max);
 }
 
@@ -23,9 +22,8 @@ void net_common_adjust (net_common_t *self, const net_limits_t *limits)
     atomic_store (&self->in_flight_max, limits->in_flight_max);
     pthread_mutex_lock (&self->lock);
     self->slow_ns = limits->slow_ns;
-    self->shares.limits = limits->shares;
-    net_shares_forget (&self->shares); // while there were none, nothing was given back
-    atomic_store (&self->limits, net_shares_limit (&self->shares) || self->has_own_rates);
+    self->settings = limits->shares;
+    net_common_note_limits (self);
     pthread_mutex_unlock (&self->lock);
 }
 

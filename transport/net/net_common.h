@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 #include "base/dt_env.h"
+#include "base/dt_hash.h"
 #include "base/dt_histogram.h"
 #include "transport/client_accounts.h"
 #include "transport/net/net_answered.h"
@@ -35,8 +36,10 @@ typedef struct net_common net_common_t;
 
 // The node's pools. All zero: only the limits of net_limits_t apply, and `usage` is answered with nil.
 typedef struct {
-    client_accounts_t *accounts;                                                   // Borrowed.
-    void (*write_usage) (void *argument, net_common_t *common, dt_buffer_t *body); // Any thread.
+    client_accounts_t *accounts; // Borrowed.
+    // Any thread. If `only` is not NULL, the reply has no rows of other principals.
+    void (*write_usage) (void *argument, net_common_t *common, const client_account_t *only,
+                         dt_buffer_t *body);
     void *argument;
 } net_pools_t;
 
@@ -48,14 +51,15 @@ struct net_common {
     atomic_size_t in_flight; // requests accepted and not yet answered, as told once a round
     atomic_uint_least64_t in_flight_max;                         // of them
     _Atomic (dt_histogram_t *) durations[NET_COMMON_OPERATIONS]; // owned: of requests; NULL: none
-    pthread_mutex_t lock;     // of what follows, and for who adds durations; held for moments
-    net_shares_t shares;      // of clients
-    bool has_own_rates;       // Some principal has its own limit of requests or writes.
-    net_slow_t slow;          // requests that took longest
-    int64_t slow_ns;          // those that take longer are told in the log; 0: none is
-    net_report_made_t report; // the last one from the process
-    int64_t slow_told_ns;     // when the log had one last: at most one line a second,
-    uint64_t slow_left_out;   // and so many were left out since
+    pthread_mutex_t lock;        // of what follows, and for who adds durations; held for moments
+    net_shares_t shares;         // of clients
+    net_share_limits_t settings; // For clients that have no limits of their own.
+    bool has_own_rates;          // Some principal has its own limit of requests or writes.
+    net_slow_t slow;             // requests that took longest
+    int64_t slow_ns;             // those that take longer are told in the log; 0: none is
+    net_report_made_t report;    // the last one from the process
+    int64_t slow_told_ns;        // when the log had one last: at most one line a second,
+    uint64_t slow_left_out;      // and so many were left out since
 };
 
 void net_common_init (net_common_t *self, const dt_env_t *env, const net_limits_t *limits);
@@ -69,23 +73,44 @@ static inline uint64_t net_common_in_flight_max (const net_common_t *self)
     return atomic_load_explicit (&self->in_flight_max, memory_order_relaxed);
 }
 
-// Whether clients are limited; if not, the next two are not called.
+// After a change of `settings` or `has_own_rates`.
+static inline void net_common_note_limits (net_common_t *self)
+{
+    atomic_store (&self->limits, self->settings.in_flight_max > 0 ||
+                                     self->settings.writes_max > 0 || self->has_own_rates);
+}
+
+// Whether clients are limited. If not, work is NET_CLASS_UNCOUNTED.
 static inline bool net_common_limits (const net_common_t *self)
 {
     return atomic_load_explicit (&self->limits, memory_order_relaxed);
 }
 
-// Count a request that is in flight. Returns NULL, or a static text that names the limit.
-// `is_upkeep`: it renews or ends a session or a lock, and does not count as a write.
-const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write,
-                                   bool is_upkeep);
-void net_common_give_back (net_common_t *self, const net_client_t *client, uint64_t requests);
+// As net_client_t.owner.
+static inline uint64_t net_account_owner (const client_account_t *account)
+{
+    return dt_hash_mix (account->number) | 1;
+}
 
-// The same for the bytes of a large request. These are counted whatever net_common_limits says.
-// `yielding_bytes` is not 0 if the node is near in-flight-max: a client that has so much is then refused.
-const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes,
-                                   uint64_t yielding_bytes);
-void net_common_give_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes);
+// A request that asks to be counted.
+typedef struct {
+    uint64_t owner;
+    const client_account_t *account; // Has its own limits; may be NULL.
+    size_t body_bytes;
+    bool is_write;     // It counts towards a rate.
+    bool is_on_credit; // As in net_claim_t.
+    dt_buffer_t *why;  // A refusal of work or of bytes appends its text here, with a NUL.
+} net_applicant_t;
+
+// Count a request in the pool of a class, unless its owner is at a limit there.
+bool net_common_take (net_common_t *self, const net_applicant_t *who, net_class_t of_class);
+
+// The same for request-bytes, which is counted whatever net_common_limits says. `yielding_bytes` is not
+// 0 if the node is near in-flight-max: a client that has so much is then refused.
+bool net_common_take_bytes (net_common_t *self, const net_applicant_t *who,
+                            uint64_t yielding_bytes);
+
+void net_common_give_back (net_common_t *self, const net_use_t *use);
 
 // As net_shares_forget.
 void net_common_forget_shares (net_common_t *self);
@@ -93,9 +118,9 @@ void net_common_forget_shares (net_common_t *self);
 // The accounts have new rules. `has_own_rates`: some account limits requests in flight or writes.
 void net_common_renew_accounts (net_common_t *self, bool has_own_rates);
 
-// Fill in `used` and `limit` for request-bytes, in-flight or writes, as far as they are counted: for an
-// account, apart from its own limit, or (NULL) for all clients.
-void net_common_usage (net_common_t *self, const client_account_t *account, protocol_usage_t *row);
+// In `rows`, which has one row for each pool, fill in `used` and `limit` of the pools that are counted
+// here: for an account, apart from its own limits, or (NULL) for all clients.
+void net_common_usage (net_common_t *self, const client_account_t *account, protocol_usage_t *rows);
 
 // Requests were answered: note how long they took, and log the slow ones.
 void net_common_measure (net_common_t *self, net_answered_t *answered);

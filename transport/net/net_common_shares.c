@@ -1,136 +1,183 @@
 // net_common_shares - decides whether a client may have one more request waiting at the node.
 
-#include "base/dt_hash.h"
 #include "transport/net/net_common.h"
 
 #define SECOND_NS INT64_C (1000000000)
+#define CREDIT_NS (10 * SECOND_NS) // See net_claim_t.is_on_credit.
 
-// Without any bound, one client could fill the node's in-flight-max with requests for upkeep.
-enum { UPKEEP_IN_FLIGHT_MORE = 1000 };
+// The ledger's rows state these figures.
+enum {
+    UPKEEP_SIZE = 2048, // Of the pools `renewals` and `releases`.
+    UPKEEP_ASSURED =
+        4, // An owner that has nothing in such a pool gets this much even if it is full.
+    RENEWALS_MORE = 20000,  // Per second, beyond the limit on writes.
+    RELEASES_MORE = 2000,   // The same.
+    WAITS_SIZE_MAX = 65536, // A group looks at all its waiting reads in one step.
+    UPKEEP_BYTES = 2 * UPKEEP_SIZE * NET_CLASS_UNIT_BYTES,
+};
 
-static client_account_t *s_account (const net_common_t *self, const net_client_t *client)
-{
-    return self->pools.accounts ? client_accounts_find (self->pools.accounts, client->who) : NULL;
-}
+static const protocol_pool_t s_pools[NET_CLASSES] = {
+    [NET_CLASS_WAIT] = PROTOCOL_POOL_WAITS,
+    [NET_CLASS_RENEWAL] = PROTOCOL_POOL_RENEWALS,
+    [NET_CLASS_RELEASE] = PROTOCOL_POOL_RELEASES,
+};
 
 static uint64_t s_own_limit (const client_account_t *account, protocol_pool_t pool)
 {
     return account ? atomic_load (&account->limits[pool]) : 0;
 }
 
-static bool s_has_own_rates (const client_account_t *account)
-{
-    return s_own_limit (account, PROTOCOL_POOL_IN_FLIGHT) ||
-           s_own_limit (account, PROTOCOL_POOL_WRITES);
-}
-
-// The number under which net_shares counts a principal.
-static uint64_t s_number (const client_account_t *account)
-{
-    return dt_hash_mix (account->number) | 1;
-}
-
-// The node's settings limit each client key. A principal with limits of its own is counted as a whole.
-static uint64_t s_rate_owner (const client_account_t *account, const net_client_t *client)
-{
-    return s_has_own_rates (account) ? s_number (account) : net_client_owner (client);
-}
-
-const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write,
-                                   bool is_upkeep)
-{
-    const client_account_t *account = s_account (self, client);
-    const uint64_t in_flight_max = s_own_limit (account, PROTOCOL_POOL_IN_FLIGHT);
-    const uint64_t writes_max = s_own_limit (account, PROTOCOL_POOL_WRITES);
-    const int64_t now_ns = self->env->now_ns (self->env);
-    pthread_mutex_lock (&self->lock);
-    net_share_limits_t limits = {
-        in_flight_max ? in_flight_max : self->shares.limits.in_flight_max,
-        writes_max ? writes_max : self->shares.limits.writes_max,
-    };
-    if (is_upkeep) {
-        limits.writes_max = 0;
-        limits.in_flight_max += limits.in_flight_max > 0 ? UPKEEP_IN_FLIGHT_MORE : 0;
-    }
-    const net_share_answer_t answer = net_shares_take_within (
-        &self->shares, s_rate_owner (account, client), write, now_ns, &limits);
-    pthread_mutex_unlock (&self->lock);
-    switch (answer) {
-    case NET_SHARE_WRITES:
-        return writes_max
-                   ? "this principal has exceeded its limit `writes` on this node (see dtctl "
-                     "usage)"
-                   : "this client has exceeded its rate limit for writes on this node "
-                     "(client-writes-max)";
-    case NET_SHARE_IN_FLIGHT:
-        return in_flight_max ? "this principal has reached its limit `in-flight` on this node (see "
-                               "dtctl usage)"
-                             : "this client has too many requests in flight on this node "
-                               "(client-in-flight-max)";
-    default:
-        return NULL;
-    }
-}
-
-void net_common_give_back (net_common_t *self, const net_client_t *client, uint64_t requests)
-{
-    const uint64_t owner = s_rate_owner (s_account (self, client), client);
-    pthread_mutex_lock (&self->lock);
-    net_shares_give_back (&self->shares, owner, requests);
-    pthread_mutex_unlock (&self->lock);
-}
-
-static uint64_t s_size (const net_common_t *self)
+// The size of request-bytes, which has the memory for all classes.
+static uint64_t s_bytes_max (const net_common_t *self)
 {
     const client_accounts_t *accounts = self->pools.accounts;
-    return accounts ? client_accounts_size (accounts, PROTOCOL_POOL_REQUEST_BYTES) : 0;
+    const uint64_t size =
+        accounts ? client_accounts_size (accounts, PROTOCOL_POOL_REQUEST_BYTES) : 0;
+    return size > 0 ? size : UINT64_MAX / 4;
 }
 
-// The lock is held. A client that has nothing waiting is refused only if the pool is full.
-static const char *s_refusal (const net_common_t *self, uint64_t own, uint64_t used, uint64_t bytes)
+static uint64_t s_bytes (const net_common_t *self)
 {
-    const uint64_t size = s_size (self);
-    if (used > 0 && own > 0 && used + bytes > own) {
-        return "this principal's waiting requests have reached its limit `request-bytes` on this "
-               "node (see dtctl usage); try again";
-    }
-    if (used > 0 && used + bytes > protocol_share (size, self->shares.bytes, used)) {
-        return "this client's waiting requests have used up its share of memory-max on this node "
-               "(request-bytes in dtctl usage); try again";
-    }
-    if (size > 0 && self->shares.bytes + bytes > size) {
-        return "waiting requests have filled their part of memory-max on this node (request-bytes "
-               "in dtctl usage); try again";
-    }
-    return NULL;
+    return self->shares.all.bytes + self->shares.all.amounts[NET_CLASS_WAIT] * NET_CLASS_UNIT_BYTES;
 }
 
-const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes,
-                                   uint64_t yielding_bytes)
+static bool s_has_space (const net_common_t *self, uint64_t bytes)
 {
-    const client_account_t *account = s_account (self, client);
-    const uint64_t owner = account ? s_number (account) : net_client_owner (client);
+    return s_bytes (self) + bytes + UPKEEP_BYTES <= s_bytes_max (self);
+}
+
+static uint64_t s_size (const net_common_t *self, net_class_t of_class)
+{
+    const uint64_t waits = s_bytes_max (self) / 2 / NET_CLASS_UNIT_BYTES;
+    return of_class != NET_CLASS_WAIT ? UPKEEP_SIZE
+           : waits < WAITS_SIZE_MAX   ? waits
+                                      : WAITS_SIZE_MAX;
+}
+
+static uint64_t s_share (const net_common_t *self, net_class_t of_class, uint64_t used)
+{
+    return protocol_ledger_share (s_pools[of_class], s_size (self, of_class),
+                                  self->shares.all.amounts[of_class], used);
+}
+
+static uint64_t s_share_of_bytes (const net_common_t *self, uint64_t used)
+{
+    return protocol_ledger_share (PROTOCOL_POOL_REQUEST_BYTES, s_bytes_max (self), s_bytes (self),
+                                  used);
+}
+
+static net_rate_t s_rate (const net_common_t *self, const net_applicant_t *who)
+{
+    const uint64_t own = s_own_limit (who->account, PROTOCOL_POOL_WRITES);
+    return (net_rate_t){NET_CLASS_WORK, own ? own : self->settings.writes_max, 0};
+}
+
+// These two return false.
+static bool s_refuse (const net_applicant_t *who, const char *text)
+{
+    dt_buffer_printf (who->why, "%s%c", text, 0);
+    return false;
+}
+
+static bool s_refuse_by_limit (const net_applicant_t *who, protocol_pool_t pool,
+                               const char *setting)
+{
+    const uint64_t own = s_own_limit (who->account, pool);
+    if (own == 0) {
+        return s_refuse (who, setting);
+    }
+    protocol_ledger_refuse (who->why, pool, own, true);
+    return false;
+}
+
+static bool s_admits_work (net_common_t *self, const net_applicant_t *who, int64_t now_ns)
+{
+    const uint64_t own = s_own_limit (who->account, PROTOCOL_POOL_IN_FLIGHT);
+    const uint64_t most = own ? own : self->settings.in_flight_max;
+    if (most > 0 && net_shares_find (&self->shares, who->owner)->amounts[NET_CLASS_WORK] >= most) {
+        return s_refuse_by_limit (
+            who, PROTOCOL_POOL_IN_FLIGHT,
+            "this client has too many requests in flight on this node (client-in-flight-max)");
+    }
+    const net_rate_t rate = s_rate (self, who);
+    return !who->is_write || net_shares_pay (&self->shares, who->owner, &rate, now_ns) ||
+           s_refuse_by_limit (who, PROTOCOL_POOL_WRITES,
+                              "this client has exceeded its rate limit for writes on this node "
+                              "(client-writes-max)");
+}
+
+static bool s_admits_aside (net_common_t *self, const net_applicant_t *who, const net_use_t *use,
+                            int64_t now_ns)
+{
+    const uint64_t used = net_shares_find (&self->shares, who->owner)->amounts[use->of_class];
+    const bool fits = used + use->amount <= s_share (self, use->of_class, used);
+    if (use->of_class == NET_CLASS_WAIT) {
+        return fits && s_has_space (self, use->amount * NET_CLASS_UNIT_BYTES);
+    }
+    net_rate_t rate = s_rate (self, who);
+    if (who->is_on_credit) {
+        rate.credit_ns = CREDIT_NS;
+    } else if (rate.writes_max > 0) {
+        rate.of_class = use->of_class;
+        rate.writes_max += use->of_class == NET_CLASS_RENEWAL ? RENEWALS_MORE : RELEASES_MORE;
+    }
+    return (fits || (used == 0 && use->amount <= UPKEEP_ASSURED)) &&
+           (!who->is_write || net_shares_pay (&self->shares, who->owner, &rate, now_ns));
+}
+
+bool net_common_take (net_common_t *self, const net_applicant_t *who, net_class_t of_class)
+{
+    const net_use_t use = {who->owner, of_class, net_class_amount (of_class, who->body_bytes), 0};
     const int64_t now_ns = self->env->now_ns (self->env);
     pthread_mutex_lock (&self->lock);
-    const uint64_t used = net_shares_use (&self->shares, owner, now_ns).bytes;
-    const char *refusal =
-        s_refusal (self, s_own_limit (account, PROTOCOL_POOL_REQUEST_BYTES), used, bytes);
-    if (!refusal && yielding_bytes > 0 && used >= yielding_bytes) {
-        refusal = "this client has used up its share of in-flight-max on this node; try again";
-    }
-    if (!refusal) {
-        net_shares_add_bytes (&self->shares, owner, bytes, now_ns);
+    const bool is_admitted = of_class == NET_CLASS_WORK ? s_admits_work (self, who, now_ns)
+                                                        : s_admits_aside (self, who, &use, now_ns);
+    if (is_admitted) {
+        net_shares_add (&self->shares, &use, now_ns);
     }
     pthread_mutex_unlock (&self->lock);
-    return refusal;
+    return is_admitted;
 }
 
-void net_common_give_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes)
+// A client that has nothing waiting is refused only if the pool is full.
+static bool s_admits_bytes (const net_common_t *self, const net_applicant_t *who, uint64_t bytes,
+                            uint64_t yielding_bytes)
 {
-    const client_account_t *account = s_account (self, client);
-    const uint64_t owner = account ? s_number (account) : net_client_owner (client);
+    const uint64_t used = net_shares_find (&self->shares, who->owner)->bytes;
+    const uint64_t own = s_own_limit (who->account, PROTOCOL_POOL_REQUEST_BYTES);
+    const uint64_t share = s_share_of_bytes (self, used);
+    const bool is_own = own > 0 && own <= share;
+    if (used > 0 && used + bytes > (is_own ? own : share)) {
+        protocol_ledger_refuse (who->why, PROTOCOL_POOL_REQUEST_BYTES, is_own ? own : share,
+                                is_own);
+        return false;
+    }
+    if (!s_has_space (self, bytes)) {
+        return s_refuse (who, "waiting requests have filled their part of memory-max on this node "
+                              "(request-bytes in dtctl usage); try again");
+    }
+    return yielding_bytes == 0 || used < yielding_bytes ||
+           s_refuse (who,
+                     "this client has used up its share of in-flight-max on this node; try again");
+}
+
+bool net_common_take_bytes (net_common_t *self, const net_applicant_t *who, uint64_t yielding_bytes)
+{
+    const net_use_t use = {.owner = who->owner, .bytes = who->body_bytes + NET_CHARGED_BYTES_MORE};
+    const int64_t now_ns = self->env->now_ns (self->env);
     pthread_mutex_lock (&self->lock);
-    net_shares_remove_bytes (&self->shares, owner, bytes);
+    const bool is_admitted = s_admits_bytes (self, who, use.bytes, yielding_bytes);
+    if (is_admitted) {
+        net_shares_add (&self->shares, &use, now_ns);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return is_admitted;
+}
+
+void net_common_give_back (net_common_t *self, const net_use_t *use)
+{
+    pthread_mutex_lock (&self->lock);
+    net_shares_remove (&self->shares, use);
     pthread_mutex_unlock (&self->lock);
 }
 
@@ -141,32 +188,50 @@ void net_common_forget_shares (net_common_t *self)
     pthread_mutex_unlock (&self->lock);
 }
 
-// A key may have gone to another principal, so the replies would be given back to the wrong one.
 void net_common_renew_accounts (net_common_t *self, bool has_own_rates)
 {
     pthread_mutex_lock (&self->lock);
     self->has_own_rates = has_own_rates;
-    net_shares_forget (&self->shares);
-    atomic_store (&self->limits, net_shares_limit (&self->shares) || has_own_rates);
+    net_common_note_limits (self);
     pthread_mutex_unlock (&self->lock);
 }
 
-void net_common_usage (net_common_t *self, const client_account_t *account, protocol_usage_t *row)
+// The lock is held. `share` is NULL for all clients.
+static void s_usage (const net_common_t *self, const net_share_t *share, protocol_usage_t *row)
+{
+    if (row->pool == PROTOCOL_POOL_REQUEST_BYTES) {
+        row->used = share ? share->bytes : s_bytes (self);
+        row->limit = share ? s_share_of_bytes (self, row->used) : s_bytes_max (self);
+    } else if (row->pool == PROTOCOL_POOL_IN_FLIGHT) {
+        row->used = share ? share->amounts[NET_CLASS_WORK] : atomic_load (&self->in_flight);
+        row->limit = net_common_in_flight_max (self);
+    }
+    for (net_class_t of_class = NET_CLASS_WAIT; of_class < NET_CLASSES; of_class++) {
+        if (row->pool == s_pools[of_class]) {
+            row->used = (share ? share : &self->shares.all)->amounts[of_class];
+            row->limit = share ? s_share (self, of_class, row->used) : s_size (self, of_class);
+        }
+    }
+}
+
+void net_common_usage (net_common_t *self, const client_account_t *account, protocol_usage_t *rows)
 {
     const int64_t now_ns = self->env->now_ns (self->env);
-    const uint64_t writes_max = s_own_limit (account, PROTOCOL_POOL_WRITES);
     pthread_mutex_lock (&self->lock);
-    const uint64_t total = self->shares.bytes;
-    const net_share_use_t use =
-        account ? net_shares_use (&self->shares, s_number (account), now_ns) : (net_share_use_t){0};
-    pthread_mutex_unlock (&self->lock);
-    if (row->pool == PROTOCOL_POOL_REQUEST_BYTES) {
-        row->used = account ? use.bytes : total;
-        row->limit = account ? protocol_share (s_size (self), total, use.bytes) : s_size (self);
-    } else if (row->pool == PROTOCOL_POOL_IN_FLIGHT && (!account || s_has_own_rates (account))) {
-        row->used = account ? use.in_flight : atomic_load (&self->in_flight);
-        row->limit = net_common_in_flight_max (self);
-    } else if (row->pool == PROTOCOL_POOL_WRITES && writes_max > 0) {
-        row->used = (uint64_t) ((double) use.writes_ns / (double) SECOND_NS * (double) writes_max);
+    const net_share_t *share =
+        account ? net_shares_find (&self->shares, net_account_owner (account)) : NULL;
+    for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
+        s_usage (self, share, &rows[pool]);
     }
+    if (share && s_own_limit (account, PROTOCOL_POOL_WRITES) > 0) {
+        const int64_t paid_ns = share->paid_ns[NET_CLASS_WORK];
+        const double seconds = paid_ns > now_ns ? (double) (paid_ns - now_ns) / SECOND_NS : 0;
+        rows[PROTOCOL_POOL_WRITES].used =
+            (uint64_t) (seconds * (double) s_own_limit (account, PROTOCOL_POOL_WRITES));
+    }
+    if (share && s_own_limit (account, PROTOCOL_POOL_IN_FLIGHT) == 0 &&
+        self->settings.in_flight_max > 0) {
+        rows[PROTOCOL_POOL_IN_FLIGHT].limit = self->settings.in_flight_max;
+    }
+    pthread_mutex_unlock (&self->lock);
 }

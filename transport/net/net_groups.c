@@ -112,6 +112,7 @@ void net_remove_group (net_t *self, uint32_t group_id)
         net_common_forget_shares (self->common);
     }
     net_count_in_flight (self, group, -(int64_t) group->in_flight);
+    self->aside -= group->aside;
     net_crowd_leave (&self->write_batching, &group->writer);
     net_windows_forget (&self->windows, group->incarnation);
     s_unlist (self, group);

@@ -23,6 +23,7 @@ struct net_served {
     uint32_t incarnation;           // tells it apart from earlier groups with the same id
     bool closing;                   // new requests are refused
     size_t in_flight;               // accepted and not yet answered
+    size_t aside;                   // Of these, the waits, renewals and releases.
     net_writer_t writer;            // its writes that are on their way
     net_batch_t batches[NET_KINDS]; // by kind
     bool filling;                   // in the list of those whose batches may be sent
@@ -36,25 +37,28 @@ typedef struct {
 } net_tally_t;
 
 struct net {
-    actor_t *actor;             // owned by its host
-    actor_host_t *host;         // borrowed
-    const dt_env_t *env;        // borrowed
-    net_options_t options;      // port is owned
-    net_served_t **groups;      // owned, ascending by id
-    uint32_t *ids;              // of each of them: what is looked through for every request
-    size_t groups_count;        //
-    net_served_t *filling;      // those whose batches may be sent
-    uint32_t filling_count;     // of them
-    net_served_t keeper;        // answers requests about the groups; actor NULL: there is none
-    uint32_t incarnations;      // groups ever added
-    net_crowd_t write_batching; // across the groups that write
-    net_common_t *common;       // borrowed: what is counted for the node
-    size_t told_in_flight;      // there
-    size_t others_in_flight;    // as they have told at the begin of the round
-    size_t uncharged_max;       // With so many requests in flight, short ones are charged too.
-    net_replies_t *replies;     // replies to be sent in this round; NULL: none
-    uint32_t told;              // refusals of the frame that is being read
-    bool strict;                // that frame asks for strict checking
+    actor_t *actor;                  // owned by its host
+    actor_host_t *host;              // borrowed
+    const dt_env_t *env;             // borrowed
+    net_options_t options;           // port is owned
+    net_served_t **groups;           // owned, ascending by id
+    uint32_t *ids;                   // of each of them: what is looked through for every request
+    size_t groups_count;             //
+    net_served_t *filling;           // those whose batches may be sent
+    uint32_t filling_count;          // of them
+    net_served_t keeper;             // answers requests about the groups; actor NULL: there is none
+    uint32_t incarnations;           // groups ever added
+    net_crowd_t write_batching;      // across the groups that write
+    net_common_t *common;            // borrowed: what is counted for the node
+    size_t aside;                    // The sum of the groups' `aside`.
+    size_t told_in_flight;           // there, without those
+    size_t others_in_flight;         // as they have told at the begin of the round
+    size_t uncharged_max;            // With so many requests in flight, short ones are charged too.
+    net_replies_t *replies;          // replies to be sent in this round; NULL: none
+    uint32_t told;                   // refusals of the frame that is being read
+    bool strict;                     // that frame asks for strict checking
+    const client_account_t *account; // Of that frame's sender; may be NULL.
+    dt_buffer_t why;                 // The text of a refusal by a limit.
     const protocol_request_t *request; // being looked at; NULL: none that could be read
     net_tally_t counters;              // written by the actor's thread only
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only

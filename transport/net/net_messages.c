@@ -11,6 +11,9 @@
 
 uint64_t net_client_owner (const net_client_t *client)
 {
+    if (client->owner) {
+        return client->owner;
+    }
     return client->who
                ? client->who
                : dt_hash64 (client->route.data, transport_route_connection_bytes (&client->route),
@@ -77,6 +80,9 @@ static void s_free (actor_message_t *message)
         dt_buffer_deinit (&self->frames[i].frame);
     }
     free (self->frames);
+    if (self->refunds.data) {
+        dt_buffer_deinit (&self->refunds);
+    }
     net_answered_deinit (&self->answered);
     if (!net_witnessed_is_empty (&self->witnessed)) {
         net_witnessed_deinit (&self->witnessed);
@@ -140,8 +146,7 @@ static __attribute__ ((noinline)) net_reply_frame_t *s_other_frame (net_replies_
     frame->client.delimiter = client->delimiter;
     frame->client.who = client->who;
     frame->replies = frame->reads = 0;
-    frame->load = (net_load_t){0};
-    frame->charged_bytes = 0;
+    frame->has_jobs = false;
     transport_route_copy (&frame->client.route, &client->route);
     dt_buffer_init (&frame->frame);
     return frame;
@@ -283,11 +288,41 @@ static __attribute__ ((cold, noinline)) void s_witness (net_replies_t *self,
     net_witnessed_add (&self->witnessed, &act, (msgpack_slice_t){answer->body, answer->body_bytes});
 }
 
+static net_refund_t *s_last_refund (const net_replies_t *self)
+{
+    return self->refunds.bytes > 0
+               ? (net_refund_t *) (void *) (self->refunds.data + self->refunds.bytes) - 1
+               : NULL;
+}
+
+static __attribute__ ((noinline)) void s_refund (net_replies_t *self, const net_requests_t *requests,
+                                                 const net_request_t *request)
+{
+    const net_client_t *client = &requests->clients[request->client];
+    const net_class_t of_class = client->terms.of_class;
+    net_refund_t *refund = s_last_refund (self);
+    if (!refund || refund->use.owner != client->owner || refund->use.of_class != of_class ||
+        refund->window != request->weight.window) {
+        const net_refund_t next = {.use = {.owner = client->owner, .of_class = of_class},
+                                   .window = request->weight.window};
+        dt_buffer_append (&self->refunds, &next, sizeof next);
+        refund = s_last_refund (self);
+    }
+    refund->replies++;
+    refund->use.amount += net_class_amount (of_class, request->body_bytes);
+    refund->use.bytes += request->weight.is_charged ? request->body_bytes + NET_CHARGED_BYTES_MORE : 0;
+    if (requests->message.type == NET_WRITE) {
+        net_load_add (&refund->load, request->weight);
+    }
+    self->frames[self->last].has_jobs |= request->operation == PROTOCOL_TAKE_READ;
+}
+
 void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint32_t at,
                       const net_answer_t *answer)
 {
     const net_request_t *request = &requests->items[at];
-    net_reply_frame_t *open = s_frame (self, &requests->clients[request->client]);
+    const net_client_t *client = &requests->clients[request->client];
+    net_reply_frame_t *open = s_frame (self, client);
     dt_buffer_t *frame = &open->frame;
     size_t before = frame->bytes;
     if (!answer->has_digest && !answer->text && request->trace_bytes == 0 &&
@@ -300,12 +335,8 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->bytes += frame->bytes - before;
     self->replies++;
     open->replies++;
-    if (__builtin_expect (request->weight.us > 0, 0)) {
-        if (requests->message.type == NET_WRITE) {
-            net_load_add (&open->load, request->weight);
-        }
-        open->charged_bytes +=
-            request->weight.is_charged ? request->body_bytes + NET_CHARGED_BYTES_MORE : 0;
+    if (__builtin_expect ((request->weight.us | client->terms.of_class) != 0, 0)) {
+        s_refund (self, requests, request);
     }
     open->reads += requests->message.type == NET_READ &&
                    !protocol_is (request->operation, PROTOCOL_KIND_STREAM);
@@ -321,7 +352,7 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
 
 void net_replies_note_work (net_replies_t *self, int64_t work_ns)
 {
-    net_load_t *load = &self->frames[self->last].load;
+    net_load_t *load = &s_last_refund (self)->load;
     const int64_t work_us = work_ns / 1000 + 1;
     if (work_us > load->longest_us) {
         load->longest_us = work_us < UINT32_MAX ? (uint32_t) work_us : UINT32_MAX;

@@ -14,6 +14,7 @@
 #include "actors/actor.h"
 #include "base/dt_blob.h"
 #include "transport/net/net_answered.h"
+#include "transport/net/net_shares.h"
 #include "transport/net/net_witness.h"
 #include "transport/protocol/protocol_changed.h"
 #include "transport/protocol/protocol_reply.h"
@@ -35,26 +36,44 @@ enum {
     NET_REQUESTS_MAX = 4096,              // of one batch; a batch becomes one log batch
     NET_REQUESTS_BYTES_MAX = 1024 * 1024, // bodies of one batch, unless one alone is larger
     NET_REPLY_FRAME_BYTES = 1024 * 1024,  // a frame of replies is closed once it is longer
-    NET_CHARGED_BYTES_MORE = 512,         // What a charged request counts beside its body.
     NET_REPLY_SHORT_BYTES = 128,          // of a body that is not worth leaving out
 };
 
+// On which terms the net actor has admitted a request. All zero: as uncounted work.
+typedef struct {
+    uint8_t of_class;  // net_class_t
+    bool overtakes;    // It need not wait for its owner's earlier requests.
+    bool may_not_wait; // It has no place in the pool `waits`.
+    uint8_t unused;    // So that two can be compared as a whole.
+} net_terms_t;
+
+// A client, as some of its requests were admitted.
 typedef struct {
     transport_route_t route; // where its replies go
+    net_terms_t terms;       //
+    uint64_t owner;          // Set if it has a principal, or if something is counted for it.
+    transport_presence_t presence; // Set for NET_CLASS_WAIT.
     uint64_t who;            // what its connection proved (transport_message_t); 0: nothing
     bool delimiter;          // it sent an empty frame first and gets one back
     bool predates_topics;    // See net_old_clients.h. It is set for snapshot_read and group_list.
 } net_client_t;
 
-// The owner of a client's requests, for limits and fair shares: the client key if the connection
-// proved one, and otherwise the connection. Never 0.
+// The owner of a client's requests, for limits and fair shares: its principal. Without access rules,
+// it is the client key if the connection proved one, and otherwise the connection. Never 0.
 uint64_t net_client_owner (const net_client_t *client);
+
+// In whose turn its reads run. Those that overtake have a turn of their own.
+static inline uint64_t net_client_turn (const net_client_t *client)
+{
+    return net_client_owner (client) + client->terms.overtakes;
+}
 
 // The work that a write is expected to cause when it is applied (net_windows.h).
 typedef struct {
     uint16_t us;        // 0 if the write is not counted.
-    bool is_open_ended; // It also does work that depends on the data. Then `us` is above 0.
-    bool is_charged; // Its body counts towards request-bytes. Then `us` is above 0, also in a read.
+    uint8_t window;     // The class of the window that it counts in.
+    bool is_open_ended : 1; // It also does work that depends on the data. Then `us` is above 0.
+    bool is_charged : 1; // Its body counts towards request-bytes. Then `us` is above 0, also in a read.
 } net_weight_t;
 
 // The sum of several weights.
@@ -141,9 +160,16 @@ typedef struct {
     dt_buffer_t frame; // owned: replies back to back
     uint32_t replies;  // to requests that were in flight
     uint32_t reads;    // of them, to what changes nothing: NET_READs that are not about a stream
-    net_load_t load;   // Of the writes among them.
-    uint64_t charged_bytes; // What their charged requests count (net_weight_t).
+    bool has_jobs;     // One of them has the messages of jobs that the client has taken.
 } net_reply_frame_t;
+
+// What consecutive replies give back to their owner.
+typedef struct {
+    net_use_t use;
+    uint32_t replies;
+    uint8_t window;  // As in net_weight_t.
+    net_load_t load; // Of the writes among them.
+} net_refund_t;
 
 // For a client that has no room for a frame: put in the place of each long reply that it is to ask again,
 // BUSY if all are to reads, else OUTCOME_UNKNOWN. False, and nothing is changed: there is no long one, or
@@ -164,6 +190,7 @@ typedef struct {
     net_answered_t answered;   // how long they took
     uint32_t group_id;         // whose requests are answered; all are of one
     uint32_t group_life;       // as the requests said
+    dt_buffer_t refunds;       // Owned: an array of net_refund_t.
     net_witnessed_t witnessed; // administrative and denied requests among them
 } net_replies_t;
 

@@ -1,6 +1,7 @@
 #include "transport/net/net_shares.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -10,37 +11,30 @@ enum { SLOTS_MIN = 16 };
 
 #define SECOND_NS INT64_C (1000000000)
 
-struct net_share {
-    uint64_t client; // 0: free
-    uint64_t in_flight;
-    uint64_t bytes;  // Of its large requests.
-    int64_t paid_ns; // up to when its writes have used up what flows in
-};
-
-void net_shares_init (net_shares_t *self, const net_share_limits_t *limits)
-{
-    *self = (net_shares_t){.limits = *limits};
-}
-
 void net_shares_deinit (net_shares_t *self)
 {
     free (self->slots);
     *self = (net_shares_t){0};
 }
 
-static net_share_t *s_slot (const net_shares_t *self, uint64_t client)
+static net_share_t *s_slot (const net_shares_t *self, uint64_t owner)
 {
     uint32_t mask = self->capacity - 1;
-    uint32_t at = (uint32_t) dt_hash_mix (client) & mask;
-    while (self->slots[at].client && self->slots[at].client != client) {
+    uint32_t at = (uint32_t) dt_hash_mix (owner) & mask;
+    while (self->slots[at].owner && self->slots[at].owner != owner) {
         at = (at + 1) & mask;
     }
     return &self->slots[at];
 }
 
+// A free slot rests too.
 static bool s_rests (const net_share_t *share, int64_t now_ns)
 {
-    return share->in_flight == 0 && share->bytes == 0 && share->paid_ns <= now_ns;
+    bool rests = share->bytes == 0;
+    for (int i = 0; i < NET_CLASSES; i++) {
+        rests = rests && share->amounts[i] == 0 && share->paid_ns[i] <= now_ns;
+    }
+    return rests || share->owner == 0;
 }
 
 // Make room for one more, without those that rest.
@@ -49,7 +43,7 @@ static void s_rebuild (net_shares_t *self, int64_t now_ns)
     net_shares_t old = *self;
     uint32_t busy = 0;
     for (uint32_t i = 0; i < old.capacity; i++) {
-        busy += old.slots[i].client && !s_rests (&old.slots[i], now_ns);
+        busy += !s_rests (&old.slots[i], now_ns);
     }
     self->capacity = SLOTS_MIN;
     while (self->capacity < 4 * (busy + 1)) {
@@ -58,87 +52,79 @@ static void s_rebuild (net_shares_t *self, int64_t now_ns)
     self->used = busy;
     self->slots = dt_zalloc (self->capacity, sizeof self->slots[0]);
     for (uint32_t i = 0; i < old.capacity; i++) {
-        if (old.slots[i].client && !s_rests (&old.slots[i], now_ns)) {
-            *s_slot (self, old.slots[i].client) = old.slots[i];
+        if (!s_rests (&old.slots[i], now_ns)) {
+            *s_slot (self, old.slots[i].owner) = old.slots[i];
         }
     }
     free (old.slots);
 }
 
-static net_share_t *s_share (net_shares_t *self, uint64_t client, int64_t now_ns)
+static net_share_t *s_share (net_shares_t *self, uint64_t owner, int64_t now_ns)
 {
-    if (self->capacity > 0 && s_slot (self, client)->client) {
-        return s_slot (self, client);
+    dt_assert (owner != 0);
+    if (self->capacity > 0 && s_slot (self, owner)->owner) {
+        return s_slot (self, owner);
     }
     if (2 * (self->used + 1) > self->capacity) {
         s_rebuild (self, now_ns);
     }
-    net_share_t *share = s_slot (self, client);
+    net_share_t *share = s_slot (self, owner);
     self->used++;
-    share->client = client;
+    share->owner = owner;
     return share;
 }
 
-net_share_answer_t net_shares_take_within (net_shares_t *self, uint64_t client, bool write,
-                                           int64_t now_ns, const net_share_limits_t *limits)
+const net_share_t *net_shares_find (const net_shares_t *self, uint64_t owner)
 {
-    dt_assert (client != 0);
-    net_share_t *share = s_share (self, client, now_ns);
-    if (limits->in_flight_max > 0 && share->in_flight >= limits->in_flight_max) {
-        return NET_SHARE_IN_FLIGHT;
-    }
-    if (write && limits->writes_max > 0) {
-        const int64_t costs_ns = SECOND_NS / (int64_t) limits->writes_max;
-        const int64_t paid_ns = share->paid_ns > now_ns ? share->paid_ns : now_ns;
-        if (paid_ns + costs_ns > now_ns + SECOND_NS) {
-            return NET_SHARE_WRITES;
-        }
-        share->paid_ns = paid_ns + costs_ns;
-    }
-    share->in_flight++;
-    return NET_SHARE_GRANTED;
+    static const net_share_t nothing;
+    return self->capacity > 0 ? s_slot (self, owner) : &nothing;
 }
 
-void net_shares_give_back (net_shares_t *self, uint64_t client, uint64_t requests)
+void net_shares_add (net_shares_t *self, const net_use_t *use, int64_t now_ns)
 {
-    net_share_t *share = self->capacity > 0 ? s_slot (self, client) : NULL;
-    if (share && share->client) {
-        share->in_flight -= requests < share->in_flight ? requests : share->in_flight;
-    }
+    net_share_t *share = s_share (self, use->owner, now_ns);
+    share->amounts[use->of_class] += use->amount;
+    share->bytes += use->bytes;
+    self->all.amounts[use->of_class] += use->amount;
+    self->all.bytes += use->bytes;
 }
 
-void net_shares_add_bytes (net_shares_t *self, uint64_t client, uint64_t bytes, int64_t now_ns)
+static void s_subtract (uint64_t *own, uint64_t *all, uint64_t amount)
 {
-    dt_assert (client != 0);
-    s_share (self, client, now_ns)->bytes += bytes;
-    self->bytes += bytes;
+    amount = amount < *own ? amount : *own;
+    *own -= amount;
+    *all -= amount;
 }
 
-void net_shares_remove_bytes (net_shares_t *self, uint64_t client, uint64_t bytes)
+void net_shares_remove (net_shares_t *self, const net_use_t *use)
 {
-    net_share_t *share = self->capacity > 0 ? s_slot (self, client) : NULL;
-    if (share && share->client) {
-        bytes = bytes < share->bytes ? bytes : share->bytes;
-        share->bytes -= bytes;
-        self->bytes -= bytes;
+    if (self->capacity > 0) {
+        net_share_t *share = s_slot (self, use->owner);
+        s_subtract (&share->amounts[use->of_class], &self->all.amounts[use->of_class], use->amount);
+        s_subtract (&share->bytes, &self->all.bytes, use->bytes);
     }
 }
 
-net_share_use_t net_shares_use (const net_shares_t *self, uint64_t client, int64_t now_ns)
+bool net_shares_pay (net_shares_t *self, uint64_t owner, const net_rate_t *rate, int64_t now_ns)
 {
-    const net_share_t *share = self->capacity > 0 ? s_slot (self, client) : NULL;
-    if (!share || !share->client) {
-        return (net_share_use_t){0};
+    if (rate->writes_max == 0) {
+        return true;
     }
-    return (net_share_use_t){share->in_flight, share->bytes,
-                             share->paid_ns > now_ns ? share->paid_ns - now_ns : 0};
+    int64_t *paid_ns = &s_share (self, owner, now_ns)->paid_ns[rate->of_class];
+    const int64_t until_ns =
+        (*paid_ns > now_ns ? *paid_ns : now_ns) + SECOND_NS / (int64_t) rate->writes_max;
+    if (until_ns > now_ns + SECOND_NS + rate->credit_ns) {
+        return false;
+    }
+    *paid_ns = until_ns;
+    return true;
 }
 
 void net_shares_forget (net_shares_t *self)
 {
     for (uint32_t i = 0; i < self->capacity; i++) {
-        self->slots[i].in_flight = 0;
+        memset (self->slots[i].amounts, 0, sizeof self->slots[i].amounts);
         self->slots[i].bytes = 0;
     }
-    self->bytes = 0;
+    self->all = (net_share_t){0};
 }

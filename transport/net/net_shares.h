@@ -1,10 +1,7 @@
-// net_shares - how much of a node one client may take: requests in flight, and writes a second.
+// net_shares - counts what each owner (net_client_owner) has unanswered at a node, and its writes.
 //
-// It also counts the bytes of large requests, of which each client has a share (client_accounts.h).
-//
-// So that one that floods is told to wait, and the others notice nothing. Writes are counted like
-// water: a second's worth may come at once, and no more than flows in after that. Clients that rest
-// are forgotten. Pure: the time is given.
+// Writes are counted like water: a second's worth may come at once, and no more than flows in after
+// that. Owners that rest are forgotten. Pure: the time is given.
 
 #ifndef NET_SHARES_H
 #define NET_SHARES_H
@@ -12,53 +9,53 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "transport/net/net_class.h"
+
 typedef struct {
     uint64_t in_flight_max; // requests accepted and not yet answered; 0: any number
     uint64_t writes_max;    // a second; 0: any number
 } net_share_limits_t;
 
-typedef struct net_share net_share_t; // of one client
-
 typedef struct {
-    net_share_limits_t limits;
+    uint64_t owner;                // 0: the slot is free.
+    uint64_t amounts[NET_CLASSES]; // See net_class_amount.
+    uint64_t bytes;                // Of its charged requests.
+    int64_t paid_ns[NET_CLASSES];  // Up to when its writes have used up what flows in.
+} net_share_t;
+
+// All zero: nothing is counted.
+typedef struct {
     net_share_t *slots; // owned: hash table
     uint32_t capacity;  // power of 2, or 0
     uint32_t used;      // slots
-    uint64_t bytes;     // Of the large requests of all clients.
+    net_share_t all;    // The amounts and bytes of all owners together.
 } net_shares_t;
 
-typedef enum {
-    NET_SHARE_GRANTED,
-    NET_SHARE_IN_FLIGHT, // too many requests are
-    NET_SHARE_WRITES,    // there were too many
-} net_share_answer_t;
+// What some requests of one owner and class count.
+typedef struct {
+    uint64_t owner; // Not 0.
+    net_class_t of_class;
+    uint64_t amount;
+    uint64_t bytes;
+} net_use_t;
 
-void net_shares_init (net_shares_t *self, const net_share_limits_t *limits);
 void net_shares_deinit (net_shares_t *self);
 
-static inline bool net_shares_limit (const net_shares_t *self)
-{
-    return self->limits.in_flight_max > 0 || self->limits.writes_max > 0;
-}
+// What an owner uses; all zero if it rests. Valid until the table is changed.
+const net_share_t *net_shares_find (const net_shares_t *self, uint64_t owner);
 
-// A client, by a number that is not 0, wants to have a request carried out.
-net_share_answer_t net_shares_take_within (net_shares_t *self, uint64_t client, bool write,
-                                           int64_t now_ns, const net_share_limits_t *limits);
-
-// Count more bytes for a client, or fewer, but never below 0.
-void net_shares_add_bytes (net_shares_t *self, uint64_t client, uint64_t bytes, int64_t now_ns);
-void net_shares_remove_bytes (net_shares_t *self, uint64_t client, uint64_t bytes);
+// Count more, or less but never below 0.
+void net_shares_add (net_shares_t *self, const net_use_t *use, int64_t now_ns);
+void net_shares_remove (net_shares_t *self, const net_use_t *use);
 
 typedef struct {
-    uint64_t in_flight;
-    uint64_t bytes;
-    int64_t writes_ns; // How much of a second's allowance of writes is used up.
-} net_share_use_t;
+    net_class_t of_class; // Each class has its own allowance.
+    uint64_t writes_max;  // Per second; 0: any number.
+    int64_t credit_ns;    // How far the allowance may be overdrawn.
+} net_rate_t;
 
-net_share_use_t net_shares_use (const net_shares_t *self, uint64_t client, int64_t now_ns);
-
-// So many of its requests were answered.
-void net_shares_give_back (net_shares_t *self, uint64_t client, uint64_t requests);
+// Count one write. False, and nothing is counted: it would exceed the rate.
+bool net_shares_pay (net_shares_t *self, uint64_t owner, const net_rate_t *rate, int64_t now_ns);
 
 // Nobody will answer some that are in flight, and nobody knows whose they are: count anew. What is
 // answered all the same is then counted twice, in the clients' favour.

@@ -10,6 +10,7 @@
 enum {
     PIECE_US = NET_WINDOW_US / 4, // Held writes are released in batches of about this much work.
     BATCH_BYTES = 2048,           // The memory of a batch apart from its requests.
+    CONNECTION_SLOTS = 64,
     ESTIMATE_US_MIN = NET_WINDOW_US / NET_WINDOW_OPEN_ENDED_MAX,
 };
 
@@ -17,13 +18,14 @@ enum {
 // them is always on its way.
 struct net_window {
     net_window_key_t key;
-    net_window_t *next;            // In its bucket.
-    net_load_t in_log;             // Sent on and not answered yet.
-    uint64_t estimate_us;          // The work of one open-ended write.
-    actor_message_t *first, *last; // Owned: full batches (net_requests_t) that are held back.
-    net_batch_t filling;           // Held back after these.
-    uint32_t filling_us;           // The work in `filling`.
-    size_t held_bytes;             // The memory of all these.
+    net_window_t *next;                 // In its bucket.
+    net_load_t in_log;                  // Sent on and not answered yet.
+    uint64_t estimate_us;               // The work of one open-ended write.
+    actor_message_t *first, *last;      // Owned: full batches (net_requests_t) that are held back.
+    net_batch_t filling;                // Held back after these.
+    uint32_t filling_us;                // The work in `filling`.
+    size_t held_bytes;                  // The memory of all these.
+    uint32_t held_of[CONNECTION_SLOTS]; // Their number, by the hash of their connection.
 };
 
 static net_window_t **s_find (net_windows_t *self, net_window_key_t key)
@@ -31,7 +33,8 @@ static net_window_t **s_find (net_windows_t *self, net_window_key_t key)
     net_window_t **link =
         &self->buckets[dt_hash_mix (key.owner + key.incarnation) % NET_WINDOWS_BUCKETS];
     while (*link &&
-           ((*link)->key.owner != key.owner || (*link)->key.incarnation != key.incarnation)) {
+           ((*link)->key.owner != key.owner || (*link)->key.incarnation != key.incarnation ||
+            (*link)->key.of_class != key.of_class)) {
         link = &(*link)->next;
     }
     return link;
@@ -84,6 +87,28 @@ static size_t s_request_bytes (const net_request_t *request)
     return sizeof *request + request->body_bytes + request->trace_bytes;
 }
 
+static uint32_t *s_held_of (net_window_t *window, const net_client_t *client)
+{
+    const transport_route_t *route = &client->route;
+    const uint64_t hash = dt_hash64 (route->data, transport_route_connection_bytes (route), 0);
+    return &window->held_of[hash % CONNECTION_SLOTS];
+}
+
+net_window_key_t net_windows_choose (net_windows_t *self, const net_client_t *client,
+                                     uint32_t incarnation)
+{
+    const net_class_t own = client->terms.of_class;
+    const net_window_key_t key = {net_client_owner (client), incarnation,
+                                  own > NET_CLASS_WORK ? own : NET_CLASS_WORK};
+    if (own == NET_CLASS_RENEWAL || self->held_bytes == 0) {
+        return key;
+    }
+    const net_window_key_t other = {key.owner, incarnation,
+                                    own == NET_CLASS_RELEASE ? NET_CLASS_WORK : NET_CLASS_RELEASE};
+    net_window_t *window = *s_find (self, other);
+    return window && *s_held_of (window, client) > 0 ? other : key;
+}
+
 static void s_close_batch (net_window_t *window)
 {
     actor_message_t *message = &net_batch_take (&window->filling)->message;
@@ -106,7 +131,9 @@ static void s_hold (net_windows_t *self, net_window_t *window, const net_window_
     net_batch_add (&window->filling, &place, write->client, write->request);
     net_requests_t *requests = window->filling.requests;
     net_request_t *item = &requests->items[requests->count - 1];
-    item->weight = write->weight.us > 0 ? write->weight : (net_weight_t){.us = 1};
+    item->weight = write->weight;
+    item->weight.us += item->weight.us == 0;
+    ++*s_held_of (window, write->client);
     size_t bytes = s_request_bytes (item);
     if (requests->count == 1) {
         requests->received_ns = write->received_ns;
@@ -137,8 +164,9 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
         net_load_add (&window->in_log, write->weight);
         return NET_WINDOW_PASSED;
     }
-    if (holds && (window->held_bytes >= NET_WINDOW_HELD_BYTES_MAX ||
-                  self->held_bytes >= NET_WINDOWS_HELD_BYTES_MAX)) {
+    if (holds && write->client->terms.of_class <= NET_CLASS_WORK &&
+        (window->held_bytes >= NET_WINDOW_HELD_BYTES_MAX ||
+         self->held_bytes >= NET_WINDOWS_HELD_BYTES_MAX)) {
         return NET_WINDOW_FULL;
     }
     s_hold (self, window, write);
@@ -182,6 +210,7 @@ net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
     for (uint32_t i = 0; i < requests->count; i++) {
         net_load_add (&window->in_log, requests->items[i].weight);
         bytes += s_request_bytes (&requests->items[i]);
+        --*s_held_of (window, &requests->clients[requests->items[i].client]);
     }
     window->held_bytes -= bytes;
     self->held_bytes -= bytes;

@@ -8,6 +8,9 @@
 // The work of an open-ended write depends on the data. It is assumed to be a whole window at first, and
 // then follows the time that the owner's open-ended writes have really taken.
 //
+// Renewals and releases have windows of their own, so they do not wait for their owner's work. Only
+// renewals may overtake the writes of their own connection, however.
+//
 // Pure: no clock and no actors.
 
 #ifndef NET_WINDOWS_H
@@ -34,12 +37,13 @@ typedef struct {
 typedef struct {
     uint64_t owner;
     uint32_t incarnation; // Of the group.
+    net_class_t of_class; // NET_CLASS_WORK, NET_CLASS_RENEWAL or NET_CLASS_RELEASE.
 } net_window_key_t;
 
 typedef enum {
     NET_WINDOW_PASSED, // The caller sends the write on, with its weight.
     NET_WINDOW_HELD,   // A copy waits for net_windows_release.
-    NET_WINDOW_FULL,   // The caller refuses the write. Never said to an owner that has none held.
+    NET_WINDOW_FULL,   // The caller refuses the write. Only for work, and if the window holds some.
 } net_window_verdict_t;
 
 typedef struct {
@@ -55,6 +59,11 @@ void net_windows_deinit (net_windows_t *self);
 
 // The same for one group.
 void net_windows_forget (net_windows_t *self, uint32_t incarnation);
+
+// The window for a client's next write: the one that holds its connection's earlier writes, or else that
+// of the write's class.
+net_window_key_t net_windows_choose (net_windows_t *self, const net_client_t *client,
+                                     uint32_t incarnation);
 
 net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t key,
                                         const net_window_write_t *write);

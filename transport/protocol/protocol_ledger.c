@@ -27,7 +27,9 @@ void protocol_ledger_refuse (dt_buffer_t *why, protocol_pool_t pool, uint64_t li
                              bool is_own_limit)
 {
     const protocol_ledger_row_t *row = &protocol_ledger[pool];
-    dt_buffer_printf (why, "this client has reached its %s of %s, which is %" PRIu64 "%s%c",
-                      is_own_limit ? "limit" : "share", row->name, limit,
-                      row->unit == PROTOCOL_UNIT_BYTES ? " bytes" : "", 0);
+    dt_buffer_printf (why,
+                      is_own_limit
+                          ? "this client has reached its limit `%s`, which is %" PRIu64 "%s%c"
+                          : "this client has reached its share of %s, which is %" PRIu64 "%s%c",
+                      row->name, limit, row->unit == PROTOCOL_UNIT_BYTES ? " bytes" : "", 0);
 }

@@ -47,29 +47,61 @@ typedef enum {
 // The client port. The pools for which a principal can have its own limit come first.
 #define PROTOCOL_CLIENT_POOLS(X) \
     X (CONNECTIONS, "connections", PRINCIPAL, NODE, COUNT, 3, \
-       "Open connections: 16 KiB for a plain one, and 64 KiB for an encrypted one.", \
-       "A quarter of `memory-max`, at least 32 MiB.", "The connection is refused or closed.") \
+       "Open connections. A plain one takes 16 KiB of the pool's memory, and an encrypted one 64 KiB.", \
+       "A quarter of `memory-max`, and at least 32 MiB. It grows to what one principal needs for `max-clients` " \
+       "connections, up to half of the spare memory. The admin socket takes 256 more connections.", \
+       "The connection is refused or closed.") \
     X (REQUEST_BYTES, "request-bytes", PRINCIPAL, NODE, BYTES, 3, \
-       "Unanswered requests, and 512 bytes for each.", \
-       "A quarter of `memory-max`, at least 32 MiB.", "BUSY.") \
+       "Unanswered requests, and 512 bytes for each. This includes reads that wait for their turn or for an index, " \
+       "and writes that are held back. Requests below 4 KiB count only while the node is busy.", \
+       "A quarter of `memory-max`, and at least 32 MiB. `waits` takes its memory from this pool, and 4 MiB are kept " \
+       "for `renewals` and `releases`.", "BUSY.") \
     X (REPLY_BYTES, "reply-bytes", PRINCIPAL, NODE, BYTES, 3, \
-       "Replies that the client has not read.", "A quarter of `memory-max`, at most 256 MiB.", \
-       "A long reply is replaced by BUSY, or by OUTCOME_UNKNOWN if it answers a write.") \
+       "Replies and watch events that the client has not read.", "A quarter of `memory-max`, and at most 256 MiB.", \
+       "A long reply is replaced by BUSY, or by OUTCOME_UNKNOWN if it answers a write. The messages of jobs that " \
+       "were taken may exceed the share by an eighth of the pool.") \
     X (WATCH_BYTES, "watch-bytes", PRINCIPAL, NODE, BYTES, 3, \
        "About 4.5 KiB for a stream, and 330 bytes plus its path for a watch.", \
-       "Half of what the data leaves of `memory-max`.", "TOO_MANY_WATCHES.") \
+       "Half of what the data leaves of `memory-max`, and at least 1/32 of `memory-max`. A client's first 64 KiB can " \
+       "also come from a reserve of another 1/32. `client-watch-bytes-max` lowers the share.", "TOO_MANY_WATCHES.") \
     X (KEPT_BYTES, "kept-bytes", PRINCIPAL, GROUP, BYTES, 2, \
-       "Replies that sessions keep until they are acknowledged.", "192 MiB.", \
+       "Replies that sessions keep until they are acknowledged.", \
+       "192 MiB, and 64 MiB more for writes with small replies.", \
        "SESSION_WINDOW_FULL, unless the write has a small reply.") \
     X (IN_FLIGHT, "in-flight", PRINCIPAL, NODE, COUNT, 0, \
-       "Unanswered requests.", "`in-flight-max`.", "BUSY.") \
+       "Unanswered requests, except those in `waits`, `renewals` and `releases`.", \
+       "`in-flight-max`, and `client-in-flight-max` for one client. The last sixteenth is kept for clients with few " \
+       "unanswered requests, unless `in-flight-max` is below about 14,000.", "BUSY.") \
     X (WRITES, "writes", PRINCIPAL, NODE, COUNT, 0, \
-       "Writes per second.", "No limit.", "BUSY.") \
-    X (UNFINISHED_BYTES, "unfinished-bytes", PRINCIPAL, NODE, BYTES, 3, \
-       "Large frames that have partly arrived.", "A quarter of `memory-max`, from 32 to 256 MiB.", \
-       "A plain connection waits, and an encrypted one is closed.") \
+       "Writes per second, except those in `renewals` and `releases`. A batch or a transaction is one write.", \
+       "`client-writes-max` for one client. By default there is no limit.", "BUSY.") \
+    X (UNFINISHED_BYTES, "unfinished-bytes", PRINCIPAL, NODE, BYTES, 0, \
+       "Frames of more than 8 KiB that have partly arrived.", "A quarter of `memory-max`, from 32 to 256 MiB.", \
+       "When the pool is full, a plain connection waits its turn. Of the encrypted connections, the node closes " \
+       "those of the principal that holds the most.") \
     X (WAITS, "waits", PRINCIPAL, NODE, COUNT, 3, \
-       "Requests that wait for a message or a job.", "Half of `in-flight-max`.", "BUSY.")
+       "Reads with `wait-ms`: one for each, and one more for each KiB of the request. They end within seconds when " \
+       "their connection is closed.", "One for every 2 KiB of `request-bytes`, and at most 65,536.", \
+       "BUSY, unless there is something to read at once.")
+
+// More of the client port. The accounts of a node have no place for these.
+#define PROTOCOL_TURN_POOLS(X) \
+    X (RENEWALS, "renewals", PRINCIPAL, NODE, COUNT, 3, \
+       "Unanswered requests that keep a session, lock, job or watch alive, counted like `waits`. They overtake their " \
+       "owner's other requests.", \
+       "2,048; one short request always fits. Under a limit on `writes`, that rate plus 20,000 per second.", \
+       "The request counts as any other.") \
+    X (RELEASES, "releases", PRINCIPAL, NODE, COUNT, 3, \
+       "Unanswered requests that acknowledge or release something, counted like `waits`. So do `update_ttl` and " \
+       "transactions with a `settle` or `position_set`; these also count in `writes`, which they may overdraw by " \
+       "10 seconds.", \
+       "2,048; one short request always fits. Under a limit on `writes`, that rate plus 2,000 per second.", \
+       "The request counts as any other.") \
+    X (TIME, "time", PRINCIPAL, GROUP, COUNT, 0, \
+       "The time that reads, writes and watch requests take. `dtctl usage` does not show it.", \
+       "Owners with waiting reads get equal time. An owner may have 16 ms of work in the group's log, and as much " \
+       "again for `renewals` and for `releases`.", \
+       "The request waits for its owner's turn.")
 
 // The HTTP port.
 #define PROTOCOL_HTTP_POOLS(X) \
@@ -123,6 +155,7 @@ typedef enum {
     PROTOCOL_HTTP_POOLS (X)                                                                        \
     PROTOCOL_QUOTA_POOLS (X)                                                                       \
     PROTOCOL_GROUP_POOLS (X)                                                                       \
+    PROTOCOL_TURN_POOLS (X)                                                                        \
     PROTOCOL_GATEWAY_POOLS (X)
 
 #define PROTOCOL_POOL_ENUM(NAME, ...) PROTOCOL_POOL_##NAME,

@@ -108,7 +108,7 @@ typedef enum {
     X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        PORT, "nil") \
     X (USAGE,             131, usage,             PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       PORT, "nil") \
+       PORT, "[ own ? ]") \
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]", \
        .labels = "voters,observers,nodes,flags,settings,term") \
@@ -175,7 +175,7 @@ typedef enum {
     X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ session-id ]", .is_upkeep = true) \
     X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          FAILED, NONE,    \
-       PORT, "[ session-id ]", .is_upkeep = true) \
+       PORT, "[ session-id ]", .is_upkeep = true, .is_renewal = true) \
     X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        PORT, "[ after ?, items-max ? ]") \
     X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
@@ -223,7 +223,7 @@ typedef enum {
     X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    NONE,    \
        PORT, "[ path, token, flags ? ]", .is_upkeep = true) \
     X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          FAILED, NONE,    \
-       PORT, "[ path, token, lease-ms ? ]", .is_upkeep = true) \
+       PORT, "[ path, token, lease-ms ? ]", .is_upkeep = true, .is_renewal = true) \
     X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    TWO,     BOTH,        YES,    SMALL,   \
        DATA, "[ from, to, flags ? ]") \
     X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    SMALL,   \
@@ -300,7 +300,7 @@ typedef enum {
     X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        WAIT, "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
     X (POSITION_SET,      139, position_set,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, SMALL,   \
-       DATA, "[ path, offset or nil, topic-id ? ]") \
+       DATA, "[ path, offset or nil, topic-id ? ]", .is_upkeep = true) \
     X (QUEUE_SET,         142, queue_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        QUEUE, "[ path, mode, [ lease-ms ?, max-attempts ?, backoff-ms ?, max-backoff-ms ?, max-open ?, paused ?, " \
        "order-by-key ? ], offset ? ]; mode 0 to 3", .labels = "path,mode,settings,to offset") \
@@ -309,14 +309,14 @@ typedef enum {
     X (TAKE,              144, take,              WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, SMALL,   \
        JOB, "[ path, count, wait-ms ?, lease-ms ?, queue-id ? ]; count 1 to 1000, lease-ms 0 or from 100 ms to 7 days") \
     X (TAKE_READ,         145, take_read,         READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       WAIT, "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000") \
+       WAIT, "[ path, token, offset ?, wait-ms ? ]; wait-ms at most 60000", .is_upkeep = true, .is_renewal = true) \
     X (TAKE_EXTEND,       146, take_extend,       WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
-       PORT, "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days") \
+       PORT, "[ path, token, lease-ms ? ]; lease-ms 0 or from 100 ms to 7 days", .is_upkeep = true, .is_renewal = true) \
     X (TAKE_END,          147, take_end,          WRITE,  WRITE,   NO,         TOPICS,   ONE,     NO,          FAILED, NONE,    \
-       PORT, "[ path, token ]") \
+       PORT, "[ path, token ]", .is_upkeep = true) \
     X (SETTLE,            148, settle,            WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, NONE,    \
        JOB, "[ path, token, action, offset, count ?, delay-ms ?, reason ? ]; action 0 to 3, count at most 1000, delay-ms at " \
-       "most 7 days and only with action 1 or 3, reason at most 256 bytes and only with action 1 or 2") \
+       "most 7 days and only with action 1 or 3, reason at most 256 bytes and only with action 1 or 2", .is_upkeep = true) \
     X (JOB_LIST,          149, job_list,          READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        PORT, "[ path, states ?, offset ?, items-max ? ]; states at most 15") \
     X (DEAD_SETTLE,       150, dead_settle,       WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
@@ -352,12 +352,12 @@ typedef enum {
     X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        WATCH, "[ window-bytes ?, flags ? ] or nil; flags 0") \
     X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       PORT, "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
+       PORT, "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches", .is_upkeep = true) \
     X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         FIRST,    WATCHES, NO,          NO,     NONE,    \
        WATCH, "[ stream-id, [ [ watch, path, watch-options ?, from ?, to ? ] ... ] ]; at most 4096 watches, depth 0 to 2, mode " \
        "0 or 1, initial true or false, filters 0 to 15, overflow 0 or 1") \
     X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       PORT, "[ stream-id, seq ]") \
+       PORT, "[ stream-id, seq ]", .is_upkeep = true, .is_renewal = true) \
     X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        PORT, "nil")
 
@@ -407,7 +407,9 @@ typedef struct {
     uint8_t space;    // protocol_space_t
     protocol_charge_t charge;
     // Optional:
-    bool is_upkeep;      // No rate limit refuses it, or its client could lose a session or a lock.
+    bool is_upkeep; // It renews, acknowledges or releases, so no limit on other work may refuse it.
+                    // This decides results of log entries, so a change needs a new feature level.
+    bool is_renewal;     // It is upkeep that may overtake its client's earlier requests.
     uint32_t more_flags; // Its flags from ABSENT_OK on. They must follow the required arguments.
     const char *labels;  // What the audit file calls its arguments, separated by commas.
 } protocol_row_t;

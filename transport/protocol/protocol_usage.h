@@ -31,6 +31,13 @@ typedef struct {
     bool is_own_limit;         // The limit was set for this principal.
 } protocol_usage_t;
 
+// Apply a limit that was set for the principal, if it is not 0 and not above the row's.
+static inline void protocol_usage_lower (protocol_usage_t *row, uint64_t own_limit)
+{
+    row->is_own_limit = own_limit > 0 && own_limit <= row->limit;
+    row->limit = row->is_own_limit ? own_limit : row->limit;
+}
+
 const char *protocol_pool_name (protocol_pool_t pool);
 
 bool protocol_pool_counts_bytes (protocol_pool_t pool);

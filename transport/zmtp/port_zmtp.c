@@ -25,8 +25,10 @@ enum {
     EVENTS = 128,  // taken from epoll at once
     ACCEPTED = 16, // connections in a row, so that a storm of them holds up nobody
     SCRATCH_BYTES = 32 * 1024,
-    SMALL_BYTES = 4 * 1024,         // tried whatever waits for others: the kernel takes it whole
-    CLOSE_LINGER_MS = 1000,         // how long clients may take the last replies
+    SMALL_BYTES = 4 * 1024, // tried whatever waits for others: the kernel takes it whole
+    CLOSE_LINGER_MS = 1000, // how long clients may take the last replies
+    PAGE_CELLS = 1024,
+    PAGES = 1024,                   // Clients at higher places have no presence.
     TIMER = PORT_ZMQ_LISTENERS_MAX, // its place beside the listeners'
 };
 
@@ -91,6 +93,7 @@ typedef struct {
     zmtp_budget_t budget;                // for unfinished frames
     int64_t log_ns;                      // No refused connection is logged before this time.
     int64_t waits_log_ns;                // The same for a frame that waits for memory.
+    atomic_uint *cells[PAGES];           // Owned: the clients' presence, by place. It never moves.
     transport_counters_t counters;
 } s_port_t;
 
@@ -187,8 +190,27 @@ static void s_grant (s_port_t *self)
     }
 }
 
+static transport_presence_t s_presence (transport_port_t *base, const transport_route_t *route)
+{
+    s_port_t *self = s_self (base);
+    s_key_t key;
+    memcpy (&key, route->data, sizeof key);
+    if (key.place >= PAGES * PAGE_CELLS) {
+        return (transport_presence_t){0};
+    }
+    atomic_uint **page = &self->cells[key.place / PAGE_CELLS];
+    *page = *page ? *page : dt_zalloc (PAGE_CELLS, sizeof **page);
+    atomic_uint *cell = &(*page)[key.place % PAGE_CELLS];
+    atomic_store (cell, s_find (self, key) ? key.incarnation : 0);
+    return (transport_presence_t){cell, key.incarnation};
+}
+
 static void s_end (s_port_t *self, s_client_t *client)
 {
+    const uint32_t place = client->key.place;
+    if (place < PAGES * PAGE_CELLS && self->cells[place / PAGE_CELLS]) {
+        atomic_store (&self->cells[place / PAGE_CELLS][place % PAGE_CELLS], 0);
+    }
     if (self->reading == client) {
         s_stop_reading (self);
     }
@@ -632,6 +654,9 @@ static void s_close (transport_port_t **base_p)
         }
     }
     free (self->clients);
+    for (int i = 0; i < PAGES; i++) {
+        free (self->cells[i]);
+    }
     close (self->epoll);
     close (self->timer);
     zmtp_chunk_release (self->scratch);
@@ -691,6 +716,7 @@ int port_zmtp_new (transport_port_t **self_p, const dt_env_t *env,
         .send = s_send,
         .poll_socket = s_poll_socket,
         .poll_fd = s_poll_fd,
+        .presence = s_presence,
         .counters = s_counters,
         .close = s_close,
     };

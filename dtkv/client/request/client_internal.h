@@ -155,7 +155,7 @@ struct client_session {
     uint64_t *done;   // ring of bits: numbers above the ack that are completed
     uint64_t ttl_ms;  //
     int64_t due_ms;   // keepalive, or the next attempt to open
-    uint64_t renewed; // of sequence at the last keepalive
+    uint64_t renewed; // `ack` at the last keepalive; 0 if a write was refused since.
     uint32_t denials; // attempts to open it that the access rules denied, since it was last open
     int64_t gone_ms;  // since when no node has known its group; 0: it was renewed since
     int64_t retry_ms; // after a denial: the next attempt if a write waits; due_ms may be later
@@ -195,6 +195,7 @@ struct dt_client {
     pthread_cond_t room; // slots, bytes or session numbers became free, or the state changed
     client_side_t shared;
     uint32_t waiters; // blocked on `room`
+    uint32_t renewers; // Those of them that renew something. They get the next slots.
     bool closing;
     bool hello_seen;
     int open_code; // why no node is usable so far

@@ -36,7 +36,7 @@ static void s_give_slots (dt_client_t *self, bool idle)
         client_free_splice (self, &shared->free, &self->own.free);
     }
     // Woken one by one, blocked submitters would make frames of one request.
-    if (self->waiters && (idle || shared->free.count >= self->slot_count / 8)) {
+    if (self->waiters && (idle || self->renewers || shared->free.count >= self->slot_count / 8)) {
         pthread_cond_broadcast (&self->room);
     }
 }

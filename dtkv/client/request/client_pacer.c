@@ -59,6 +59,9 @@ static client_session_t *s_session (dt_client_t *client, uint32_t slot)
 void client_pacer_note_limit (dt_client_t *client, uint32_t slot, const dt_result_t *refusal)
 {
     client_session_t *session = s_session (client, slot);
+    if (session) {
+        session->renewed = 0;
+    }
     if (!session || refusal->message.bytes == 0) {
         return;
     }

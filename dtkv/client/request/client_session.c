@@ -153,7 +153,7 @@ static void s_opened (void *user, const dt_result_t *result)
         self->gone_ms = 0;
         self->ttl_ms = ttl_ms ? ttl_ms : client->options.session_ttl_ms;
         self->due_ms = client->loop->now_ms + (int64_t) self->ttl_ms / 3;
-        self->renewed = atomic_load (&self->sequence);
+        self->renewed = atomic_load (&self->ack);
         client->counters.sessions_opened++;
         atomic_store_explicit (&self->id, id, memory_order_relaxed);
         client_note (client, 0, 0, "%s", "");
@@ -238,9 +238,9 @@ static void s_keep_alive (client_session_t *self)
 {
     int64_t now_ms = self->client->loop->now_ms;
     self->due_ms = now_ms + (int64_t) self->ttl_ms / 3;
-    uint64_t next = atomic_load_explicit (&self->sequence, memory_order_relaxed);
-    if (next != self->renewed) { // writes renew it
-        self->renewed = next;
+    const uint64_t before = self->renewed;
+    self->renewed = atomic_load_explicit (&self->ack, memory_order_relaxed);
+    if (before != 0 && before != self->renewed) { // Writes have reached the group, and renewed it.
         self->gone_ms = 0;
         return;
     }

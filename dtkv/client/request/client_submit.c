@@ -229,13 +229,14 @@ static bool s_is_numbered (const dt_client_t *client, const client_call_t *call,
 }
 
 // `session` NULL: the request is not numbered.
-static bool s_has_room (dt_client_t *client, size_t bytes, const client_session_t *session)
+static bool s_has_room (dt_client_t *client, size_t bytes, const client_session_t *session,
+                        bool is_renewal)
 {
     client_side_t *side = &client->shared;
-    if (side->free.count == 0) {
+    if (side->free.count <= (is_renewal ? 0 : client->renewers)) {
         return false;
     }
-    if (side->bytes > 0 &&
+    if (side->bytes > 0 && !is_renewal &&
         side->bytes + (int64_t) bytes > (int64_t) client->options.in_flight_bytes_max) {
         return false;
     }
@@ -243,12 +244,13 @@ static bool s_has_room (dt_client_t *client, size_t bytes, const client_session_
 }
 
 // Wait for room under the lock, which is given up meanwhile, in a batch too.
-static int s_wait_room (dt_client_t *client, size_t bytes, const client_session_t *session,
-                        int64_t deadline_ms)
+static int s_wait_room (const client_request_t *self, size_t bytes, const client_session_t *session)
 {
+    dt_client_t *client = self->client;
+    const int64_t deadline_ms = self->deadline_ms;
     pthread_t owner = atomic_load_explicit (&client->batch_owner, memory_order_relaxed);
     struct timespec until = {deadline_ms / 1000, deadline_ms % 1000 * 1000000};
-    while (!client->closing && !s_has_room (client, bytes, session)) {
+    while (!client->closing && !s_has_room (client, bytes, session, self->is_renewal)) {
         if (client->options.nonblocking) {
             // The I/O thread may sit on slots; the next call finds them.
             client_poke (client);
@@ -258,11 +260,13 @@ static int s_wait_room (dt_client_t *client, size_t bytes, const client_session_
             return DT_TIMEOUT;
         }
         client->waiters++;
+        client->renewers += self->is_renewal;
         client_poke (client);
         atomic_store_explicit (&client->batch_owner, 0, memory_order_relaxed);
         pthread_cond_timedwait (&client->room, &client->lock, &until);
         atomic_store_explicit (&client->batch_owner, owner, memory_order_relaxed);
         client->waiters--;
+        client->renewers -= self->is_renewal;
     }
     return client->closing ? DT_CLOSED : 0;
 }
@@ -274,8 +278,8 @@ static int s_admit_shared (client_request_t *self, size_t bytes, const client_se
     self->side = &client->shared;
     self->locked = client_enter (client);
     int rc = 0;
-    if (__builtin_expect (client->closing || !s_has_room (client, bytes, session), 0)) {
-        rc = s_wait_room (client, bytes, session, self->deadline_ms);
+    if (__builtin_expect (client->closing || !s_has_room (client, bytes, session, self->is_renewal), 0)) {
+        rc = s_wait_room (self, bytes, session);
     }
     if (rc) {
         client_exit (client, self->locked);
@@ -286,8 +290,7 @@ static int s_admit_shared (client_request_t *self, size_t bytes, const client_se
 }
 
 // Get a slot for a callback, or for the client itself.
-static int s_admit_own (client_request_t *self, const client_call_t *call, size_t bytes,
-                        const client_session_t *session)
+static int s_admit_own (client_request_t *self, size_t bytes, const client_session_t *session)
 {
     dt_client_t *client = self->client;
     self->side = &client->own;
@@ -295,7 +298,10 @@ static int s_admit_own (client_request_t *self, const client_call_t *call, size_
     if (client->stop) {
         return DT_CLOSED;
     }
-    if (call->flags & SLOT_INTERNAL) {
+    if (self->is_renewal && client->reserved.count > CLIENT_RESERVED_SLOTS / 2) {
+        self->flags |= SLOT_INTERNAL;
+    }
+    if (self->flags & SLOT_INTERNAL) {
         self->slot = client_free_pop (client, &client->reserved);
         return self->slot == CLIENT_NO_SLOT ? DT_BUSY : 0;
     }
@@ -320,10 +326,10 @@ static int s_admit_own (client_request_t *self, const client_call_t *call, size_
     return self->slot == CLIENT_NO_SLOT ? DT_BUSY : 0;
 }
 
-static void s_give_back (client_request_t *self, const client_call_t *call)
+static void s_give_back (client_request_t *self)
 {
     dt_client_t *client = self->client;
-    client_free_push (client, call->flags & SLOT_INTERNAL ? &client->reserved : &self->side->free,
+    client_free_push (client, self->flags & SLOT_INTERNAL ? &client->reserved : &self->side->free,
                       self->slot);
     client_exit (client, self->locked);
 }
@@ -418,6 +424,26 @@ static uint32_t s_at (const dt_client_t *client, const client_call_t *call)
     return reads ? atomic_load_explicit (&client->read_at, memory_order_relaxed) : 0;
 }
 
+// A renewal may happen twice, so it goes without a number rather than wait behind other writes. That of
+// a lock names its session, which only this group knows.
+static bool s_overtakes (client_request_t *self, uint8_t operation, const client_session_t *session)
+{
+    const dt_client_t *client = self->client;
+    const uint64_t id = atomic_load (&session->id);
+    const bool is_congested =
+        client_session_span (session) > atomic_load (&client->session_window) / 2 ||
+        (client_on_io_thread (client) && session->pacer);
+    if (!is_congested || id == 0) {
+        return false;
+    }
+    self->flags = (self->flags & ~SLOT_WRITE) | SLOT_SAFE;
+    if (operation == PROTOCOL_LOCK_RENEW) {
+        self->session_id = id;
+        self->flags &= ~SLOT_FOLLOW;
+    }
+    return true;
+}
+
 int client_request_begin (client_request_t *self, dt_client_t *client, const client_call_t *call,
                           size_t body_bytes, uint8_t **place)
 {
@@ -450,7 +476,15 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     self->client = client;
     self->options = options;
     self->deadline_ms = (own ? client->loop->now_ms : client_now_ms ()) + timeout_ms;
-    int rc = own ? s_admit_own (self, call, bytes, session) : s_admit_shared (self, bytes, session);
+    self->flags = call->flags | (follow ? SLOT_FOLLOW : 0);
+    self->session_id = options->session;
+    self->is_renewal =
+        call->operation == PROTOCOL_LOCK_RENEW || call->operation == PROTOCOL_TAKE_EXTEND;
+    if (self->is_renewal && session && s_overtakes (self, call->operation, session)) {
+        numbered = false;
+        session = NULL;
+    }
+    int rc = own ? s_admit_own (self, bytes, session) : s_admit_shared (self, bytes, session);
     if (rc) {
         return rc;
     }
@@ -462,10 +496,9 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
                         s_at (client, call)};
     self->lane = client_lanes_find (&self->side->lanes, &key);
     if (!self->lane) {
-        s_give_back (self, call);
+        s_give_back (self);
         return client_refuse (DT_INVALID, CLIENT_TOO_MANY_LANES);
     }
-    self->flags = call->flags | (follow ? SLOT_FOLLOW : 0);
     self->sequence = 0;
     if (numbered) {
         self->sequence = atomic_fetch_add_explicit (&session->sequence, 1, memory_order_relaxed);
@@ -493,7 +526,7 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
 {
     const dt_call_options_t *options = self->options;
     const uint64_t tracked_id = atomic_load_explicit (&self->client->tracked_id, memory_order_relaxed);
-    unsigned count = (self->sequence != 0) + (options->session != 0) + (options->min_index != 0) +
+    unsigned count = (self->sequence != 0) + (self->session_id != 0) + (options->min_index != 0) +
                      (options->read_mode != 0) + options->want_digest + (options->max_age_ms != 0) +
                      options->want_stages + (tracked_id != 0);
     if (count == 0) {
@@ -504,8 +537,8 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     place = s_put_pair (place, PROTOCOL_OPTION_SESSION_SEQ, self->sequence);
     if (options->session != 0) {
         self->client->names_sessions = true;
-        place = s_put_pair (place, PROTOCOL_OPTION_SESSION_ID, options->session);
     }
+    place = s_put_pair (place, PROTOCOL_OPTION_SESSION_ID, self->session_id);
     place = s_put_pair (place, PROTOCOL_OPTION_MIN_INDEX, options->min_index);
     place = s_put_pair (place, PROTOCOL_OPTION_READ_MODE, options->read_mode);
     if (options->want_digest) {

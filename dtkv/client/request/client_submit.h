@@ -23,11 +23,13 @@ typedef struct {
     const dt_call_options_t *options;
     uint8_t *start;
     uint64_t sequence;
+    uint64_t session_id; // To be named in its options; 0: none.
     int64_t deadline_ms;
     uint32_t slot;
     uint8_t flags; // SLOT_...
     uint8_t timeout_offset;
-    bool locked; // client->lock is to be given back at the end
+    bool is_renewal; // Of a lock or of jobs.
+    bool locked;     // client->lock is to be given back at the end
 } client_request_t;
 
 // Begin a request whose body takes at most body_bytes. On 0, write the body at *place and call

@@ -1,7 +1,9 @@
 // console_usage - what each principal uses of the nodes and groups, and may use.
 
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/service/cluster/admin_usage.h"
+#include "dtkv/service/cluster/admin_usage_quotas.h"
+
+enum { QUOTAS_MAX = 1000 };
 
 static json_t *s_number (uint64_t number, uint64_t none)
 {
@@ -12,15 +14,23 @@ static json_t *s_show_row (const admin_usage_row_t *row)
 {
     const protocol_usage_t *usage = &row->usage;
     const dt_bytes_t name = dt_bytes (usage->principal.data, usage->principal.bytes);
-    return json_pack ("{s:o, s:s, s:o, s:o, s:o, s:o, s:b}", "principal",
+    return json_pack ("{s:o, s:s, s:o, s:o, s:o, s:o, s:b, s:s, s:n}", "principal",
                       name.bytes ? console_json_text (name) : json_null (), "pool",
                       protocol_pool_name (usage->pool), "node", s_number (row->node, 0), "group",
                       s_number (row->group, 0), "used", s_number (usage->used, PROTOCOL_USAGE_NONE),
                       "limit", s_number (usage->limit, PROTOCOL_USAGE_NONE), "own_limit",
-                      usage->is_own_limit);
+                      usage->is_own_limit, "unit",
+                      protocol_pool_counts_bytes (usage->pool) ? "bytes" : "count", "path");
 }
 
-static json_t *s_show (const admin_usage_t *usage)
+static void s_add_quota (void *items, dt_bytes_t path, const admin_usage_row_t *row)
+{
+    json_t *item = s_show_row (row);
+    json_object_set_new (item, "path", console_json_path (path, false));
+    json_array_append_new (items, item);
+}
+
+static json_t *s_show (const admin_usage_t *usage, dt_client_t *client)
 {
     json_t *items = json_array ();
     json_t *left_out = json_array ();
@@ -37,7 +47,9 @@ static json_t *s_show (const admin_usage_t *usage)
                                           dt_code_name (gap->code), "detail", (char *) text.data));
         dt_buffer_deinit (&text);
     }
-    return json_pack ("{s:o, s:o}", "items", items, "left_out", left_out);
+    const bool has_all_quotas = admin_usage_each_quota (client, QUOTAS_MAX, s_add_quota, items);
+    return json_pack ("{s:o, s:o, s:b}", "items", items, "left_out", left_out, "has_all_quotas",
+                      has_all_quotas);
 }
 
 void console_usage (console_call_t *call)
@@ -51,7 +63,7 @@ void console_usage (console_call_t *call)
     admin_usage_t usage = {0};
     const int code = admin_usage_collect (&usage, &source);
     if (code == DT_SUCCESS) {
-        console_answer_json (call, 200, s_show (&usage));
+        console_answer_json (call, 200, s_show (&usage, call->client));
     } else if (code == DT_DENIED) {
         console_refuse (call, 403, DT_REASON_NO_PERMISSION, "needs operate");
     } else {

@@ -137,23 +137,26 @@ export async function showQuotas(path, signal) {
 
 /** @param {string} _path @param {AbortSignal} signal */
 export async function showUsage(_path, signal) {
-  const { items, left_out: gaps } = await get('usage', signal);
-  const heads = ['Principal', 'Pool', 'Where', 'Used', 'Kind of limit'];
+  const { items, left_out: gaps, has_all_quotas: complete } = await get('usage', signal);
+  const heads = ['Principal or path', 'Pool', 'Where', 'Used', 'Kind of limit'];
   const cells = (/** @type {any} */ item) => {
-    const text = item.pool.endsWith('-bytes') ? size : count;
+    const text = item.unit === 'bytes' ? size : count;
     const group = item.group ? `group ${item.group}` : 'each group';
     const shared = item.principal === null ? 'whole pool' : 'share';
+    const who = item.principal === null ? h('em', {}, 'all clients') : stored(item.principal);
+    const kind = item.own_limit ? 'own limit' : shared;
     return [
-      item.principal === null ? h('em', {}, 'all clients') : stored(item.principal),
+      item.path === null ? who : item.path ? link(`${item.path}/`) : h('em', {}, 'whole tree'),
       item.pool,
       item.node ? `node ${item.node}` : group,
       used(item.used ?? 0, item.limit, text, `${item.pool} used`),
-      item.own_limit ? 'own limit' : shared,
+      item.path === null ? kind : 'quota',
     ];
   };
   return titled(
     'Usage',
     gaps.map((/** @type {any} */ gap) => h('p.bad', {}, gap.detail)),
+    complete ? [] : h('p', {}, 'Some quotas may be missing here. See the Quotas page.'),
     table(heads, items, cells),
   );
 }

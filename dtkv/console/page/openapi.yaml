@@ -1966,6 +1966,9 @@ components:
               used: {type: integer, format: int64, nullable: true}
               limit: {type: integer, format: int64, nullable: true}
               own_limit: {type: boolean}
+              unit: {type: string, enum: [count, bytes]}
+              path: {type: string, nullable: true, description: The path of a quota.}
+        has_all_quotas: {type: boolean}
         left_out:
           type: array
           items:

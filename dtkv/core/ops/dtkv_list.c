@@ -229,14 +229,14 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
         return 0;
     }
     if (flags & PROTOCOL_FLAG_MOUNTS_ONLY) {
-        return (uint64_t) context->tree->mounts.count * DTKV_ESTIMATE_LISTED_NS;
+        return (uint64_t) context->tree->mounts.count * DTKV_COST_LISTED_NS;
     }
     const uint64_t keys =
         flags & PROTOCOL_FLAG_RECURSIVE ? directory->descendants : directory->children.nodes;
     const uint64_t most = flags & PROTOCOL_FLAG_DIRECTORIES_ONLY ? context->limits->list_items_max
                           : flags & PROTOCOL_FLAG_COUNT_ONLY     ? 0
                                                                  : request->items_max;
-    return dtkv_least (keys, most) * DTKV_ESTIMATE_LISTED_NS;
+    return dtkv_least (keys, most) * DTKV_COST_LISTED_NS;
 }
 
 DTKV_READ (list, 1, s_decode, .traits = DTKV_OPEN_ENDED, .estimate = s_estimate);

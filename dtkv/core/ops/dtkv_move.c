@@ -117,8 +117,8 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
 {
     const dtkv_node_t *node =
         dtkv_tree_find (context->tree, request->path.data, request->path.bytes);
-    return node ? (dtkv_node_subtree_nodes (node) - 1) * DTKV_ESTIMATE_ITEM_NS +
-                      node->value_bytes / DTKV_ESTIMATE_BYTES_PER_NS
+    return node ? (dtkv_node_subtree_nodes (node) - 1) * DTKV_COST_OPERATION_NS +
+                      node->value_bytes / DTKV_COST_BYTES_PER_NS
                 : 0;
 }
 

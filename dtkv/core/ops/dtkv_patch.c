@@ -146,8 +146,7 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
     const dtkv_directory_t *top =
         dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
     const uint64_t walked = top && request->patch.is_conditional ? top->descendants : 0;
-    return (uint64_t) request->item_count * DTKV_ESTIMATE_ITEM_NS +
-           walked * DTKV_ESTIMATE_LISTED_NS;
+    return (uint64_t) request->item_count * DTKV_COST_OPERATION_NS + walked * DTKV_COST_LISTED_NS;
 }
 
 // 0, or why the patch is refused as a whole.

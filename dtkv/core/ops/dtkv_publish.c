@@ -176,14 +176,14 @@ int dtkv_position_set (dtkv_context_t *self, const dtkv_request_t *request)
 
 static void s_weigh (dtkv_work_t *work, msgpack_cursor_t arguments)
 {
-    work->items += 1 + msgpack_cursor_array (&arguments) / DTKV_WEIGHT_MESSAGES_PER_ITEM;
+    work->items += 1 + msgpack_cursor_array (&arguments) / DTKV_COST_MESSAGES_PER_ITEM;
 }
 
 uint64_t dtkv_publish_estimate (const dtkv_context_t *context, const dtkv_request_t *request)
 {
     (void) context;
-    return (uint64_t) request->item_count * DTKV_ESTIMATE_LISTED_NS +
-           request->publish.bytes / DTKV_ESTIMATE_BYTES_PER_NS;
+    return (uint64_t) request->item_count * DTKV_COST_LISTED_NS +
+           request->publish.bytes / DTKV_COST_BYTES_PER_NS;
 }
 
 // The reply has no part for each message. A later operation may read the producer's key.

@@ -241,7 +241,7 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
     const uint64_t keys = dtkv_count_range (directory, &request->scan.range);
     const uint64_t listed =
         request->flags & PROTOCOL_FLAG_COUNT_ONLY ? 0 : dtkv_least (keys, request->items_max);
-    return keys / DTKV_ESTIMATE_COUNTED_PER_NS + listed * DTKV_ESTIMATE_LISTED_NS;
+    return keys / DTKV_COST_COUNTED_PER_NS + listed * DTKV_COST_LISTED_NS;
 }
 
 DTKV_READ (range_list, 3, s_decode, .weigh = dtkv_work_of_range, .estimate = s_estimate);

@@ -165,8 +165,8 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
     }
     const uint64_t keys = dtkv_count_range (directory, &request->scan.range);
     const uint64_t marked = (uint64_t) directory->sums.directories + directory->sums.temporaries;
-    return keys + dtkv_least (keys, DTKV_ESTIMATE_CUT_ITEMS) * DTKV_ESTIMATE_ITEM_NS +
-           dtkv_least (keys, marked) * DTKV_ESTIMATE_LISTED_NS;
+    return keys + dtkv_least (keys, DTKV_COST_CUT_ITEMS) * DTKV_COST_OPERATION_NS +
+           dtkv_least (keys, marked) * DTKV_COST_LISTED_NS;
 }
 
 DTKV_WRITE (range_remove, 3, s_decode, .weigh = dtkv_work_of_range, .estimate = s_estimate);

@@ -227,7 +227,7 @@ int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
 static uint64_t s_estimate_settle (const dtkv_context_t *context, const dtkv_request_t *request)
 {
     (void) context;
-    return request->queue.count * DTKV_ESTIMATE_LISTED_NS;
+    return request->queue.count * DTKV_COST_LISTED_NS;
 }
 
 DTKV_WRITE (take, 2, s_decode_take, .traits = DTKV_OPEN_ENDED | DTKV_READS_PARENT);

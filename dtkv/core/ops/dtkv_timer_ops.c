@@ -196,7 +196,7 @@ static void s_weigh (dtkv_work_t *work, msgpack_cursor_t arguments)
 {
     msgpack_cursor_skip (&arguments, DTKV_INNER_DEPTH);
     if (!msgpack_cursor_take_nil (&arguments)) {
-        work->items += msgpack_cursor_array (&arguments) / DTKV_WEIGHT_MESSAGES_PER_ITEM;
+        work->items += msgpack_cursor_array (&arguments) / DTKV_COST_MESSAGES_PER_ITEM;
     }
 }
 

@@ -195,7 +195,7 @@ static uint64_t s_estimate_get (const dtkv_context_t *context, const dtkv_reques
 {
     const dtkv_directory_t *topic =
         dtkv_find_directory (context->tree, request->path.data, request->path.bytes);
-    return topic ? topic->children.nodes * DTKV_ESTIMATE_LISTED_NS : 0;
+    return topic ? topic->children.nodes * DTKV_COST_LISTED_NS : 0;
 }
 
 DTKV_READ (topic_get, 1, NULL, .traits = DTKV_OPEN_ENDED | DTKV_READS_TOPIC,

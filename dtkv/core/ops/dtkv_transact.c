@@ -59,8 +59,8 @@ static uint64_t s_estimate_condition (const dtkv_tree_t *tree, const dtkv_compar
                               ? dtkv_count_range (dtkv_find_directory (tree, path.data, path.bytes),
                                                   &condition->range)
                               : 0;
-    return DTKV_ESTIMATE_ITEM_NS +
-           keys * (DTKV_ESTIMATE_COMPARED_NS + condition->value.bytes / DTKV_ESTIMATE_BYTES_PER_NS);
+    return DTKV_COST_OPERATION_NS +
+           keys * (DTKV_COST_VISIT_NS + condition->value.bytes / DTKV_COST_BYTES_PER_NS);
 }
 
 // A condition that is suspended stays the next one.
@@ -160,8 +160,8 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
     if (!code && context->limits->transaction_ms_max > 0) {
         const uint64_t more_ns = definition->estimate
                                      ? definition->estimate (context, &request)
-                                     : (uint64_t) request.item_count * DTKV_ESTIMATE_ITEM_NS;
-        code = s_afford (self, context, DTKV_ESTIMATE_ITEM_NS + more_ns);
+                                     : (uint64_t) request.item_count * DTKV_COST_OPERATION_NS;
+        code = s_afford (self, context, DTKV_COST_OPERATION_NS + more_ns);
     }
     if (code) {
         return dtkv_reply_nil (context, code);

@@ -28,7 +28,7 @@ static uint32_t s_parents (msgpack_cursor_t cursor)
          at && (at = memchr (at, '.', path.bytes - (size_t) (at - path.data))); at++) {
         dots++;
     }
-    return dots > DTKV_WEIGHT_FREE_PARENTS ? dots - DTKV_WEIGHT_FREE_PARENTS : 0;
+    return dots > DTKV_COST_FREE_PARENTS ? dots - DTKV_COST_FREE_PARENTS : 0;
 }
 
 // For a write whose body begins with its path.

@@ -1,35 +1,28 @@
-// dtkv_cost - the figures by which the store estimates and counts the work of a request.
+// dtkv_cost - the one table of what the store's work costs in the ledger's pool `time`.
+//
+// Three things read it. Operations charge the tree's pacer (raft_pacer.h), which decides when a node looks at
+// the clock; the simulator lets exactly this much time pass. A write is weighed before it enters the log
+// (dtkv_work.h). And a transaction's work is estimated for transaction-work-max. That estimate decides
+// whether a log entry is refused, so changing a FROZEN figure needs a new feature level.
 
 #ifndef DTKV_COST_H
 #define DTKV_COST_H
 
 #include "raft/machine/raft_pacer.h"
 
-// What operations charge to the tree's pacer (raft_pacer.h). A node uses these rough times only to decide
-// when to look at the clock, so they change no result. The simulator lets exactly this much time pass.
 enum {
-    DTKV_COST_VISIT_NS = 20,    // To look at the next child of a directory, or the next event.
-    DTKV_COST_ITEM_NS = 500,    // To decode and carry out one condition, operation or batch item.
-    DTKV_COST_NODE_NS = 200,    // To enter one of many nodes in an index, or to take it out.
-    DTKV_COST_BYTES_PER_NS = 4, // To copy or compare bytes.
-};
-
-// What a write weighs while it waits for its turn in the log (dtkv_work.h). These change no result.
-enum {
-    DTKV_WEIGHT_ITEM_US = 2,
-    DTKV_WEIGHT_MESSAGES_PER_ITEM = 16,
-    DTKV_WEIGHT_FREE_PARENTS = 3, // The first directories of a path nearly always exist.
-};
-
-// What counts against transaction-work-max (docs/QUOTAS.md). FROZEN: these decide whether a log entry
-// is refused, so changing one needs a new feature level.
-enum {
-    DTKV_ESTIMATE_ITEM_NS = 2000,      // A condition, an operation, a batch item or a moved key.
-    DTKV_ESTIMATE_COMPARED_NS = 20,    // A key in the range of a condition.
-    DTKV_ESTIMATE_LISTED_NS = 50,      // A key that a list or a range removal may look at.
-    DTKV_ESTIMATE_BYTES_PER_NS = 4,    // Of values that are compared or copied.
-    DTKV_ESTIMATE_COUNTED_PER_NS = 64, // Keys of a range that is only counted.
-    DTKV_ESTIMATE_CUT_ITEMS = 32,      // Cutting a range out of its directory takes so many items.
+    DTKV_COST_OPERATION_NS =
+        2000, // FROZEN. All work for a condition, operation, batch item or moved key.
+    DTKV_COST_ITEM_NS = 500,  // The part of that which decodes it and carries it out.
+    DTKV_COST_NODE_NS = 200,  // To enter one of many nodes in an index, or to take it out.
+    DTKV_COST_LISTED_NS = 50, // FROZEN. A key that is listed or removed with a range, or a message.
+    DTKV_COST_VISIT_NS = 20, // FROZEN. To look at the next child of a directory, or the next event.
+    DTKV_COST_BYTES_PER_NS = 4,    // FROZEN. To copy or compare bytes.
+    DTKV_COST_COUNTED_PER_NS = 64, // FROZEN. Keys of a range that is only counted.
+    DTKV_COST_CUT_ITEMS =
+        32, // FROZEN. Cutting a range out of its directory takes so many operations.
+    DTKV_COST_MESSAGES_PER_ITEM = 16, // So many messages weigh as much as an operation.
+    DTKV_COST_FREE_PARENTS = 3,       // The first directories of a path nearly always exist.
 };
 
 static inline uint64_t dtkv_cost_of_item (size_t bytes)

@@ -18,7 +18,7 @@
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
-#include "transport/protocol/protocol_share.h"
+#include "transport/protocol/protocol_ledger.h"
 
 enum {
     SLOTS_MIN = 16,
@@ -345,8 +345,9 @@ bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t 
                               bool by_principal, uint64_t ignored)
 {
     const uint64_t held = by_principal ? dtkv_sessions_kept_by_owner (self, session) - ignored : 0;
-    return protocol_share_fits_kept (self->limits->session_all_bytes_max, self->bytes - ignored,
-                                     held);
+    const uint64_t all = self->limits->session_all_bytes_max;
+    return held < protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, all - all / 4,
+                                         self->bytes - ignored, held);
 }
 
 // Life.

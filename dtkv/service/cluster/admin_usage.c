@@ -7,7 +7,6 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_page.h"
-#include "transport/protocol/protocol_share.h"
 
 enum { ASK_MS = 2000, SESSIONS_PAGE = 1000 };
 
@@ -124,8 +123,8 @@ static void s_limit_kept (admin_usage_t *self, size_t from, admin_usage_t *kept)
     const uint64_t all = DTKV_LIMITS_DEFAULT.session_all_bytes_max;
     for (size_t i = from; i < self->count; i++) {
         protocol_usage_t *usage = &self->rows[i].usage;
-        const uint64_t share =
-            protocol_share_of_kept (all, self->rows[from].usage.used, usage->used);
+        const uint64_t share = protocol_ledger_share (usage->pool, all - all / 4,
+                                                      self->rows[from].usage.used, usage->used);
         const admin_usage_row_t *own = s_find_kept (kept, 0, usage->principal);
         usage->is_own_limit = own && own->usage.limit <= share;
         usage->limit = i == from ? all : usage->is_own_limit ? own->usage.limit : share;

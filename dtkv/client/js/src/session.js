@@ -15,6 +15,7 @@ import { encode, exact } from './wire.js';
 /** @import { Reply } from './wire.js' */
 
 export const CLOSE_MS = 2000; // for the cluster to take note
+const RENEWALS = [protocol.LOCK_RENEW, protocol.TAKE_EXTEND];
 
 /**
  * After a subtree has moved, its new group recognizes the owner of a key or lock by the client id, which must be unique
@@ -93,6 +94,14 @@ export class Session {
   take(call) {
     if (this.over) {
       this.core.settle(call, new DongtingError(codes.SESSION_UNKNOWN));
+      return;
+    }
+    const congested = this.pacer.active || this.next - this.ack >= this.core.window;
+    if (congested && this.id && RENEWALS.includes(call.request.operation)) {
+      // A renewal may happen twice, so it goes without a number rather than wait behind other writes.
+      call.session = this;
+      call.seq = 0;
+      this.core.send(call);
       return;
     }
     call.queue = this.#queue;

@@ -32,7 +32,16 @@ from .codes import (
 from .errors import error_of, is_known
 from .kernel import Promise, backoff, log
 from .links import Link
-from .operations import COMMAND, Reply, Request, is_referral, to_text, to_value
+from .operations import (
+    COMMAND,
+    LOCK_RENEW,
+    TAKE_EXTEND,
+    Reply,
+    Request,
+    is_referral,
+    to_text,
+    to_value,
+)
 from .places import move_pause
 from .session import LARGE_BYTES, Session
 
@@ -144,6 +153,9 @@ class Call:
         options: Optional[Dict[int, Any]] = None
         if self.request.reads:
             options = self.fields or self._read_options()
+        elif self._overtakes():
+            self.session = engine.session(self.group, self.lane)
+            options = {2: self.session.id}
         elif self.request.numbered:
             if self.number is None:
                 self.session = engine.session(self.group, self.lane)
@@ -203,6 +215,12 @@ class Call:
             self.session.note_kept(engine.links.size_of(reply.body))
         return reply
 
+    def _overtakes(self) -> bool:
+        """A renewal may happen twice, so it goes without a number rather than wait behind other writes."""
+        if self.number or self.request.operation not in (LOCK_RENEW, TAKE_EXTEND):
+            return False
+        return self.engine.session(self.group, self.lane).is_congested()
+
     def _read_options(self) -> Optional[Dict[int, Any]]:
         options: Dict[int, Any] = {}
         if self.options.min_index:
@@ -234,7 +252,7 @@ class Call:
             # The store has frozen a subtree for the end of a move. That is not overload.
             self.failures, self.freezes = 0, self.freezes + 1
             return move_pause(self.freezes - 1)
-        if code == SESSION_UNKNOWN and self.number and self.session:
+        if code == SESSION_UNKNOWN and self.session:
             self.session.end()
             self.number = None
             return None if self.perhaps else self._pause()

@@ -45,6 +45,7 @@ class Session:
         self._acknowledging = False  # the task that sends it is running
         self._limit: Optional[Reply] = None  # the last refusal that named a limit
         self._limit_end = 0  # it explains delays until the writes below this number are settled
+        self._was_refused = False  # a write was, since the last look at the time to live
         self._settled: Set[int] = set()
         self._queue: Deque[Promise[int]] = deque()
         self._engine = engine
@@ -61,6 +62,10 @@ class Session:
         if not promise.known:
             self._engine.kernel.at(deadline, promise, 0)
         return promise
+
+    def is_congested(self) -> bool:
+        """Would the next write have to wait for its number, or for its round?"""
+        return self.is_open() and bool(self.pacer or self._next >= self.ack + self._window())
 
     def _window(self) -> int:
         return self._engine.links.limits.get("session_replies_max") or WINDOW
@@ -106,6 +111,7 @@ class Session:
 
     def note_limit(self, refusal: Reply) -> None:
         """A write got BUSY or SESSION_WINDOW_FULL. The limit that it names also delays the writes behind it."""
+        self._was_refused = True
         if refusal.message:
             self._limit, self._limit_end = refusal, self._next
 
@@ -144,7 +150,7 @@ class Session:
             promise.resolve(0)
 
     async def _live(self) -> None:
-        """Open it, then keep it alive. Writes do that, too."""
+        """Open it, then keep it alive. Writes do that too, unless a limit keeps them from the group."""
         ask = self._engine.ask_again
         reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group, self.lane)
         if reply.code != 0:
@@ -159,14 +165,15 @@ class Session:
             self.end()
             return
         self._admit()
-        renewed = groupless = 0
+        renewed, groupless = self.ack, 0
         while not self.ended.known:
             await self._engine.kernel.sleep(self.ttl / 3)
-            if self._next == renewed and not self.ended.known:
+            is_due, self._was_refused = self._was_refused or self.ack == renewed, False
+            if is_due and not self.ended.known:
                 reply = await ask(SESSION_KEEPALIVE, [self.id], self.group, self.lane)
                 # A group that has been unknown for a whole time to live is taken to be removed.
                 unknown = reply.code == UNKNOWN_GROUP and not is_referral(reply)
                 groupless = groupless + 1 if unknown else 0
                 if reply.code == SESSION_UNKNOWN or groupless > 3:
                     self.end()
-            renewed = self._next
+            renewed = self.ack
