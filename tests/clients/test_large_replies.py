@@ -85,16 +85,29 @@ def check_rate_limit_is_named(runner: Runner) -> None:
     lib.check_equal([each for each in refused if "`writes`" not in each["says"]][:1], [])
 
 
+def check_renewals_pass_refused_writes(runner: Runner) -> None:
+    """The writes fill the session's window until their timeout, which is longer than the leases."""
+    runner.call({"do": "job", "path": "jobs", "consumer": "q", "lease_ms": 2000})
+    runner.call({"do": "lock", "path": "lock", "wait_ms": 0, "lease_ms": 2000})
+    runner.send({**SMALL, "path": "count"}, 1300)
+    lib.check([runner.answer().get("fails") for _ in range(1300)].count(None) < 300, "refusals")
+    lib.check(runner.call({"do": "held", "path": "lock"})["held"], "the lock is still held")
+    runner.call({"do": "settle", "action": "ack"})
+
+
 def check_library(workspace: lib.Workspace, command: List[str]) -> None:
     guarded = Guarded(workspace)
     key = guarded.add("alice", "all .")
-    limited = guarded.add("bob", "all big", "all count")
+    limited = guarded.add("bob", "all big", "all count", "all jobs", "all lock")
+    guarded.admin("topic", "add", "jobs")
+    guarded.admin("publish", "jobs", "a job")
     guarded.admin("limit", "set", "bob", "writes", "20")
     with client(command, guarded, limited, 60000) as runner:
         runner.call({"do": "put", "path": "big", "value": VALUE})
         check_idle_client_acknowledges(runner, guarded)
     with client(command, guarded, limited, 3000) as runner:
         check_rate_limit_is_named(runner)
+        check_renewals_pass_refused_writes(runner)
     with client(command, guarded, key, 60000) as runner:
         check_linear(runner, 200)
         guarded.admin("limit", "set", "alice", "kept-bytes", "250000")

@@ -137,6 +137,19 @@ START_TEST (the_limit_of_a_principal_ends_its_large_replies_before_its_share_doe
 }
 END_TEST
 
+START_TEST (from_level_11_on_a_session_over_its_share_can_still_release)
+{
+    dtkv_store_agree (s_kv.store, &(dtkv_agreed_t){.reply_shares = true, .has_corrections = _i});
+    const uint64_t id = s_open ();
+    assert_code (s_write_large (), SUCCESS);
+    s_fill ();
+    s_under (id, 2, 1);
+    assert_code (kv_put (&s_kv, "a", "1", 0), SESSION_WINDOW_FULL);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_UNLOCK, "['l' 1]") == DTKV_SESSION_WINDOW_FULL,
+                      !_i);
+}
+END_TEST
+
 START_TEST (a_repeated_write_gets_its_reply_and_a_refused_one_is_applied_later)
 {
     const uint64_t first = s_open ();
@@ -217,6 +230,7 @@ int main (void)
     tcase_add_test (facts, large_replies_leave_space_for_small_ones);
     tcase_add_test (facts, the_limit_of_a_principal_ends_its_large_replies_before_its_share_does);
     tcase_add_loop_test (facts, each_principal_has_a_share_also_after_a_restore, 0, 2);
+    tcase_add_loop_test (facts, from_level_11_on_a_session_over_its_share_can_still_release, 0, 2);
     tcase_add_test (facts, a_repeated_write_gets_its_reply_and_a_refused_one_is_applied_later);
     tcase_add_test (facts,
                     beyond_the_shares_a_session_keeps_little_but_its_oldest_write_is_applied);

@@ -20,6 +20,7 @@ from test_rights import connect
 from test_shares import MESSAGE, MIB, can_watch, fill_with_replies, fill_with_watches, write_large
 
 MIN_INDEX = 4  # in a request's options
+TOPIC_READ, TAKE_EXTEND = 138, 146
 USAGE, NOT_FOUND, DENIED, UNAVAILABLE = 2, 3, 5, 6
 
 
@@ -115,6 +116,57 @@ def test_a_principal_has_its_own_rates(workspace: lib.Workspace) -> None:
     check_equal(refusals(other, 50, dongting.PUT, ["bob", b"1"]), [])
     guarded.admin("limit", "rm", "alice")
     check_equal(refusals(client, 50, dongting.PUT, ["alice", b"1"]), [])
+
+
+def test_all_keys_of_a_principal_have_one_rate(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    first, second = guarded.add("alice", "all alice"), os.path.join(workspace.path, "second.key")
+    guarded.run("key", "new", second, "--cluster", guarded.cluster_key)
+    guarded.admin("access", "add", "alice", second)
+    guarded.await_rule("alice")
+    guarded.admin("node", "set", "client-in-flight-max", "3")
+    one, other = connect(guarded, first, timeout=60), connect(guarded, second)
+    for _ in range(3):
+        one.send(dongting.GET, ["alice"], {MIN_INDEX: 1 << 40})
+    one.ping()
+    check_equal(len(refusals(other, 1, dongting.GET, ["alice"])), 1)
+    check_equal(refusals(other, 50, TAKE_EXTEND, ["alice.topic.queue", 1]), [])
+    rows = guarded.ask(second, "usage", "--own", "-o", "json").records()
+    check_equal({each["principal"] for each in rows}, {"alice"})
+    check_equal([each["used"] for each in rows if each["pool"] == "in-flight"], [3])
+
+
+def test_waits_have_a_share_and_end_with_their_connection(workspace: lib.Workspace) -> None:
+    def check_node(ctl: Any, waiter: Any) -> None:
+        def waits() -> int:
+            rows = ctl("usage", "-o", "json").records()
+            return next(each["used"] for each in rows if each["pool"] == "waits")
+
+        ctl("topic", "add", "t")
+        ctl("publish", "t", "first")
+        numbers = [waiter.send(TOPIC_READ, ["t", 0, 1, None, None, 60000]) for _ in range(12289)]
+        check("share of waits" in waiter.wait(numbers[-1]).extras[MESSAGE], "the last is refused")
+        check_equal(waits(), 12288)
+        waiter.put("k", b"1")
+        waiter.call(TOPIC_READ, ["t", 0, 0, None, None, 60000])
+        waiter.close()
+        until(lambda: waits() == 0, "the waits are gone", 20)
+
+    settings = {"memory_max": "128MiB", "client_in_flight_max": "8"}
+    node = workspace.node("plain", **settings)
+    dongting._keys.clear()
+    check_node(node.ctl, dongting.Client(node.endpoint, timeout=100))
+    guarded = Guarded(workspace, **settings)
+    check_node(guarded.admin, connect(guarded, guarded.add("alice", "all ."), timeout=100))
+
+
+def test_usage_shows_quotas_and_describes_the_pools(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    node.ctl("put", "-p", "app.a", "1")
+    node.ctl("quota", "set", "app", "--keys", "10")
+    check_equal(node.ctl("usage").lines[-1], "quota on app\tkeys\tgroup 1\t1 of 10")
+    described = {each["pool"] for each in node.ctl("usage", "--pools", "-o", "json").records()}
+    check({each["pool"] for each in node.ctl("usage", "-o", "json").records()} <= described, "all")
 
 
 def test_waiting_bytes_count_over_all_connections(workspace: lib.Workspace) -> None:

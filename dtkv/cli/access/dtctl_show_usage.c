@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
@@ -154,7 +155,8 @@ static int s_show_cluster (dtctl_t *self, const char *name)
             shown++;
         }
     }
-    if (!name && !admin_usage_each_quota (self->client, 0, s_show_quota, self)) {
+    if (!name &&
+        !admin_usage_each_quota (self->client, dtctl_group_id (self), 0, s_show_quota, self)) {
         dtctl_complain ("note: some quotas may be missing; dtctl quota show says why");
     }
     if (name && shown == 0) {

@@ -47,7 +47,8 @@ static json_t *s_show (const admin_usage_t *usage, dt_client_t *client)
                                           dt_code_name (gap->code), "detail", (char *) text.data));
         dt_buffer_deinit (&text);
     }
-    const bool has_all_quotas = admin_usage_each_quota (client, QUOTAS_MAX, s_add_quota, items);
+    const bool has_all_quotas = admin_usage_each_quota (
+        client, console_group_of (client, dt_bytes (NULL, 0)), QUOTAS_MAX, s_add_quota, items);
     return json_pack ("{s:o, s:o, s:b}", "items", items, "left_out", left_out, "has_all_quotas",
                       has_all_quotas);
 }

@@ -11,7 +11,7 @@ typedef void (admin_usage_quota_fn) (void *context, dt_bytes_t path, const admin
 // Call `fn` for the limits of about `quotas_max` quotas, or of all if that is 0, in the order of their
 // paths. Blocks. Returns false if some were left out: for that limit, because a group does not answer, or
 // because the client may not list the root.
-bool admin_usage_each_quota (dt_client_t *client, size_t quotas_max, admin_usage_quota_fn *fn,
-                             void *context);
+bool admin_usage_each_quota (dt_client_t *client, uint32_t root_group, size_t quotas_max,
+                             admin_usage_quota_fn *fn, void *context);
 
 #endif // ADMIN_USAGE_QUOTAS_H
