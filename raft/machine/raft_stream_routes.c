@@ -18,11 +18,13 @@ void raft_stream_routes_name (raft_stream_routes_t *self, const net_requests_t *
                               const net_request_t *request, raft_client_name_t *name)
 {
     const net_client_t *client = &requests->clients[request->client];
-    memcpy (name->data, client->route.data, client->route.bytes);
-    name->data[client->route.bytes] = client->route.door;
-    name->data[client->route.bytes + 1] = client->route.envelope_bytes;
-    name->data[client->route.bytes + 2] = client->delimiter;
-    name->bytes = (size_t) client->route.bytes + NAME_TAIL;
+    memcpy (name->data, &client->who, sizeof client->who);
+    memcpy (name->data + sizeof client->who, client->route.data, client->route.bytes);
+    uint8_t *tail = name->data + sizeof client->who + client->route.bytes;
+    tail[0] = client->route.door;
+    tail[1] = client->route.envelope_bytes;
+    tail[2] = client->delimiter;
+    name->bytes = sizeof client->who + client->route.bytes + NAME_TAIL;
 
     const size_t number = client->route.door / TRANSPORT_DOORS_MAX;
     if (number >= self->count) {
@@ -36,12 +38,13 @@ void raft_stream_routes_name (raft_stream_routes_t *self, const net_requests_t *
 actor_t *raft_stream_routes_find (const raft_stream_routes_t *self, const uint8_t *name,
                                   size_t name_bytes, net_client_t *client)
 {
-    dt_assert (name_bytes >= NAME_TAIL);
+    dt_assert (name_bytes >= sizeof client->who + NAME_TAIL);
     *client = (net_client_t){.delimiter = name[name_bytes - 1]};
     client->route.door = name[name_bytes - NAME_TAIL];
     client->route.envelope_bytes = name[name_bytes - NAME_TAIL + 1];
-    client->route.bytes = (uint8_t) (name_bytes - NAME_TAIL);
-    memcpy (client->route.data, name, name_bytes - NAME_TAIL);
+    client->route.bytes = (uint8_t) (name_bytes - sizeof client->who - NAME_TAIL);
+    memcpy (&client->who, name, sizeof client->who);
+    memcpy (client->route.data, name + sizeof client->who, client->route.bytes);
     return self->nets[client->route.door / TRANSPORT_DOORS_MAX];
 }
 

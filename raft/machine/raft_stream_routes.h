@@ -8,7 +8,7 @@
 
 typedef struct {
     size_t bytes;
-    uint8_t data[TRANSPORT_ROUTE_BYTES_MAX + RAFT_MACHINE_CLIENT_TAIL];
+    uint8_t data[sizeof (uint64_t) + TRANSPORT_ROUTE_BYTES_MAX + RAFT_MACHINE_CLIENT_TAIL];
 } raft_client_name_t;
 
 // All zero: empty.

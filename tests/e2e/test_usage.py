@@ -198,6 +198,29 @@ def test_waiting_bytes_count_over_all_connections(workspace: lib.Workspace) -> N
     check_equal(client.get("alice"), bytes(MIB))
 
 
+def test_unread_watch_events_count_for_their_principal(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, memory_max="128MiB")
+    alice = guarded.add("alice", "all alice")
+    guarded.admin("limit", "set", "alice", "reply-bytes", "1MiB")
+    writer = connect(guarded, alice)
+    watchers = [zmq.Context.instance().socket(zmq.DEALER) for _ in range(4)]
+    for deaf in watchers:
+        dongting.configure(deaf)
+        deaf.rcvhwm, deaf.rcvbuf = 1, 4096
+        deaf.connect(guarded.cluster.service[1])
+        deaf.send(dongting.pack_request(1, dongting.WATCH_OPEN, [8 * MIB], 0, 5000, None))
+        stream = next(dongting.unpack_replies(deaf.recv())).body[1]
+        body = [stream, [[1, "alice"]]]
+        deaf.send(dongting.pack_request(2, dongting.WATCH_ADD, body, 0, 5000, None))
+        deaf.recv()
+    for _ in range(16):
+        writer.put("alice", os.urandom(MIB // 2))
+    until(lambda: row(guarded, "alice", "reply-bytes")["used"] > MIB, "the events are counted")
+    check(row(guarded, "alice", "reply-bytes")["used"] <= 5 * MIB, "an eighth of the pool more")
+    for deaf in watchers:
+        deaf.close()
+
+
 def test_a_principal_has_its_own_limit_of_connections(workspace: lib.Workspace) -> None:
     guarded, alice, bob = two_principals(workspace, "connections", "2")
     clients = [connect(guarded, alice) for _ in range(2)]

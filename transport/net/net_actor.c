@@ -28,7 +28,7 @@ enum {
     WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
     CROWDED = 12000,     // With so many of a group's requests in flight, short ones count too.
     RESERVED_PART = 16,  // This part of in-flight-max is kept for clients that have little waiting.
-    JOBS_PART = 8,       // Messages of jobs may exceed a share by this part of reply-bytes.
+    EXCESS_PART = 8,     // Some frames may exceed a share by this part of reply-bytes.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
 };
 
@@ -529,6 +529,29 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
 }
 
+// Apply its principal's share to a long frame, which may be shortened. False: it must be dropped.
+//
+// Its other connections may have stopped reading, and that must not keep a worker from its jobs. So those
+// may exceed the share a little, and so may pushes and short replies, which cannot be shortened.
+static bool s_fits_share (net_t *self, const client_account_t *account, net_reply_frame_t *frame)
+{
+    const client_accounts_t *accounts = self->common->pools.accounts;
+    const protocol_usage_t usage = client_accounts_usage (accounts, account, PROTOCOL_POOL_REPLY_BYTES);
+    const uint64_t wanted = usage.used + frame->frame.bytes;
+    if (usage.used == 0 || wanted <= usage.limit) {
+        return true;
+    }
+    const bool is_near = wanted - usage.limit <= client_accounts_size (accounts, usage.pool) / EXCESS_PART;
+    if (is_near && frame->has_jobs) {
+        return true;
+    }
+    dt_buffer_clear (&self->why);
+    protocol_ledger_refuse (&self->why, usage.pool, usage.limit, usage.is_own_limit);
+    const bool is_shortened = net_reply_frame_shorten (frame, (const char *) self->why.data);
+    net_count (&self->counters.replies_lost, is_shortened || !is_near);
+    return is_shortened || is_near;
+}
+
 // A long frame counts towards its principal's share while it waits. The port limits each connection
 // and the whole pool.
 static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame_t *frame)
@@ -537,21 +560,8 @@ static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame
     client_account_t *account = accounts && frame->client.route.door != NET_DOOR_OF_CALLS
                                     ? client_accounts_find (accounts, frame->client.who)
                                     : NULL;
-    if (account) {
-        // Its other connections may have stopped reading, and that must not keep a worker from its jobs.
-        const uint64_t size = client_accounts_size (accounts, PROTOCOL_POOL_REPLY_BYTES);
-        const uint64_t grace = frame->has_jobs ? size / JOBS_PART : 0;
-        const uint64_t used = atomic_load (&account->used[PROTOCOL_POOL_REPLY_BYTES]);
-        const protocol_usage_t usage =
-            client_accounts_usage (accounts, account, PROTOCOL_POOL_REPLY_BYTES);
-        if (used > 0 && used + frame->frame.bytes > usage.limit &&
-            used + frame->frame.bytes - usage.limit > grace) {
-            // Pushes and short replies cannot be shortened. They go out if their connection has space.
-            dt_buffer_clear (&self->why);
-            protocol_ledger_refuse (&self->why, usage.pool, usage.limit, usage.is_own_limit);
-            net_count (&self->counters.replies_lost,
-                       net_reply_frame_shorten (frame, (const char *) self->why.data));
-        }
+    if (account && !s_fits_share (self, account, frame)) {
+        return;
     }
     self->options.port->payer = account;
     s_send (self, frame);

@@ -193,6 +193,8 @@ const dtctl_command_t dtctl_command_limit = {
     "in-flight                number of unanswered requests\n"
     "writes                   writes per second\n"
     "\n"
+    "Renewals, acknowledgements and reads that wait have pools of their own; see dtctl usage --pools.\n"
+    "\n"
     "  dtctl limit set alice connections 100 watch-bytes 16MiB\n"
     "  dtctl limit rm alice connections\n",
     NULL, 1, 16, dtctl_limit};
