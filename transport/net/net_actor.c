@@ -9,7 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "transport/net/net_internal.h"
+#include "transport/net/net_admit.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
@@ -26,9 +26,6 @@ enum {
     LIGHT_BYTES = 4096,  // A shorter write is not weighed by its bytes.
     BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
     WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
-    CROWDED = 12000,     // With so many of a group's requests in flight, short ones count too.
-    RESERVED_PART = 16,  // This part of in-flight-max is kept for clients that have little waiting.
-    EXCESS_PART = 8,     // Some frames may exceed a share by this part of reply-bytes.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
 };
 
@@ -138,12 +135,6 @@ static void s_seal_all (net_t *self, bool idle)
 
 // --- requests ------------------------------------------------------------------------------------
 
-static void s_refuse_busy (net_t *self, const net_client_t *client, uint64_t id, const char *why)
-{
-    net_count (&self->counters.busy, 1);
-    net_refuse (self, client, id, DT_ERR_BUSY, why);
-}
-
 static void s_refuse_connection (net_t *self, const net_client_t *client, uint64_t id)
 {
     net_count (&self->counters.busy, 1);
@@ -151,108 +142,6 @@ static void s_refuse_connection (net_t *self, const net_client_t *client, uint64
                 client->who == ZAP_OVER_OWN_LIMIT
                     ? "this principal has reached its limit `connections` (see dtctl usage)"
                     : "this principal has used up its share of `connections` (see dtctl usage)");
-}
-
-static net_applicant_t s_applicant (net_t *self, const net_client_t *client,
-                                    const protocol_request_t *request)
-{
-    dt_buffer_clear (&self->why);
-    return (net_applicant_t){client->owner, self->account, request->body.bytes, .why = &self->why};
-}
-
-// Refuse a request that has been counted for its client, with so many request-bytes.
-static void s_take_back (net_t *self, const net_client_t *client, uint64_t bytes, const char *why)
-{
-    const net_class_t of_class = client->terms.of_class;
-    dt_assert (of_class <= NET_CLASS_WORK);
-    net_common_give_back (
-        self->common, &(net_use_t){client->owner, of_class, net_class_amount (of_class, 0), bytes});
-    s_refuse_busy (self, client, self->request->id, why);
-}
-
-// The work that this actor has in flight.
-static inline size_t s_own_in_flight (const net_t *self)
-{
-    return atomic_load_explicit (&self->in_flight, memory_order_relaxed) - self->aside;
-}
-
-static inline size_t s_in_flight (const net_t *self)
-{
-    return s_own_in_flight (self) + self->others_in_flight;
-}
-
-// Count a request that waits, renews or releases in the pool for that. False: it is work.
-static bool s_set_aside (net_t *self, net_client_t *client, const protocol_request_t *request,
-                         net_applicant_t who)
-{
-    const net_claim_t claim = net_class_claim (request);
-    transport_port_t *port = self->options.port;
-    who.is_on_credit = claim.is_on_credit;
-    if (claim.may_wait && net_common_take (self->common, &who, NET_CLASS_WAIT)) {
-        client->terms.of_class = NET_CLASS_WAIT;
-        if (port->presence) {
-            transport_route_t route = client->route;
-            route.door -= self->options.number * TRANSPORT_DOORS_MAX;
-            client->presence = port->presence (port, &route);
-        }
-    } else {
-        client->terms.may_not_wait = claim.may_wait && client->who != ZAP_ADMINISTRATOR;
-        if (claim.upkeep == NET_CLASS_WORK || !net_common_take (self->common, &who, claim.upkeep)) {
-            return false;
-        }
-        client->terms.of_class = (uint8_t) claim.upkeep;
-    }
-    client->terms.overtakes = claim.upkeep == NET_CLASS_RENEWAL;
-    return true;
-}
-
-// Apply the limits to a request, and set the client's terms. False: it was refused. The local
-// administrator has no limits of its own.
-static __attribute__ ((noinline)) bool s_admit (net_t *self, net_served_t *group, uint16_t kind,
-                                                net_client_t *client)
-{
-    const protocol_request_t *request = self->request;
-    const bool is_limited = client->who != ZAP_ADMINISTRATOR && net_common_limits (self->common);
-    client->owner = net_client_owner (client);
-    net_applicant_t who = s_applicant (self, client, request);
-    who.is_write = kind == NET_WRITE && is_limited;
-    if (kind != NET_ADMIN && s_set_aside (self, client, request, who)) {
-        self->aside++;
-        group->aside++;
-        return true;
-    }
-    if (s_in_flight (self) >= net_common_in_flight_max (self->common)) {
-        s_refuse_busy (self, client, request->id,
-                       "too many requests in flight on this node (in-flight-max); try again");
-        return false;
-    }
-    if (is_limited && !net_common_take (self->common, &who, NET_CLASS_WORK)) {
-        s_refuse_busy (self, client, request->id, (const char *) self->why.data);
-        return false;
-    }
-    client->terms.of_class = is_limited ? NET_CLASS_WORK : NET_CLASS_UNCOUNTED;
-    return true;
-}
-
-// The request-bytes from which a client must leave the rest of in-flight-max to others; 0: there is none.
-static uint64_t s_yielding_bytes (const net_t *self)
-{
-    const size_t most = net_common_in_flight_max (self->common);
-    const size_t reserved = most / RESERVED_PART;
-    return most > CROWDED && s_in_flight (self) >= most - reserved
-               ? (uint64_t) reserved * NET_CHARGED_BYTES_MORE
-               : 0;
-}
-
-// Count the memory of a request until it is answered. False: it was refused.
-static bool s_charge (net_t *self, const net_client_t *client, const protocol_request_t *request)
-{
-    const net_applicant_t who = s_applicant (self, client, request);
-    const bool fits = net_common_take_bytes (self->common, &who, s_yielding_bytes (self));
-    if (!fits) {
-        s_take_back (self, client, 0, (const char *) self->why.data);
-    }
-    return fits;
 }
 
 // A batch waits for the highest min-index of its reads, which may never come. So a read must not join
@@ -273,7 +162,7 @@ static __attribute__ ((noinline)) void s_add_charged_read (net_t *self, net_serv
                                                            const net_client_t *client,
                                                            const protocol_request_t *request)
 {
-    if (s_charge (self, client, request)) {
+    if (net_charge (self, client, request)) {
         s_add (self, group, NET_READ, client, request, NULL);
         net_requests_t *requests = group->batches[NET_READ - NET_WRITE].requests;
         requests->items[requests->count - 1].weight = (net_weight_t){.us = 1, .is_charged = true};
@@ -307,7 +196,7 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
         s_add (self, group, NET_WRITE, client, request, frame);
         return;
     }
-    if (weight.is_charged && !s_charge (self, client, request)) {
+    if (weight.is_charged && !net_charge (self, client, request)) {
         return;
     }
     const net_window_key_t key = net_windows_choose (&self->windows, client, group->incarnation);
@@ -326,7 +215,7 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     } else if (verdict == NET_WINDOW_HELD) {
         net_count_in_flight (self, group, 1);
     } else {
-        s_take_back (self, client,
+        net_take_back (self, client,
                      weight.is_charged ? request->body.bytes + NET_CHARGED_BYTES_MORE : 0,
                      "this client has too many writes waiting for their turn; try again");
     }
@@ -344,15 +233,15 @@ static inline void s_pass_on (net_t *self, net_served_t *group, uint16_t kind, n
                               const protocol_request_t *request, dt_blob_t *frame)
 {
     const protocol_row_t *row = &protocol_rows[request->operation % PROTOCOL_ROWS];
-    const size_t in_flight = s_in_flight (self);
+    const size_t in_flight = net_in_flight (self);
     bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max ||
-                      group->in_flight - group->aside >= CROWDED;
+                      group->in_flight - group->aside >= NET_CROWDED;
     client->terms = (net_terms_t){0};
     if (__builtin_expect (is_charged || row->is_upkeep || row->charge & PROTOCOL_IN (WAITS) ||
                               in_flight >= net_common_in_flight_max (self->common) ||
                               net_common_limits (self->common) || self->windows.held_bytes > 0,
                           0)) {
-        if (!s_admit (self, group, kind, client)) {
+        if (!net_admit (self, group, kind, client)) {
             return;
         }
         is_charged = is_charged && client->terms.of_class <= NET_CLASS_WORK;
@@ -476,7 +365,7 @@ static bool s_is_enough (const net_t *self, uint32_t frames, size_t bytes)
 // Tell the others how many requests are in flight here, and hear how many are there.
 static void s_exchange (net_t *self)
 {
-    size_t mine = s_own_in_flight (self);
+    size_t mine = net_own_in_flight (self);
     atomic_size_t *all = &self->common->in_flight;
     if (mine != self->told_in_flight) {
         atomic_fetch_add_explicit (all, mine - self->told_in_flight, memory_order_relaxed);
@@ -529,29 +418,6 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
 }
 
-// Apply its principal's share to a long frame, which may be shortened. False: it must be dropped.
-//
-// Its other connections may have stopped reading, and that must not keep a worker from its jobs. So those
-// may exceed the share a little, and so may pushes and short replies, which cannot be shortened.
-static bool s_fits_share (net_t *self, const client_account_t *account, net_reply_frame_t *frame)
-{
-    const client_accounts_t *accounts = self->common->pools.accounts;
-    const protocol_usage_t usage = client_accounts_usage (accounts, account, PROTOCOL_POOL_REPLY_BYTES);
-    const uint64_t wanted = usage.used + frame->frame.bytes;
-    if (usage.used == 0 || wanted <= usage.limit) {
-        return true;
-    }
-    const bool is_near = wanted - usage.limit <= client_accounts_size (accounts, usage.pool) / EXCESS_PART;
-    if (is_near && frame->has_jobs) {
-        return true;
-    }
-    dt_buffer_clear (&self->why);
-    protocol_ledger_refuse (&self->why, usage.pool, usage.limit, usage.is_own_limit);
-    const bool is_shortened = net_reply_frame_shorten (frame, (const char *) self->why.data);
-    net_count (&self->counters.replies_lost, is_shortened || !is_near);
-    return is_shortened || is_near;
-}
-
 // A long frame counts towards its principal's share while it waits. The port limits each connection
 // and the whole pool.
 static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame_t *frame)
@@ -560,7 +426,7 @@ static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame
     client_account_t *account = accounts && frame->client.route.door != NET_DOOR_OF_CALLS
                                     ? client_accounts_find (accounts, frame->client.who)
                                     : NULL;
-    if (account && !s_fits_share (self, account, frame)) {
+    if (account && !net_admit_replies (self, account, frame)) {
         return;
     }
     self->options.port->payer = account;

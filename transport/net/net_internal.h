@@ -1,4 +1,4 @@
-// net_internal - the state of a net actor, shared by net_actor.c, net_answers.c, net_calls.c,
+// net_internal - the state of a net actor, shared by net_actor.c, net_admit.c, net_answers.c, net_calls.c,
 // net_groups.c and nobody else. What every request passes through is inline.
 
 #ifndef NET_INTERNAL_H

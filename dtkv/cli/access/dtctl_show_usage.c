@@ -3,12 +3,13 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_usage_quotas.h"
+#include "dtkv/service/cluster/admin_work.h"
 
 static void s_append_amount (dt_buffer_t *text, protocol_pool_t pool, uint64_t amount)
 {
@@ -138,6 +139,7 @@ static int s_show_own (dtctl_t *self)
 
 static int s_show_cluster (dtctl_t *self, const char *name)
 {
+    admin_work_t work = {.caller = DTCTL_CALLER (self), .group = self->group};
     int rc = 0;
     const admin_cluster_source_t source = dtctl_view_source (self, 0);
     admin_usage_t usage = {0};
@@ -155,8 +157,8 @@ static int s_show_cluster (dtctl_t *self, const char *name)
             shown++;
         }
     }
-    if (!name &&
-        !admin_usage_each_quota (self->client, dtctl_group_id (self), 0, s_show_quota, self)) {
+    if (!name && !admin_usage_each_quota (self->client, admin_work_group_id (&work), 0,
+                                          s_show_quota, self)) {
         dtctl_complain ("note: some quotas may be missing; dtctl quota show says why");
     }
     if (name && shown == 0) {
