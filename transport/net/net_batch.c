@@ -50,6 +50,14 @@ bool net_batch_fits (const net_batch_t *self, const protocol_request_t *request,
             requests->age_ms_max == request->max_age_ms && requests->message.type != NET_ADMIN);
 }
 
+static inline uint32_t s_word (const net_terms_t *terms)
+{
+    uint32_t word;
+    _Static_assert(sizeof word == sizeof *terms, "the terms are compared as one word");
+    memcpy (&word, terms, sizeof word);
+    return word;
+}
+
 static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
 {
     net_requests_t *requests = self->requests;
@@ -57,7 +65,7 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     if (count > 0) {
         const net_client_t *last = &requests->clients[count - 1];
         if (last->delimiter == client->delimiter && last->owner == client->owner &&
-            memcmp (&last->terms, &client->terms, sizeof client->terms) == 0 &&
+            s_word (&last->terms) == s_word (&client->terms) &&
             transport_route_equal (&last->route, &client->route)) {
             return count - 1;
         }
