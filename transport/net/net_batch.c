@@ -1,6 +1,7 @@
 #include "transport/net/net_batch.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
@@ -49,13 +50,22 @@ bool net_batch_fits (const net_batch_t *self, const protocol_request_t *request,
             requests->age_ms_max == request->max_age_ms && requests->message.type != NET_ADMIN);
 }
 
+static inline uint32_t s_word (const net_terms_t *terms)
+{
+    uint32_t word;
+    _Static_assert(sizeof word == sizeof *terms, "the terms are compared as one word");
+    memcpy (&word, terms, sizeof word);
+    return word;
+}
+
 static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
 {
     net_requests_t *requests = self->requests;
     uint32_t count = requests->clients_count;
     if (count > 0) {
         const net_client_t *last = &requests->clients[count - 1];
-        if (last->delimiter == client->delimiter &&
+        if (last->delimiter == client->delimiter && last->owner == client->owner &&
+            s_word (&last->terms) == s_word (&client->terms) &&
             transport_route_equal (&last->route, &client->route)) {
             return count - 1;
         }
@@ -67,6 +77,9 @@ static uint32_t s_client_of (net_batch_t *self, const net_client_t *client)
     }
     requests->clients[count].delimiter = client->delimiter;
     requests->clients[count].who = client->who;
+    requests->clients[count].terms = client->terms;
+    requests->clients[count].owner = client->owner;
+    requests->clients[count].presence = client->presence;
     requests->clients[count].predates_topics = client->predates_topics;
     transport_route_copy (&requests->clients[count].route, &client->route);
     requests->clients_count++;
