@@ -10,8 +10,8 @@ pkg_check_modules (SODIUM REQUIRED IMPORTED_TARGET libsodium)
 if (PROJECT_IS_TOP_LEVEL)
     set (needed REQUIRED)
 endif ()
-foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicrohttpd EDIT:libedit ZLIB:zlib
-                 YAML:yaml-0.1 PCRE2:libpcre2-8 NLOHMANN:nlohmann_json GNUTLS:gnutls)
+foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson EDIT:libedit ZLIB:zlib
+                 YAML:yaml-0.1 PCRE2:libpcre2-8 NLOHMANN:nlohmann_json OPENSSL:openssl)
     if (NOT DT_CLIENT_ONLY)
         string (REPLACE ":" ";" package ${package})
         list (GET package 0 name)
@@ -23,6 +23,14 @@ foreach (package CZMQ:libczmq URING:liburing JANSSON:jansson MICROHTTPD:libmicro
         endif ()
     endif ()
 endforeach ()
+if (NOT DT_CLIENT_ONLY) # It has no file for pkg-config.
+    find_library (DT_HTTP_PARSER_LIBRARY http_parser ${needed})
+    find_path (DT_HTTP_PARSER_INCLUDE http_parser.h ${needed})
+    if (NOT DT_HTTP_PARSER_LIBRARY OR NOT DT_HTTP_PARSER_INCLUDE)
+        message (STATUS "dongting: no http-parser, so there is only the client library: dongting::client")
+        set (DT_CLIENT_ONLY ON)
+    endif ()
+endif ()
 if (NOT DT_CLIENT_ONLY) # The console's editor is built into dtd.
     find_path (CODEMIRROR_DIR mode/toml/toml.js PATHS /usr/share/javascript/codemirror
                /usr/share/nodejs/codemirror /usr/local/lib/node_modules/codemirror NO_CMAKE_FIND_ROOT_PATH)

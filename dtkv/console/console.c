@@ -1,36 +1,27 @@
 #include "dtkv/console/console.h"
 
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_run.h"
 #include "dtkv/console/console_page.h"
 #include "dtkv/service/service_json.h"
 
 enum {
-    CONNECTIONS_BESIDE_WATCHES = 224,
-    STALE_TURNS = 4,
+    STRANGERS_MIN = 256,
     SILENCE_S = 30,
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
-    BODY_BYTES_MAX = 4 * 1024 * 1024,
-    SHORT_BODY_BYTES = 16 * 1024,
 };
 
 struct console {
     const dt_env_t *env;
     console_clients_t *clients;
-    atomic_uint watches;      // that are open
-    atomic_uint waiting;      // Reads that wait for a message.
-    atomic_uint takes;        // Takes that may wait for a job.
-    sem_t turns;              // Counts those that are free.
-    sem_t stale_turns;        // Without a quorum, other reads hold all of `turns`.
-    pthread_mutex_t encoding; // See console_call_t.
-    console_seen_t seen;
-    console_seen_t overview;
-    http_tls_t *tls; // NULL: plain HTTP.
+    console_port_t port;
+    tcp_tls_t *tls; // NULL: plain HTTP.
     http_server_t *server;
 };
 
@@ -78,68 +69,23 @@ static const console_route_t *s_find_route (console_call_t *call, const char **r
     return NULL;
 }
 
-static bool s_is_revoked (const console_call_t *call)
-{
-    return console_clients_expiry (call->clients, call->client) > 0 &&
-           console_credential_is_revoked (call->client);
-}
-
-// Set call->client, or answer why the caller has none.
-static bool s_authenticate (console_call_t *call)
-{
-    if (!console_call_take_client (call, NULL, &call->client)) {
-        return false;
-    }
-    if (s_is_revoked (call)) {
-        console_clients_give_back (call->clients, call->client);
-        return console_refuse (call, 401, DT_REASON_KEY_REFUSED, CONSOLE_REVOKED_TEXT);
-    }
-    return true;
-}
-
-// A request holds several copies of its values while it runs, so all connections at once would take
-// gigabytes. The state of the cluster never waits: it is needed most when reads are stuck.
-static void s_run_in_turn (console_call_t *call, const console_route_t *route)
-{
-    const bool reads_tree =
-        strcmp (route->method, "GET") == 0 && route->address[strlen (route->address) - 1] == '/';
-    const bool needs_turn = reads_tree || call->request->body.bytes > SHORT_BODY_BYTES;
-    if (!s_authenticate (call)) {
-        return;
-    }
-    if (!needs_turn || console_call_take_turn (call)) {
-        console_route_run (route, call);
-        console_call_leave_turn (call);
-    }
-    if (call->answer->status == 403 && s_is_revoked (call)) { // It was revoked in the meantime.
-        console_refuse (call, 401, DT_REASON_KEY_REFUSED, CONSOLE_REVOKED_TEXT);
-    }
-    console_clients_give_back (call->clients, call->client);
-}
-
-static void s_answer_route (console_call_t *call)
+// The route that the request may take, or NULL after answering.
+static const console_route_t *s_check_route (console_call_t *call)
 {
     const char *rest;
     const console_route_t *route = s_find_route (call, &rest);
     if (!route) {
-        return;
+        return NULL;
     }
     if (!service_path_read (&call->path, rest, &call->directory)) {
         console_refuse (call, 400, DT_INVALID_KEY,
                         "the path has invalid percent-encoding; write a percent sign as %%25");
-        return;
+        return NULL;
     }
-    if (call->request->refused) {
-        console_refuse (call, call->request->refused,
-                        call->request->refused == 413 ? DT_VALUE_TOO_LONG : DT_BUSY,
-                        "the request body exceeds the limit of %d bytes, or too many large bodies "
-                        "are being sent at once",
-                        BODY_BYTES_MAX);
-        return;
-    }
-    if (strcmp (route->method, "GET") == 0 || console_write_headers_check (call)) {
-        s_run_in_turn (call, route);
-    }
+    return console_run_check_body (call) &&
+                   (strcmp (route->method, "GET") == 0 || console_write_headers_check (call))
+               ? route
+               : NULL;
 }
 
 // --- the page ------------------------------------------------------------------------------------
@@ -193,27 +139,14 @@ static void s_lead_to_page (console_call_t *call, const char *prefix)
     dt_buffer_deinit (&place);
 }
 
-static void s_answer (void *argument, const http_request_t *received, http_answer_t *answer)
+static void s_on_request (void *argument, http_request_t *request)
 {
     console_t *self = argument;
     const console_options_t *options = console_clients_options (self->clients);
-    http_request_t unprefixed = *received;
-    unprefixed.target = s_skip_prefix (received->target, options->prefix);
-    const http_request_t *request = &unprefixed;
-    console_call_t call = {.env = self->env,
-                           .clients = self->clients,
-                           .watches = &self->watches,
-                           .waiting = &self->waiting,
-                           .takes = &self->takes,
-                           .turns = &self->turns,
-                           .encoding = &self->encoding,
-                           .seen = &self->seen,
-                           .overview = &self->overview,
-                           .request = request,
-                           .answer = answer};
-    dt_buffer_t match = {0}, none_match = {0};
-    call.condition.match = http_request_header_list (request, "If-Match", &match);
-    call.condition.none_match = http_request_header_list (request, "If-None-Match", &none_match);
+    request->target = s_skip_prefix (request->target, options->prefix);
+    console_call_t *call = console_run_new (&self->port, self->clients, self->env, request);
+    http_answer_t *answer = call->answer;
+    const console_route_t *route = NULL;
     const console_guard_t guard = {.host = http_request_header (request, "Host"),
                                    .origin = http_request_header (request, "Origin"),
                                    .site = http_request_header (request, "Sec-Fetch-Site"),
@@ -223,80 +156,104 @@ static void s_answer (void *argument, const http_request_t *received, http_answe
                                    .hosts = options->hosts};
     bool reads = strcmp (request->method, "GET") == 0 || strcmp (request->method, "HEAD") == 0;
     bool page = reads && strncmp (request->target, "/v1/", 4) != 0;
-    if (reads && (console_call_has (&call, "stale") || console_call_has (&call, "max_age_ms"))) {
-        call.turns = &self->stale_turns;
-    }
     const char *why = console_guard_refuse (&guard, page);
     http_answer_header (answer, "X-Content-Type-Options", "nosniff");
     http_answer_header (answer, "Cross-Origin-Resource-Policy", "same-origin");
     http_answer_header (answer, "Referrer-Policy", "no-referrer");
     if (request->malformed) {
-        console_refuse (&call, 400, DT_INVALID, "%s", request->malformed);
+        console_refuse (call, 400, DT_INVALID, "%s", request->malformed);
     } else if (why) {
-        console_refuse (&call, 403, DT_DENIED, "%s", why);
+        console_refuse (call, 403, DT_DENIED, "%s", why);
     } else if (page && !*request->target) {
-        s_lead_to_page (&call, options->prefix);
+        s_lead_to_page (call, options->prefix);
     } else if (page) {
-        s_answer_page (&call);
+        s_answer_page (call);
     } else {
         http_answer_header (answer, "Cache-Control", "no-store");
         http_answer_header (answer, "Content-Security-Policy", "default-src 'none'; sandbox");
-        s_answer_route (&call);
+        route = s_check_route (call);
     }
-    json_decref (call.error_fields);
-    dt_buffer_deinit (&call.path);
-    dt_buffer_deinit (&match);
-    dt_buffer_deinit (&none_match);
+    if (route) {
+        console_run_begin (call, route);
+    } else {
+        console_run_end (call);
+    }
 }
 
 static void s_free (console_t *self)
 {
+    http_threads_destroy (&self->port.threads);
     console_clients_destroy (&self->clients);
-    http_tls_destroy (&self->tls);
-    sem_destroy (&self->turns);
-    sem_destroy (&self->stale_turns);
-    pthread_mutex_destroy (&self->encoding);
-    pthread_mutex_destroy (&self->seen.lock);
-    dt_buffer_deinit (&self->seen.text);
-    pthread_mutex_destroy (&self->overview.lock);
-    dt_buffer_deinit (&self->overview.text);
+    http_server_destroy (&self->server);
+    tcp_tls_destroy (&self->tls);
+    pthread_mutex_destroy (&self->port.lock);
+    pthread_mutex_destroy (&self->port.seen.lock);
+    dt_buffer_deinit (&self->port.seen.text);
+    pthread_mutex_destroy (&self->port.overview.lock);
+    dt_buffer_deinit (&self->port.overview.text);
     free (self);
+}
+
+static int s_listen (console_t *self, const console_options_t *options)
+{
+    char why[TCP_RENEWAL_WHY_BYTES];
+    const int rc = *options->tls.cert ? tcp_tls_new (&self->tls, &options->tls, self->env, why) : 0;
+    if (rc != 0) {
+        dt_log_error (self->env, "http", "%s", why);
+        return rc;
+    }
+    if (self->tls) {
+        tcp_tls_renew (self->tls); // This reports an expired certificate.
+    }
+    return http_server_new (&self->server,
+                            &(http_options_t){.what = "console",
+                                              .endpoint = options->endpoint,
+                                              .accounts = options->accounts,
+                                              .strangers_min = STRANGERS_MIN,
+                                              .silence_s = SILENCE_S,
+                                              .head_bytes_max = HEAD_BYTES_MAX,
+                                              .body_bytes_max = CONSOLE_BODY_BYTES_MAX,
+                                              .handler = s_on_request,
+                                              .argument = self,
+                                              .tls = self->tls},
+                            self->env);
+}
+
+static void s_warn_if_small (const console_options_t *options, const dt_env_t *env)
+{
+    const protocol_pool_t pool = PROTOCOL_POOL_HTTP_WAITS;
+    const uint64_t size = client_accounts_size (options->accounts, pool);
+    const uint64_t share = protocol_ledger_share (pool, size, 0, 0);
+    if (share < options->watches_max) {
+        dt_log_warn (env, "http",
+                     "memory and the open file limit are enough for %" PRIu64
+                     " watches and waiting requests, and for %" PRIu64
+                     " of one principal, but console-watches-max is %u; give the node more memory "
+                     "and files (ulimit -n), or lower the setting",
+                     size, share, options->watches_max);
+    }
 }
 
 int console_start (console_t **self_p, const console_options_t *options, const dt_env_t *env)
 {
     console_t *self = dt_zalloc (1, sizeof *self);
+    console_port_t *port = &self->port;
     self->env = env;
-    self->clients = console_clients_new (options, env);
-    sem_init (&self->turns, 0, CONSOLE_TURNS);
-    sem_init (&self->stale_turns, 0, STALE_TURNS);
-    pthread_mutex_init (&self->encoding, NULL);
-    pthread_mutex_init (&self->seen.lock, NULL);
-    pthread_mutex_init (&self->overview.lock, NULL);
-    char why[HTTP_TLS_WHY_BYTES];
-    int rc = *options->tls.certificate ? http_tls_new (&self->tls, &options->tls, env, why) : 0;
-    if (rc != 0) {
-        dt_log_error (env, "http", "%s", why);
-        s_free (self);
-        return rc;
-    }
-    rc = http_server_start (
-        &self->server,
-        &(http_options_t){.what = "console",
-                          .endpoint = options->endpoint,
-                          .patient = true,
-                          .connections_max = CONNECTIONS_BESIDE_WATCHES + options->watches_max,
-                          .silence_s = SILENCE_S,
-                          .head_bytes_max = HEAD_BYTES_MAX,
-                          .body_bytes_max = BODY_BYTES_MAX,
-                          .handler = s_answer,
-                          .argument = self,
-                          .tls = self->tls},
-        env);
+    pthread_mutex_init (&port->lock, NULL);
+    pthread_mutex_init (&port->seen.lock, NULL);
+    pthread_mutex_init (&port->overview.lock, NULL);
+    const int rc = s_listen (self, options);
     if (rc != 0) {
         s_free (self);
         return rc;
     }
+    port->loop = http_server_loop (self->server);
+    port->threads = http_threads_new (port->loop);
+    http_line_init (&port->work, http_loop_events (port->loop), PROTOCOL_POOL_HTTP_WORK_BYTES,
+                    CONSOLE_TURN_WAIT_MS);
+    self->clients = console_clients_new (options, port->loop, env);
+    http_loop_start (port->loop);
+    s_warn_if_small (options, env);
     dt_log_info (env, "http", "console at %s://%s%s/", self->tls ? "https" : "http",
                  http_server_address (self->server), options->prefix);
     *self_p = self;
@@ -313,7 +270,7 @@ void console_stop (console_t **self_p)
     console_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        http_server_stop (&self->server);
+        http_server_stop (self->server);
         s_free (self);
     }
 }

@@ -12,7 +12,7 @@
 
 typedef struct console console_t;
 
-// Errors of tcp_listen and http_tls_new, logged. env is borrowed.
+// Errors of tcp_listen and tcp_tls_new, logged. env is borrowed.
 int console_start (console_t **self_p, const console_options_t *options, const dt_env_t *env);
 
 // Set the keys that open tokens; they are copied. Until then, tokens are refused.

@@ -9,9 +9,9 @@
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_listen.h"
 
-static http_tls_files_t s_files (const node_config_t *config)
+static tcp_tls_files_t s_files (const node_config_t *config)
 {
-    return (http_tls_files_t){.certificate = config->console_cert, .key = config->console_key};
+    return (tcp_tls_files_t){.cert = config->console_cert, .key = config->console_key, .is_console = true};
 }
 
 int dtd_console_check (const node_config_t *config, node_complaint_t *why)
@@ -21,11 +21,11 @@ int dtd_console_check (const node_config_t *config, node_complaint_t *why)
     }
     dt_env_t env;
     dt_env_posix_init (&env, STDERR_FILENO, config->log_level);
-    http_tls_t *tls = NULL;
-    char cause[HTTP_TLS_WHY_BYTES];
-    const http_tls_files_t files = s_files (config);
-    const int rc = http_tls_new (&tls, &files, &env, cause);
-    http_tls_destroy (&tls);
+    tcp_tls_t *tls = NULL;
+    char cause[TCP_RENEWAL_WHY_BYTES];
+    const tcp_tls_files_t files = s_files (config);
+    const int rc = tcp_tls_new (&tls, &files, &env, cause);
+    tcp_tls_destroy (&tls);
     return rc == 0 ? 0 : node_complain (why, "console-cert, console-key: %s", cause);
 }
 
@@ -61,6 +61,7 @@ int dtd_console_start (console_t **console_p, const node_config_t *config, node_
         .tls = s_files (config),
         .prefix = config->console_prefix,
         .hosts = config->console_hosts,
+        .accounts = node_accounts (node),
         .watches_max = config->console_watches_max};
     const int rc = console_start (console_p, &options, env);
     dtd_console_read_keys (*console_p, config, env);

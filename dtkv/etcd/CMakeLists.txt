@@ -1,5 +1,5 @@
 # The gateway for programs written for etcd. It needs libraries that nothing else here does, and is left out without them.
-foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c OPENSSL:openssl CRYPT:libcrypt)
+foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c CRYPT:libcrypt)
     string (REPLACE ":" ";" package ${package})
     list (GET package 0 name)
     list (GET package 1 module)
@@ -8,11 +8,6 @@ foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c OPENSSL:openssl CRYP
         list (APPEND missing ${module})
     endif ()
 endforeach ()
-find_library (DT_HTTP_PARSER_LIBRARY http_parser) # it has no file for pkg-config
-find_path (DT_HTTP_PARSER_INCLUDE http_parser.h)
-if (NOT DT_HTTP_PARSER_LIBRARY OR NOT DT_HTTP_PARSER_INCLUDE)
-    list (APPEND missing http-parser)
-endif ()
 find_program (DT_PROTOC_C protoc-c)
 find_program (DT_PROTOC_GEN_C protoc-gen-c)
 if (NOT DT_PROTOC_C AND DT_PROTOC_GEN_C) # later versions have it as a plugin only

@@ -88,9 +88,13 @@ static int s_read_certificates (dtetcd_t *self)
         .client_ca = *options->client_ca ? options->client_ca : NULL,
     };
     tcp_tls_t *tls = NULL;
-    const int rc = tcp_tls_new (&tls, &files, &self->env);
+    char why[TCP_RENEWAL_WHY_BYTES];
+    const int rc = tcp_tls_new (&tls, &files, &self->env, why);
     if (rc == 0) {
+        tcp_tls_renew (tls); // This reports an expired certificate.
         etcd_gateway_set_tls (self->gateway, &tls);
+    } else {
+        dt_log_error (&self->env, "tls", "%s", why);
     }
     return rc;
 }

@@ -18,7 +18,6 @@ enum {
     ALIVE_AFTER_S = 30,     // of silence the kernel asks whether the other side is there
     ALIVE_EVERY_S = 10,
     GONE_AFTER_MS = 60000, // who has not taken a byte for so long is gone
-    BEGIN_MS = 10000,      // for saying what it speaks
 };
 
 // --- writing -------------------------------------------------------------------------------------
@@ -284,7 +283,7 @@ void etcd_connection_look (etcd_connection_t *self)
     int64_t silent_ms = tcp_loop_now_ms (self->service->loop) - self->heard_ms;
     const etcd_session_t *session = self->session;
     if (session ? session->link.known > 0 || silent_ms <= session->type->idle_ms
-                : silent_ms <= BEGIN_MS) {
+                : silent_ms <= TCP_TLS_BEGIN_MS) {
         return;
     }
     if (session && session->link.calls == 0) {

@@ -13,6 +13,7 @@
 #include "raft/group/raft_measures.h"
 #include "raft/hosting/raft_calls_thread.h"
 #include "storage/node/data_dir.h"
+#include "transport/client_accounts.h"
 #include "transport/net/net_actor.h"
 #include "transport/security/zap_server_zmq.h"
 
@@ -48,6 +49,9 @@ void node_connections (const node_t *self, zap_counters_t *counters);
 
 // How much memory the states of all groups take, and may take. Any thread.
 void node_memory (const node_t *self, uint64_t *bytes, uint64_t *bytes_max);
+
+// What each principal uses of the node's pools. It lives as long as the node.
+client_accounts_t *node_accounts (const node_t *self);
 
 // What came from clients so far. Any thread.
 void node_counters (const node_t *self, net_counters_t *counters);

@@ -15,7 +15,7 @@
 #define MIB (UINT64_C (1) << 20)
 
 #define PROGRAM_BYTES  (96 * MIB)  // The idle process, and the log buffers of one busy group.
-#define CONSOLE_BYTES  (384 * MIB) // Its threads, bodies and answers.
+#define CONSOLE_BYTES  (384 * MIB) // Its threads, and its smallest pools.
 #define POOL_BYTES_MIN (32 * MIB)  // Four of the largest frames.
 #define POOL_BYTES_MAX (256 * MIB) // Of replies, and of unfinished frames.
 
@@ -99,17 +99,44 @@ static uint64_t s_total (const node_memory_options_t *options, uint64_t states,
            pools->connection_bytes + pools->reply_bytes + pools->unfinished_bytes +
            pools->request_bytes + pools->request_bytes / NET_UNCHARGED_PART +
            (options->has_peers ? zmq_census_peer_bytes (pools->unfinished_bytes) : 0) +
-           (options->has_console ? CONSOLE_BYTES : 0);
+           (options->console ? CONSOLE_BYTES + pools->http.extra_bytes : 0);
 }
 
-static const node_pools_t s_least_pools = {POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN,
-                                           POOL_BYTES_MIN};
+static const node_pools_t s_least_pools = {POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, {0}};
 
 // The highest memory-max that fits beside the smallest pools.
 static uint64_t s_fitting_states (const node_memory_options_t *options)
 {
     const uint64_t left = s_minus (options->found_bytes, s_total (options, 0, &s_least_pools));
     return left / (RAFT_MEMORY_OVERDRAFT + 1) * RAFT_MEMORY_OVERDRAFT;
+}
+
+// The most connections for which the HTTP port may use file descriptors.
+static uint64_t s_http_files (void)
+{
+    struct rlimit limit;
+    return getrlimit (RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_max / 4 * 3 : UINT64_MAX;
+}
+
+// Add to the smallest pools at most `spare`, of which connections may take three quarters.
+static node_http_pools_t s_http_pools (node_console_t console, uint64_t spare)
+{
+    enum { CONNECTIONS_MIN = 1024, KEYS_MIN = 64, KEYS_MAX = 4096, KEY_BYTES = 640 * 1024 };
+    const uint64_t each = (console == NODE_CONSOLE_TLS ? 40 : 12) * UINT64_C (1024);
+    const uint64_t most = s_least (NODE_HTTP_CONNECTIONS_MAX, s_http_files ());
+    const uint64_t more = s_least (s_minus (most, CONNECTIONS_MIN), spare / 4 * 3 / each);
+    const uint64_t part = s_least ((spare - more * each) / 12, 64 * MIB);
+    const uint64_t connections = s_least (most, CONNECTIONS_MIN + more);
+    // A key counts as nine connections too.
+    const uint64_t keys = s_least (s_minus (s_least (KEYS_MAX, connections / 8), KEYS_MIN),
+                                   (spare - more * each - 6 * part) / KEY_BYTES);
+    return (node_http_pools_t){.connections = connections,
+                               .waits = connections - connections / 16,
+                               .keys = KEYS_MIN + keys,
+                               .body_bytes = 64 * MIB + part,
+                               .work_bytes = 160 * MIB + 4 * part,
+                               .answer_bytes = 64 * MIB + part,
+                               .extra_bytes = more * each + 6 * part + keys * KEY_BYTES};
 }
 
 static node_pools_t s_pools (const node_memory_options_t *options, uint64_t states)
@@ -128,6 +155,10 @@ static node_pools_t s_pools (const node_memory_options_t *options, uint64_t stat
     // half of the rest to what is not counted.
     const uint64_t wanted = s_least (options->clients_bytes / 3 * 4 + MIB, rest / 2);
     pools.connection_bytes = s_most (s_most (s_least (most, rest), wanted), POOL_BYTES_MIN);
+    if (options->console) {
+        const uint64_t left = s_minus (found, s_total (options, states, &pools));
+        pools.http = s_http_pools (options->console, left / 4 * 3);
+    }
     return pools;
 }
 

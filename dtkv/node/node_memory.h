@@ -18,14 +18,29 @@ uint64_t node_memory_for_states (uint64_t found, uint64_t histories);
 // How much the states and the snapshots that are held for backups may take together; 0 if `found` is.
 uint64_t node_memory_ceiling (uint64_t found, uint64_t histories);
 
+typedef enum { NODE_CONSOLE_NONE, NODE_CONSOLE_PLAIN, NODE_CONSOLE_TLS } node_console_t;
+
 typedef struct {
     uint64_t found_bytes;   // From node_memory_found.
     uint64_t states_bytes;  // The setting memory-max; 0 if it is to be derived.
     uint64_t history_bytes; // The setting history-bytes-total.
     bool has_peers;         // The node has an endpoint for other nodes.
-    bool has_console;       // It serves the console.
+    node_console_t console; // Whether and how it serves the console.
     uint64_t clients_bytes; // What max-clients connections take.
 } node_memory_options_t;
+
+enum { NODE_HTTP_CONNECTIONS_MAX = 32768 };
+
+// The sizes of the HTTP port's pools; all zeros without a console.
+typedef struct {
+    uint64_t connections;
+    uint64_t waits;
+    uint64_t keys;
+    uint64_t body_bytes;
+    uint64_t work_bytes;
+    uint64_t answer_bytes;
+    uint64_t extra_bytes; // What they take together, beyond their smallest sizes.
+} node_http_pools_t;
 
 // The sizes of the pools for the traffic of clients.
 typedef struct {
@@ -33,6 +48,7 @@ typedef struct {
     uint64_t request_bytes;
     uint64_t reply_bytes;
     uint64_t unfinished_bytes;
+    node_http_pools_t http;
 } node_pools_t;
 
 typedef struct {

@@ -12,6 +12,7 @@
 #include "base/dt_error.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_listen.h"
+#include "dtkv/node/node_memory.h"
 #include "transport/peer/peer_port_zmq.h"
 #include "transport/protocol/protocol_endpoint.h"
 #include "transport/security/curve_zmq.h"
@@ -233,6 +234,7 @@ static int s_open (node_ports_t *self, const node_config_t *config, const node_p
     bool is_relayed = config->allow_plain != NODE_PLAIN_NONE;
     // The context asks for two descriptors for each client by itself.
     uint64_t files = node_threads_descriptors (threads) +
+                     (*config->console ? NODE_HTTP_CONNECTIONS_MAX : 0) +
                      (is_relayed ? (FILES_PER_CLIENT - 2) * config->max_clients : 0);
     self->context =
         transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets, files);

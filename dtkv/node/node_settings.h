@@ -190,9 +190,9 @@
     X (char *, console_hosts, "console-hosts", TEXT, "", \
        "Host names, separated by commas, that a console without TLS accepts in the header Host, in " \
        "addition to localhost.") \
-    X (uint32_t, console_watches_max, "console-watches-max", NUMBER, "32", \
-       "Most open watches at the console. Each takes a thread, a connection and up to 1 MiB, beyond " \
-       "memory-max.", .low = 1, .high = 4096)
+    X (uint32_t, console_watches_max, "console-watches-max", NUMBER, "10000", \
+       "Most open watches of one principal at the console, or of all clients if there are no access " \
+       "rules. Memory and the open file limit may allow fewer.", .low = 1, .high = 1000000)
 // clang-format on
 
 #endif // NODE_SETTINGS_H

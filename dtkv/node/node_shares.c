@@ -55,6 +55,12 @@ node_shares_t *node_shares_new (const node_shares_options_t *options)
         [PROTOCOL_POOL_REQUEST_BYTES] = options->pools.request_bytes,
         [PROTOCOL_POOL_REPLY_BYTES] = options->pools.reply_bytes,
         [PROTOCOL_POOL_UNFINISHED_BYTES] = options->pools.unfinished_bytes,
+        [PROTOCOL_POOL_HTTP_CONNECTIONS] = options->pools.http.connections,
+        [PROTOCOL_POOL_HTTP_KEYS] = options->pools.http.keys,
+        [PROTOCOL_POOL_HTTP_WAITS] = options->pools.http.waits,
+        [PROTOCOL_POOL_HTTP_BODY_BYTES] = options->pools.http.body_bytes,
+        [PROTOCOL_POOL_HTTP_WORK_BYTES] = options->pools.http.work_bytes,
+        [PROTOCOL_POOL_HTTP_ANSWER_BYTES] = options->pools.http.answer_bytes,
     };
     node_shares_t *self = dt_zalloc (1, sizeof *self);
     self->accounts = client_accounts_new (sizes);

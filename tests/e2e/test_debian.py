@@ -25,7 +25,7 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
         ],
     )
     needed = lib.run(["dpkg-deb", "--field", made[names.index("dongting-server")], "Depends"]).text
-    check("libzmq5" in needed and "libmicrohttpd" in needed, needed)
+    check("libzmq5" in needed and "libhttp-parser" in needed, needed)
     found = lib.run(["lintian", "--allow-root", "--fail-on", "error", *made], code=None, wait_s=280)
     check_equal(found.code, 0, found.text)
     said = debian.on_a_copy_of_this_machine(

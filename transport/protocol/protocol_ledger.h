@@ -74,11 +74,26 @@ typedef enum {
 // The HTTP port.
 #define PROTOCOL_HTTP_POOLS(X) \
     X (HTTP_CONNECTIONS, "http-connections", PRINCIPAL, NODE, COUNT, 3, \
-       "Open connections.", "", "Status 503.") \
+       "Open connections, and 9 for each of `http-keys`.", \
+       "32,768, or fewer if memory or open files are short.", \
+       "Status 503, except for acknowledgements, renewals and releases.") \
+    X (HTTP_KEYS, "http-keys", PRINCIPAL, NODE, COUNT, 3, \
+       "Tokens and client keys in use. Each has a connection to the client port.", \
+       "4,096, or fewer if memory is short.", "Idle ones are closed, and then status 503.") \
     X (HTTP_WAITS, "http-waits", PRINCIPAL, NODE, COUNT, 3, \
-       "Watches, and requests that wait for a lock, a message or a job.", "", "Status 503.") \
-    X (HTTP_BYTES, "http-bytes", PRINCIPAL, NODE, BYTES, 3, \
-       "Bodies, the memory for parsing them, and unread answers.", "", "Status 503.")
+       "Watches, and requests that wait for a lock, a message or a job.", \
+       "15/16 of `http-connections`.", "Status 503.") \
+    X (HTTP_WATCHES, "http-watches", PRINCIPAL, NODE, COUNT, 0, \
+       "Watches.", "`console-watches-max` for each principal.", "Status 503.") \
+    X (HTTP_BODY_BYTES, "http-body-bytes", PRINCIPAL, NODE, BYTES, 3, \
+       "Requests of more than 4 KiB, by the length that they announce.", "64 to 128 MiB.", \
+       "The request waits, and gets status 503 after 5 seconds.") \
+    X (HTTP_WORK_BYTES, "http-work-bytes", PRINCIPAL, NODE, BYTES, 3, \
+       "Memory for parsing, and 12 MiB for a request that reads a subtree.", "160 to 416 MiB.", \
+       "The request waits, and gets status 503 after 20 seconds.") \
+    X (HTTP_ANSWER_BYTES, "http-answer-bytes", PRINCIPAL, NODE, BYTES, 3, \
+       "Answers and events that the client has not read.", "64 to 128 MiB.", \
+       "Status 503 instead of a long answer to a read. Otherwise the connection is closed.")
 
 // Data.
 #define PROTOCOL_QUOTA_POOLS(X) \

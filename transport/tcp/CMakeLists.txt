@@ -1,7 +1,2 @@
 dt_library (dt_tcp SOURCES tcp_listen.c tcp_loop.c tcp_renewal.c tcp_timers.c LINK dt_protocol dt_base)
-
-# Only the etcd gateway uses TLS, and it is left out without OpenSSL.
-pkg_check_modules (OPENSSL QUIET IMPORTED_TARGET openssl)
-if (OPENSSL_FOUND)
-    dt_library (dt_tcp_tls SOURCES tcp_tls.c LINK dt_tcp dt_base PkgConfig::OPENSSL)
-endif ()
+dt_library (dt_tcp_tls SOURCES tcp_tls.c LINK dt_tcp dt_base PkgConfig::OPENSSL)

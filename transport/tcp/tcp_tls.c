@@ -4,13 +4,13 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "transport/tcp/tcp_renewal.h"
 
 enum { RECORD_BYTES = 16 * 1024 }; // that TLS encrypts at once, at most
 
@@ -25,6 +25,7 @@ struct tcp_tls {
     s_pair_t pair;             // In use.
     STACK_OF (X509) * anchors; // The client CAs in use. NULL: clients need no certificate.
     SSL_CTX *context;          // Made from `pair` and `anchors`.
+    bool is_console;
 };
 
 struct tcp_tls_link {
@@ -35,9 +36,17 @@ struct tcp_tls_link {
 
 // --- files ---------------------------------------------------------------------------------------
 
+// The console and the gateway were released with different words for this.
 static bool s_refuse (tcp_renewal_t *renewal, const tcp_renewal_file_t *file, const char *cause)
 {
-    return tcp_renewal_refuse (renewal, "cannot load %s for TLS: %s", file->path, cause);
+    const tcp_tls_t *self = renewal->options.server;
+    return tcp_renewal_refuse (renewal,
+                               !self->is_console ? "cannot load %s for TLS: %s"
+                               : file->problem   ? "cannot read %s: %s"
+                               : file == &renewal->key
+                                   ? "cannot use %s, which must be a complete PEM file: %s"
+                                   : "%s is not a certificate that can be used: %s",
+                               file->path, cause);
 }
 
 // Returns NULL after refusing the file.
@@ -130,13 +139,13 @@ static tcp_renewal_dates_t s_dates (const s_pair_t *pair)
 
 // gRPC wants to be asked for by name: its clients refuse a server that does not choose h2.
 static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned char *bytes,
-                              const unsigned char *offered, unsigned offered_bytes, void *context)
+                              const unsigned char *offered, unsigned offered_bytes, void *server)
 {
     static const unsigned char known[] = "\x02h2\x08http/1.1";
+    const unsigned skipped = ((const tcp_tls_t *) server)->is_console ? 3 : 0;
     (void) ssl;
-    (void) context;
     unsigned char *found = NULL;
-    int rc = SSL_select_next_proto (&found, bytes, known, sizeof known - 1, offered, offered_bytes);
+    int rc = SSL_select_next_proto (&found, bytes, known + skipped, sizeof known - 1 - skipped, offered, offered_bytes);
     *chosen = found;
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
@@ -167,7 +176,7 @@ static bool s_use (tcp_tls_t *self, tcp_renewal_t *renewal, const s_pair_t *pair
     SSL_CTX_set_min_proto_version (context, TLS1_2_VERSION);
     SSL_CTX_set_options (context, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
     SSL_CTX_set_mode (context, SSL_MODE_RELEASE_BUFFERS);
-    SSL_CTX_set_alpn_select_cb (context, s_choose_protocol, NULL);
+    SSL_CTX_set_alpn_select_cb (context, s_choose_protocol, self);
     ERR_clear_error ();
     bool presents = SSL_CTX_use_certificate (context, sk_X509_value (pair->chain, 0)) == 1 &&
                     SSL_CTX_use_PrivateKey (context, pair->key) == 1;
@@ -212,11 +221,13 @@ static bool s_load_anchors (void *server, tcp_renewal_t *renewal)
     return true;
 }
 
-int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env)
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env,
+                 char why[TCP_RENEWAL_WHY_BYTES])
 {
     tcp_tls_t *self = dt_zalloc (1, sizeof *self);
+    self->is_console = files->is_console;
     tcp_renewal_options_t options = {
-        .env = env, .part = "tls", .takes_pipes = true, .load = s_load_pair, .server = self};
+        .env = env, .part = files->is_console ? "http" : "tls", .takes_pipes = !files->is_console, .load = s_load_pair, .server = self};
     tcp_renewal_t *last = &self->pair_files;
     bool good = tcp_renewal_start (last, &options, files->cert, files->key);
     if (good && files->client_ca) {
@@ -226,11 +237,10 @@ int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_
     }
     if (!good) {
         ERR_clear_error ();
-        dt_log_error (env, options.part, "%s", last->why);
+        snprintf (why, TCP_RENEWAL_WHY_BYTES, "%s", last->why);
         tcp_tls_destroy (&self);
         return DT_ERR_USAGE;
     }
-    tcp_tls_renew (self); // This reports an expired certificate.
     *self_p = self;
     return 0;
 }

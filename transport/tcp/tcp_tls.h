@@ -8,20 +8,28 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_env.h"
+#include "transport/tcp/tcp_renewal.h"
 
 typedef struct tcp_tls tcp_tls_t;           // certificates
 typedef struct tcp_tls_link tcp_tls_link_t; // one connection
 
+// A client must have finished its handshake and begun a request after so long.
+enum { TCP_TLS_BEGIN_MS = 10000 };
+
 typedef struct {
-    const char *cert,
-        *key; // files: the server's certificate with those that vouch for it, and its key
-    const char
-        *client_ca; // file: clients need a certificate that one of these vouches for; NULL: none
+    const char *cert;      // File: the server's certificate, followed by any intermediates.
+    const char *key;       // File: its key, without a passphrase.
+    const char *client_ca; // File: clients need a certificate from one of these CAs. May be NULL.
+    // For a node's console, which does not speak HTTP/2. Its files cannot be pipes, because a node reads
+    // them once to check its settings and again to start.
+    bool is_console;
 } tcp_tls_files_t;
 
-// Read the files. Their names are copied, and env is borrowed. An expired certificate is only logged.
-// DT_ERR_USAGE: a file is unusable or the key does not match; the log names the file and the cause.
-int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env);
+// Read the files. Their names are copied, and env is borrowed. An expired certificate is accepted, and
+// logged by tcp_tls_renew. DT_ERR_USAGE: a file is unusable or the key does not match; `why` names the file
+// and the cause.
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_t *env,
+                 char why[TCP_RENEWAL_WHY_BYTES]);
 
 // Read the files again, for the connections that are made from now on. tcp_renewal.h has the rules.
 void tcp_tls_renew (tcp_tls_t *self);

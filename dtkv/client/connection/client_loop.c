@@ -16,6 +16,7 @@ enum {
     MESSAGES_PER_ROUND = 16, // of one link, before requests are sent
     ROUNDS_PER_POLL = 64,    // a busy thread looks at all sockets at least that often
     ROUNDS_PER_TURN = 8,     // until a program that polls gets its thread back
+    TURN_MS = 2, // or until so much time has passed
     LINGER_MS = 100,         // for the last frames to leave
     SLEEP_MS_MAX = 60000,
 };
@@ -295,8 +296,12 @@ void client_loop_turn (client_loop_t *self)
     atomic_store (&self->runner, pthread_self ());
     s_poll (self, 0);
     bool more = true;
+    const int64_t end_ms = self->now_ms + TURN_MS;
     for (int round = 0; more && round < ROUNDS_PER_TURN; round++) {
         more = s_round (self);
+        if (more && client_now_ms () > end_ms) {
+            break;
+        }
     }
     atomic_store (&self->runner, 0);
     int wait_ms = s_fall_asleep (self);

@@ -13,6 +13,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
+#include "dtkv/client/coordination/client_watch_flow.h"
+#include "dtkv/client/coordination/client_watch_piece.h"
 #include "dtkv/client/coordination/client_watch_state.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
@@ -62,6 +64,8 @@ struct dt_watch {
     uint32_t link;       // of its stream
     uint32_t link_epoch; //
     bool given_up;       // to be freed once its stream can be ended
+    bool is_paused;
+    client_watch_weigh_fn *weigh; // NULL: none
 };
 
 static bool s_earlier (int64_t *due_ms, int64_t other_ms)
@@ -193,7 +197,7 @@ static bool s_tell (dt_watch_t *self)
 {
     dt_watch_event_t event;
     pthread_mutex_lock (&self->mutex);
-    self->telling = self->callback && !self->mute && client_watch_state_take (&self->state, &event);
+    self->telling = self->callback && !self->mute && !self->is_paused && client_watch_state_take (&self->state, &event);
     bool tells = self->telling;
     pthread_mutex_unlock (&self->mutex);
     if (tells) {
@@ -270,6 +274,11 @@ static void s_run (dt_watch_t *self)
             again = true;
         }
     } while (again);
+    if (self->weigh && !self->mute) { // Only this thread destroys such a watch.
+        const client_watch_state_t *state = &self->state;
+        self->weigh (self->user, state->waiting_bytes +
+                                     (state->held ? client_watch_piece_weight (state->held) : 0));
+    }
 }
 
 // Give a new watch its number.
@@ -451,6 +460,24 @@ static void s_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed)
     }
     client_poke (client);
     client_exit (client, entered);
+}
+
+void client_watch_pause (dt_watch_t *self, bool is_paused)
+{
+    if (self->is_paused && !is_paused) {
+        s_poke (self->client, self, false);
+    }
+    self->is_paused = is_paused;
+}
+
+void client_watch_weigh (dt_watch_t *self, client_watch_weigh_fn *weigh)
+{
+    self->weigh = weigh;
+}
+
+uint32_t client_watch_group (const dt_watch_t *self)
+{
+    return self->group;
 }
 
 static bool s_are_valid (const dt_watch_options_t *options)

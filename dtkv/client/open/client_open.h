@@ -20,7 +20,7 @@ void client_open_threads_destroy (client_open_threads_t **self_p);
 
 typedef struct {
     dt_bytes_t text;  // the content of a client's key file
-    const char *file; // where newer keys are found; it may be a pipe, or missing at the moment
+    const char *file; // where newer keys are found; it may be a pipe, missing at the moment, or ""
     bool cluster_keys_only; // take only the cluster keys from `file`, and keep the pair in `text`
     bool polled;            // as dt_client_open_polled
     client_open_threads_t *threads; // borrowed; NULL: the client starts its own
@@ -29,6 +29,13 @@ typedef struct {
 // As dt_client_open_with_key, but the client follows key->file as if it had been opened with it.
 int client_open_following (dt_client_t **client_p, const dt_client_options_t *options,
                            const client_open_key_t *key, char *error, size_t error_bytes);
+
+// When a polled client has too many requests in flight, let threads other than the one that runs it wait,
+// instead of returning DT_BUSY to them. Call it before other threads use the client.
+void client_open_let_others_wait (dt_client_t *self);
+
+// The group where a path lives, as far as the client has learned; 0: the node's default group.
+uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path);
 
 // Whether the access rules denied the client its session, and it has had none since. Only for a
 // polled client, on the thread that runs it.

@@ -15,6 +15,7 @@
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/client/request/client_io.h"
 #include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/request/client_word.h"
@@ -451,6 +452,16 @@ uint64_t dt_client_session_id (dt_client_t *self)
 void dt_client_read_at (dt_client_t *self, uint32_t node)
 {
     atomic_store_explicit (&self->read_at, node, memory_order_relaxed);
+}
+
+void client_open_let_others_wait (dt_client_t *self)
+{
+    self->others_may_wait = true;
+}
+
+uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path)
+{
+    return client_route_of (self, path);
 }
 
 bool client_open_is_denied (const dt_client_t *self)

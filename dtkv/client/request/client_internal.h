@@ -183,6 +183,7 @@ struct dt_client {
 
     // Set by open, constant after.
     dt_client_options_t options;
+    bool others_may_wait; // see client_open_let_others_wait
     client_loop_t *loop;
     const client_object_hooks_t *object_hooks;
     uint32_t process; // whose it is (client_fork.h)

@@ -249,7 +249,7 @@ static int s_wait_room (dt_client_t *client, size_t bytes, const client_session_
     pthread_t owner = atomic_load_explicit (&client->batch_owner, memory_order_relaxed);
     struct timespec until = {deadline_ms / 1000, deadline_ms % 1000 * 1000000};
     while (!client->closing && !s_has_room (client, bytes, session)) {
-        if (client->options.nonblocking) {
+        if (client->options.nonblocking && (!client->others_may_wait || client_may_wait (client))) {
             // The I/O thread may sit on slots; the next call finds them.
             client_poke (client);
             return DT_BUSY;

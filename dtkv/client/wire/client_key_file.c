@@ -11,7 +11,7 @@ void client_key_file_init (client_key_file_t *self, const char *path, bool clust
 {
     char directory[PATH_MAX];
     self->cluster_keys_only = cluster_keys_only;
-    int bytes = *path != '/' && getcwd (directory, sizeof directory)
+    int bytes = *path && *path != '/' && getcwd (directory, sizeof directory)
                     ? snprintf (self->path, sizeof self->path, "%s/%s", directory, path)
                     : -1;
     if (bytes < 0 || bytes >= (int) sizeof self->path) {

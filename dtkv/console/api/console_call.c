@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
-#include <time.h>
 
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_path.h"
@@ -24,6 +23,8 @@ void console_call_release (console_call_t *self)
     dt_result_free (&self->result);
     json_decref (self->body);
     json_decref (self->kept);
+    self->batch = (topic_batch_t){0};
+    self->body = self->kept = NULL;
 }
 
 dt_bytes_t console_call_keep (console_call_t *self, dt_bytes_t bytes)
@@ -183,38 +184,6 @@ bool console_call_has_no_tag (console_call_t *self)
             self, "a topic or queue has no ETag; send either If-Match: * or If-None-Match: *");
     }
     return true;
-}
-
-bool console_call_take_turn (console_call_t *self)
-{
-    enum { TURN_WAIT_S = 20 };
-    struct timespec deadline;
-    clock_gettime (CLOCK_REALTIME, &deadline);
-    deadline.tv_sec += TURN_WAIT_S;
-    while (!self->has_turn && sem_timedwait (self->turns, &deadline) != 0) {
-        if (errno != EINTR) {
-            return console_refuse (
-                self, 503, DT_BUSY,
-                "the console runs at most %d reads or large writes at a time, and this "
-                "request has waited for %d seconds; try again",
-                CONSOLE_TURNS, TURN_WAIT_S);
-        }
-    }
-    self->has_turn = true;
-    return true;
-}
-
-bool console_call_charge (console_call_t *self, uint64_t bytes)
-{
-    return bytes == 0 || console_call_take_turn (self);
-}
-
-void console_call_leave_turn (console_call_t *self)
-{
-    if (self->has_turn) {
-        sem_post (self->turns);
-        self->has_turn = false;
-    }
 }
 
 bool console_call_split (console_call_t *self, const char *directory)
@@ -380,6 +349,23 @@ bool console_refuse (console_call_t *self, int status, int code, const char *for
     return s_fail (self, status, code, reason, DT_OUTCOME_NOT_DONE, dt_text (text));
 }
 
+bool console_refuse_share (console_call_t *self, int code, protocol_pool_t pool, const char *what)
+{
+    dt_buffer_t why = {0};
+    dt_buffer_printf (&why, "%s: ", what);
+    s_fail (self, 503, code, DT_REASON_OVER_SHARE, DT_OUTCOME_NOT_DONE,
+            dt_text (http_share_refuse (self->request->owner, pool, &why)));
+    dt_buffer_deinit (&why);
+    return false;
+}
+
+bool console_refuse_client (console_call_t *self, int code, int reason, const char *error)
+{
+    const bool is_denied = code == DT_DENIED || code == DT_INVALID;
+    return s_fail (self, is_denied ? 401 : 503, is_denied ? DT_DENIED : code, reason,
+                   DT_OUTCOME_NOT_DONE, dt_text (error));
+}
+
 bool console_call_take_client (console_call_t *self, const char *endpoint, dt_client_t **client)
 {
     char error[CONSOLE_ERROR_BYTES] = "";
@@ -387,9 +373,7 @@ bool console_call_take_client (console_call_t *self, const char *endpoint, dt_cl
     const int code =
         console_clients_take (self->clients, http_request_header (self->request, "Authorization"),
                               endpoint, client, &reason, error);
-    const bool is_denied = code == DT_DENIED || code == DT_INVALID;
-    return code == DT_SUCCESS || s_fail (self, is_denied ? 401 : 503, is_denied ? DT_DENIED : code,
-                                         reason, DT_OUTCOME_NOT_DONE, dt_text (error));
+    return code == DT_SUCCESS || console_refuse_client (self, code, reason, error);
 }
 
 // The group that requests without a group reach. The last hello is only a fallback, because it may be
@@ -416,4 +400,22 @@ uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
 {
     const uint32_t group = admin_mounts_group_of (client, path, NULL);
     return group ? group : s_default_group (client);
+}
+
+uint32_t console_default_group (console_call_t *self)
+{
+    enum { FRESH_MS = 5000 };
+    console_port_t *port = self->port;
+    const int64_t now_ms = console_call_now_ms (self);
+    pthread_mutex_lock (&port->lock);
+    uint32_t group = now_ms - port->default_group_ms < FRESH_MS ? port->default_group : 0;
+    pthread_mutex_unlock (&port->lock);
+    if (group == 0) {
+        group = s_default_group (self->client);
+        pthread_mutex_lock (&port->lock);
+        port->default_group = group;
+        port->default_group_ms = now_ms;
+        pthread_mutex_unlock (&port->lock);
+    }
+    return group;
 }

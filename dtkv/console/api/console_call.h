@@ -4,7 +4,6 @@
 #define CONSOLE_CALL_H
 
 #include <pthread.h>
-#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "base/dt_env.h"
@@ -16,34 +15,66 @@
 #include "dtkv/console/api/console_view.h"
 #include "dtkv/service/topic/topic_batch.h"
 #include "transport/http/http_server.h"
-
-enum { CONSOLE_TURNS = 8 }; // Requests that may work with large values at the same time.
+#include "transport/http/http_threads.h"
 
 // The cluster as it was seen last, for all who ask soon after.
 typedef struct {
-    pthread_mutex_t lock; // one thread queries, the others wait for its result
+    pthread_mutex_t lock;
     uint64_t who;         // number of the client; 0: nothing was seen
     uint64_t question;    // What the parameters of the request asked for.
     int64_t at_ns;
     dt_buffer_t text;
 } console_seen_t;
 
+// What all requests share.
 typedef struct {
+    http_loop_t *loop;
+    http_threads_t *threads;
+    http_line_t work;        // For console_call_charge.
+    console_seen_t seen;     // For /v1/cluster.
+    console_seen_t overview; // For /v1/cluster/overview.
+    pthread_mutex_t lock;    // For counting waits, and for the fields below.
+    uint32_t default_group;  // 0: not known.
+    int64_t default_group_ms; // When a node has named it.
+} console_port_t;
+
+typedef struct console_call console_call_t;
+
+// A handler, or a later step of one.
+typedef void (console_handler_fn) (console_call_t *call);
+
+// The state of console_run.c and console_wait.c.
+typedef struct {
+    const struct console_route *route;
+    http_job_t job;
+    console_handler_fn *step;    // What the job, or `timer`, runs.
+    console_handler_fn *next;    // What follows the job on the loop; NULL: the answer is sent.
+    console_handler_fn *on_news; // See console_wait_listen.
+    tcp_timer_t timer, tick;
+    http_claim_t claim;            // Of console_call_charge.
+    uint64_t charged;              // Without the turn.
+    _Atomic (const char *) ended;  // Why the caller may not wait any longer, or NULL. It is static.
+    bool is_admitted;        // Its connection counts for its principal.
+    bool is_waiting;         // It counts among the waits.
+    bool has_waiting_client; // From console_clients_take_to_wait.
+    bool is_streaming;       // The head of its answer has been sent.
+} console_run_t;
+
+// One thread at a time works on it: the loop's, or one of the pool.
+struct console_call {
     const dt_env_t *env;
     console_clients_t *clients;
-    atomic_uint *watches;      // that are open
-    atomic_uint *waiting;      // Counts the reads that wait for a message.
-    atomic_uint *takes;        // Counts the takes that may wait for a job.
-    sem_t *turns;              // For requests that may work with large values.
-    pthread_mutex_t *encoding; // Held by the watch that turns changes into JSON.
-    console_seen_t *seen;      // For /v1/cluster.
-    console_seen_t *overview;  // For /v1/cluster/overview.
-    const http_request_t *request;
+    console_port_t *port;
+    console_seen_t *seen;      // The port's.
+    console_seen_t *overview;  // The port's.
+    http_request_t *request;
     http_answer_t *answer;
+    console_run_t run;
+    void *state; // Of a handler that waits. It is freed with the call.
     dt_client_t *client;           // of who asks
     dt_buffer_t path;              // of the key, behind the route's part of the address
     bool directory;                // it ended with a slash
-    bool has_turn;                 // The request holds one of `turns`.
+    bool has_turn;                 // See console_call_take_turn.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
     dt_call_options_t reading;     // How to read. Only console_stale_run sets it.
     json_t *error_fields;          // What console_error_field has collected, or NULL. Owned.
@@ -54,7 +85,7 @@ typedef struct {
     topic_batch_t batch; // The messages in that body.
     dt_result_t *result; // The last reply, or NULL; see console_reply.
     json_t *kept;        // The copies of console_call_keep, or NULL.
-} console_call_t;
+};
 
 // A list of names that ends with NULL. CONSOLE_NAMES (NULL) is empty.
 #define CONSOLE_NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -137,13 +168,12 @@ bool console_call_is_unconditional (console_call_t *self);
 // The request has no condition other than either If-Match: * or If-None-Match: *.
 bool console_call_has_no_tag (console_call_t *self);
 
-// Charge the caller for so much memory until the handler returns. Call it before the memory is taken.
+// Charge the caller for so much more memory until the handler returns. Call it before the memory is taken.
+// It waits while the caller's principal is over its share.
 bool console_call_charge (console_call_t *self, uint64_t bytes);
 
-// Wait for one of the turns, unless the request has one or the wait gets too long.
+// Charge the caller, once, for a request that reads much more than it sends.
 bool console_call_take_turn (console_call_t *self);
-// Give up the request's turn, if it has one.
-void console_call_leave_turn (console_call_t *self);
 
 // Split the path into that of a topic and the name of its consumer, as self->queue. The path of a
 // timer or producer may also have `directory` between the two.
@@ -157,6 +187,9 @@ bool console_refuse_input (console_call_t *self, const service_problem_t *proble
 
 // The group where a path lives; 0: nobody knows.
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);
+
+// The group of the paths that are below no mount point, as of the last few seconds.
+uint32_t console_default_group (console_call_t *self);
 
 // Answers. JSON belongs to the answer from then on.
 void console_answer_json (console_call_t *self, int status, json_t *json);
@@ -196,7 +229,12 @@ bool console_fail_reply (console_call_t *self, int code);
 // The same in words of our own. `code` may be a reason.
 bool console_refuse (console_call_t *self, int status, int code, const char *format, ...)
     __attribute__ ((format (printf, 4, 5)));
+// The same with status 503, for a caller that is over its share of a pool. `what` begins the text.
+bool console_refuse_share (console_call_t *self, int code, protocol_pool_t pool, const char *what);
 #define console_invalid(self, ...) console_refuse (self, 400, DT_INVALID, __VA_ARGS__)
+
+// Answer with a failure of console_clients_take.
+bool console_refuse_client (console_call_t *self, int code, int reason, const char *error);
 
 // Borrow the caller's client as console_clients_take does, or answer why it has none and return false.
 bool console_call_take_client (console_call_t *self, const char *endpoint, dt_client_t **client);

@@ -5,7 +5,7 @@
 
 enum { ANSWERED = 1, PATIENCE_MS = 5000 };
 
-// Far less than dtctl allows, because the memory is the node's and CONSOLE_TURNS requests run at once.
+// Far less than dtctl allows, because the memory is the node's and several requests run at once.
 static const service_room_t s_room = {100000, 8 << 20, "100000 keys and directories or 8 MiB"};
 
 static dt_call_options_t s_options (service_caller_t *base, uint32_t flags)

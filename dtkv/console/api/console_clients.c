@@ -1,97 +1,191 @@
 #include "dtkv/console/api/console_clients.h"
 
 #include <pthread.h>
+#include <search.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/dt_client_poll.h"
+#include "dtkv/client/open/client_open.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "transport/http/http_share.h"
 
 enum {
-    CLIENTS_BESIDE_WATCHES = 32,
     CONNECT_MS = 2000,
     CONNECT_TO_NODE_MS = 1000, // that may be dead
     ANSWER_MS = 5000,
+    IDLE_MS = 60000, // Then a client that nobody uses is closed.
+    FILES = 9,       // Of an encrypted client, with the node's end of its connection.
+    // A key's first client serves everything. If very many requests wait, further ones serve only those.
+    // They ask less often, and so take longer to notice a node that hangs.
+    FIRST_CALLS = 1024,
+    FIRST_WAITS = 256,
+    FURTHER_CALLS = 8192,
+    FURTHER_WAITS = 4000,
+    FURTHER_ATTEMPT_MS = 8000,
 };
 
-#define IDLE_NS INT64_C (300000000000) // then a client that nobody uses is closed
-
+// What tells the clients apart.
 typedef struct {
-    dt_client_t *client; // NULL: the place is free
-    uint64_t number;     // of the client
-    dt_buffer_t key;     // endpoint of a single node, zero, text of the key's file
-    unsigned users;
-    int64_t used_ns;     // last time
+    const char *authorization; // Empty: no key is used.
+    const char *endpoint;      // Of a single node, or empty.
+    uint32_t keyring;          // Counts the changes of the cluster keys, which a token's client holds.
+    uint32_t rank;             // 0 for a key's first client.
+} s_name_t;
+
+typedef struct s_place {
+    s_name_t name; // It owns its texts. It comes first, so that a place can be found by a name.
+    console_clients_t *clients;
+    dt_client_t *client;
+    uint64_t number;
+    uint64_t who;
     uint64_t expires_ms; // Of its token, or 0.
+    http_owner_t owner;
+    // Under the lock.
+    unsigned users, waits;
+    int64_t used_ms;
+    TAILQ_ENTRY (s_place) idle;
+    // The loop's.
+    tcp_source_t source;
+    http_task_t closing;
+    const client_account_t *principal; // The last one that its key was seen to have, or NULL.
+    uint32_t checked_keyring; // The last one with which its token was opened.
+    bool is_outdated;         // That has failed.
 } s_place_t;
 
 struct console_clients {
     const dt_env_t *env;
     console_options_t options;
     char *endpoint;
-    pthread_mutex_t lock;
+    http_loop_t *loop;
+    tcp_timer_t sweep;
+    pthread_mutex_t lock; // For what follows.
     curve_keyring_t cluster_keys;
-    uint64_t opened; // clients so far
-    size_t places_count;
-    s_place_t places[];
+    uint32_t keyring;
+    client_open_threads_t *threads; // NULL until a key is used.
+    uint64_t opened;                // clients so far
+    void *by_name, *by_client;      // Search trees of the places.
+    TAILQ_HEAD (, s_place) idle;    // Those without users; the oldest comes first.
 };
 
-console_clients_t *console_clients_new (const console_options_t *options, const dt_env_t *env)
+// --- places --------------------------------------------------------------------------------------
+
+static int s_order (uint64_t one, uint64_t other)
 {
-    const size_t count =
-        CLIENTS_BESIDE_WATCHES + (options->watches_max > 32 ? options->watches_max : 32);
-    console_clients_t *self = dt_zalloc (1, sizeof *self + count * sizeof *self->places);
-    self->env = env;
-    self->options = *options;
-    self->options.node = self->endpoint = dt_strdup (options->node);
-    self->places_count = count;
-    pthread_mutex_init (&self->lock, NULL);
-    return self;
+    return (one > other) - (one < other);
 }
 
-const console_options_t *console_clients_options (const console_clients_t *self)
+static int s_compare_names (const void *one, const void *other)
 {
-    return &self->options;
+    const s_name_t *a = one, *b = other;
+    int order = strcmp (a->authorization, b->authorization);
+    order = order ? order : strcmp (a->endpoint, b->endpoint);
+    order = order ? order : s_order (a->keyring, b->keyring);
+    return order ? order : s_order (a->rank, b->rank);
 }
 
-void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys)
+static int s_compare_clients (const void *one, const void *other)
+{
+    return s_order ((uintptr_t) ((const s_place_t *) one)->client,
+                    (uintptr_t) ((const s_place_t *) other)->client);
+}
+
+static int64_t s_now_ms (const console_clients_t *self)
+{
+    return self->env->now_ns (self->env) / 1000000;
+}
+
+static void s_count (http_owner_t owner, int64_t clients)
+{
+    http_share_add (owner, PROTOCOL_POOL_HTTP_KEYS, clients);
+    http_share_add (owner, PROTOCOL_POOL_HTTP_CONNECTIONS, clients * FILES);
+}
+
+static void s_free (void *argument)
+{
+    s_place_t *place = argument;
+    explicit_bzero ((char *) place->name.authorization, strlen (place->name.authorization));
+    free ((char *) place->name.authorization);
+    free ((char *) place->name.endpoint);
+    free (place);
+}
+
+static void s_close (void *argument)
+{
+    s_place_t *place = argument;
+    dt_client_close (&place->client);
+    place->source.fd = -1;
+    tcp_loop_finish (http_loop_events (place->clients->loop), s_free, place);
+}
+
+// Remove an idle place. Under the lock; the caller has s_close run.
+static void s_remove (console_clients_t *self, s_place_t *place)
+{
+    TAILQ_REMOVE (&self->idle, place, idle);
+    tdelete (place, &self->by_name, s_compare_names);
+    tdelete (place, &self->by_client, s_compare_clients);
+    s_count (place->owner, -1);
+}
+
+static void s_evict (console_clients_t *self, s_place_t *place)
+{
+    s_remove (self, place);
+    http_loop_post (self->loop, &place->closing, s_close, place);
+}
+
+static void s_sweep (void *argument)
+{
+    console_clients_t *self = argument;
+    const int64_t oldest_ms = s_now_ms (self) - IDLE_MS;
+    pthread_mutex_lock (&self->lock);
+    for (s_place_t *place; (place = TAILQ_FIRST (&self->idle)) && place->used_ms < oldest_ms;) {
+        s_evict (self, place);
+    }
+    pthread_mutex_unlock (&self->lock);
+    tcp_timer_start (http_loop_events (self->loop), &self->sweep, IDLE_MS / 8, s_sweep, self);
+}
+
+// Borrow the place with a name and the present keyring; NULL: there is none.
+static s_place_t *s_borrow (console_clients_t *self, s_name_t *name)
 {
     pthread_mutex_lock (&self->lock);
-    self->cluster_keys = *keys;
+    name->keyring = self->keyring;
+    s_place_t *const *found = tfind (name, &self->by_name, s_compare_names);
+    s_place_t *place = found ? *found : NULL;
+    if (place && place->users++ == 0) {
+        TAILQ_REMOVE (&self->idle, place, idle);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return place;
+}
+
+static s_place_t *s_place_of (console_clients_t *self, const dt_client_t *client)
+{
+    const s_place_t wanted = {.client = (dt_client_t *) client};
+    pthread_mutex_lock (&self->lock);
+    s_place_t *const *found = tfind (&wanted, &self->by_client, s_compare_clients);
+    dt_assert (found);
+    s_place_t *place = *found;
+    pthread_mutex_unlock (&self->lock);
+    return place;
+}
+
+static void s_give_back (console_clients_t *self, s_place_t *place, unsigned waits)
+{
+    const int64_t now_ms = s_now_ms (self);
+    pthread_mutex_lock (&self->lock);
+    place->waits -= waits;
+    if (--place->users == 0) {
+        place->used_ms = now_ms;
+        TAILQ_INSERT_TAIL (&self->idle, place, idle);
+    }
     pthread_mutex_unlock (&self->lock);
 }
 
-static void s_wipe (dt_buffer_t *key)
-{
-    if (key->data) {
-        explicit_bzero (key->data, key->capacity);
-    }
-    dt_buffer_deinit (key);
-}
-
-// Empty a place and return its client, which is to be closed without the lock.
-static dt_client_t *s_clear (s_place_t *place)
-{
-    dt_client_t *client = place->client;
-    s_wipe (&place->key);
-    *place = (s_place_t){0};
-    return client;
-}
-
-void console_clients_destroy (console_clients_t **self_p)
-{
-    console_clients_t *self = *self_p;
-    *self_p = NULL;
-    if (self) {
-        for (size_t i = 0; i < self->places_count; i++) {
-            dt_client_t *client = s_clear (&self->places[i]);
-            dt_client_close (&client);
-        }
-        pthread_mutex_destroy (&self->lock);
-        curve_wipe (&self->cluster_keys, sizeof self->cluster_keys);
-        free (self->endpoint);
-        free (self);
-    }
-}
+// --- opening -------------------------------------------------------------------------------------
 
 static bool s_read_credential (console_clients_t *self, const char *authorization,
                                console_credential_t *credential, char error[CONSOLE_ERROR_BYTES])
@@ -105,120 +199,309 @@ static bool s_read_credential (console_clients_t *self, const char *authorizatio
     return is_read;
 }
 
-// The client of a key, if it is open; with it goes one use. Under the lock.
-static dt_client_t *s_find (console_clients_t *self, const dt_buffer_t *key)
+// The name of the caller's first client.
+static s_name_t s_name (const console_clients_t *self, const char *authorization)
 {
-    for (size_t i = 0; i < self->places_count; i++) {
-        s_place_t *place = &self->places[i];
-        if (place->client && place->key.bytes == key->bytes &&
-            memcmp (place->key.data, key->data, key->bytes) == 0) {
-            place->users++;
-            return place->client;
-        }
-    }
-    return NULL;
+    const plain_access_t *plain = self->options.plain;
+    const bool is_plain = !self->options.needs_key ||
+                          (!authorization && plain && atomic_load (&plain->clients.is_allowed));
+    // A missing header must not find the client that uses no key.
+    return (s_name_t){.authorization = is_plain                          ? ""
+                                       : authorization && *authorization ? authorization
+                                                                         : "none",
+                      .endpoint = ""};
 }
 
-// A free place, or the one that was not used for longest; NULL: all are in use. Under the lock.
-static s_place_t *s_make_room (console_clients_t *self)
+static bool s_has_expired (const console_clients_t *self, const s_place_t *place)
 {
-    s_place_t *room = NULL;
-    for (size_t i = 0; i < self->places_count; i++) {
-        s_place_t *place = &self->places[i];
-        if (!place->client) {
-            return place;
-        }
-        if (place->users == 0 && (!room || place->used_ns < room->used_ns)) {
-            room = place;
-        }
-    }
-    return room;
+    return place->expires_ms > 0 && (uint64_t) self->env->wall_ms (self->env) >= place->expires_ms;
 }
 
-// Keep a client that was just opened, unless another thread was quicker. Returns the one to use, NULL
-// if there is no room, and the one to close.
-static dt_client_t *s_keep (console_clients_t *self, dt_client_t *client, dt_buffer_t *key,
-                            uint64_t expires_ms, dt_client_t **to_close)
+// Borrow the place, or else read the credential. False: the caller is refused.
+static bool s_identify (console_clients_t *self, s_name_t *name, s_place_t **place_p,
+                        console_credential_t *credential, char error[CONSOLE_ERROR_BYTES])
+{
+    *credential = (console_credential_t){0};
+    *place_p = s_borrow (self, name);
+    if (*place_p && s_has_expired (self, *place_p)) {
+        s_give_back (self, *place_p, 0);
+        *place_p = NULL;
+    }
+    return *place_p || !*name->authorization ||
+           s_read_credential (self, name->authorization, credential, error);
+}
+
+// Count a new client, after closing idle ones if necessary: the principal's own first. A principal that is
+// at its share of connections must still be able to acknowledge and release with another token.
+static bool s_reserve (console_clients_t *self, http_owner_t owner, char error[CONSOLE_ERROR_BYTES])
 {
     pthread_mutex_lock (&self->lock);
-    dt_client_t *found = s_find (self, key);
-    s_place_t *room = found ? NULL : s_make_room (self);
-    *to_close = client;
-    if (room) {
-        *to_close = s_clear (room);
-        *room = (s_place_t){.client = client,
-                            .number = ++self->opened,
-                            .key = *key,
-                            .users = 1,
-                            .expires_ms = expires_ms};
-        *key = (dt_buffer_t){0};
-        found = client;
+    protocol_pool_t full;
+    for (;;) {
+        full = !http_share_fits (owner, PROTOCOL_POOL_HTTP_KEYS, 1) ? PROTOCOL_POOL_HTTP_KEYS
+               : !http_share_stretches (owner, PROTOCOL_POOL_HTTP_CONNECTIONS, FILES)
+                   ? PROTOCOL_POOL_HTTP_CONNECTIONS
+                   : PROTOCOL_POOLS;
+        s_place_t *place = TAILQ_FIRST (&self->idle);
+        if (full == PROTOCOL_POOLS || !place) {
+            break;
+        }
+        while (place && place->owner.account != owner.account) {
+            place = TAILQ_NEXT (place, idle);
+        }
+        s_evict (self, place ? place : TAILQ_FIRST (&self->idle));
+    }
+    if (full == PROTOCOL_POOLS) {
+        s_count (owner, 1);
+    } else {
+        dt_buffer_t why = {0};
+        snprintf (error, CONSOLE_ERROR_BYTES, "too many tokens and keys are in use at once: %s",
+                  http_share_refuse (owner, full, &why));
+        dt_buffer_deinit (&why);
     }
     pthread_mutex_unlock (&self->lock);
-    return found;
+    return full == PROTOCOL_POOLS;
 }
 
-static int s_open (console_clients_t *self, const dt_buffer_t *key, dt_client_t **client,
-                   char error[CONSOLE_ERROR_BYTES])
+static int s_connect (console_clients_t *self, const s_name_t *name, const dt_buffer_t *key,
+                      dt_client_t **client, char error[CONSOLE_ERROR_BYTES])
 {
-    const char *endpoint = (char *) key->data;
-    size_t skipped = strlen (endpoint) + 1;
     dt_client_options_t options;
     dt_client_options_init (&options);
     // Whatever the key's file says: nobody sends us elsewhere.
-    options.endpoints = *endpoint ? endpoint : self->endpoint;
-    // Clients with the same name and endpoints would share a connection, which follows referrals.
-    options.name = *endpoint ? "console-node" : "console";
-    options.timeout_ms = ANSWER_MS;
-    options.connect_timeout_ms = *endpoint ? CONNECT_TO_NODE_MS : CONNECT_MS;
-    dt_bytes_t text = dt_bytes (key->data + skipped, key->bytes - skipped);
-    return text.bytes ? dt_client_open_with_key (client, &options, text, error, CONSOLE_ERROR_BYTES)
-                      : dt_client_open (client, &options, error, CONSOLE_ERROR_BYTES);
+    options.endpoints = *name->endpoint ? name->endpoint : self->endpoint;
+    options.name = *name->endpoint ? "console-node" : "console";
+    options.connect_timeout_ms = *name->endpoint ? CONNECT_TO_NODE_MS : CONNECT_MS;
+    options.in_flight_max = name->rank ? FURTHER_CALLS : FIRST_CALLS;
+    options.attempt_timeout_ms = name->rank ? FURTHER_ATTEMPT_MS : options.attempt_timeout_ms;
+    options.timeout_ms = name->rank ? FURTHER_ATTEMPT_MS + ANSWER_MS : ANSWER_MS;
+    if (key->bytes == 0) {
+        return dt_client_open_polled (client, &options, NULL, error, CONSOLE_ERROR_BYTES);
+    }
+    pthread_mutex_lock (&self->lock);
+    self->threads = self->threads ? self->threads : client_open_threads_new ();
+    const client_open_key_t given = {.text = dt_bytes (key->data, key->bytes),
+                                     .file = "",
+                                     .polled = true,
+                                     .threads = self->threads};
+    pthread_mutex_unlock (&self->lock);
+    return client_open_following (client, &options, &given, error, CONSOLE_ERROR_BYTES);
+}
+
+static void s_on_ready (tcp_source_t *source, uint32_t events)
+{
+    (void) events;
+    dt_client_run (((s_place_t *) ((char *) source - offsetof (s_place_t, source)))->client);
+}
+
+// The thread that has opened the client cannot wait for it until the loop has run it.
+static void s_adopt (void *argument)
+{
+    s_place_t *place = argument;
+    const int rc = tcp_loop_watch (http_loop_events (place->clients->loop), &place->source, EPOLLIN);
+    place->source.fd = rc == 0 ? place->source.fd : -1;
+    dt_client_run (place->client);
+}
+
+// List a place that has just been opened. False: another thread was quicker.
+static bool s_list (console_clients_t *self, s_place_t *place)
+{
+    pthread_mutex_lock (&self->lock);
+    s_place_t *const *listed = tsearch (place, &self->by_name, s_compare_names);
+    dt_assert (listed);
+    const bool is_first = *listed == place;
+    if (is_first) {
+        place->number = ++self->opened;
+        listed = tsearch (place, &self->by_client, s_compare_clients);
+        dt_assert (listed);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return is_first;
+}
+
+// Open a client and borrow its place. With DT_SUCCESS, *place_p stays NULL if another thread was quicker.
+static int s_open (console_clients_t *self, const s_name_t *name,
+                   const console_credential_t *credential, s_place_t **place_p, int *reason,
+                   char error[CONSOLE_ERROR_BYTES])
+{
+    client_accounts_t *accounts = self->options.accounts;
+    const http_owner_t owner = {accounts, client_accounts_find (accounts, credential->who)};
+    if (!s_reserve (self, owner, error)) {
+        *reason = DT_REASON_OVER_SHARE;
+        return DT_BUSY;
+    }
+    dt_client_t *client;
+    const int code = s_connect (self, name, &credential->key_file, &client, error);
+    if (code != DT_SUCCESS) {
+        *reason = dt_client_open_reason ();
+        s_count (owner, -1);
+        return code;
+    }
+    client_open_let_others_wait (client);
+    s_place_t *place = dt_malloc (sizeof *place);
+    *place = (s_place_t){.name = {dt_strdup (name->authorization), dt_strdup (name->endpoint),
+                                  name->keyring, name->rank},
+                         .clients = self,
+                         .client = client,
+                         .who = credential->who,
+                         .expires_ms = credential->expires_ms,
+                         .owner = owner,
+                         .users = 1,
+                         .source = {dt_client_fd (client), s_on_ready},
+                         .checked_keyring = name->keyring};
+    http_loop_call (self->loop, s_adopt, place);
+    const bool is_adopted = place->source.fd >= 0;
+    if (is_adopted && s_list (self, place)) {
+        *place_p = place;
+        return DT_SUCCESS;
+    }
+    s_count (owner, -1);
+    http_loop_post (self->loop, &place->closing, s_close, place);
+    return is_adopted ? DT_SUCCESS : DT_BUSY;
+}
+
+static int s_take (console_clients_t *self, s_name_t *name, s_place_t **place_p, int *reason,
+                   char error[CONSOLE_ERROR_BYTES])
+{
+    int code;
+    *reason = 0;
+    do {
+        console_credential_t credential;
+        code = s_identify (self, name, place_p, &credential, error) ? DT_SUCCESS : DT_DENIED;
+        if (code == DT_SUCCESS && !*place_p) {
+            code = s_open (self, name, &credential, place_p, reason, error);
+            // Another request with the same key may have got the principal's last connection.
+            *place_p = code != DT_SUCCESS && code != DT_DENIED ? s_borrow (self, name) : *place_p;
+            code = *place_p ? DT_SUCCESS : code;
+        }
+        if (code == DT_DENIED && credential.expires_ms > 0) {
+            snprintf (error, CONSOLE_ERROR_BYTES, CONSOLE_REVOKED_TEXT);
+        }
+        console_credential_deinit (&credential);
+    } while (code == DT_SUCCESS && !*place_p);
+    return code;
+}
+
+// --- the interface -------------------------------------------------------------------------------
+
+console_clients_t *console_clients_new (const console_options_t *options, http_loop_t *loop,
+                                        const dt_env_t *env)
+{
+    console_clients_t *self = dt_zalloc (1, sizeof *self);
+    self->env = env;
+    self->options = *options;
+    self->options.node = self->endpoint = dt_strdup (options->node);
+    self->loop = loop;
+    TAILQ_INIT (&self->idle);
+    pthread_mutex_init (&self->lock, NULL);
+    s_sweep (self);
+    return self;
+}
+
+void console_clients_destroy (console_clients_t **self_p)
+{
+    console_clients_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        tcp_timer_stop (&self->sweep);
+        for (s_place_t *place; (place = TAILQ_FIRST (&self->idle));) {
+            s_remove (self, place);
+            s_close (place);
+        }
+        dt_assert (!self->by_name);
+        client_open_threads_destroy (&self->threads);
+        pthread_mutex_destroy (&self->lock);
+        curve_wipe (&self->cluster_keys, sizeof self->cluster_keys);
+        free (self->endpoint);
+        free (self);
+    }
+}
+
+const console_options_t *console_clients_options (const console_clients_t *self)
+{
+    return &self->options;
+}
+
+const char *console_clients_endpoint (const console_clients_t *self)
+{
+    return self->endpoint;
+}
+
+void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys)
+{
+    pthread_mutex_lock (&self->lock);
+    self->keyring += keys->count != self->cluster_keys.count ||
+                     memcmp (keys->pairs, self->cluster_keys.pairs,
+                             keys->count * sizeof *keys->pairs) != 0;
+    self->cluster_keys = *keys;
+    pthread_mutex_unlock (&self->lock);
+}
+
+static bool s_is_principal (const client_account_t *account)
+{
+    return account && (account->name_bytes != strlen (DTKV_ACCESS_ANYONE) ||
+                       memcmp (account->name, DTKV_ACCESS_ANYONE, account->name_bytes) != 0);
+}
+
+bool console_clients_find (console_clients_t *self, const char *authorization,
+                           client_account_t **account, dt_client_t **client,
+                           char error[CONSOLE_ERROR_BYTES])
+{
+    s_name_t name = s_name (self, authorization);
+    s_place_t *place;
+    console_credential_t credential;
+    const bool is_known = s_identify (self, &name, &place, &credential, error);
+    *account = client_accounts_find (self->options.accounts, place ? place->who : credential.who);
+    console_credential_deinit (&credential);
+    if (place && place->expires_ms > 0 && !s_is_principal (*account)) {
+        s_give_back (self, place, 0);
+        place = NULL;
+    }
+    *client = place ? place->client : NULL;
+    return is_known;
 }
 
 int console_clients_take (console_clients_t *self, const char *authorization, const char *endpoint,
                           dt_client_t **client, int *reason, char error[CONSOLE_ERROR_BYTES])
 {
-    dt_buffer_t key = {0};
-    *reason = 0;
-    endpoint = endpoint ? endpoint : "";
-    dt_buffer_append (&key, endpoint, strlen (endpoint) + 1);
-    const plain_access_t *plain = self->options.plain;
-    bool is_plain = !authorization && plain && atomic_load (&plain->clients.is_allowed);
-    console_credential_t credential = {0};
-    const bool is_known = !self->options.needs_key || is_plain ||
-                          s_read_credential (self, authorization, &credential, error);
-    dt_buffer_append (&key, credential.key_file.data, credential.key_file.bytes);
-    console_credential_deinit (&credential);
-    if (!is_known) {
-        s_wipe (&key);
-        return DT_DENIED;
-    }
-    pthread_mutex_lock (&self->lock);
-    *client = s_find (self, &key);
-    pthread_mutex_unlock (&self->lock);
-    int code = DT_SUCCESS;
-    if (!*client) {
-        dt_client_t *opened = NULL;
-        code = s_open (self, &key, &opened, error);
-        *reason = dt_client_open_reason ();
-        if (code == DT_DENIED && credential.expires_ms > 0) {
-            snprintf (error, CONSOLE_ERROR_BYTES, CONSOLE_REVOKED_TEXT);
-        }
-        if (code == DT_SUCCESS) {
-            dt_client_t *to_close;
-            *client = s_keep (self, opened, &key, credential.expires_ms, &to_close);
-            dt_client_close (&to_close);
-        }
-    }
-    s_wipe (&key);
-    if (code == DT_SUCCESS && !*client) {
-        snprintf (error, CONSOLE_ERROR_BYTES,
-                  "all %zu connections from the console to the cluster are in use; try again later",
-                  self->places_count);
-        return DT_BUSY;
-    }
+    s_name_t name = s_name (self, authorization);
+    name.endpoint = endpoint ? endpoint : "";
+    s_place_t *place;
+    const int code = s_take (self, &name, &place, reason, error);
+    *client = place ? place->client : NULL;
     return code;
+}
+
+int console_clients_take_to_wait (console_clients_t *self, const char *authorization,
+                                  dt_client_t **client, int *reason,
+                                  char error[CONSOLE_ERROR_BYTES])
+{
+    for (s_name_t name = s_name (self, authorization);; name.rank++) {
+        s_place_t *place;
+        const int code = s_take (self, &name, &place, reason, error);
+        if (code != DT_SUCCESS) {
+            return code;
+        }
+        pthread_mutex_lock (&self->lock);
+        const bool has_space = place->waits < (name.rank ? FURTHER_WAITS : FIRST_WAITS);
+        place->waits += has_space;
+        pthread_mutex_unlock (&self->lock);
+        if (has_space) {
+            *client = place->client;
+            return DT_SUCCESS;
+        }
+        s_give_back (self, place, 0);
+    }
+}
+
+void console_clients_give_back (console_clients_t *self, dt_client_t *client)
+{
+    s_give_back (self, s_place_of (self, client), 0);
+}
+
+void console_clients_give_back_waited (console_clients_t *self, dt_client_t *client)
+{
+    s_give_back (self, s_place_of (self, client), 1);
 }
 
 int console_clients_open (console_clients_t *self, const char *authorization,
@@ -238,58 +521,45 @@ int console_clients_open (console_clients_t *self, const char *authorization,
     return code;
 }
 
-uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *client)
-{
-    uint64_t expires_ms = 0;
-    pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < self->places_count; i++) {
-        expires_ms = self->places[i].client == client ? self->places[i].expires_ms : expires_ms;
-    }
-    pthread_mutex_unlock (&self->lock);
-    return expires_ms;
-}
-
-const char *console_clients_endpoint (const console_clients_t *self)
-{
-    return self->endpoint;
-}
-
 uint64_t console_clients_number (console_clients_t *self, const dt_client_t *client)
 {
-    uint64_t number = 0;
-    pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < self->places_count; i++) {
-        number = self->places[i].client == client ? self->places[i].number : number;
-    }
-    pthread_mutex_unlock (&self->lock);
-    return number;
+    return s_place_of (self, client)->number;
 }
 
-dt_client_t *console_clients_share (console_clients_t *self, dt_client_t *client)
+uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *client)
 {
-    pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < self->places_count; i++) {
-        self->places[i].users += self->places[i].client == client;
-    }
-    pthread_mutex_unlock (&self->lock);
-    return client;
+    return s_place_of (self, client)->expires_ms;
 }
 
-void console_clients_give_back (console_clients_t *self, dt_client_t *client)
+// Whether the cluster keys have changed so that they do not open the place's token any more.
+static bool s_is_outdated (console_clients_t *self, s_place_t *place)
 {
-    int64_t now_ns = self->env->now_ns (self->env);
-    dt_client_t *idle = NULL; // Each request closes at most one.
     pthread_mutex_lock (&self->lock);
-    for (size_t i = 0; i < self->places_count; i++) {
-        s_place_t *place = &self->places[i];
-        if (place->client == client) {
-            place->users--;
-            place->used_ns = now_ns;
-        } else if (!idle && place->client && place->users == 0 &&
-                   now_ns - place->used_ns > IDLE_NS) {
-            idle = s_clear (place);
-        }
-    }
+    const uint32_t keyring = self->keyring;
     pthread_mutex_unlock (&self->lock);
-    dt_client_close (&idle);
+    if (keyring != place->checked_keyring) {
+        console_credential_t credential;
+        char error[CONSOLE_ERROR_BYTES];
+        place->checked_keyring = keyring;
+        place->is_outdated = !s_read_credential (self, place->name.authorization, &credential, error);
+        console_credential_deinit (&credential);
+    }
+    return place->is_outdated;
+}
+
+const char *console_clients_why_ended (console_clients_t *self, const dt_client_t *client,
+                                       const client_account_t *account)
+{
+    s_place_t *place = s_place_of (self, client);
+    const client_account_t *present = client_accounts_find (self->options.accounts, place->who);
+    // A new key may have been accepted before this node's rules had it.
+    place->principal = s_is_principal (present) ? present : place->principal;
+    account = s_is_principal (account) ? account : place->principal;
+    const bool has_changed = account && present != account;
+    if (place->expires_ms == 0) { // Without access rules, every key has full access.
+        return has_changed && present ? "the client key has been revoked" : NULL;
+    }
+    return s_has_expired (self, place)                  ? "the token has expired; resume the watch with a new one"
+           : has_changed || s_is_outdated (self, place) ? "the token has been revoked"
+                                                        : NULL;
 }

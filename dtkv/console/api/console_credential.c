@@ -33,6 +33,17 @@ static void s_write_key_file (const curve_pair_t *own, const curve_keyring_t *cl
     key_file_wipe (&file);
 }
 
+static uint64_t s_who (const dt_buffer_t *text)
+{
+    key_file_t file;
+    key_file_complaint_t why;
+    const bool is_key = key_file_parse (&file, text->data, text->bytes, &why) == 0 &&
+                        key_file_check (&file, KEY_FILE_CLIENT, &why) == 0;
+    const uint64_t who = is_key ? curve_key_number (file.own.pairs[0].public_key.bytes) : 0;
+    key_file_wipe (&file);
+    return who;
+}
+
 bool console_credential_read (console_credential_t *self, const char *authorization,
                               const curve_keyring_t *cluster, int64_t now_ms,
                               char error[CONSOLE_ERROR_BYTES])
@@ -47,6 +58,7 @@ bool console_credential_read (console_credential_t *self, const char *authorizat
                       "a key is needed: send a token from dtctl token new, or the client key file, "
                       "base64-encoded, in the header Authorization: Bearer");
         }
+        self->who = is_read ? s_who (&self->key_file) : 0;
         return is_read;
     }
     access_token_t token;
@@ -59,6 +71,7 @@ bool console_credential_read (console_credential_t *self, const char *authorizat
     const bool is_current = (uint64_t) now_ms < token.expires_ms;
     if (is_current) {
         self->expires_ms = token.expires_ms;
+        self->who = curve_key_number (token.pair.public_key.bytes);
         s_write_key_file (&token.pair, cluster, &self->key_file);
     } else {
         char moment[DT_CALENDAR_BYTES];

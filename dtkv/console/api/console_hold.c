@@ -4,21 +4,22 @@
 // the fencing token. The store accepts a renewal or release only with both, so the console keeps no
 // state, and two callers with the same client key are different holders.
 
+#include "base/dt_memory.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/api/console_routes.h"
-#include "dtkv/service/service_retry.h"
+#include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/tree/document_stored.h"
 
 enum {
-    WAITERS_MAX = 32,
     WAIT_MS_MAX = 60000,
     LEASE_MS_MIN = 100,
     LEASE_MS_MAX = 86400000,
     PLACE_MS = 5000,          // If this node dies, its waiters leave the queue after this time.
     SESSION_EXTRA_MS = 10000, // A session outlives its lease, and its place in the queue.
     REPEAT_MS = 1000,         // A waiter renews its place this often.
-    LOOK_MS = 25,             // A waiter checks this often for its grant, and for its caller.
+    LOOK_MS = 25,             // A waiter that may not watch its place reads it at most this often.
     GROUPS_MAX = 8,           // That a request may pass on its way to the lock.
 };
 
@@ -30,9 +31,14 @@ typedef struct {
     uint64_t session;          // Has the bit DT_SESSION_WISHED.
     uint64_t token;            // Of a renewal or release.
     uint32_t group;            // That has the lock and the session.
+    // Of a waiter.
+    int code; // Of its last request for the lock.
+    int64_t deadline_ms, repeat_ms;
+    dt_buffer_t place; // The path of its contender.
+    dt_watch_t *watch; // Of that path, or NULL.
+    bool is_watched;   // A node serves the watch.
+    bool has_news;     // The place has changed since it was read.
 } s_hold_t;
-
-static atomic_uint s_waiters;
 
 // A renewal does not know its lease, so it must allow for the longest one.
 static int s_open (s_hold_t *self)
@@ -43,27 +49,36 @@ static int s_open (s_hold_t *self)
         &(dt_call_options_t){.group = self->group}, console_reply (self->call));
 }
 
-// This also ends a grant or a wait. If it fails, the session expires by itself.
-static void s_close (const s_hold_t *self, uint32_t group)
+static void s_note_close (const console_call_t *call, int code)
 {
-    const int code = dt_client_session_close (self->call->client, self->session,
-                                              &(dt_call_options_t){.group = group}, NULL);
     if (code != DT_SUCCESS && code != DT_SESSION_UNKNOWN) {
-        dt_log_warn (self->call->env, "http",
+        dt_log_warn (call->env, "http",
                      "cannot close the session of a lock (%s); it ends after its lease",
                      dt_code_name (code));
     }
 }
 
+// This also ends a grant or a wait. If it fails, the session expires by itself.
+static void s_close (const s_hold_t *self, uint32_t group)
+{
+    s_note_close (self->call, dt_client_session_close (self->call->client, self->session,
+                                                       &(dt_call_options_t){.group = group}, NULL));
+}
+
 // After a subtree has moved, its new group recognizes a contender by the writer's id. The id of the
 // console's client would be the same for all callers.
+static dt_call_options_t s_options (const s_hold_t *self, s_step_t step)
+{
+    return (dt_call_options_t){.flags = step == S_ACQUIRE ? DT_PARENTS : 0U,
+                               .session = self->session,
+                               .principal = self->session};
+}
+
 static int s_send (s_hold_t *self, s_step_t step)
 {
     dt_client_t *client = self->call->client;
     const dt_bytes_t path = console_call_path (self->call);
-    const dt_call_options_t options = {.flags = step == S_ACQUIRE ? DT_PARENTS : 0U,
-                                       .session = self->session,
-                                       .principal = self->session};
+    const dt_call_options_t options = s_options (self, step);
     dt_result_t **result_p = console_reply (self->call);
     const int code =
         step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, result_p)
@@ -105,51 +120,6 @@ static int s_ask (s_hold_t *self, s_step_t step)
     return code == DT_SESSION_UNKNOWN ? s_open_and_send (self, step) : code;
 }
 
-// Without the permission to read, the waiter learns of its grant when it renews its place.
-static bool s_still_waits (const s_hold_t *self, dt_bytes_t contender_path)
-{
-    dt_result_t *result = NULL;
-    dt_node_t node;
-    dt_contender_t contender;
-    const int code = dt_client_get (self->call->client, contender_path, NULL, &result);
-    const bool waits =
-        code == DT_DENIED || (code == DT_SUCCESS && dt_result_node (result, &node) &&
-                              dt_contender_read (node.value, &contender) && !contender.holding);
-    dt_result_free (&result);
-    return waits;
-}
-
-// Returns when the lock request is worth repeating, or the caller has left.
-static void s_pause (const s_hold_t *self, int64_t deadline_ms)
-{
-    const int64_t repeat_ms = console_call_now_ms (self->call) + REPEAT_MS;
-    dt_lock_answer_t place = {0};
-    (void) dt_result_lock (self->call->result, &place);
-    dt_buffer_t buffer = {0};
-    const dt_bytes_t path =
-        document_whole_path (&buffer, console_call_path (self->call), place.contender);
-    do {
-        service_sleep (LOOK_MS);
-    } while (console_call_now_ms (self->call) < repeat_ms &&
-             console_call_now_ms (self->call) < deadline_ms &&
-             !http_request_is_abandoned (self->call->request) && s_still_waits (self, path));
-    dt_buffer_deinit (&buffer);
-}
-
-// Wait in the queue. DT_TOO_MANY_WATCHES: the console has too many waiters.
-static int s_wait (s_hold_t *self, int64_t deadline_ms)
-{
-    int code =
-        atomic_fetch_add (&s_waiters, 1) < WAITERS_MAX ? DT_LOCK_BY_OTHER : DT_TOO_MANY_WATCHES;
-    while (code == DT_LOCK_BY_OTHER && console_call_now_ms (self->call) < deadline_ms) {
-        s_pause (self, deadline_ms);
-        code =
-            http_request_is_abandoned (self->call->request) ? DT_STOPPING : s_ask (self, S_ACQUIRE);
-    }
-    atomic_fetch_sub (&s_waiters, 1);
-    return code;
-}
-
 static bool s_answer_grant (s_hold_t *self)
 {
     dt_lock_answer_t grant;
@@ -162,6 +132,165 @@ static bool s_answer_grant (s_hold_t *self)
                                     console_json_number (grant.lease_ms)));
     return true;
 }
+
+// Answer an acquisition that does not wait any longer. Returns whether the caller gets the lock.
+static bool s_conclude (s_hold_t *self)
+{
+    if (self->code != DT_SUCCESS && self->code != DT_LOCK_BY_SELF) {
+        return console_fail_reply (self->call, self->code);
+    }
+    return console_wait_is_over (self->call) ? console_fail (self->call, DT_STOPPING, NULL)
+                                             : s_answer_grant (self);
+}
+
+// --- waiting, on the loop ------------------------------------------------------------------------
+//
+//     decide -> pause <-> look      The waiter reads its place when that has changed,
+//      |  ^       v                 and asks for the lock when the place says that it holds it,
+//      |  +---- repeat              or when the place must be renewed.
+//      v
+//     leave
+
+static void s_decide (console_call_t *call);
+static void s_pause (console_call_t *call);
+
+static void s_on_close (void *argument, const dt_result_t *result)
+{
+    s_note_close (argument, result->code);
+    console_run_end (argument);
+}
+
+static void s_leave (s_hold_t *self)
+{
+    console_call_t *call = self->call;
+    dt_watch_destroy (&self->watch);
+    dt_buffer_deinit (&self->place);
+    if (s_conclude (self)) {
+        console_run_end (call);
+        return;
+    }
+    const dt_call_options_t options = {.group = self->group};
+    console_wait_asked (
+        call, s_on_close,
+        dt_client_session_close_async (call->client, self->session, &options, s_on_close, call));
+}
+
+// On a thread.
+static void s_reopen (console_call_t *call)
+{
+    s_hold_t *self = call->state;
+    self->code = s_open_and_send (self, S_ACQUIRE);
+    console_wait_then (call, s_decide);
+}
+
+static void s_on_lock (void *argument, const dt_result_t *result)
+{
+    console_call_t *call = argument;
+    s_hold_t *self = call->state;
+    self->code = result->code;
+    self->group = result->code < DT_MALFORMED ? result->group : self->group;
+    console_wait_keep (call, result);
+    if (result->code == DT_SESSION_UNKNOWN && !console_wait_is_over (call)) {
+        console_wait_work (call, s_reopen);
+    } else {
+        s_decide (call);
+    }
+}
+
+static void s_repeat (console_call_t *call)
+{
+    s_hold_t *self = call->state;
+    const dt_call_options_t options = s_options (self, S_ACQUIRE);
+    console_wait_asked (call, s_on_lock,
+                        dt_client_lock_async (call->client, console_call_path (call), &self->request,
+                                              &options, s_on_lock, call));
+}
+
+// Without the permission to read, the waiter learns of its grant when it renews its place.
+static void s_on_look (void *argument, const dt_result_t *result)
+{
+    dt_node_t node;
+    dt_contender_t contender;
+    const bool waits = result->code == DT_DENIED ||
+                       (result->code == DT_SUCCESS && dt_result_node (result, &node) &&
+                        dt_contender_read (node.value, &contender) && !contender.holding);
+    (waits ? s_pause : s_repeat) (argument);
+}
+
+static void s_look (console_call_t *call)
+{
+    s_hold_t *self = call->state;
+    if (console_wait_is_over (call)) {
+        self->code = DT_STOPPING;
+        dt_result_free (&call->result);
+        s_leave (self);
+    } else if (console_call_now_ms (call) >= self->repeat_ms) {
+        s_repeat (call);
+    } else {
+        self->has_news = false;
+        const dt_bytes_t place = dt_bytes (self->place.data, self->place.bytes);
+        console_wait_asked (call, s_on_look,
+                            dt_client_get_async (call->client, place, NULL, s_on_look, call));
+    }
+}
+
+// Together, the waiters of a principal read their places at most a thousand times a second.
+static void s_pause (console_call_t *call)
+{
+    const s_hold_t *self = call->state;
+    const int64_t left_ms = self->repeat_ms - console_call_now_ms (call);
+    const int64_t look_ms =
+        LOOK_MS + (int64_t) http_share_used (call->request->owner, PROTOCOL_POOL_HTTP_WAITS);
+    const int64_t pause_ms = self->is_watched || left_ms < look_ms ? left_ms : look_ms;
+    console_wait_sleep (call, self->has_news ? 0 : pause_ms, s_look);
+}
+
+static void s_on_change (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
+{
+    s_hold_t *self = argument;
+    (void) watch;
+    self->is_watched = event->kind == DT_WATCH_READY || event->kind == DT_WATCH_CHANGES;
+    self->has_news = true;
+    console_wait_wake (self->call);
+}
+
+// The contender gets another name if the waiter has lost its place.
+static void s_watch_place (s_hold_t *self)
+{
+    console_call_t *call = self->call;
+    dt_lock_answer_t answer = {0};
+    (void) (call->result && dt_result_lock (call->result, &answer));
+    dt_buffer_t buffer = {0};
+    const dt_bytes_t path = document_whole_path (&buffer, console_call_path (call), answer.contender);
+    if (path.bytes != self->place.bytes || memcmp (path.data, self->place.data, path.bytes) != 0) {
+        dt_buffer_clear (&self->place);
+        dt_buffer_append (&self->place, path.data, path.bytes);
+        dt_watch_destroy (&self->watch);
+        self->is_watched = false;
+        const dt_watch_options_t options = {.path = path,
+                                            .depth = DT_WATCH_NODE,
+                                            .filters = DT_WATCH_KEYS_ONLY,
+                                            .callback = s_on_change,
+                                            .user = self};
+        (void) dt_watch_new (&self->watch, call->client, &options);
+    }
+    dt_buffer_deinit (&buffer);
+}
+
+static void s_decide (console_call_t *call)
+{
+    s_hold_t *self = call->state;
+    const uint32_t left_ms = console_wait_left_ms (call, self->deadline_ms);
+    if (self->code != DT_LOCK_BY_OTHER || left_ms == 0) {
+        s_leave (self);
+        return;
+    }
+    s_watch_place (self);
+    self->repeat_ms = console_call_now_ms (call) + (left_ms < REPEAT_MS ? left_ms : REPEAT_MS);
+    s_pause (call);
+}
+
+// --- requests ------------------------------------------------------------------------------------
 
 static bool s_read_mode (console_call_t *call, dt_lock_request_t *request)
 {
@@ -191,26 +320,19 @@ static int s_locate (s_hold_t *self)
     return DT_SUCCESS;
 }
 
-// Returns whether the caller gets the lock.
-static bool s_contend (s_hold_t *self, uint64_t wait_ms)
+static void s_contend (s_hold_t *self, uint64_t wait_ms)
 {
     console_call_t *call = self->call;
-    const int64_t deadline_ms = console_call_now_ms (self->call) + (int64_t) wait_ms;
+    self->deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
     self->request.wait_ms = wait_ms ? PLACE_MS : 0;
     self->session = DT_SESSION_WISHED | call->env->entropy (call->env);
-    int code = s_open_and_send (self, S_ACQUIRE);
-    if (code == DT_LOCK_BY_OTHER && wait_ms > 0) {
-        code = s_wait (self, deadline_ms);
+    self->code = s_open_and_send (self, S_ACQUIRE);
+    const bool waits = self->code == DT_LOCK_BY_OTHER && wait_ms > 0;
+    if (waits && console_wait_begin (call, s_decide)) {
+        call->state = dt_memdup (self, sizeof *self);
+    } else if (waits || !s_conclude (self)) {
+        s_close (self, self->group);
     }
-    if (code == DT_SUCCESS || code == DT_LOCK_BY_SELF) {
-        return s_answer_grant (self);
-    }
-    if (code == DT_TOO_MANY_WATCHES) {
-        return console_refuse (
-            call, 503, DT_BUSY,
-            "%d requests are already waiting for locks, which is the console's limit", WAITERS_MAX);
-    }
-    return console_fail_reply (call, code);
 }
 
 static void s_acquire (console_call_t *call)
@@ -224,7 +346,7 @@ static void s_acquire (console_call_t *call)
         !s_read_mode (call, &self.request)) {
         return;
     }
-    if (call->has_turn && wait_ms > 0) { // It would delay reads, or hold memory beyond the limit.
+    if (call->request->body.bytes > CONSOLE_SHORT_BODY_BYTES && wait_ms > 0) { // It stays in memory.
         console_refuse (call, 413, DT_VALUE_TOO_LONG,
                         "a request that waits for a lock may have a body of at most 16 KiB");
         return;
@@ -232,11 +354,8 @@ static void s_acquire (console_call_t *call)
     const int code = s_locate (&self);
     if (code != DT_SUCCESS) {
         console_fail_reply (call, code);
-    } else if (!s_contend (&self, wait_ms)) {
-        s_close (&self, self.group);
-    } else if (http_request_is_abandoned (call->request)) {
-        s_close (&self, self.group);
-        console_fail (call, DT_STOPPING, NULL);
+    } else {
+        s_contend (&self, wait_ms);
     }
 }
 

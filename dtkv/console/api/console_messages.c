@@ -1,17 +1,15 @@
 // console_messages - publishes messages, all or none; and reads one page of them, waiting if there are none.
 
-#include <errno.h>
-
+#include "base/dt_memory.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
+#include "dtkv/console/api/console_wait.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum {
     PAGE_ITEMS = 100,
     PAGE_ITEMS_MAX = 1000,
-    WAITING_MAX = 32,
-    LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     PAGE_BYTES = 256 * 1024,
     PAGE_HEADERS = 4096, // A page ends after so many, because each takes about 1 KiB as a json_t.
 };
@@ -95,15 +93,15 @@ typedef struct {
     dt_topic_page_t page; // Valid if has_page is true.
     int code;
     bool has_page;
+    int64_t deadline_ms;
 } s_reading_t;
 
 // Returns true if the read is at the end of the topic. The next one then starts at the same offset.
-static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
+static bool s_is_empty (s_reading_t *self, int code, const dt_result_t *result)
 {
-    self->code = dt_client_topic_read (call->client, console_call_path (call), &self->read, NULL,
-                                       console_reply (call));
-    self->has_page = call->result && dt_result_topic_page (call->result, &self->page);
-    if (self->code != DT_SUCCESS || !self->has_page || self->page.messages.left > 0) {
+    self->code = code;
+    self->has_page = result && dt_result_topic_page (result, &self->page);
+    if (code != DT_SUCCESS || !self->has_page || self->page.messages.left > 0) {
         return false;
     }
     self->read.from = DT_FROM_OFFSET;
@@ -112,26 +110,11 @@ static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
     return true;
 }
 
-// The request gives up its turn meanwhile, so that waiting reads cannot block other requests.
-static bool s_wait (console_call_t *call, s_reading_t *self, uint64_t wait_ms)
+static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
 {
-    if (atomic_fetch_add (call->waiting, 1) >= WAITING_MAX) {
-        atomic_fetch_sub (call->waiting, 1);
-        return console_refuse (
-            call, 503, DT_BUSY,
-            "%d reads are already waiting for messages, which is the console's limit", WAITING_MAX);
-    }
-    sem_post (call->turns);
-    int64_t left_ms = (int64_t) wait_ms;
-    const int64_t deadline_ms = console_call_now_ms (call) + left_ms;
-    while (left_ms > 0 && !http_request_is_abandoned (call->request)) {
-        self->read.wait_ms = (uint32_t) (left_ms < LOOK_MS ? left_ms : LOOK_MS);
-        left_ms = s_fetch_is_empty (call, self) ? deadline_ms - console_call_now_ms (call) : 0;
-    }
-    while (sem_wait (call->turns) != 0 && errno == EINTR) {
-    }
-    atomic_fetch_sub (call->waiting, 1);
-    return true;
+    const int code = dt_client_topic_read (call->client, console_call_path (call), &self->read, NULL,
+                                           console_reply (call));
+    return s_is_empty (self, code, call->result);
 }
 
 static json_t *s_show_messages (dt_topic_page_t *page)
@@ -171,6 +154,45 @@ static void s_answer (console_call_t *call, s_reading_t *self)
     console_answer_json (call, code ? console_status (code, DT_OUTCOME_NOT_DONE) : 200, shown);
 }
 
+static void s_answer_later (console_call_t *call)
+{
+    s_reading_t *self = call->state;
+    self->read.wait_ms = 0;
+    if (call->result) {
+        (void) s_is_empty (self, call->result->code, call->result);
+    } else {
+        (void) s_fetch_is_empty (call, self);
+    }
+    s_answer (call, self);
+}
+
+static void s_wait (console_call_t *call);
+
+static void s_on_page (void *argument, const dt_result_t *result)
+{
+    console_call_t *call = argument;
+    s_reading_t *self = call->state;
+    const bool is_empty = s_is_empty (self, result->code, result);
+    if (is_empty && console_wait_left_ms (call, self->deadline_ms) > 0) {
+        s_wait (call);
+    } else if (is_empty) {
+        s_answer (call, self);
+        console_run_end (call);
+    } else {
+        console_wait_keep (call, result);
+        console_wait_work (call, s_answer_later);
+    }
+}
+
+static void s_wait (console_call_t *call)
+{
+    s_reading_t *self = call->state;
+    self->read.wait_ms = console_wait_left_ms (call, self->deadline_ms);
+    console_wait_asked (call, s_on_page,
+                        dt_client_topic_read_async (call->client, console_call_path (call),
+                                                    &self->read, NULL, s_on_page, call));
+}
+
 void console_messages_get (console_call_t *call)
 {
     s_reading_t self = {.read.bytes_max = PAGE_BYTES};
@@ -186,8 +208,12 @@ void console_messages_get (console_call_t *call)
         return;
     }
     self.read.items_max = (uint32_t) limit;
-    if (!s_fetch_is_empty (call, &self) || wait_ms == 0 || s_wait (call, &self, wait_ms)) {
+    if (!s_fetch_is_empty (call, &self) || wait_ms == 0) {
         s_answer (call, &self);
+    } else if (console_wait_begin (call, s_wait)) {
+        self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
+        call->state = dt_memdup (&self, sizeof self);
+        dt_result_free (&call->result);
     }
 }
 

@@ -3,9 +3,10 @@
 #ifndef CONSOLE_OPTIONS_H
 #define CONSOLE_OPTIONS_H
 
-#include "transport/http/http_tls.h"
+#include "transport/client_accounts.h"
 #include "transport/security/curve_key.h"
 #include "transport/security/plain_access.h"
+#include "transport/tcp/tcp_tls.h"
 
 typedef struct {
     const char *endpoint; // where to listen
@@ -13,10 +14,11 @@ typedef struct {
     bool needs_key;       // that takes no client without a key
     const plain_access_t
         *plain;           // Borrowed; may be NULL. While it allows clients, a key is optional.
-    http_tls_files_t tls; // Empty names mean plain HTTP.
+    tcp_tls_files_t tls; // Empty names mean plain HTTP.
     const char *prefix; // Borrowed. Empty, or a path that URLs may begin with, such as "/dongting".
     const char *hosts;  // Borrowed. Names for the header Host, with commas between them.
-    unsigned watches_max; // Of open watches.
+    client_accounts_t *accounts; // Borrowed. The node's, with the sizes of the HTTP port's pools.
+    unsigned watches_max; // Of one principal.
 } console_options_t;
 
 #endif // CONSOLE_OPTIONS_H

@@ -7,21 +7,26 @@
 #include "dtkv/console/api/console_fields.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 
-// Answers a request. Its path has been read, and the caller has a client.
-typedef void (console_handler_fn) (console_call_t *call);
-
 typedef enum {
     CONSOLE_ANY,           // The handler decides.
     CONSOLE_UNCONDITIONAL, // If-Match and If-None-Match are refused.
     CONSOLE_REMOVAL, // So is a body, which may hold a condition that was meant to limit the removal.
 } console_form_t;
 
-typedef struct {
+// The pools of a route. Every request counts for the port, and causes operations that have their own charges.
+#define CONSOLE_CHARGE_PORT                                                                        \
+    (PROTOCOL_IN (HTTP_CONNECTIONS) | PROTOCOL_IN (HTTP_KEYS) | PROTOCOL_IN (HTTP_BODY_BYTES) |    \
+     PROTOCOL_IN (HTTP_WORK_BYTES) | PROTOCOL_IN (HTTP_ANSWER_BYTES))
+#define CONSOLE_CHARGE_WAIT  (CONSOLE_CHARGE_PORT | PROTOCOL_IN (HTTP_WAITS))
+#define CONSOLE_CHARGE_WATCH (CONSOLE_CHARGE_WAIT | PROTOCOL_IN (HTTP_WATCHES))
+
+typedef struct console_route {
     const char *method;
     const char *address; // If it ends with a slash, the path of a key follows.
-    console_handler_fn *run;
+    console_handler_fn *run; // The path has been read, and the caller has a client.
     console_form_t form;
     const char *const *parameters; // All that are allowed. NULL: the handler checks them.
+    protocol_charge_t charge;      // Keep it last: then a row that lacks it does not compile.
 } console_route_t;
 
 // It ends with a row of zeros.

@@ -16,7 +16,9 @@ void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t q
         self->answer->type = "application/json";
         dt_buffer_append (&self->answer->body, seen->text.data, seen->text.bytes);
     } else {
+        pthread_mutex_unlock (&seen->lock); // Nobody waits for another caller's query.
         look (self, question);
+        pthread_mutex_lock (&seen->lock);
         seen->who = self->answer->status == 200 ? who : 0;
         seen->question = question;
         seen->at_ns = self->env->now_ns (self->env);

@@ -3,14 +3,14 @@
 // The take has no session, so its jobs outlive this console. When the request ends, the token holds
 // exactly the jobs in the answer, and is not waiting.
 
+#include "base/dt_memory.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
+#include "dtkv/console/api/console_wait.h"
 #include "transport/protocol/protocol_queue.h"
 #include "transport/protocol/protocol_topic.h"
 
 enum {
-    TAKES_MAX = 128, // That may wait. Half of the connections remain for settling jobs.
-    LOOK_MS = 1000, // A wait checks this often whether its client has left or the node is stopping.
     REGISTER_MS = 10000,      // If this node dies, its takes can get jobs for no longer than this.
     PAGE_BYTES = 1024 * 1024, // An answer ends after so many bytes of messages.
 };
@@ -20,28 +20,39 @@ typedef struct {
     const dt_queue_name_t *queue;
     dt_take_t take;
     int64_t deadline_ms;
-    dt_taken_t taken;     // The last take. Its token is 0 once it has been ended.
-    dt_topic_page_t page; // The unread messages of the last reply.
-    uint64_t attempt;
+    dt_taken_t taken; // The last take. Its token is 0 once it has been ended.
+    bool is_reading;  // It waits in a read, and nothing has been sent to end that.
+    bool is_answered;
 } s_poll_t;
 
-static uint32_t s_wait_ms (const s_poll_t *self, uint32_t most_ms)
+typedef struct {
+    dt_topic_page_t page; // The unread messages of the last reply.
+    uint64_t attempt;
+} s_jobs_t;
+
+static const dt_call_options_t s_without_session = {.no_session = true};
+
+static int s_note_take (s_poll_t *self, int code, const dt_result_t *result)
 {
-    const int64_t left_ms = self->deadline_ms - console_call_now_ms (self->call);
-    if (left_ms <= 0 || http_request_is_abandoned (self->call->request)) {
-        return 0;
+    if (code != DT_SUCCESS || !dt_result_taken (result, &self->taken)) {
+        return code ? code : DT_MALFORMED;
     }
-    return left_ms < most_ms ? (uint32_t) left_ms : most_ms;
+    // A queue that is removed must not be created again.
+    self->take.queue_id = self->taken.queue_id;
+    return self->taken.token ? DT_SUCCESS : DT_NO_MESSAGE;
 }
 
-// Jobs that have arrived since the last read are released, and lose no attempt.
-static void s_end (s_poll_t *self)
+// DT_NO_MESSAGE: the take is still waiting.
+static int s_note_page (s_jobs_t *jobs, int code, const dt_result_t *result)
 {
-    if (self->taken.token == 0) {
-        return;
+    if (code != DT_SUCCESS || !dt_result_take_page (result, &jobs->page, &jobs->attempt)) {
+        return code ? code : DT_MALFORMED;
     }
-    const int code =
-        dt_client_take_end (self->call->client, self->queue, self->taken.token, NULL, NULL);
+    return jobs->page.messages.left > 0 ? DT_SUCCESS : DT_NO_MESSAGE;
+}
+
+static void s_note_end (s_poll_t *self, int code)
+{
     if (code != DT_SUCCESS && code != DT_NOT_HELD && code != DT_NOT_FOUND) {
         dt_log_warn (
             self->call->env, "http",
@@ -51,65 +62,47 @@ static void s_end (s_poll_t *self)
     self->taken.token = 0;
 }
 
-static int s_take (s_poll_t *self)
+static void s_answer_none (s_poll_t *self, int code, const dt_result_t *result)
 {
-    self->take.wait_ms = s_wait_ms (self, REGISTER_MS);
-    const dt_call_options_t options = {.no_session = true};
-    const int code = dt_client_take (self->call->client, self->queue, &self->take, &options,
-                                     console_reply (self->call));
-    if (code != DT_SUCCESS || !dt_result_taken (self->call->result, &self->taken)) {
-        return code ? code : DT_MALFORMED;
+    dt_taken_t ended = self->taken;
+    ended.token = 0;
+    self->is_answered = true;
+    dt_buffer_deinit (&self->call->answer->body);
+    if (code == DT_NO_MESSAGE || code == DT_NOT_HELD) {
+        console_answer_json (self->call, 200, console_json_taken (&ended, json_array ()));
+    } else {
+        console_fail (self->call, code, result);
     }
-    // A queue that is removed must not be created again.
-    self->take.queue_id = self->taken.queue_id;
-    return DT_SUCCESS;
 }
 
-// DT_NO_MESSAGE: the take is still waiting.
-static int s_read (s_poll_t *self, dt_take_read_t read)
+// --- handing jobs over, on a thread --------------------------------------------------------------
+
+static int s_read (s_poll_t *self, uint64_t offset, s_jobs_t *jobs)
 {
-    read.token = self->taken.token;
+    const dt_take_read_t read = {.token = self->taken.token, .offset = offset};
     const int code = dt_client_take_read (self->call->client, self->queue, &read, NULL,
                                           console_reply (self->call));
-    if (code != DT_SUCCESS ||
-        !dt_result_take_page (self->call->result, &self->page, &self->attempt)) {
-        return code ? code : DT_MALFORMED;
-    }
-    return self->page.messages.left > 0 ? DT_SUCCESS : DT_NO_MESSAGE;
-}
-
-// Get the first page of jobs. DT_NO_MESSAGE: the wait is over.
-static int s_poll (s_poll_t *self)
-{
-    do {
-        int code = self->taken.token ? DT_SUCCESS : s_take (self);
-        if (code != DT_SUCCESS || self->taken.token == 0) {
-            return code ? code : DT_NO_MESSAGE;
-        }
-        code = s_read (self, (dt_take_read_t){.wait_ms = s_wait_ms (self, LOOK_MS)});
-        if (code == DT_NOT_HELD) {
-            s_end (self); // It may still hold jobs whose messages have been deleted.
-        } else if (code != DT_NO_MESSAGE) {
-            return code;
-        }
-    } while (s_wait_ms (self, LOOK_MS) > 0);
-    return DT_NO_MESSAGE;
+    return s_note_page (jobs, code, self->call->result);
 }
 
 // Collect the jobs that fit into one answer, and release the others.
 static int s_collect (s_poll_t *self, json_t *items)
 {
-    dt_topic_page_t *page = &self->page;
+    s_jobs_t jobs;
+    dt_topic_page_t *page = &jobs.page;
+    const dt_result_t *first = self->call->result;
+    int code = first ? s_note_page (&jobs, first->code, first) : s_read (self, 0, &jobs);
+    if (code != DT_SUCCESS) {
+        return code;
+    }
     for (size_t bytes = 0; bytes < PAGE_BYTES && page->offset < page->end;) {
-        const int code = page->messages.left > 0
-                             ? DT_SUCCESS
-                             : s_read (self, (dt_take_read_t){.offset = page->offset});
+        code = page->messages.left > 0 ? DT_SUCCESS : s_read (self, page->offset, &jobs);
         dt_message_t message;
         if (code != DT_SUCCESS || !dt_message_next (page, &message)) {
             return code ? code : DT_MALFORMED;
         }
         json_t *item = console_json_message (&message);
-        json_object_set_new (item, "attempt", console_json_number (self->attempt));
+        json_object_set_new (item, "attempt", console_json_number (jobs.attempt));
         json_array_append_new (items, item);
         bytes += console_message_bytes (&message);
     }
@@ -139,33 +132,126 @@ static int s_deliver (s_poll_t *self)
     if (!http_request_has_space (call->request, call->answer->body.bytes)) {
         return DT_BUSY;
     }
-    return http_request_is_abandoned (call->request) ? DT_STOPPING : DT_SUCCESS;
+    return console_wait_is_over (call) ? DT_STOPPING : DT_SUCCESS;
 }
 
-// A take needs a turn only while it builds its answer, so that waiting workers block nobody.
-static void s_answer (s_poll_t *self)
+// Answer with the take's jobs, or with why there are none. Jobs that the worker does not get are released,
+// and lose no attempt.
+static void s_answer (s_poll_t *self, int code)
 {
     console_call_t *call = self->call;
-    console_call_leave_turn (call);
-    int code = s_poll (self);
-    if (code == DT_SUCCESS) {
-        if (!console_call_take_turn (call)) {
-            s_end (self);
-            return;
-        }
-        code = s_deliver (self);
-        console_call_leave_turn (call);
+    code = code ? code : s_deliver (self);
+    if (code != DT_SUCCESS) {
+        s_answer_none (self, code, call->result);
     }
-    if (code == DT_SUCCESS) {
-        return;
+    if (code != DT_SUCCESS && self->taken.token != 0) {
+        s_note_end (self,
+                    dt_client_take_end (call->client, self->queue, self->taken.token, NULL, NULL));
     }
-    s_end (self);
-    dt_buffer_deinit (&call->answer->body);
-    if (code == DT_NO_MESSAGE || code == DT_NOT_HELD) {
-        console_answer_json (call, 200, console_json_taken (&self->taken, json_array ()));
+}
+
+static void s_answer_later (console_call_t *call)
+{
+    s_answer (call->state, DT_SUCCESS);
+}
+
+// --- waiting, on the loop ------------------------------------------------------------------------
+//
+//     register -> listen -> jobs: s_answer_later
+//         ^         v
+//         +------- end ---> the answer is sent
+
+static void s_register (console_call_t *call);
+static void s_listen (s_poll_t *self);
+
+static void s_on_end (void *argument, const dt_result_t *result)
+{
+    s_poll_t *self = ((console_call_t *) argument)->state;
+    s_note_end (self, result->code);
+    if (!self->is_answered && console_wait_left_ms (self->call, self->deadline_ms) == 0) {
+        s_answer_none (self, DT_NO_MESSAGE, NULL);
+    }
+    (self->is_answered ? console_run_end : s_register) (self->call);
+}
+
+static void s_end (s_poll_t *self)
+{
+    console_call_t *call = self->call;
+    console_wait_asked (call, s_on_end,
+                        dt_client_take_end_async (call->client, self->queue, self->taken.token, NULL,
+                                                  s_on_end, call));
+}
+
+static void s_on_page (void *argument, const dt_result_t *result)
+{
+    console_call_t *call = argument;
+    s_poll_t *self = call->state;
+    s_jobs_t jobs;
+    const int code = s_note_page (&jobs, result->code, result);
+    self->is_reading = false;
+    if (code == DT_SUCCESS && !console_wait_is_over (call)) {
+        console_wait_keep (call, result);
+        console_wait_work (call, s_answer_later);
+    } else if (code == DT_NO_MESSAGE && console_wait_left_ms (call, self->deadline_ms) > 0) {
+        s_listen (self);
     } else {
-        console_fail_reply (call, code);
+        // A take that is no longer held may still have jobs whose messages have been deleted.
+        if (code != DT_NOT_HELD) {
+            s_answer_none (self, code ? code : DT_STOPPING, code ? result : NULL);
+        }
+        s_end (self);
     }
+}
+
+static void s_listen (s_poll_t *self)
+{
+    console_call_t *call = self->call;
+    const dt_take_read_t read = {.token = self->taken.token,
+                                 .wait_ms = console_wait_left_ms (call, self->deadline_ms)};
+    self->is_reading = true;
+    console_wait_asked (
+        call, s_on_page,
+        dt_client_take_read_async (call->client, self->queue, &read, NULL, s_on_page, call));
+}
+
+static void s_ignore (void *argument, const dt_result_t *result)
+{
+    (void) argument;
+    (void) result;
+}
+
+// A read cannot be cancelled, so the take is ended beside it. If that fails, s_end does it afterwards.
+static void s_on_news (console_call_t *call)
+{
+    s_poll_t *self = call->state;
+    if (self->is_reading && console_wait_is_over (call)) {
+        self->is_reading = false;
+        (void) dt_client_take_end_async (call->client, self->queue, self->taken.token, NULL,
+                                         s_ignore, NULL);
+    }
+}
+
+static void s_on_take (void *argument, const dt_result_t *result)
+{
+    s_poll_t *self = ((console_call_t *) argument)->state;
+    const int code = s_note_take (self, result->code, result);
+    if (code == DT_SUCCESS) {
+        s_listen (self);
+    } else {
+        s_answer_none (self, code, result);
+        console_run_end (self->call);
+    }
+}
+
+static void s_register (console_call_t *call)
+{
+    s_poll_t *self = call->state;
+    const uint32_t left_ms = console_wait_left_ms (call, self->deadline_ms);
+    self->take.wait_ms = left_ms < REGISTER_MS ? left_ms : REGISTER_MS;
+    console_wait_listen (call, s_on_news);
+    console_wait_asked (call, s_on_take,
+                        dt_client_take_async (call->client, self->queue, &self->take,
+                                              &s_without_session, s_on_take, call));
 }
 
 void console_take (console_call_t *call)
@@ -182,13 +268,16 @@ void console_take (console_call_t *call)
     self.take.count = (uint32_t) count;
     self.take.lease_ms = (uint32_t) lease_ms;
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
-    const unsigned places = wait_ms > 0;
-    if (atomic_fetch_add (call->takes, places) < TAKES_MAX || places == 0) {
-        s_answer (&self);
-    } else {
-        console_refuse (call, 503, DT_BUSY,
-                        "%d workers are already waiting for jobs, which is the console's limit",
-                        TAKES_MAX);
+    if (wait_ms == 0) {
+        int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,
+                                   console_reply (call));
+        code = s_note_take (&self, code, call->result);
+        if (code == DT_SUCCESS) {
+            dt_result_free (&call->result);
+        }
+        s_answer (&self, code);
+    } else if (console_wait_begin (call, s_register)) {
+        call->state = dt_memdup (&self, sizeof self);
+        console_call_release (call);
     }
-    atomic_fetch_sub (call->takes, places);
 }

@@ -2,36 +2,48 @@
 //
 // An event's id is GROUP.INDEX: an index alone would mean something else once the subtree lives in
 // another group.
+//
+// A stream takes its next event only when the socket has taken the last one. If the changes that pile up
+// meanwhile exceed the caller's share, the stream drops its watch, and later resumes where it was.
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/console/api/console_path.h"
-#include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_wait.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 
 enum {
     WINDOW_BYTES = 256 * 1024,
-    QUIET_S = 10, // then it says that it is still there
+    QUIET_MS = 10000,         // then it says that it is still there
+    LOOP_BYTES = 32 * 1024,   // Longer changes are turned into JSON on a thread,
+    SLICE_BYTES = 256 * 1024, // and about so many of them at a time.
+    CHANGE_BYTES = 64,        // What a change counts as, besides its path and values.
 };
 
+// Encoding needs no quorum.
+static const http_kind_t s_encoding = {2, false};
+
 typedef struct {
-    const dt_env_t *env;
-    console_clients_t *clients;
-    atomic_uint *watches;
-    pthread_mutex_t *encoding; // Borrowed; see console_call_t.
-    dt_client_t *client;
-    uint64_t expires_ms; // Of the caller's token, or 0.
-    int64_t checked_ns;  // When the token was last found not to be revoked.
-    dt_watch_t *watch;
-    dt_buffer_t path;
+    console_call_t *call;
+    dt_watch_options_t options; // Of the next watch.
+    dt_watch_t *watch;          // NULL: it has been dropped.
+    uint32_t default_group;
     uint32_t group;   // where the path lives
-    uint64_t index;   // up to which everything was told
-    int64_t spoke_ns; // when something was sent last
+    uint64_t index;   // up to which everything was told; 0 while a state comes
+    int64_t spoke_ms; // when something was sent last
+    uint64_t backlog; // What the watch counts as, among the caller's answers.
     bool names;       // without values
     bool has_begun;   // a node has served the watch
+    bool is_resuming; // The watch replaces a dropped one, and has not been ready yet.
+    bool is_away; // That was the last event.
+    bool is_blocked;  // The socket has not taken everything.
+    bool is_encoding; // A thread works on the two fields below.
+    dt_iterator_t changes; // The rest of the present event.
+    dt_buffer_t piece;     // To be sent next.
 } s_stream_t;
 
 // --- events --------------------------------------------------------------------------------------
@@ -76,23 +88,49 @@ static json_t *s_show_change (const s_stream_t *self, const dt_watch_change_t *c
     return shown;
 }
 
-static json_t *s_show_changes (const s_stream_t *self, const dt_watch_event_t *event)
+static size_t s_change_bytes (const dt_watch_change_t *change)
 {
-    json_t *list = json_array ();
-    dt_iterator_t changes = event->changes;
-    for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
-        json_array_append_new (list, s_show_change (self, &change));
-    }
-    return json_pack ("{s:I, s:o}", "index", (json_int_t) event->index, "changes", list);
+    return CHANGE_BYTES + change->path.bytes + (change->has_node ? change->node.value.bytes : 0) +
+           (change->has_previous ? change->previous.value.bytes : 0);
 }
 
-// One watch at a time, because a large change takes several times its size meanwhile.
+static bool s_are_short (dt_iterator_t changes)
+{
+    size_t bytes = 0;
+    for (dt_watch_change_t change; bytes <= LOOP_BYTES && dt_watch_change_next (&changes, &change);) {
+        bytes += s_change_bytes (&change);
+    }
+    return bytes <= LOOP_BYTES;
+}
+
+// Append a slice of the present event's changes, and after the last one the end of the event.
+static void s_say_slice (s_stream_t *self)
+{
+    size_t bytes = 0;
+    dt_watch_change_t change;
+    while (bytes < SLICE_BYTES && dt_watch_change_next (&self->changes, &change)) {
+        json_t *shown = s_show_change (self, &change);
+        (void) json_dump_callback (shown, s_append, &self->piece, 0);
+        json_decref (shown);
+        dt_buffer_append (&self->piece, ", ", self->changes.left > 0 ? 2 : 0);
+        bytes += s_change_bytes (&change);
+    }
+    if (bytes < SLICE_BYTES || self->changes.left == 0) {
+        self->changes.left = 0;
+        dt_buffer_append (&self->piece, "]}\n\n", 4);
+    }
+}
+
 static void s_say_changes (s_stream_t *self, const char *name, const dt_watch_event_t *event,
                            dt_buffer_t *out)
 {
-    pthread_mutex_lock (self->encoding);
-    s_say (self, name, s_show_changes (self, event), out);
-    pthread_mutex_unlock (self->encoding);
+    s_say_id (self, out);
+    dt_buffer_printf (out, "event: %s\ndata: {\"index\": %" PRIu64 ", \"changes\": [", name,
+                      event->index);
+    self->changes = event->changes;
+    if (s_are_short (self->changes)) {
+        s_say_slice (self);
+    }
 }
 
 static json_t *s_show_index (const char *name, uint64_t index)
@@ -114,19 +152,35 @@ static json_t *s_show_error (const s_stream_t *self, int code)
                                dt_text (is_denied ? needs : ""));
 }
 
-static void s_find_group (s_stream_t *self)
-{
-    self->group = console_group_of (self->client, dt_bytes (self->path.data, self->path.bytes));
-}
-
 // What came in between is lost: say so, and go on with the state as it is.
-static void s_miss (s_stream_t *self, uint64_t after, int code, dt_buffer_t *out)
+static void s_miss (s_stream_t *self, uint64_t after, dt_buffer_t *out)
 {
     self->index = 0;
+    self->options.initial = true;
     s_say (self, "missed", s_show_index ("after", after), out);
-    if (code == DT_MOVED) {
-        s_find_group (self);
+}
+
+static void s_drop (s_stream_t *self)
+{
+    dt_watch_destroy (&self->watch);
+    http_share_set (self->call->request->owner, PROTOCOL_POOL_HTTP_ANSWER_BYTES, &self->backlog, 0);
+}
+
+static void s_tell_ready (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t *out)
+{
+    const uint32_t asked = client_watch_group (self->watch), before = self->group;
+    const bool is_resuming = self->is_resuming;
+    self->group = asked ? asked : self->default_group;
+    self->has_begun = true;
+    self->is_resuming = false;
+    if (is_resuming && self->group != before) { // It has moved since the last watch was dropped.
+        s_miss (self, self->index, out);
+        s_drop (self);
+    } else if (!is_resuming || self->is_away) {
+        self->index = event->index;
+        s_say (self, "ready", s_show_index ("index", event->index), out);
     }
+    self->is_away = false;
 }
 
 // False: it was the last event.
@@ -134,12 +188,7 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
 {
     switch (event->kind) {
     case DT_WATCH_READY:
-        self->has_begun = true;
-        if (self->index > 0) { // It was live before, and may have followed its subtree.
-            s_find_group (self);
-        }
-        self->index = event->index;
-        s_say (self, "ready", s_show_index ("index", event->index), out);
+        s_tell_ready (self, event, out);
         break;
     case DT_WATCH_CHANGES:
         // While a state comes the index says nothing yet.
@@ -148,6 +197,7 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         break;
     case DT_WATCH_STATE_BEGIN:
         self->index = 0;
+        self->options.initial = true;
         s_say (self, "begin", json_object (), out);
         break;
     case DT_WATCH_STATE:
@@ -155,6 +205,7 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         break;
     case DT_WATCH_STATE_END:
         self->index = event->index;
+        self->options.initial = false;
         s_say (self, "end", s_show_index ("index", event->index), out);
         break;
     case DT_WATCH_PROGRESS:
@@ -165,10 +216,12 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
             s_say (self, "ended", s_show_error (self, event->code), out);
             return false;
         }
+        self->is_away = true;
         s_say (self, "away", s_show_error (self, event->code), out);
         break;
     case DT_WATCH_GAP:
-        s_miss (self, event->index, event->code, out);
+        self->is_resuming = false;
+        s_miss (self, event->index, out);
         return dt_watch_restart (self->watch) == DT_SUCCESS;
     case DT_WATCH_ENDED:
         s_say (self, "ended", s_show_error (self, event->code), out);
@@ -179,53 +232,166 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
 
 // --- the stream ----------------------------------------------------------------------------------
 
-// Why the caller's token is no longer valid, or NULL.
-static const char *s_check_token (s_stream_t *self)
+static void s_continue (console_call_t *call);
+
+static void s_end (s_stream_t *self)
 {
-    if (self->expires_ms == 0) {
-        return NULL;
-    }
-    if ((uint64_t) self->env->wall_ms (self->env) >= self->expires_ms) {
-        return "the token has expired; resume the watch with a new one";
-    }
-    const int64_t now_ns = self->env->now_ns (self->env);
-    if (now_ns - self->checked_ns < INT64_C (2000000000)) {
-        return NULL;
-    }
-    self->checked_ns = now_ns;
-    return console_credential_is_revoked (self->client) ? "the token has been revoked" : NULL;
+    s_drop (self);
+    dt_buffer_deinit (&self->piece);
+    console_run_end (self->call);
 }
 
-static bool s_next (void *argument, uint32_t wait_ms, dt_buffer_t *piece)
+// Send the piece. False: it is long, and over the caller's share.
+static bool s_send (s_stream_t *self)
 {
-    s_stream_t *self = argument;
-    dt_watch_event_t event;
-    int code = dt_watch_next (self->watch, wait_ms, &event);
-    const char *why = s_check_token (self);
-    if (why) {
-        s_say (self, "ended", console_json_error (DT_DENIED, 0, DT_OUTCOME_NOT_DONE, dt_text (why)),
-               piece);
-        return false;
+    http_request_t *request = self->call->request;
+    const bool fits = self->piece.bytes <= HTTP_SHORT_ANSWER_BYTES ||
+                      http_share_used (request->owner, PROTOCOL_POOL_HTTP_ANSWER_BYTES) ==
+                          self->backlog ||
+                      http_request_has_space (request, self->piece.bytes);
+    if (fits && self->piece.bytes > 0) {
+        self->is_blocked = !http_request_write (request, &self->piece);
+        self->spoke_ms = console_call_now_ms (self->call);
     }
-    bool goes_on = code == DT_SUCCESS ? s_tell (self, &event, piece) : code == DT_TIMEOUT;
-    int64_t now_ns = self->env->now_ns (self->env);
-    if (piece->bytes == 0 && now_ns - self->spoke_ns > QUIET_S * INT64_C (1000000000)) {
-        // An id alone is no event, but EventSource keeps it.
-        s_say_id (self, piece);
-        dt_buffer_append (piece, self->index > 0 ? "\n" : ":\n\n", self->index > 0 ? 1 : 3);
-    }
-    self->spoke_ns = piece->bytes > 0 ? now_ns : self->spoke_ns;
-    return goes_on;
+    dt_buffer_deinit (&self->piece);
+    return fits;
 }
 
-static void s_end (void *argument)
+static void s_on_encoded (console_call_t *call)
+{
+    s_stream_t *self = call->state;
+    self->is_encoding = false;
+    if (s_send (self)) {
+        s_continue (call);
+    } else {
+        s_end (self);
+    }
+}
+
+// On a thread.
+static void s_encode (console_call_t *call)
+{
+    s_say_slice (call->state);
+    console_wait_then (call, s_on_encoded);
+}
+
+static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     s_stream_t *self = argument;
-    dt_watch_destroy (&self->watch);
-    console_clients_give_back (self->clients, self->client);
-    atomic_fetch_sub (self->watches, 1);
-    dt_buffer_deinit (&self->path);
-    free (self);
+    (void) watch;
+    const bool goes_on = s_tell (self, event, &self->piece);
+    if ((self->changes.left > 0 || s_send (self)) && goes_on) {
+        s_continue (self->call);
+    } else {
+        s_end (self);
+    }
+}
+
+// Backlogs leave a quarter of the pool to the text that the sockets have not taken.
+static void s_weigh (void *argument, size_t bytes)
+{
+    const protocol_pool_t pool = PROTOCOL_POOL_HTTP_ANSWER_BYTES;
+    s_stream_t *self = argument;
+    const http_owner_t owner = self->call->request->owner;
+    const uint64_t size = client_accounts_size (owner.accounts, pool);
+    const uint64_t backlog = bytes > HTTP_FREE_BYTES ? bytes : 0;
+    const bool is_alone = http_share_used (owner, pool) == self->backlog;
+    const bool may_stay = backlog <= self->backlog || self->is_encoding || self->changes.left > 0;
+    if (may_stay || (is_alone ? backlog <= size - size / 4
+                              : http_share_fits (owner, pool, backlog - self->backlog + size / 4))) {
+        http_share_set (owner, pool, &self->backlog, backlog);
+        return;
+    }
+    if (is_alone) { // This write will never fit.
+        s_miss (self, self->index, &self->piece);
+        (void) s_send (self);
+    }
+    s_drop (self);
+}
+
+static int s_open (s_stream_t *self)
+{
+    dt_watch_options_t *options = &self->options;
+    self->is_resuming = self->has_begun && !options->initial;
+    if (self->has_begun) {
+        options->resume = self->is_resuming;
+        options->after_index = self->index;
+    }
+    const int code = dt_watch_new (&self->watch, self->call->client, options);
+    if (code == DT_SUCCESS) {
+        client_watch_weigh (self->watch, s_weigh);
+    }
+    return code;
+}
+
+// Do what comes next: end, encode, wait for the socket, or take the next event.
+static void s_continue (console_call_t *call)
+{
+    s_stream_t *self = call->state;
+    const bool is_in_event = self->changes.left > 0;
+    if (console_wait_is_over (call)) {
+        const char *why = atomic_load (&call->run.ended);
+        if (why && !is_in_event) {
+            s_say (self, "ended",
+                   console_json_error (DT_DENIED, 0, DT_OUTCOME_NOT_DONE, dt_text (why)),
+                   &self->piece);
+            (void) s_send (self);
+        }
+        s_end (self);
+        return;
+    }
+    if (self->watch) {
+        client_watch_pause (self->watch, self->is_blocked || is_in_event);
+    }
+    if (is_in_event && !self->is_blocked) {
+        self->is_encoding = true;
+        console_run_job (call, &s_encoding, s_encode);
+    }
+}
+
+static void s_on_news (console_call_t *call)
+{
+    s_stream_t *self = call->state;
+    if (self->is_encoding) {
+        return;
+    }
+    self->is_blocked = !http_request_write (call->request, &(dt_buffer_t){0});
+    if (!self->is_blocked && self->changes.left == 0 && !console_wait_is_over (call)) {
+        if (console_call_now_ms (call) - self->spoke_ms > QUIET_MS) {
+            // An id alone is no event, but EventSource keeps it.
+            s_say_id (self, &self->piece);
+            dt_buffer_printf (&self->piece, self->index > 0 ? "\n" : ":\n\n");
+            (void) s_send (self);
+        }
+        if (!self->watch && s_open (self) != DT_SUCCESS) {
+            s_end (self);
+            return;
+        }
+    }
+    s_continue (call);
+}
+
+static void s_start (console_call_t *call)
+{
+    s_stream_t *self = call->state;
+    const int code = s_open (self);
+    if (code != DT_SUCCESS) {
+        console_fail (call, code, NULL);
+        s_end (self);
+        return;
+    }
+    http_answer_header (call->answer, "X-Accel-Buffering", "no"); // nginx would hold events back.
+    call->answer->status = 200;
+    call->answer->type = "text/event-stream";
+    call->answer->is_stream = call->run.is_streaming = true;
+    http_request_answer (call->request, call->answer);
+    self->spoke_ms = console_call_now_ms (call);
+    console_wait_listen (call, s_on_news);
+    if (strcmp (call->request->method, "HEAD") == 0) {
+        s_end (self);
+    } else {
+        s_on_news (call);
+    }
 }
 
 // --- the request ---------------------------------------------------------------------------------
@@ -287,44 +453,23 @@ void console_watch (console_call_t *call)
         !s_read_id (call, &group, &options.after_index)) {
         return;
     }
-    const unsigned watches_max = console_clients_options (call->clients)->watches_max;
-    if (atomic_fetch_add (call->watches, 1) >= watches_max) {
-        atomic_fetch_sub (call->watches, 1);
-        console_refuse (
-            call, 503, DT_TOO_MANY_WATCHES,
-            "the console already has %u open watches, which is its limit (console-watches-max)",
-            watches_max);
+    if (!console_wait_begin (call, s_start)) {
         return;
     }
-    s_stream_t *self = dt_zalloc (1, sizeof *self);
-    self->env = call->env;
-    self->spoke_ns = self->checked_ns = call->env->now_ns (call->env);
-    self->clients = call->clients;
-    self->watches = call->watches;
-    self->encoding = call->encoding;
-    self->client = console_clients_share (call->clients, call->client);
-    self->expires_ms = console_clients_expiry (call->clients, call->client);
-    self->path = call->path;
-    call->path = (dt_buffer_t){0};
+    s_stream_t *self = call->state = dt_zalloc (1, sizeof *self);
+    self->call = call;
     self->names = names;
-    s_find_group (self);
+    self->default_group = console_default_group (call);
+    self->group = group > 0 ? admin_mounts_group_of (call->client, options.path, NULL) : 0;
+    self->group = self->group ? self->group : self->default_group;
     bool missed = group > 0 && self->group > 0 && group != self->group; // it moved meanwhile
     options.resume = group > 0 && !missed;
-    options.initial = missed || (initial && !options.resume);
+    options.initial = initial && !options.resume;
     options.filters = (self->names ? DT_WATCH_KEYS_ONLY : 0) | (previous ? DT_WATCH_PREVIOUS : 0u);
-    int code = dt_watch_new (&self->watch, self->client, &options);
-    if (code != DT_SUCCESS) {
-        s_end (self);
-        console_fail (call, code, NULL);
-        return;
-    }
+    options.callback = s_on_event;
+    options.user = self;
+    self->options = options;
     if (missed) {
-        s_miss (self, options.after_index, DT_SUCCESS, &call->answer->body);
+        s_miss (self, options.after_index, &call->answer->body);
     }
-    http_answer_header (call->answer, "X-Accel-Buffering", "no"); // nginx would hold events back.
-    call->answer->status = 200;
-    call->answer->type = "text/event-stream";
-    call->answer->stream = s_next;
-    call->answer->stream_end = s_end;
-    call->answer->stream_argument = self;
 }

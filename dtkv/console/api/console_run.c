@@ -1,0 +1,386 @@
+#include "dtkv/console/api/console_run.h"
+
+#include <semaphore.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/open/client_open.h"
+#include "dtkv/console/api/console_wait.h"
+#include "dtkv/service/service_json.h"
+
+enum {
+    TURN_BYTES = 12 * 1024 * 1024,
+    THREAD_BYTES = 128 * 1024, // Charges up to this are part of the cost of a thread.
+};
+
+// The kinds of requests, each with threads of its own.
+static const http_kind_t s_identifying = {4, false};
+static const http_kind_t s_about_cluster = {4, false};
+static const http_kind_t s_stale = {4, false};
+static const http_kind_t s_large = {8, true}; // Reads and long bodies, whose values take memory.
+static const http_kind_t s_writing = {64, true};
+static const http_kind_t s_finishing = {32, true}; // Acknowledgements, renewals and releases.
+
+typedef struct {
+    console_call_t call;
+    http_answer_t answer;
+    dt_buffer_t match, none_match;
+} s_whole_t;
+
+console_call_t *console_run_new (console_port_t *port, console_clients_t *clients,
+                                 const dt_env_t *env, http_request_t *request)
+{
+    s_whole_t *whole = dt_zalloc (1, sizeof *whole);
+    console_call_t *call = &whole->call;
+    call->env = env;
+    call->clients = clients;
+    call->port = port;
+    call->seen = &port->seen;
+    call->overview = &port->overview;
+    call->request = request;
+    call->answer = &whole->answer;
+    call->answer->status = 500;
+    call->condition.match = http_request_header_list (request, "If-Match", &whole->match);
+    call->condition.none_match =
+        http_request_header_list (request, "If-None-Match", &whole->none_match);
+    return call;
+}
+
+void console_run_end (console_call_t *call)
+{
+    s_whole_t *whole = (s_whole_t *) call;
+    const char *ended = atomic_load (&call->run.ended);
+    if (ended && !call->run.is_streaming && call->answer->status != 401) {
+        console_refuse (call, 401, DT_REASON_KEY_REFUSED, "%s", ended);
+    }
+    tcp_timer_stop (&call->run.timer);
+    console_wait_end (call);
+    if (call->client) {
+        console_clients_give_back (call->clients, call->client);
+    }
+    if (call->run.is_streaming) {
+        http_request_end (call->request);
+    } else {
+        http_request_answer (call->request, call->answer);
+    }
+    console_call_release (call);
+    json_decref (call->error_fields);
+    dt_buffer_deinit (&call->path);
+    dt_buffer_deinit (&whole->match);
+    dt_buffer_deinit (&whole->none_match);
+    free (call->state);
+    free (whole);
+}
+
+// --- memory --------------------------------------------------------------------------------------
+
+typedef struct {
+    console_call_t *call;
+    uint64_t kept, wanted;
+    bool is_granted;
+    sem_t done;
+} s_charge_t;
+
+static void s_on_charged (void *argument, bool is_granted)
+{
+    s_charge_t *charge = argument;
+    charge->is_granted = is_granted;
+    sem_post (&charge->done);
+}
+
+static void s_charge (void *argument)
+{
+    s_charge_t *charge = argument;
+    console_call_t *call = charge->call;
+    http_claim_t *claim = &call->run.claim;
+    claim->owner = call->request->owner;
+    claim->on_end = s_on_charged;
+    claim->argument = charge;
+    // Requests that wait for a group without a quorum hold their turns for seconds.
+    claim->stretches = call->run.job.is_first && charge->wanted <= TURN_BYTES + THREAD_BYTES;
+    http_line_keep (&call->port->work, claim, charge->kept);
+    http_line_ask (&call->port->work, claim, charge->wanted - claim->held);
+}
+
+// While the request waits, it keeps what it has been charged for parsing, but gives up its turn.
+static bool s_hold (console_call_t *call, uint64_t more, bool has_turn)
+{
+    s_charge_t charge = {.call = call,
+                         .kept = call->run.charged,
+                         .wanted = call->run.charged + more + (has_turn ? TURN_BYTES : 0)};
+    if (charge.wanted > call->run.claim.held + THREAD_BYTES) {
+        http_task_t task;
+        sem_init (&charge.done, 0, 0);
+        http_loop_post (call->port->loop, &task, s_charge, &charge);
+        while (sem_wait (&charge.done) != 0) {
+        }
+        sem_destroy (&charge.done);
+        if (!charge.is_granted) {
+            return console_refuse_share (call, DT_BUSY, PROTOCOL_POOL_HTTP_WORK_BYTES,
+                                         "the request has waited too long for memory; try again");
+        }
+    }
+    call->run.charged += more;
+    call->has_turn = has_turn;
+    return true;
+}
+
+bool console_call_charge (console_call_t *self, uint64_t bytes)
+{
+    return s_hold (self, bytes, self->has_turn);
+}
+
+bool console_call_take_turn (console_call_t *self)
+{
+    return s_hold (self, 0, true);
+}
+
+// --- jobs ----------------------------------------------------------------------------------------
+
+// False, after answering: the caller's token has been revoked.
+static bool s_check_token (console_call_t *call)
+{
+    return console_clients_expiry (call->clients, call->client) == 0 ||
+           !console_credential_is_revoked (call->client) ||
+           console_refuse (call, 401, DT_REASON_KEY_REFUSED, CONSOLE_REVOKED_TEXT);
+}
+
+static void s_work (void *argument)
+{
+    console_call_t *call = argument;
+    call->run.step (call);
+    if (!call->run.next) {
+        console_call_release (call);
+    }
+    if (call->answer->status == 403) { // It may have been revoked in the meantime.
+        (void) s_check_token (call);
+    }
+}
+
+static void s_on_done (void *argument)
+{
+    console_call_t *call = argument;
+    tcp_timer_stop (&call->run.timer);
+    http_line_keep (&call->port->work, &call->run.claim, 0);
+    call->run.charged = 0;
+    call->has_turn = false;
+    (call->run.next ? call->run.next : console_run_end) (call);
+}
+
+void console_run_job (console_call_t *call, const http_kind_t *kind, console_handler_fn *step)
+{
+    console_run_t *run = &call->run;
+    run->step = step;
+    run->next = NULL;
+    run->job = (http_job_t){.kind = kind,
+                            .group = kind->has_group ? run->job.group : 0,
+                            .principal = call->request->owner.account,
+                            .run = s_work,
+                            .on_done = s_on_done,
+                            .argument = call};
+    http_threads_add (call->port->threads, &run->job);
+}
+
+static void s_on_late (void *argument)
+{
+    console_call_t *call = argument;
+    if (http_threads_cancel (call->port->threads, &call->run.job)) {
+        console_refuse (call, 503, DT_BUSY,
+                        "the console runs at most %u such requests at a time, and this request has "
+                        "waited for %d seconds; try again",
+                        call->run.job.kind->width, CONSOLE_TURN_WAIT_MS / 1000);
+        console_run_end (call);
+    }
+}
+
+// For the jobs that come before the handler has done anything, and so can be given up.
+static void s_queue (console_call_t *call, const http_kind_t *kind, console_handler_fn *step)
+{
+    if (call->request->is_doomed) {
+        console_fail (call, DT_STOPPING, NULL);
+        console_run_end (call);
+        return;
+    }
+    tcp_timer_start (http_loop_events (call->port->loop), &call->run.timer, CONSOLE_TURN_WAIT_MS,
+                     s_on_late, call);
+    console_run_job (call, kind, step);
+}
+
+// --- kinds of requests ---------------------------------------------------------------------------
+
+static bool s_is_among (const json_t *object, const char *const *actions)
+{
+    const char *action = json_string_value (json_object_get (object, "do"));
+    while (action && *actions && strcmp (*actions, action) != 0) {
+        actions++;
+    }
+    return action && *actions;
+}
+
+static bool s_finishes (const json_t *object)
+{
+    return s_is_among (object,
+                       CONSOLE_NAMES ("ack", "fail", "reject", "release", "extend", "end", "renew"));
+}
+
+// Only a POST names an action in its body.
+static bool s_may_finish (const console_call_t *call)
+{
+    return strcmp (call->run.route->method, "POST") == 0 &&
+           call->request->reader.left <= HTTP_FREE_BYTES;
+}
+
+// A transaction works in the group of its first path, and finishes if it settles a job.
+static const http_kind_t *s_kind_of_transaction (console_call_t *call, json_t *body)
+{
+    const json_t *operations = json_object_get (body, "then");
+    json_t *first = json_array_get (operations, 0);
+    dt_buffer_t path = {0};
+    service_problem_t problem;
+    if (first && service_json_path (first, "path", &path, &problem)) {
+        call->run.job.group = client_open_group_of (call->client, dt_bytes (path.data, path.bytes));
+    }
+    dt_buffer_deinit (&path);
+    for (size_t i = 0; i < json_array_size (operations); i++) {
+        if (s_finishes (json_array_get (operations, i))) {
+            return &s_finishing;
+        }
+    }
+    return &s_writing;
+}
+
+// The handler parses the body again, and refuses what is wrong with it.
+static const http_kind_t *s_kind_of_action (console_call_t *call)
+{
+    const dt_buffer_t *text = &call->request->body;
+    json_t *body = json_loadb ((const char *) text->data, text->bytes, JSON_ALLOW_NUL, NULL);
+    const bool waits = s_is_among (body, CONSOLE_NAMES ("take")) &&
+                       json_integer_value (json_object_get (body, "wait_ms")) > 0;
+    const http_kind_t *kind = call->run.route->run == console_transaction
+                                  ? s_kind_of_transaction (call, body)
+                              : s_finishes (body) ? &s_finishing
+                              : waits             ? &console_waiting
+                                                  : &s_writing;
+    json_decref (body);
+    return kind;
+}
+
+// Also sets the group of the job, as far as the caller's client knows it.
+static const http_kind_t *s_kind (console_call_t *call)
+{
+    const console_route_t *route = call->run.route;
+    const size_t bytes = call->request->body.bytes;
+    const bool has_path = route->address[strlen (route->address) - 1] == '/';
+    call->run.job.group =
+        has_path ? client_open_group_of (call->client, console_call_path (call)) : UINT32_MAX;
+    if (strcmp (route->method, "GET") == 0) {
+        const bool is_stale = console_call_has (call, "stale") || console_call_has (call, "max_age_ms");
+        return !has_path ? &s_about_cluster : is_stale ? &s_stale : &s_large;
+    }
+    if (bytes > CONSOLE_SHORT_BODY_BYTES) {
+        return &s_large;
+    }
+    const bool has_action = route->run == console_jobs_post || route->run == console_hold ||
+                            route->run == console_keys_post || route->run == console_transaction;
+    return has_action && bytes > 0 && bytes <= HTTP_FREE_BYTES ? s_kind_of_action (call) : &s_writing;
+}
+
+// --- from the head to the handler ----------------------------------------------------------------
+
+bool console_run_check_body (console_call_t *call)
+{
+    const http_request_t *request = call->request;
+    if (request->refused == 413) {
+        return console_refuse (call, 413, DT_VALUE_TOO_LONG,
+                               "the request body exceeds the limit of %d bytes, or too many large bodies are being sent at once",
+                               CONSOLE_BODY_BYTES_MAX);
+    }
+    if (request->refused == 503) {
+        return console_refuse_share (call, DT_BUSY, PROTOCOL_POOL_HTTP_BODY_BYTES,
+                                     "too many large bodies are being sent at once");
+    }
+    if (request->refused && request->is_doomed) {
+        return console_fail (call, DT_STOPPING, NULL);
+    }
+    return !request->refused ||
+           console_invalid (call, "%s",
+                            request->malformed ? request->malformed : "the body is incomplete");
+}
+
+static void s_refuse_connection (console_call_t *call)
+{
+    console_refuse_share (call, DT_BUSY, PROTOCOL_POOL_HTTP_CONNECTIONS,
+                          "too many connections are open");
+    console_run_end (call);
+}
+
+static void s_handle (console_call_t *call)
+{
+    if (s_check_token (call)) {
+        console_route_run (call->run.route, call);
+    }
+}
+
+static void s_on_body (console_call_t *call)
+{
+    if (!console_run_check_body (call)) {
+        console_run_end (call);
+        return;
+    }
+    const http_kind_t *kind = s_kind (call);
+    if (call->run.is_admitted || http_request_admit (call->request, kind == &s_finishing)) {
+        s_queue (call, kind, s_handle);
+    } else {
+        s_refuse_connection (call);
+    }
+}
+
+static void s_on_event (void *argument, http_event_t event)
+{
+    console_call_t *call = argument;
+    if (event == HTTP_BODY) {
+        s_on_body (call);
+    } else if (tcp_timer_runs (&call->run.tick)) {
+        console_wait_tell (call);
+    } else if (call->request->is_doomed &&
+               http_threads_cancel (call->port->threads, &call->run.job)) {
+        console_fail (call, DT_STOPPING, NULL);
+        console_run_end (call);
+    }
+}
+
+// Over its share, a principal may still send a short body, because that may finish its work.
+static void s_admit (console_call_t *call)
+{
+    call->run.is_admitted = http_request_admit (call->request, false);
+    if (call->run.is_admitted || s_may_finish (call)) {
+        http_request_read_body (call->request);
+    } else {
+        s_refuse_connection (call);
+    }
+}
+
+static void s_identify (console_call_t *call)
+{
+    if (console_call_take_client (call, NULL, &call->client) && s_check_token (call)) {
+        call->run.next = s_admit;
+    }
+}
+
+void console_run_begin (console_call_t *call, const console_route_t *route)
+{
+    http_request_t *request = call->request;
+    char error[CONSOLE_ERROR_BYTES];
+    call->run.route = route;
+    request->on_event = s_on_event;
+    request->user = call;
+    if (!console_clients_find (call->clients, http_request_header (request, "Authorization"),
+                               &request->owner.account, &call->client, error)) {
+        console_refuse (call, 401, DT_DENIED, "%s", error);
+        console_run_end (call);
+    } else if (call->client) {
+        s_admit (call);
+    } else {
+        s_queue (call, &s_identifying, s_identify);
+    }
+}

@@ -1,0 +1,152 @@
+#include "transport/http/http_share.h"
+
+#include "base/dt_assert.h"
+
+enum { STRETCH_PART = 16 };
+
+uint64_t http_share_used (http_owner_t owner, protocol_pool_t pool)
+{
+    return owner.account ? atomic_load (&owner.account->used[pool])
+                         : client_accounts_total (owner.accounts, pool);
+}
+
+void http_share_add (http_owner_t owner, protocol_pool_t pool, int64_t amount)
+{
+    client_accounts_add (owner.accounts, owner.account, pool, amount);
+}
+
+void http_share_set (http_owner_t owner, protocol_pool_t pool, uint64_t *counted, uint64_t amount)
+{
+    if (amount != *counted) {
+        http_share_add (owner, pool, (int64_t) amount - (int64_t) *counted);
+        *counted = amount;
+    }
+}
+
+static uint64_t s_share (http_owner_t owner, protocol_pool_t pool)
+{
+    const uint64_t size = client_accounts_size (owner.accounts, pool);
+    const uint64_t total = client_accounts_total (owner.accounts, pool);
+    return owner.account ? protocol_ledger_share (pool, size, total, http_share_used (owner, pool))
+                         : size;
+}
+
+// What is held by requests that wait for more themselves. Waiting for it would be a deadlock.
+typedef struct {
+    uint64_t own, all;
+} s_stuck_t;
+
+static bool s_fits (http_owner_t owner, protocol_pool_t pool, uint64_t amount, bool stretches,
+                    s_stuck_t stuck)
+{
+    const uint64_t size = client_accounts_size (owner.accounts, pool);
+    const uint64_t total = client_accounts_total (owner.accounts, pool);
+    const uint64_t used = http_share_used (owner, pool);
+    const uint64_t extra = stretches ? size / STRETCH_PART : 0;
+    return total == stuck.all ||
+           (total + amount <= size + extra &&
+            (used == stuck.own || used + amount <= s_share (owner, pool) + extra));
+}
+
+bool http_share_fits (http_owner_t owner, protocol_pool_t pool, uint64_t amount)
+{
+    return s_fits (owner, pool, amount, false, (s_stuck_t){0});
+}
+
+bool http_share_stretches (http_owner_t owner, protocol_pool_t pool, uint64_t amount)
+{
+    return s_fits (owner, pool, amount, true, (s_stuck_t){0});
+}
+
+const char *http_share_refuse (http_owner_t owner, protocol_pool_t pool, dt_buffer_t *why)
+{
+    protocol_ledger_refuse (why, pool, s_share (owner, pool), false);
+    return (const char *) why->data;
+}
+
+// --- waiting for memory --------------------------------------------------------------------------
+
+void http_line_init (http_line_t *self, tcp_loop_t *loop, protocol_pool_t pool, int64_t wait_ms)
+{
+    *self = (http_line_t){.loop = loop, .pool = pool, .wait_ms = wait_ms};
+    TAILQ_INIT (&self->waiting);
+}
+
+static void s_leave (http_line_t *self, http_claim_t *claim)
+{
+    TAILQ_REMOVE (&self->waiting, claim, link);
+    tcp_timer_stop (&claim->timer);
+    claim->line = NULL;
+}
+
+static s_stuck_t s_stuck (const http_line_t *self, const http_claim_t *claim)
+{
+    s_stuck_t stuck = {0};
+    const http_claim_t *other = claim->held > 0 ? TAILQ_FIRST (&self->waiting) : NULL;
+    for (; other; other = TAILQ_NEXT (other, link)) {
+        stuck.all += other->held;
+        stuck.own += other->owner.account == claim->owner.account ? other->held : 0;
+    }
+    return stuck;
+}
+
+// Grant what fits, in order of arrival. The claims of `last` are looked at only if `takes_last`.
+static void s_serve_some (http_line_t *self, const client_account_t *last, bool takes_last)
+{
+    http_claim_t *claim = TAILQ_FIRST (&self->waiting);
+    while (claim && http_share_used (claim->owner, self->pool) > 0) {
+        claim = TAILQ_NEXT (claim, link);
+    }
+    const bool has_needy = claim != NULL;
+    for (http_claim_t *next = TAILQ_FIRST (&self->waiting); (claim = next);) {
+        next = TAILQ_NEXT (claim, link);
+        const bool gives_way = has_needy && claim->held == 0 && !claim->stretches &&
+                               http_share_used (claim->owner, self->pool) > 0;
+        if (!gives_way && (takes_last || claim->owner.account != last) &&
+            s_fits (claim->owner, self->pool, claim->wanted, claim->stretches,
+                    s_stuck (self, claim))) {
+            s_leave (self, claim);
+            http_share_set (claim->owner, self->pool, &claim->held, claim->held + claim->wanted);
+            claim->on_end (claim->argument, true);
+        }
+    }
+}
+
+// The principal that has just had its turn comes last.
+static void s_serve (http_line_t *self, const client_account_t *last)
+{
+    s_serve_some (self, last, false);
+    s_serve_some (self, last, true);
+}
+
+static void s_on_timeout (void *argument)
+{
+    http_claim_t *claim = argument;
+    http_line_t *self = claim->line;
+    const client_account_t *account = claim->owner.account;
+    s_leave (self, claim);
+    claim->on_end (claim->argument, false);
+    s_serve (self, account);
+}
+
+void http_line_ask (http_line_t *self, http_claim_t *claim, uint64_t amount)
+{
+    dt_assert (!claim->line);
+    claim->wanted = amount;
+    claim->line = self;
+    TAILQ_INSERT_TAIL (&self->waiting, claim, link);
+    tcp_timer_start (self->loop, &claim->timer, self->wait_ms, s_on_timeout, claim);
+    s_serve (self, claim->owner.account);
+}
+
+void http_line_keep (http_line_t *self, http_claim_t *claim, uint64_t amount)
+{
+    if (claim->line) {
+        s_leave (self, claim);
+    } else if (amount >= claim->held) {
+        return;
+    }
+    http_share_set (claim->owner, self->pool, &claim->held,
+                    amount < claim->held ? amount : claim->held);
+    s_serve (self, claim->owner.account);
+}
