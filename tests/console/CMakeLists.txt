@@ -1,2 +1,2 @@
 dt_test (test_console SOURCES test_console.c LINK dt_console_pure)
-dt_fuzz (fuzz_console SOURCES fuzz_console.c LINK dt_console_pure)
+dt_fuzz (fuzz_console SOURCES fuzz_console.c LINK dt_console_pure dt_http_reader)

@@ -10,6 +10,7 @@
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/service/service_json.h"
+#include "transport/http/http_reader.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 
@@ -44,6 +45,28 @@ static void s_check_headers (const char *text)
     (void) console_guard_is_json (text);
 }
 
+// Every name has a value, and a body has no more bytes than were announced.
+static void s_check_request (const uint8_t *data, size_t bytes)
+{
+    http_reader_t reader = {0};
+    dt_buffer_t body = {0};
+    size_t used = http_reader_head_bytes (data, bytes, 0);
+    if (used > 0 && http_reader_head (&reader, data, used) == 0) {
+        size_t texts = 0;
+        for (size_t i = 0; i < reader.headers.bytes; i++) {
+            texts += reader.headers.data[i] == 0;
+        }
+        dt_assert (texts % 2 == 0);
+        for (size_t part = 1; part > 0 && !reader.is_done && !reader.malformed; used += part) {
+            const uint64_t before = body.bytes, left = reader.left;
+            part = http_reader_body (&reader, data + used, bytes - used, &body);
+            dt_assert (body.bytes - before <= left);
+        }
+    }
+    http_reader_deinit (&reader);
+    dt_buffer_deinit (&body);
+}
+
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
     char *text = dt_zalloc (bytes + 1, 1);
@@ -53,6 +76,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     (void) service_path_read (&path, text, &directory);
     s_check_path (dt_bytes (data, bytes));
     s_check_headers (text);
+    s_check_request (data, bytes);
     json_t *key = console_json_key (dt_bytes (data, bytes), false);
     json_t *value = console_json_bytes (dt_bytes (data, bytes));
     dt_assert (json_is_string (json_object_get (key, "name")));

@@ -153,8 +153,8 @@ endforeach ()
 set (quick addresses
            any_name apply backup_cluster backup_protocol bad_input completion debug dtctl dtctl_careful dtctl_exit_codes
            dtctl_life dtctl_output dtctl_programs dtctl_queues dtctl_requests dtctl_topics dtctl_typed dtctl_watch
-           handshakes hidden_group http_documents http_keys http_locks http_openapi http_tls keys kv lib limits metrics
-           mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary
+           handshakes hidden_group http_documents http_keys http_locks http_openapi http_shares http_tls keys kv lib
+           limits metrics mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary
            unloadable watch wire)
 list (APPEND quick restore_topics)
 list (JOIN quick "|" quick)

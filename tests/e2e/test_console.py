@@ -334,14 +334,13 @@ def test_a_malformed_header_line_is_refused(workspace: lib.Workspace) -> None:
             "Content-Length : 0",
         ):
             check_equal(status(method, lines), 400, f"{method} with {lines!r}")
-        # Newer versions of libmicrohttpd join folded lines correctly, and the condition then fails.
         for lines in (
             'If-Match:\r\n "1"',
             "If-None-Match:\r\n *",
             "If-None-Match:\r\n\t*",
             'If-Match: "1",\r\n "0"',
         ):
-            check(status(method, lines) in (400, 412), f"{method} with {lines!r}")
+            check_equal(status(method, lines), 400, f"{method} with {lines!r}")
     check_equal(http_.get("/v1/keys/k").body, b"old")
     check_equal(status("PUT", "X_y.z~1:\t a b \r\nEmpty:\r\nCookie: a=b; c"), 204)
 
@@ -565,7 +564,7 @@ def test_watches_go_on_when_a_leader_dies(workspace: lib.Workspace) -> None:
 
 
 def test_watches_are_bounded_and_given_back(workspace: lib.Workspace) -> None:
-    http_ = console(workspace)
+    http_ = console(workspace, console_watches_max="32")
     watches = [Events(http_, "/v1/watch/") for _ in range(32)]
     check_equal(http_.error("GET", "/v1/watch/"), "503 TOO_MANY_WATCHES")
     check_equal(http_.get("/v1/keys/").status, 200, "others are served")

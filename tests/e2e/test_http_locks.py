@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import http.client
 import json
-import select
 from typing import Any
 
 import lib
@@ -102,27 +101,19 @@ def test_shared_holders_release_only_their_own_grant(workspace: Workspace) -> No
         lock.acquire(status, permits=2)
 
 
-def test_waiters_are_bounded_ordered_and_may_leave(workspace: Workspace) -> None:
+def test_waiters_are_ordered_and_may_leave(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     lock = Lock(Api(node))
     grant = lock.acquire()
     waiters = []
-    for count in range(2, 34):
+    for count in range(2, 36):
         waiters.append(lock.wait())
         lock.await_contenders(count)
-    # A contender is listed before the console counts it, so either of the last two may be refused.
-    waiters.append(lock.wait())
-    answered = select.select([waiter.sock for waiter in waiters], [], [], lib.WAIT_S)[0]
-    refused = [waiter for waiter in waiters if waiter.sock in answered]
-    check_equal([waiter.getresponse().status for waiter in refused], [503])
-    waiters.remove(refused[0])
-    refused[0].close()
-    check_equal(len(lock.contenders()), 33)
     Lock(lock.api, "free").acquire(wait_ms=60000)
-    for waiter in waiters[:29]:
+    for waiter in waiters[:31]:
         waiter.close()
     lock.await_contenders(4)
-    for waiter in waiters[29:31]:
+    for waiter in waiters[31:33]:
         lock.do("release", 204, grant)
         grant = granted(waiter)
     node.stop()  # One request still waits.

@@ -405,8 +405,8 @@ def unread_metrics(capped: Capped) -> None:
 
 
 def many_console_connections(capped: Capped) -> None:
-    served = sum(bool(answer(request(capped, "GET /v1/keys/alive"))) for _ in range(300))
-    check(0 < served <= 256, f"{served} connections were served")
+    said = [answer(request(capped, "GET /v1/keys/alive")) for _ in range(4000)]
+    check_equal({each[9:12] for each in said}, {"200", "503"})
 
 
 def half_sent_bodies(capped: Capped) -> None:
@@ -486,7 +486,7 @@ def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.
 
 def test_the_peer_port_survives_a_memory_cap(workspace: lib.Workspace) -> None:
     endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
-    capped = Capped(workspace, 768, replicate=endpoint, memory_max="263MiB")
+    capped = Capped(workspace, 768, replicate=endpoint, memory_max="263MiB", console_watches_max=32)
     capped.fill()
     capped.endpoint = endpoint
     capped.run(many_connections, half_sent_frames, oversized_frames)

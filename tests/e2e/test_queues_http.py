@@ -206,22 +206,20 @@ def test_a_poll_that_ends_or_is_abandoned_costs_no_attempt(workspace: Workspace)
     check_equal(attempts(queue.take()), [(1, 1)])
 
 
-def test_waiting_takes_are_bounded_and_block_nothing(workspace: Workspace) -> None:
-    api, queue = filled(workspace.node(console=PORT), 1, "end")
-    workers = [queue.wait() for _ in range(128)]
-    queue.await_figures(waiting_takes=128)
-    queue.do("take", 503, wait_ms=1)
+def test_waiting_takes_need_no_threads_and_block_nothing(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api, queue = filled(node, 1, "end")
+    workers = [queue.wait() for _ in range(300)]  # More than a key's first client serves.
+    queue.await_figures(waiting_takes=300)
+    threads = len(os.listdir(f"/proc/{node.process.pid}/task"))
+    check(threads < 50, f"the node has {threads} threads")
     check_equal(queue.take()["items"], [])
     workers.pop().close()
-    body = b'{"do": "take", "wait_ms": 1}'
-    until(
-        lambda: api.http.ask("POST", "/v1/jobs/t/q", body, api.headers).status == 200,
-        "a worker that has left frees its place",
-        period_s=0.05,
-    )
-    api(201, "POST messages/t", [{"value": ""}] * 127)
+    workers.pop(0).close()
+    queue.await_figures(waiting_takes=298)
+    api(201, "POST messages/t", [{"value": ""}] * 298)
     taken = sorted(attempts(json.load(worker.getresponse())) for worker in workers)
-    check_equal(taken, [[(offset, 1)] for offset in range(1, 128)])
+    check_equal(taken, [[(offset, 1)] for offset in range(1, 299)])
     queue.check_figures(waiting_takes=0)
 
 

@@ -207,21 +207,15 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     check_equal(api(200, "GET topics/"), before)
 
 
-def test_waiting_reads_are_bounded_and_block_nothing(workspace: Workspace) -> None:
+def test_waiting_reads_block_nothing(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     api = Api(node)
     api.fill("t", 1)
-    readers = [api.wait("t?from=end") for _ in range(32)]
-    await_readers(32, node)
-    api(503, "GET messages/t?from=end&wait_ms=1")
+    readers = [api.wait("t?from=end") for _ in range(40)]
+    await_readers(40, node)
     check_equal(api.offsets("t?wait_ms=1"), [0])
     readers.pop().close()
-    until(
-        lambda: api.http.get("/v1/messages/t?from=end&wait_ms=1").status == 200,
-        "a client that has left frees its place",
-        wait_s=40,
-        period_s=0.05,
-    )
+    await_readers(39, node)
     api(201, "POST messages/t", {"value": "new"})
     for reader in readers:
         check_equal(json.load(reader.getresponse())["items"][0]["value"], {"text": "new"})

@@ -63,7 +63,7 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "dtctl_typed": "found_wherever|endpoints_and",
         "http_documents": "is_refused|large_writes",
         "http_keys": "or_refused",
-        "http_locks": "",
+        "http_locks": "waiters_are",
         "kv": "",
         "lock": "",
         "metrics": "",

@@ -15,6 +15,9 @@ CORRECTED: set[str] = {
         # The note claimed that the voters had no quorum, although all nodes were running.
         'http POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}: note str',
     },
+    "0.3.0": {
+        'setting console-watches-max = "32" by default',  # Watches no longer need a thread each.
+    },
 }.get(release.VERSION, set())
 
 

@@ -55,6 +55,7 @@ dt_test (test_peer_port SOURCES test_peer_port.c ${PROJECT_SOURCE_DIR}/tests/fak
 dt_test (test_net_windows SOURCES test_net_windows.c LINK dt_transport_actor)
 dt_test (test_net_shares SOURCES test_net_shares.c LINK dt_transport_actor)
 dt_test (test_net_slow SOURCES test_net_slow.c LINK dt_transport_actor)
+dt_test (test_http_share SOURCES test_http_share.c LINK dt_http dt_base_posix)
 dt_test (test_tcp_renewal SOURCES test_tcp_renewal.c LINK dt_tcp)
 dt_test (test_tcp_timers SOURCES test_tcp_timers.c LINK dt_tcp)
 dt_test (test_peer_queue SOURCES test_peer_queue.c LINK dt_transport_actor)

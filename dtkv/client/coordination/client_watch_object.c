@@ -65,6 +65,7 @@ struct dt_watch {
     uint32_t link_epoch; //
     bool given_up;       // to be freed once its stream can be ended
     bool is_paused;
+    bool resumes; // the node has yet to hear that the event before the pause was taken
     client_watch_weigh_fn *weigh; // NULL: none
 };
 
@@ -270,6 +271,8 @@ static void s_run (dt_watch_t *self)
         if (!again) {
             s_note_due (client, due_ms);
         }
+        again = again || self->resumes;
+        self->resumes = false;
         while (s_tell (self)) {
             again = true;
         }
@@ -465,6 +468,7 @@ static void s_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed)
 void client_watch_pause (dt_watch_t *self, bool is_paused)
 {
     if (self->is_paused && !is_paused) {
+        self->resumes = true;
         s_poke (self->client, self, false);
     }
     self->is_paused = is_paused;

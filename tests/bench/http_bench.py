@@ -1,0 +1,164 @@
+#!/usr/bin/env python3
+"""Measure what many HTTP watchers and waiting workers cost a node, and how long it takes to reach them.
+
+usage: http_bench.py BUILD [--count 10000] [--encrypted]
+
+The node is started here, on loopback. With --encrypted it has a cluster key, access rules and a
+certificate, and one principal makes all requests. The watchers leave before the workers come, so the hard
+limit on open files (ulimit -Hn) need only be twice the count.
+"""
+
+from __future__ import annotations
+
+import argparse
+import contextlib
+import http.client
+import json
+import os
+import re
+import resource
+import ssl
+import sys
+import threading
+import time
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
+
+import lib  # noqa: E402
+from https import Authority, Client, console_url, next_event  # noqa: E402
+from test_access import Guarded  # noqa: E402
+from test_console import bearer  # noqa: E402
+
+JSON = {"Content-Type": "application/json"}
+PORT = "tcp://127.0.0.1:*"
+
+
+class Bench:
+    def __init__(self, workspace: lib.Workspace, is_encrypted: bool) -> None:
+        self.headers = dict(JSON)
+        self.context = root = None
+        if is_encrypted:
+            authority = Authority(workspace)
+            guarded = Guarded(workspace, console=PORT, **authority.issue("bench"))
+            self.node, root = guarded.cluster.nodes[1], authority.root
+            self.headers["Authorization"] = bearer(guarded.add("team", "admin ."))
+            self.context = ssl.create_default_context(cafile=root)
+        else:
+            self.node = workspace.node(console=PORT)
+        self.client = Client(console_url(self.node), None, root)
+
+    def send(self, method, path, body=None):
+        address = self.client.url.netloc
+        connection = (
+            http.client.HTTPSConnection(address, timeout=120, context=self.context)
+            if self.context
+            else http.client.HTTPConnection(address, timeout=120)
+        )
+        connection.request(method, path, body and json.dumps(body).encode(), self.headers)
+        return connection
+
+    def ask(self, method, path, body=None):
+        with contextlib.closing(self.send(method, path, body)) as connection:
+            answer = connection.getresponse()
+            text = answer.read()
+        lib.check(answer.status < 300, f"{method} {path}: {text!r}")
+        return json.loads(text or "null")
+
+    def usage(self):
+        """Threads, resident KiB and processor seconds of the node."""
+        folder = Path(f"/proc/{self.node.process.pid}")
+        status = (folder / "status").read_text()
+        ticks = (folder / "stat").read_text().rsplit(")", 1)[1].split()[11:13]
+        threads, kib = (int(re.findall(rf"{n}:\s+(\d+)", status)[0]) for n in ("Threads", "VmRSS"))
+        return threads, kib, sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
+
+    def measure(self, name, count, before, reach):
+        """Report on `count` waiters, and then call `reach` while a bystander reads."""
+        began = self.usage()
+        time.sleep(3)
+        threads, kib, idle_s = self.usage()
+        longest_s, done = [0.0], threading.Event()
+
+        def read():
+            while not done.wait(0.01):
+                start = time.monotonic()
+                self.ask("GET", "/v1/keys/bystander")
+                longest_s[0] = max(longest_s[0], time.monotonic() - start)
+
+        bystander = threading.Thread(target=read)
+        bystander.start()
+        start = time.monotonic()
+        try:
+            reach()
+        finally:
+            done.set()
+        took_s, used_s = time.monotonic() - start, self.usage()[2] - idle_s
+        bystander.join()
+        print(
+            f"{count} {name}: {threads} threads, {kib // 1024} MiB resident "
+            f"({(kib - before[1]) / count:.1f} KiB more for each), "
+            f"{(idle_s - began[2]) / 3:.0%} of a processor while they wait\n"
+            f"  all reached in {took_s:.2f} s, with {used_s:.2f} processor seconds of the node; "
+            f"a bystander waited at most {1000 * longest_s[0]:.0f} ms",
+            flush=True,
+        )
+
+    def watchers(self, count):
+        before = self.usage()
+        connections = [self.send("GET", "/v1/watch/k") for _ in range(count)]
+        streams = [connection.getresponse() for connection in connections]
+        lib.check_equal({next_event(stream)[0] for stream in streams}, {"ready"})
+
+        def reach():
+            self.ask("PUT", "/v1/keys/k", "v")
+            lib.check_equal({next_event(stream)[0] for stream in streams}, {"change"})
+
+        self.measure("watchers", count, before, reach)
+        for connection in connections:
+            connection.close()
+
+    def workers(self, count):
+        self.ask("PUT", "/v1/topics/t")
+        self.ask("PUT", "/v1/queues/t/q", {"lease_ms": 600000, "max_open": 100000})
+        before = self.usage()
+        take = {"do": "take", "wait_ms": 60000}
+        connections = [self.send("POST", "/v1/jobs/t/q", take) for _ in range(count)]
+        lib.until(
+            lambda: self.ask("GET", "/v1/queues/t/q")["queue"]["waiting_takes"] > 0.95 * count,
+            "the workers wait",  # At any moment, some of them are registering again.
+            period_s=0.2,
+        )
+
+        def reach():
+            for first in range(0, count, 1000):
+                self.ask("POST", "/v1/messages/t", [{"value": "job"}] * min(1000, count - first))
+            jobs = {json.load(each.getresponse())["items"][0]["offset"] for each in connections}
+            lib.check_equal(len(jobs), count)
+
+        self.measure("workers", count, before, reach)
+        for connection in connections:
+            connection.close()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("build")
+    parser.add_argument("--count", type=int, default=10000)
+    parser.add_argument("--encrypted", action="store_true")
+    arguments = parser.parse_args()
+    files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
+
+    def test_many_waiters(workspace):
+        bench = Bench(workspace, arguments.encrypted)
+        bench.ask("PUT", "/v1/keys/bystander", "v")
+        bench.watchers(arguments.count)
+        bench.workers(arguments.count)
+
+    sys.argv[1:] = [arguments.build]
+    lib.main({"test_many_waiters": test_many_waiters})
+
+
+if __name__ == "__main__":
+    main()

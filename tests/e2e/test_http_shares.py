@@ -1,0 +1,163 @@
+"""Teams share the HTTP port, and a request is judged before its body is read."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import socket
+
+import lib
+from https import Client, console_url, next_event
+from lib import Workspace, check, check_equal, until
+from test_access import Guarded
+from test_console import Events, Http
+from test_http_locks import Lock
+from test_http_tokens import await_status, new_token
+from test_queues_http import Queue
+from test_topics_http import PORT, Api
+
+MIB = 1 << 20
+
+
+def send(api: Api, line: str, *headers: str, body: bytes = b"") -> socket.socket:
+    host, port = api.http.address.split(":")
+    peer = socket.create_connection((host, int(port)), lib.WAIT_S)
+    lines = [f"{line} HTTP/1.1", "Host: localhost", *headers]
+    lines += [f"{name}: {value}" for name, value in api.headers.items()]
+    peer.sendall("\r\n".join([*lines, "", ""]).encode() + body)
+    return peer
+
+
+def hear(peer: socket.socket) -> tuple[int, bytes]:
+    with peer, http.client.HTTPResponse(peer) as answer:
+        answer.begin()
+        return answer.status, answer.read()
+
+
+def test_a_bad_length_is_refused_before_the_body(workspace: Workspace) -> None:
+    api = Api(workspace.node(console=PORT))
+    put, chunked = "PUT /v1/keys/k", "Transfer-Encoding: chunked"
+    for headers in (
+        ["Content-Length: 3", "Content-Length: 4"],
+        ["Content-Length: 3", chunked],
+        [chunked, "Content-Length: 3"],
+        *([f"Content-Length: {bad}"] for bad in ("", "3, 3", "+3", "-1", "0x3", "1 1", "9" * 30)),
+    ):
+        status, body = hear(send(api, put, *headers))
+        check_equal((status, json.loads(body)["error"]), (400, "INVALID"), str(headers))
+    for chunks in b"3\r\nabcXX0\r\n\r\n", b"3 4\r\nabc\r\n0\r\n\r\n", b"3\nabc\n0\n\n":
+        check_equal(hear(send(api, put, chunked, body=chunks))[0], 400, repr(chunks))
+    for peer in (
+        send(api, put, f"Content-Length: {5 * MIB}"),
+        send(api, put, f"Content-Length: {5 * MIB}", "Expect: 100-continue"),
+        send(api, put, f"Content-Length: {9 * MIB}", body=bytes(9 * MIB)),
+        send(api, put, chunked, body=b"1\r\nx\r\n400000\r\n"),
+    ):
+        status, body = hear(peer)
+        check_equal((status, json.loads(body)["error"]), (413, "VALUE_TOO_LONG"))
+    api(404, "GET keys/k")
+
+    check_equal(hear(send(api, put, *["Content-Length: 1"] * 2, body=b"1"))[0], 201)
+    peer = send(api, put, chunked, "Expect: 100-continue")
+    check_equal(peer.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
+    peer.sendall(b"2000;a=b\r\n" + b"x" * 8192 + b"\r\n1\r\ny\r\n0\r\n\r\n")
+    check_equal(hear(peer)[0], 204)
+    check_equal(api.http.get("/v1/keys/k").body, b"x" * 8192 + b"y")
+    with send(api, "GET /v1/keys/\u00e9", body=b"BREW /v1/keys/k HTTP/1.0\r\n\r\n") as peer:
+        lines = peer.makefile("rb").read().split(b"\n")
+    check_equal([line[9:12] for line in lines if line.startswith(b"HTTP/")], [b"404", b"405"])
+
+
+def test_a_team_at_its_shares_finishes_its_work_and_spares_the_other(workspace: Workspace) -> None:
+    workspace.node_prefix = ["prlimit", "--nofile=480"]  # The port gets 360 connections.
+    guarded = Guarded(workspace, console=PORT)
+    node = guarded.cluster.nodes[1]
+    node.wait_log("lower the setting")
+    greedy = Api(node, guarded.add("greedy", "admin t", "all app"))
+    modest = Api(node, guarded.add("modest", "all other"))
+    check_equal(hear(send(Api(node), "PUT /v1/keys/k", f"Content-Length: {MIB}"))[0], 401)
+    greedy.fill("t", 1)
+    queue, lock = Queue(greedy).add(), Lock(greedy)
+    token, grant = queue.take()["token"], lock.acquire()
+
+    def check_others_work() -> None:
+        queue.do("extend", token=token)
+        lock.do("renew", 200, grant)
+        check(modest.http.put("/v1/keys/other/k", bytes(MIB), **modest.headers).status < 300, "put")
+        check_equal(len(modest.http.get("/v1/keys/other/k", **modest.headers).body), MIB)
+        with contextlib.closing(Events(modest.http, "/v1/watch/other", **modest.headers)) as events:
+            events.until("ready")
+
+    with contextlib.ExitStack() as opened:
+
+        def fill(pool: str, request: str) -> None:
+            for _ in range(360):
+                peer = opened.enter_context(send(greedy, request))
+                answer = opened.enter_context(http.client.HTTPResponse(peer))
+                answer.begin()
+                if answer.status != 200:
+                    break
+            error = json.load(answer)
+            check_equal((answer.status, answer.headers["Retry-After"]), (503, "1"))
+            check(error["reason"] == "OVER_SHARE" and pool in error["detail"], str(error))
+
+        fill("http-waits", "GET /v1/watch/app")
+        queue.do("take", 503, wait_ms=1)
+        check_others_work()
+        fill("http-connections", "GET /v1/keys/app/")
+        queue.do("take", 503)
+        check_others_work()
+
+    until(lambda: greedy.http.get("/v1/keys/app/", **greedy.headers).status == 200, "it is served")
+    with contextlib.ExitStack() as opened:
+        for _ in range(40):  # Bodies that never come.
+            opened.enter_context(send(greedy, "PUT /v1/keys/app/k", f"Content-Length: {4 * MIB}"))
+        check_others_work()
+    with contextlib.ExitStack() as opened:
+        host, port = greedy.http.address.split(":")
+        silent = [
+            opened.enter_context(socket.create_connection((host, int(port)), 5)) for _ in range(270)
+        ]
+        check_equal(silent[0].recv(1), b"", "the oldest stranger is closed")
+        check_others_work()
+    queue.do("ack", token=token, offset=0)
+    lock.do("release", 204, grant)
+
+
+def test_revocation_ends_waiting_requests(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    node = guarded.cluster.nodes[1]
+    owner = Api(node, guarded.add("owner", "admin ."))
+    owner.fill("t", 1)
+    queue, lock = Queue(owner).add("end"), Lock(owner)
+    lock.acquire()
+    guarded.admin("access", "grant", "anyone", "all", ".")  # Only the console can end the waits.
+    token = new_token(guarded, "owner")
+    await_status(Client(console_url(node), token["token"]), "/v1/keys/", 200)
+    api = Api(node)
+    api.headers["Authorization"] = "Bearer " + token["token"]
+    reader = send(api, "GET /v1/messages/t?from=end&wait_ms=60000")
+    waiters = [Queue(api).wait(), Lock(api).wait()]
+    queue.await_figures(waiting_takes=1)
+    lock.await_contenders(2)
+    guarded.admin("token", "revoke", "owner", token["id"])
+    check_equal([hear(reader)[0], *(each.getresponse().status for each in waiters)], [401] * 3)
+    queue.check_figures(waiting_takes=0)
+
+
+def test_a_watcher_that_pauses_misses_nothing(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    watch = Client(console_url(node)).open("GET", "/v1/watch/")
+    check_equal(next_event(watch)[0], "ready")
+    writer = Http(node)
+    values = [letter * 900_000 for letter in "abcdefghij"]  # More than the sockets hold.
+    for value in values:
+        writer.put("/v1/keys/k", value.encode())
+    for value in values:
+        check(next_event(watch)[1]["changes"][0]["value"]["text"] == value, "the next value")
+    watch.close()
+
+
+if __name__ == "__main__":
+    lib.main(globals())

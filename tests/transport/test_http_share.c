@@ -1,0 +1,151 @@
+// The turns of principals at the HTTP port's memory and threads.
+
+#include <check.h>
+#include <semaphore.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/dt_env_posix.h"
+#include "base/dt_memory.h"
+#include "tests/run_suite.h"
+#include "transport/http/http_share.h"
+#include "transport/http/http_threads.h"
+
+enum { TEAMS = 2, JOBS = 400 };
+
+static dt_env_t s_env;
+static http_loop_t *s_loop;
+static client_accounts_t *s_accounts;
+static client_account_t *s_teams[TEAMS];
+static http_line_t s_line;
+
+static void s_set_up (void)
+{
+    dt_env_posix_init (&s_env, STDERR_FILENO, DT_LOG_ERROR);
+    s_loop = http_loop_new (&s_env);
+    s_accounts = client_accounts_new (
+        (const uint64_t[PROTOCOL_POOLS_OF_PORTS]){[PROTOCOL_POOL_HTTP_WORK_BYTES] = 160});
+    for (int i = 0; i < TEAMS; i++) {
+        s_teams[i] = dt_zalloc (1, sizeof (client_account_t));
+    }
+    http_line_init (&s_line, http_loop_events (s_loop), PROTOCOL_POOL_HTTP_WORK_BYTES, 60000);
+}
+
+static void s_tear_down (void)
+{
+    for (int i = 0; i < TEAMS; i++) {
+        free (s_teams[i]);
+    }
+    client_accounts_destroy (&s_accounts);
+    http_loop_destroy (&s_loop);
+}
+
+static void s_on_end (void *argument, bool is_granted)
+{
+    (void) argument;
+    ck_assert (is_granted);
+}
+
+static void s_ask (http_claim_t *claim, int team, uint64_t amount)
+{
+    claim->owner = (http_owner_t){s_accounts, s_teams[team]};
+    claim->on_end = s_on_end;
+    http_line_ask (&s_line, claim, amount);
+}
+
+START_TEST (a_large_claim_is_not_starved_by_another_principal)
+{
+    http_claim_t many[5] = {0}, small = {0}, large = {0};
+    for (int i = 0; i < 5; i++) {
+        s_ask (&many[i], 0, 50);
+        ck_assert_uint_eq (many[i].held, i < 2 ? 50 : 0);
+    }
+    s_ask (&small, 1, 10);
+    ck_assert_uint_eq (small.held, 10);
+    http_line_keep (&s_line, &small, 0);
+    s_ask (&large, 1, 150);
+    http_line_keep (&s_line, &many[0], 0);
+    ck_assert_uint_eq (many[2].held + large.held, 0);
+    http_line_keep (&s_line, &many[1], 0);
+    ck_assert_uint_eq (large.held, 150);
+    http_line_keep (&s_line, &large, 0);
+    ck_assert_uint_eq (many[2].held + many[3].held, 100);
+    http_line_keep (&s_line, &many[4], 0);
+}
+END_TEST
+
+START_TEST (claims_that_wait_for_each_other_proceed_one_at_a_time)
+{
+    http_claim_t one = {0}, other = {0};
+    s_ask (&one, 0, 70);
+    s_ask (&other, 1, 70);
+    s_ask (&one, 0, 70);
+    ck_assert_uint_eq (one.held, 70);
+    s_ask (&other, 1, 70);
+    ck_assert_uint_eq (one.held + other.held, 210);
+    http_line_keep (&s_line, &one, 0);
+    ck_assert_uint_eq (other.held, 140);
+}
+END_TEST
+
+static sem_t s_quorum;
+static int s_done;
+
+static void s_block (void *argument)
+{
+    (void) argument;
+    while (sem_wait (&s_quorum) != 0) {
+    }
+}
+
+static void s_count (void *argument)
+{
+    (void) argument;
+    s_done++;
+}
+
+// Returns whether the job has got a thread.
+static bool s_add (http_threads_t *threads, http_job_t *job, const http_kind_t *kind, uint32_t group,
+                   int team)
+{
+    *job = (http_job_t){kind, group, s_teams[team], s_block, s_count, .argument = NULL};
+    http_threads_add (threads, job);
+    return job->queue == NULL;
+}
+
+START_TEST (stuck_groups_leave_threads_to_other_groups_principals_and_kinds)
+{
+    static const http_kind_t writing = {64, true}, stale = {4, false};
+    static http_job_t jobs[JOBS + 3];
+    http_threads_t *threads = http_threads_new (s_loop);
+    sem_init (&s_quorum, 0, 0);
+    int running = 0;
+    for (int i = 0; i < JOBS; i++) {
+        running += s_add (threads, &jobs[i], &writing, (uint32_t) i / 100, 0);
+    }
+    ck_assert_int_gt (running, 64);
+    ck_assert_int_lt (running, HTTP_THREADS_MAX);
+    ck_assert (s_add (threads, &jobs[JOBS], &writing, 0, 1));
+    ck_assert (s_add (threads, &jobs[JOBS + 1], &writing, 9, 0));
+    ck_assert (s_add (threads, &jobs[JOBS + 2], &stale, 0, 0));
+    for (int i = 0; i < JOBS + 3; i++) {
+        sem_post (&s_quorum);
+    }
+    while (s_done < JOBS + 3) {
+        tcp_loop_turn (http_loop_events (s_loop), 1000);
+    }
+    http_threads_destroy (&threads);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("http_share");
+    TCase *tcase = tcase_create ("turns");
+    tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
+    tcase_add_test (tcase, a_large_claim_is_not_starved_by_another_principal);
+    tcase_add_test (tcase, claims_that_wait_for_each_other_proceed_one_at_a_time);
+    tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
