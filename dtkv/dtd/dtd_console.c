@@ -11,7 +11,8 @@
 
 static tcp_tls_files_t s_files (const node_config_t *config)
 {
-    return (tcp_tls_files_t){.cert = config->console_cert, .key = config->console_key, .is_console = true};
+    return (tcp_tls_files_t){
+        .cert = config->console_cert, .key = config->console_key, .is_console = true};
 }
 
 int dtd_console_check (const node_config_t *config, node_complaint_t *why)

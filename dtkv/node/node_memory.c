@@ -102,7 +102,8 @@ static uint64_t s_total (const node_memory_options_t *options, uint64_t states,
            (options->console ? CONSOLE_BYTES + pools->http.extra_bytes : 0);
 }
 
-static const node_pools_t s_least_pools = {POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, {0}};
+static const node_pools_t s_least_pools = {
+    POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN, {0}};
 
 // The highest memory-max that fits beside the smallest pools.
 static uint64_t s_fitting_states (const node_memory_options_t *options)
@@ -121,22 +122,22 @@ static uint64_t s_http_files (void)
 // Add to the smallest pools at most `spare`, of which connections may take three quarters.
 static node_http_pools_t s_http_pools (node_console_t console, uint64_t spare)
 {
-    enum { CONNECTIONS_MIN = 1024, KEYS_MIN = 64, KEYS_MAX = 4096, KEY_BYTES = 640 * 1024 };
+    enum { CONNECTIONS_MIN = 1024, KEYS_MIN = 64, KEYS_MAX = 4096 };
     const uint64_t each = (console == NODE_CONSOLE_TLS ? 40 : 12) * UINT64_C (1024);
     const uint64_t most = s_least (NODE_HTTP_CONNECTIONS_MAX, s_http_files ());
     const uint64_t more = s_least (s_minus (most, CONNECTIONS_MIN), spare / 4 * 3 / each);
     const uint64_t part = s_least ((spare - more * each) / 12, 64 * MIB);
     const uint64_t connections = s_least (most, CONNECTIONS_MIN + more);
-    // A key counts as nine connections too.
+    // A key takes 1 MiB, and counts as nine connections too.
     const uint64_t keys = s_least (s_minus (s_least (KEYS_MAX, connections / 8), KEYS_MIN),
-                                   (spare - more * each - 6 * part) / KEY_BYTES);
+                                   (spare - more * each - 6 * part) / MIB);
     return (node_http_pools_t){.connections = connections,
                                .waits = connections - connections / 16,
                                .keys = KEYS_MIN + keys,
                                .body_bytes = 64 * MIB + part,
                                .work_bytes = 160 * MIB + 4 * part,
                                .answer_bytes = 64 * MIB + part,
-                               .extra_bytes = more * each + 6 * part + keys * KEY_BYTES};
+                               .extra_bytes = more * each + 6 * part + keys * MIB};
 }
 
 static node_pools_t s_pools (const node_memory_options_t *options, uint64_t states)

@@ -4,7 +4,7 @@
 usage: http_bench.py BUILD [--count 10000] [--encrypted]
 
 The node is started here, on loopback. With --encrypted it has a cluster key, access rules and a
-certificate, and one principal makes all requests. The watchers leave before the workers come, so the hard
+certificate, and the bystander is another principal. The watchers leave before the workers come, so the hard
 limit on open files (ulimit -Hn) need only be twice the count.
 """
 
@@ -37,12 +37,14 @@ PORT = "tcp://127.0.0.1:*"
 class Bench:
     def __init__(self, workspace: lib.Workspace, is_encrypted: bool) -> None:
         self.headers = dict(JSON)
+        self.bystander = {}
         self.context = root = None
         if is_encrypted:
             authority = Authority(workspace)
             guarded = Guarded(workspace, console=PORT, **authority.issue("bench"))
             self.node, root = guarded.cluster.nodes[1], authority.root
             self.headers["Authorization"] = bearer(guarded.add("team", "admin ."))
+            self.bystander["Authorization"] = bearer(guarded.add("other", "read bystander"))
             self.context = ssl.create_default_context(cafile=root)
         else:
             self.node = workspace.node(console=PORT)
@@ -80,12 +82,19 @@ class Bench:
         threads, kib, idle_s = self.usage()
         longest_s, done = [0.0], threading.Event()
 
+        connection = self.client.connect()
+
+        def get():
+            connection.request("GET", "/v1/keys/bystander", headers=self.bystander)
+            lib.check_equal(connection.getresponse().read(), b'"v"')
+
         def read():
             while not done.wait(0.01):
                 start = time.monotonic()
-                self.ask("GET", "/v1/keys/bystander")
+                get()
                 longest_s[0] = max(longest_s[0], time.monotonic() - start)
 
+        get()
         bystander = threading.Thread(target=read)
         bystander.start()
         start = time.monotonic()
@@ -95,6 +104,7 @@ class Bench:
             done.set()
         took_s, used_s = time.monotonic() - start, self.usage()[2] - idle_s
         bystander.join()
+        connection.close()
         print(
             f"{count} {name}: {threads} threads, {kib // 1024} MiB resident "
             f"({(kib - before[1]) / count:.1f} KiB more for each), "

@@ -486,7 +486,7 @@ def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.
 
 def test_the_peer_port_survives_a_memory_cap(workspace: lib.Workspace) -> None:
     endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
-    capped = Capped(workspace, 768, replicate=endpoint, memory_max="263MiB", console_watches_max=32)
+    capped = Capped(workspace, 768, replicate=endpoint, memory_max="263MiB")
     capped.fill()
     capped.endpoint = endpoint
     capped.run(many_connections, half_sent_frames, oversized_frames)
@@ -501,7 +501,9 @@ def test_the_metrics_port_survives_a_memory_cap(workspace: lib.Workspace) -> Non
 
 
 def test_the_console_survives_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 960, console="tcp://127.0.0.1:*", memory_max="263MiB")
+    capped = Capped(
+        workspace, 960, console="tcp://127.0.0.1:*", memory_max="263MiB", console_watches_max=32
+    )
     capped.fill()
     capped.endpoint = capped.node.wait_log(r"console at (http://[^/]+)").group(1)
     capped.run(oversized_heads, oversized_bodies, half_sent_bodies, large_writes)

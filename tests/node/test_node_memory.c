@@ -133,7 +133,7 @@ START_TEST (the_defaults_fit_into_the_memory_that_was_found)
     static const uint64_t least_mib[] = {559, 969, 1379, 1789};
     for (unsigned kind = 0; kind < 4; kind++) {
         for (uint64_t mib = least_mib[kind]; mib < 1000000; mib += 1 + mib / 100) {
-            const node_memory_options_t options = {mib * MIB, 0,        64 * MIB,
+            const node_memory_options_t options = {mib * MIB, 0,         64 * MIB,
                                                    kind & 1,  kind >> 1, CLIENTS_BYTES};
             const node_memory_plan_t plan = node_memory_plan (&options);
             ck_assert_uint_le (plan.total_bytes, options.found_bytes);

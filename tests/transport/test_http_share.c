@@ -105,8 +105,8 @@ static void s_count (void *argument)
 }
 
 // Returns whether the job has got a thread.
-static bool s_add (http_threads_t *threads, http_job_t *job, const http_kind_t *kind, uint32_t group,
-                   int team)
+static bool s_add (http_threads_t *threads, http_job_t *job, const http_kind_t *kind,
+                   uint32_t group, int team)
 {
     *job = (http_job_t){kind, group, s_teams[team], s_block, s_count, .argument = NULL};
     http_threads_add (threads, job);

@@ -15,10 +15,10 @@
 #include "base/dt_memory.h"
 
 enum {
-    WEIGHT_BYTES = 8192,     // A stranger counts as one more connection for so much that it holds.
-    TLS_PIECE_BYTES = 4096,  // OpenSSL keeps buffers as large as the largest piece it has seen.
+    WEIGHT_BYTES = 8192,      // A stranger counts as one more connection for so much that it holds.
+    TLS_PIECE_BYTES = 4096,   // OpenSSL keeps buffers as large as the largest piece it has seen.
     SEALED_BYTES = 16 * 1024, // Encrypted ahead of the socket.
-    GONE_MS = 60000, // A client that acknowledges nothing for so long is gone.
+    GONE_MS = 60000,          // A client that acknowledges nothing for so long is gone.
 };
 
 static void s_advance (void *argument);
@@ -249,6 +249,19 @@ static bool s_wants_input (const http_connection_t *self)
             (self->stage == HTTP_AT_HEAD || (self->stage == HTTP_AT_BODY && !self->claim.line)));
 }
 
+// A step of a handshake takes a millisecond or more, so a turn that is already long makes only one.
+static bool s_must_yield (const http_connection_t *self)
+{
+    http_server_t *server = self->server;
+    if (!self->tls || self->has_spoken) {
+        return false;
+    }
+    const int64_t turn_ms = tcp_loop_now_ms (s_loop (self));
+    const bool is_first = server->handshake_ms != turn_ms;
+    server->handshake_ms = turn_ms;
+    return !is_first && server->env->now_ns (server->env) / 1000000 > turn_ms + 1;
+}
+
 static void s_set_events (http_connection_t *self, uint32_t events)
 {
     if (events != self->events) {
@@ -261,6 +274,9 @@ static void s_on_ready (tcp_source_t *source, uint32_t events)
 {
     http_connection_t *self =
         (http_connection_t *) ((char *) source - offsetof (http_connection_t, source));
+    if (s_must_yield (self)) {
+        return;
+    }
     s_make_due (self);
     if ((events & EPOLLIN) && s_wants_input (self)) {
         s_receive (self);

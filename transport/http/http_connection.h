@@ -28,12 +28,12 @@ typedef struct http_connection {
     http_server_t *server;
     tcp_tls_link_t *tls; // NULL: plain.
     http_stage_t stage;
-    uint32_t events;   // That the loop waits for.
-    tcp_timer_t timer; // It closes the socket.
-    bool is_due;       // It will advance at the end of this turn.
-    bool has_spoken;   // A byte of a request has arrived.
-    bool has_ended;    // The client will send nothing more.
-    bool closes;       // After this answer.
+    uint32_t events;              // That the loop waits for.
+    tcp_timer_t timer;            // It closes the socket.
+    bool is_due;                  // It will advance at the end of this turn.
+    bool has_spoken;              // A byte of a request has arrived.
+    bool has_ended;               // The client will send nothing more.
+    bool closes;                  // After this answer.
     bool owes_gone, owes_drained; // Events that the handler has yet to get.
 
     dt_buffer_t in;         // It has arrived, and has not been read.
@@ -62,6 +62,7 @@ struct http_server {
     bool stops;
     TAILQ_HEAD (, http_connection) connections, strangers; // The oldest come first.
     size_t strangers_weight;
+    int64_t handshake_ms; // The last turn that has made a step of a handshake.
     http_line_t bodies;
     dt_buffer_t plain;      // Scratch space for what has been decrypted.
     uint8_t raw[64 * 1024]; // Scratch space for what has been received.

@@ -46,7 +46,8 @@ static const char *s_find (const char *text, const char *end, char wanted)
 static size_t s_token_bytes (const char *line)
 {
     size_t bytes = 0;
-    while (line[bytes] > ' ' && line[bytes] <= '~' && !strchr ("\"(),/:;<=>?@[\\]{}", line[bytes])) {
+    while (line[bytes] > ' ' && line[bytes] <= '~' &&
+           !strchr ("\"(),/:;<=>?@[\\]{}", line[bytes])) {
         bytes++;
     }
     return bytes;

@@ -94,8 +94,8 @@ int http_server_new (http_server_t **self_p, const http_options_t *options, cons
     int rc = tcp_listen (env, options->what, options->endpoint, BACKLOG, &self->listener.fd,
                          self->address);
     self->loop = rc == 0 ? http_loop_new (env) : NULL;
-    if (rc == 0 && (!self->loop ||
-                    tcp_loop_watch (http_loop_events (self->loop), &self->listener, EPOLLIN) != 0)) {
+    if (rc == 0 && (!self->loop || tcp_loop_watch (http_loop_events (self->loop), &self->listener,
+                                                   EPOLLIN) != 0)) {
         dt_log_error (env, "http", "%s: the process has no file descriptor left (ulimit -n)",
                       options->what);
         tcp_loop_close (NULL, &self->listener);

@@ -73,7 +73,8 @@ static http_job_t *s_choose (const http_threads_t *self)
 {
     http_job_t *best = NULL;
     unsigned fewest = UINT32_MAX;
-    for (s_queue_t *at = TAILQ_FIRST (&self->queues); at && fewest > 0; at = TAILQ_NEXT (at, link)) {
+    for (s_queue_t *at = TAILQ_FIRST (&self->queues); at && fewest > 0;
+         at = TAILQ_NEXT (at, link)) {
         http_job_t *job = TAILQ_FIRST (&at->jobs);
         const s_load_t load = s_load (self, job);
         if (load.own < fewest && s_may_start (job->kind, &load)) {

@@ -145,7 +145,8 @@ static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned c
     const unsigned skipped = ((const tcp_tls_t *) server)->is_console ? 3 : 0;
     (void) ssl;
     unsigned char *found = NULL;
-    int rc = SSL_select_next_proto (&found, bytes, known + skipped, sizeof known - 1 - skipped, offered, offered_bytes);
+    int rc = SSL_select_next_proto (&found, bytes, known + skipped, sizeof known - 1 - skipped,
+                                    offered, offered_bytes);
     *chosen = found;
     return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
 }
@@ -226,8 +227,11 @@ int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, const dt_env_
 {
     tcp_tls_t *self = dt_zalloc (1, sizeof *self);
     self->is_console = files->is_console;
-    tcp_renewal_options_t options = {
-        .env = env, .part = files->is_console ? "http" : "tls", .takes_pipes = !files->is_console, .load = s_load_pair, .server = self};
+    tcp_renewal_options_t options = {.env = env,
+                                     .part = files->is_console ? "http" : "tls",
+                                     .takes_pipes = !files->is_console,
+                                     .load = s_load_pair,
+                                     .server = self};
     tcp_renewal_t *last = &self->pair_files;
     bool good = tcp_renewal_start (last, &options, files->cert, files->key);
     if (good && files->client_ca) {

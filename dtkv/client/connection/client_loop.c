@@ -16,7 +16,7 @@ enum {
     MESSAGES_PER_ROUND = 16, // of one link, before requests are sent
     ROUNDS_PER_POLL = 64,    // a busy thread looks at all sockets at least that often
     ROUNDS_PER_TURN = 8,     // until a program that polls gets its thread back
-    TURN_MS = 2, // or until so much time has passed
+    TURN_MS = 2,             // or until so much time has passed
     LINGER_MS = 100,         // for the last frames to leave
     SLEEP_MS_MAX = 60000,
 };

@@ -20,8 +20,8 @@
 // The cluster as it was seen last, for all who ask soon after.
 typedef struct {
     pthread_mutex_t lock;
-    uint64_t who;         // number of the client; 0: nothing was seen
-    uint64_t question;    // What the parameters of the request asked for.
+    uint64_t who;      // number of the client; 0: nothing was seen
+    uint64_t question; // What the parameters of the request asked for.
     int64_t at_ns;
     dt_buffer_t text;
 } console_seen_t;
@@ -30,11 +30,11 @@ typedef struct {
 typedef struct {
     http_loop_t *loop;
     http_threads_t *threads;
-    http_line_t work;        // For console_call_charge.
-    console_seen_t seen;     // For /v1/cluster.
-    console_seen_t overview; // For /v1/cluster/overview.
-    pthread_mutex_t lock;    // For counting waits, and for the fields below.
-    uint32_t default_group;  // 0: not known.
+    http_line_t work;         // For console_call_charge.
+    console_seen_t seen;      // For /v1/cluster.
+    console_seen_t overview;  // For /v1/cluster/overview.
+    pthread_mutex_t lock;     // For counting waits, and for the fields below.
+    uint32_t default_group;   // 0: not known.
     int64_t default_group_ms; // When a node has named it.
 } console_port_t;
 
@@ -51,13 +51,13 @@ typedef struct {
     console_handler_fn *next;    // What follows the job on the loop; NULL: the answer is sent.
     console_handler_fn *on_news; // See console_wait_listen.
     tcp_timer_t timer, tick;
-    http_claim_t claim;            // Of console_call_charge.
-    uint64_t charged;              // Without the turn.
-    _Atomic (const char *) ended;  // Why the caller may not wait any longer, or NULL. It is static.
-    bool is_admitted;        // Its connection counts for its principal.
-    bool is_waiting;         // It counts among the waits.
-    bool has_waiting_client; // From console_clients_take_to_wait.
-    bool is_streaming;       // The head of its answer has been sent.
+    http_claim_t claim;           // Of console_call_charge.
+    uint64_t charged;             // Without the turn.
+    _Atomic (const char *) ended; // Why the caller may not wait any longer, or NULL. It is static.
+    bool is_admitted;             // Its connection counts for its principal.
+    bool is_waiting;              // It counts among the waits.
+    bool has_waiting_client;      // From console_clients_take_to_wait.
+    bool is_streaming;            // The head of its answer has been sent.
 } console_run_t;
 
 // One thread at a time works on it: the loop's, or one of the pool.
@@ -65,12 +65,12 @@ struct console_call {
     const dt_env_t *env;
     console_clients_t *clients;
     console_port_t *port;
-    console_seen_t *seen;      // The port's.
-    console_seen_t *overview;  // The port's.
+    console_seen_t *seen;     // The port's.
+    console_seen_t *overview; // The port's.
     http_request_t *request;
     http_answer_t *answer;
     console_run_t run;
-    void *state; // Of a handler that waits. It is freed with the call.
+    void *state;                   // Of a handler that waits. It is freed with the call.
     dt_client_t *client;           // of who asks
     dt_buffer_t path;              // of the key, behind the route's part of the address
     bool directory;                // it ended with a slash

@@ -32,8 +32,8 @@ enum {
 typedef struct {
     const char *authorization; // Empty: no key is used.
     const char *endpoint;      // Of a single node, or empty.
-    uint32_t keyring;          // Counts the changes of the cluster keys, which a token's client holds.
-    uint32_t rank;             // 0 for a key's first client.
+    uint32_t keyring; // Counts the changes of the cluster keys, which a token's client holds.
+    uint32_t rank;    // 0 for a key's first client.
 } s_name_t;
 
 typedef struct s_place {
@@ -52,8 +52,8 @@ typedef struct s_place {
     tcp_source_t source;
     http_task_t closing;
     const client_account_t *principal; // The last one that its key was seen to have, or NULL.
-    uint32_t checked_keyring; // The last one with which its token was opened.
-    bool is_outdated;         // That has failed.
+    uint32_t checked_keyring;          // The last one with which its token was opened.
+    bool is_outdated;                  // That has failed.
 } s_place_t;
 
 struct console_clients {
@@ -231,8 +231,23 @@ static bool s_identify (console_clients_t *self, s_name_t *name, s_place_t **pla
            s_read_credential (self, name->authorization, credential, error);
 }
 
-// Count a new client, after closing idle ones if necessary: the principal's own first. A principal that is
-// at its share of connections must still be able to acknowledge and release with another token.
+// The oldest idle place of a principal, or else of one that has more clients; NULL: there is none.
+static s_place_t *s_victim (const console_clients_t *self, http_owner_t owner)
+{
+    const uint64_t used = http_share_used (owner, PROTOCOL_POOL_HTTP_KEYS);
+    s_place_t *other = NULL;
+    for (s_place_t *place = TAILQ_FIRST (&self->idle); place; place = TAILQ_NEXT (place, idle)) {
+        if (place->owner.account == owner.account) {
+            return place;
+        }
+        if (!other && http_share_used (place->owner, PROTOCOL_POOL_HTTP_KEYS) > used) {
+            other = place;
+        }
+    }
+    return other;
+}
+
+// Count a new client, after closing idle ones if necessary. A principal that is at its share of connections must still be able to acknowledge and release with another token.
 static bool s_reserve (console_clients_t *self, http_owner_t owner, char error[CONSOLE_ERROR_BYTES])
 {
     pthread_mutex_lock (&self->lock);
@@ -242,14 +257,11 @@ static bool s_reserve (console_clients_t *self, http_owner_t owner, char error[C
                : !http_share_stretches (owner, PROTOCOL_POOL_HTTP_CONNECTIONS, FILES)
                    ? PROTOCOL_POOL_HTTP_CONNECTIONS
                    : PROTOCOL_POOLS;
-        s_place_t *place = TAILQ_FIRST (&self->idle);
-        if (full == PROTOCOL_POOLS || !place) {
+        s_place_t *place = full == PROTOCOL_POOLS ? NULL : s_victim (self, owner);
+        if (!place) {
             break;
         }
-        while (place && place->owner.account != owner.account) {
-            place = TAILQ_NEXT (place, idle);
-        }
-        s_evict (self, place ? place : TAILQ_FIRST (&self->idle));
+        s_evict (self, place);
     }
     if (full == PROTOCOL_POOLS) {
         s_count (owner, 1);
@@ -298,7 +310,8 @@ static void s_on_ready (tcp_source_t *source, uint32_t events)
 static void s_adopt (void *argument)
 {
     s_place_t *place = argument;
-    const int rc = tcp_loop_watch (http_loop_events (place->clients->loop), &place->source, EPOLLIN);
+    const int rc =
+        tcp_loop_watch (http_loop_events (place->clients->loop), &place->source, EPOLLIN);
     place->source.fd = rc == 0 ? place->source.fd : -1;
     dt_client_run (place->client);
 }
@@ -430,9 +443,9 @@ const char *console_clients_endpoint (const console_clients_t *self)
 void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys)
 {
     pthread_mutex_lock (&self->lock);
-    self->keyring += keys->count != self->cluster_keys.count ||
-                     memcmp (keys->pairs, self->cluster_keys.pairs,
-                             keys->count * sizeof *keys->pairs) != 0;
+    self->keyring +=
+        keys->count != self->cluster_keys.count ||
+        memcmp (keys->pairs, self->cluster_keys.pairs, keys->count * sizeof *keys->pairs) != 0;
     self->cluster_keys = *keys;
     pthread_mutex_unlock (&self->lock);
 }
@@ -541,7 +554,8 @@ static bool s_is_outdated (console_clients_t *self, s_place_t *place)
         console_credential_t credential;
         char error[CONSOLE_ERROR_BYTES];
         place->checked_keyring = keyring;
-        place->is_outdated = !s_read_credential (self, place->name.authorization, &credential, error);
+        place->is_outdated =
+            !s_read_credential (self, place->name.authorization, &credential, error);
         console_credential_deinit (&credential);
     }
     return place->is_outdated;
@@ -559,7 +573,7 @@ const char *console_clients_why_ended (console_clients_t *self, const dt_client_
     if (place->expires_ms == 0) { // Without access rules, every key has full access.
         return has_changed && present ? "the client key has been revoked" : NULL;
     }
-    return s_has_expired (self, place)                  ? "the token has expired; resume the watch with a new one"
+    return s_has_expired (self, place) ? "the token has expired; resume the watch with a new one"
            : has_changed || s_is_outdated (self, place) ? "the token has been revoked"
                                                         : NULL;
 }

@@ -16,7 +16,7 @@ enum { CONSOLE_ERROR_BYTES = 512 };
 typedef struct {
     dt_buffer_t key_file; // The text of a client key file.
     uint64_t expires_ms;  // Of a token; 0 for a key file.
-    uint64_t who; // The number of the client key; 0 if the key file cannot be parsed.
+    uint64_t who;         // The number of the client key; 0 if the key file cannot be parsed.
 } console_credential_t;
 
 // Read a header, which may be NULL. `cluster` has the keys that open tokens. Returns false, with the

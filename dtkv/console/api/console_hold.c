@@ -202,8 +202,8 @@ static void s_repeat (console_call_t *call)
     s_hold_t *self = call->state;
     const dt_call_options_t options = s_options (self, S_ACQUIRE);
     console_wait_asked (call, s_on_lock,
-                        dt_client_lock_async (call->client, console_call_path (call), &self->request,
-                                              &options, s_on_lock, call));
+                        dt_client_lock_async (call->client, console_call_path (call),
+                                              &self->request, &options, s_on_lock, call));
 }
 
 // Without the permission to read, the waiter learns of its grant when it renews its place.
@@ -261,7 +261,8 @@ static void s_watch_place (s_hold_t *self)
     dt_lock_answer_t answer = {0};
     (void) (call->result && dt_result_lock (call->result, &answer));
     dt_buffer_t buffer = {0};
-    const dt_bytes_t path = document_whole_path (&buffer, console_call_path (call), answer.contender);
+    const dt_bytes_t path =
+        document_whole_path (&buffer, console_call_path (call), answer.contender);
     if (path.bytes != self->place.bytes || memcmp (path.data, self->place.data, path.bytes) != 0) {
         dt_buffer_clear (&self->place);
         dt_buffer_append (&self->place, path.data, path.bytes);
@@ -346,7 +347,8 @@ static void s_acquire (console_call_t *call)
         !s_read_mode (call, &self.request)) {
         return;
     }
-    if (call->request->body.bytes > CONSOLE_SHORT_BODY_BYTES && wait_ms > 0) { // It stays in memory.
+    if (call->request->body.bytes > CONSOLE_SHORT_BODY_BYTES &&
+        wait_ms > 0) { // It stays in memory.
         console_refuse (call, 413, DT_VALUE_TOO_LONG,
                         "a request that waits for a lock may have a body of at most 16 KiB");
         return;

@@ -112,8 +112,8 @@ static bool s_is_empty (s_reading_t *self, int code, const dt_result_t *result)
 
 static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
 {
-    const int code = dt_client_topic_read (call->client, console_call_path (call), &self->read, NULL,
-                                           console_reply (call));
+    const int code = dt_client_topic_read (call->client, console_call_path (call), &self->read,
+                                           NULL, console_reply (call));
     return s_is_empty (self, code, call->result);
 }
 

@@ -22,7 +22,7 @@ typedef enum {
 
 typedef struct console_route {
     const char *method;
-    const char *address; // If it ends with a slash, the path of a key follows.
+    const char *address;     // If it ends with a slash, the path of a key follows.
     console_handler_fn *run; // The path has been read, and the caller has a client.
     console_form_t form;
     const char *const *parameters; // All that are allowed. NULL: the handler checks them.

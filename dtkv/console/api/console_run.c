@@ -19,6 +19,7 @@ static const http_kind_t s_about_cluster = {4, false};
 static const http_kind_t s_stale = {4, false};
 static const http_kind_t s_large = {8, true}; // Reads and long bodies, whose values take memory.
 static const http_kind_t s_writing = {64, true};
+static const http_kind_t s_queueing = {24, true};  // For a lock, which takes three requests.
 static const http_kind_t s_finishing = {32, true}; // Acknowledgements, renewals and releases.
 
 typedef struct {
@@ -219,8 +220,8 @@ static bool s_is_among (const json_t *object, const char *const *actions)
 
 static bool s_finishes (const json_t *object)
 {
-    return s_is_among (object,
-                       CONSOLE_NAMES ("ack", "fail", "reject", "release", "extend", "end", "renew"));
+    return s_is_among (
+        object, CONSOLE_NAMES ("ack", "fail", "reject", "release", "extend", "end", "renew"));
 }
 
 // Only a POST names an action in its body.
@@ -254,13 +255,12 @@ static const http_kind_t *s_kind_of_action (console_call_t *call)
 {
     const dt_buffer_t *text = &call->request->body;
     json_t *body = json_loadb ((const char *) text->data, text->bytes, JSON_ALLOW_NUL, NULL);
-    const bool waits = s_is_among (body, CONSOLE_NAMES ("take")) &&
-                       json_integer_value (json_object_get (body, "wait_ms")) > 0;
-    const http_kind_t *kind = call->run.route->run == console_transaction
-                                  ? s_kind_of_transaction (call, body)
-                              : s_finishes (body) ? &s_finishing
-                              : waits             ? &console_waiting
-                                                  : &s_writing;
+    const http_kind_t *kind = s_finishes (body) ? &s_finishing : &s_writing;
+    if (call->run.route->run == console_transaction) {
+        kind = s_kind_of_transaction (call, body);
+    } else if (json_integer_value (json_object_get (body, "wait_ms")) > 0) {
+        kind = call->run.route->run == console_hold ? &s_queueing : &console_waiting;
+    }
     json_decref (body);
     return kind;
 }
@@ -274,7 +274,8 @@ static const http_kind_t *s_kind (console_call_t *call)
     call->run.job.group =
         has_path ? client_open_group_of (call->client, console_call_path (call)) : UINT32_MAX;
     if (strcmp (route->method, "GET") == 0) {
-        const bool is_stale = console_call_has (call, "stale") || console_call_has (call, "max_age_ms");
+        const bool is_stale =
+            console_call_has (call, "stale") || console_call_has (call, "max_age_ms");
         return !has_path ? &s_about_cluster : is_stale ? &s_stale : &s_large;
     }
     if (bytes > CONSOLE_SHORT_BODY_BYTES) {
@@ -282,7 +283,8 @@ static const http_kind_t *s_kind (console_call_t *call)
     }
     const bool has_action = route->run == console_jobs_post || route->run == console_hold ||
                             route->run == console_keys_post || route->run == console_transaction;
-    return has_action && bytes > 0 && bytes <= HTTP_FREE_BYTES ? s_kind_of_action (call) : &s_writing;
+    return has_action && bytes > 0 && bytes <= HTTP_FREE_BYTES ? s_kind_of_action (call)
+                                                               : &s_writing;
 }
 
 // --- from the head to the handler ----------------------------------------------------------------
@@ -292,7 +294,8 @@ bool console_run_check_body (console_call_t *call)
     const http_request_t *request = call->request;
     if (request->refused == 413) {
         return console_refuse (call, 413, DT_VALUE_TOO_LONG,
-                               "the request body exceeds the limit of %d bytes, or too many large bodies are being sent at once",
+                               "the request body exceeds the limit of %d bytes, or too many large "
+                               "bodies are being sent at once",
                                CONSOLE_BODY_BYTES_MAX);
     }
     if (request->refused == 503) {

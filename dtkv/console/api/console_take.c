@@ -178,8 +178,8 @@ static void s_end (s_poll_t *self)
 {
     console_call_t *call = self->call;
     console_wait_asked (call, s_on_end,
-                        dt_client_take_end_async (call->client, self->queue, self->taken.token, NULL,
-                                                  s_on_end, call));
+                        dt_client_take_end_async (call->client, self->queue, self->taken.token,
+                                                  NULL, s_on_end, call));
 }
 
 static void s_on_page (void *argument, const dt_result_t *result)

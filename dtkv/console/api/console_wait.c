@@ -20,7 +20,8 @@ static bool s_is_watch (const console_call_t *call)
 static void s_count (const console_call_t *call, int amount)
 {
     http_share_add (call->request->owner, PROTOCOL_POOL_HTTP_WAITS, amount);
-    http_share_add (call->request->owner, PROTOCOL_POOL_HTTP_WATCHES, s_is_watch (call) ? amount : 0);
+    http_share_add (call->request->owner, PROTOCOL_POOL_HTTP_WATCHES,
+                    s_is_watch (call) ? amount : 0);
 }
 
 // False after answering.

@@ -32,16 +32,16 @@ typedef struct {
     dt_watch_options_t options; // Of the next watch.
     dt_watch_t *watch;          // NULL: it has been dropped.
     uint32_t default_group;
-    uint32_t group;   // where the path lives
-    uint64_t index;   // up to which everything was told; 0 while a state comes
-    int64_t spoke_ms; // when something was sent last
-    uint64_t backlog; // What the watch counts as, among the caller's answers.
-    bool names;       // without values
-    bool has_begun;   // a node has served the watch
-    bool is_resuming; // The watch replaces a dropped one, and has not been ready yet.
-    bool is_away; // That was the last event.
-    bool is_blocked;  // The socket has not taken everything.
-    bool is_encoding; // A thread works on the two fields below.
+    uint32_t group;        // where the path lives
+    uint64_t index;        // up to which everything was told; 0 while a state comes
+    int64_t spoke_ms;      // when something was sent last
+    uint64_t backlog;      // What the watch counts as, among the caller's answers.
+    bool names;            // without values
+    bool has_begun;        // a node has served the watch
+    bool is_resuming;      // The watch replaces a dropped one, and has not been ready yet.
+    bool is_away;          // That was the last event.
+    bool is_blocked;       // The socket has not taken everything.
+    bool is_encoding;      // A thread works on the two fields below.
     dt_iterator_t changes; // The rest of the present event.
     dt_buffer_t piece;     // To be sent next.
 } s_stream_t;
@@ -97,7 +97,8 @@ static size_t s_change_bytes (const dt_watch_change_t *change)
 static bool s_are_short (dt_iterator_t changes)
 {
     size_t bytes = 0;
-    for (dt_watch_change_t change; bytes <= LOOP_BYTES && dt_watch_change_next (&changes, &change);) {
+    for (dt_watch_change_t change;
+         bytes <= LOOP_BYTES && dt_watch_change_next (&changes, &change);) {
         bytes += s_change_bytes (&change);
     }
     return bytes <= LOOP_BYTES;
@@ -245,10 +246,10 @@ static void s_end (s_stream_t *self)
 static bool s_send (s_stream_t *self)
 {
     http_request_t *request = self->call->request;
-    const bool fits = self->piece.bytes <= HTTP_SHORT_ANSWER_BYTES ||
-                      http_share_used (request->owner, PROTOCOL_POOL_HTTP_ANSWER_BYTES) ==
-                          self->backlog ||
-                      http_request_has_space (request, self->piece.bytes);
+    const bool fits =
+        self->piece.bytes <= HTTP_SHORT_ANSWER_BYTES ||
+        http_share_used (request->owner, PROTOCOL_POOL_HTTP_ANSWER_BYTES) == self->backlog ||
+        http_request_has_space (request, self->piece.bytes);
     if (fits && self->piece.bytes > 0) {
         self->is_blocked = !http_request_write (request, &self->piece);
         self->spoke_ms = console_call_now_ms (self->call);
@@ -297,8 +298,9 @@ static void s_weigh (void *argument, size_t bytes)
     const uint64_t backlog = bytes > HTTP_FREE_BYTES ? bytes : 0;
     const bool is_alone = http_share_used (owner, pool) == self->backlog;
     const bool may_stay = backlog <= self->backlog || self->is_encoding || self->changes.left > 0;
-    if (may_stay || (is_alone ? backlog <= size - size / 4
-                              : http_share_fits (owner, pool, backlog - self->backlog + size / 4))) {
+    if (may_stay ||
+        (is_alone ? backlog <= size - size / 4
+                  : http_share_fits (owner, pool, backlog - self->backlog + size / 4))) {
         http_share_set (owner, pool, &self->backlog, backlog);
         return;
     }
