@@ -405,8 +405,8 @@ def unread_metrics(capped: Capped) -> None:
 
 
 def many_console_connections(capped: Capped) -> None:
-    served = sum(bool(answer(request(capped, "GET /v1/keys/alive"))) for _ in range(300))
-    check(0 < served <= 256, f"{served} connections were served")
+    said = [answer(request(capped, "GET /v1/keys/alive")) for _ in range(4000)]
+    check_equal({each[9:12] for each in said}, {"200", "503"})
 
 
 def half_sent_bodies(capped: Capped) -> None:
@@ -501,7 +501,9 @@ def test_the_metrics_port_survives_a_memory_cap(workspace: lib.Workspace) -> Non
 
 
 def test_the_console_survives_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 960, console="tcp://127.0.0.1:*", memory_max="263MiB")
+    capped = Capped(
+        workspace, 960, console="tcp://127.0.0.1:*", memory_max="263MiB", console_watches_max=32
+    )
     capped.fill()
     capped.endpoint = capped.node.wait_log(r"console at (http://[^/]+)").group(1)
     capped.run(oversized_heads, oversized_bodies, half_sent_bodies, large_writes)
