@@ -139,7 +139,7 @@ static int s_judge_brought (const dtkv_context_t *self, const dtkv_quota_t *quot
     used.bytes += s_kept (self, quota);
     return used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max
                ? s_refuse (self, quota, &(dtkv_used_t){0}, false)
-               : 0;
+               : dtkv_share_judge_keys (self, quota, used.keys);
 }
 
 // A subtree brings with it what the quotas at and below its new path allow, or more. Only the quotas on
@@ -170,7 +170,6 @@ static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
         } else {
             break;
         }
-        code = code ? code : dtkv_share_judge_keys (self, quota, used.keys);
     }
     dtkv_walk_deinit (&walk);
     dt_buffer_deinit (&path);
