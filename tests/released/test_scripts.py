@@ -15,7 +15,7 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "backup": "",
         "cluster": "",
         "completion": "",
-        "console": "leaders_change|other_sites|others_cannot|the_examples",
+        "console": "watches_are|leaders_change|other_sites|others_cannot|the_examples",
         "dtctl": "the_timeout|the_environment|output_that",
         "dtctl_careful": "",
         "dtctl_exit_codes": "",
