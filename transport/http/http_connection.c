@@ -259,7 +259,7 @@ static bool s_must_yield (const http_connection_t *self)
     const int64_t turn_ms = tcp_loop_now_ms (s_loop (self));
     const bool is_first = server->handshake_ms != turn_ms;
     server->handshake_ms = turn_ms;
-    return !is_first && server->env->now_ns (server->env) / 1000000 > turn_ms + 1;
+    return !is_first && http_loop_is_late (server->loop);
 }
 
 static void s_set_events (http_connection_t *self, uint32_t events)

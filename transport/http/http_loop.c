@@ -9,13 +9,15 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 
-enum { TURN_MS_MAX = 60000 };
+enum { TURN_MS_MAX = 60000, POSTPONED_MS = 3 };
 
 struct http_loop {
     tcp_source_t bell; // An eventfd. It comes first, so that its handler finds the loop.
+    const dt_env_t *env;
     tcp_loop_t *events;
     pthread_t thread;
     bool quits;
+    http_task_t *postponed, *last_postponed;
     pthread_mutex_t lock; // For the list of tasks.
     http_task_t *first, **end;
 };
@@ -44,6 +46,7 @@ http_loop_t *http_loop_new (const dt_env_t *env)
 {
     http_loop_t *self = dt_zalloc (1, sizeof *self);
     pthread_mutex_init (&self->lock, NULL);
+    self->env = env;
     self->end = &self->first;
     self->bell = (tcp_source_t){eventfd (0, EFD_NONBLOCK | EFD_CLOEXEC), s_on_bell};
     self->events = tcp_loop_new (env);
@@ -124,6 +127,45 @@ void http_loop_call (http_loop_t *self, tcp_loop_function_t run, void *argument)
     while (sem_wait (&call.done) != 0) {
     }
     sem_destroy (&call.done);
+}
+
+static int64_t s_now_ms (const http_loop_t *self)
+{
+    return self->env->now_ns (self->env) / 1000000;
+}
+
+bool http_loop_is_late (const http_loop_t *self)
+{
+    return s_now_ms (self) > tcp_loop_now_ms (self->events) + 1;
+}
+
+static void s_run_postponed (void *argument)
+{
+    http_loop_t *self = argument;
+    const int64_t end_ms = s_now_ms (self) + POSTPONED_MS;
+    for (bool has_more = true; has_more;) {
+        const http_task_t task = *self->postponed;
+        self->postponed = task.next;
+        has_more = task.next != NULL;
+        task.run (task.argument);
+        if (has_more && s_now_ms (self) >= end_ms) {
+            tcp_loop_finish (self->events, s_run_postponed, self);
+            return;
+        }
+    }
+}
+
+void http_loop_postpone (http_loop_t *self, http_task_t *task, tcp_loop_function_t run,
+                         void *argument)
+{
+    *task = (http_task_t){.run = run, .argument = argument};
+    if (self->postponed) {
+        self->last_postponed->next = task;
+    } else {
+        self->postponed = task;
+        tcp_loop_finish (self->events, s_run_postponed, self);
+    }
+    self->last_postponed = task;
 }
 
 void http_loop_quit (http_loop_t *self)

@@ -31,6 +31,14 @@ void http_loop_post (http_loop_t *self, http_task_t *task, tcp_loop_function_t r
 // Run a function on the thread, and wait for it. Any other thread.
 void http_loop_call (http_loop_t *self, tcp_loop_function_t run, void *argument);
 
+// Whether this turn has taken more than a millisecond or two, so that sockets are waiting. Only on the thread.
+bool http_loop_is_late (const http_loop_t *self);
+
+// Run a task at the end of this turn or a later one. Each turn spends only a few milliseconds on such
+// tasks. Only on the thread.
+void http_loop_postpone (http_loop_t *self, http_task_t *task, tcp_loop_function_t run,
+                         void *argument);
+
 // End the thread after this turn. Only on the thread.
 void http_loop_quit (http_loop_t *self);
 

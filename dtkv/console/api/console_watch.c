@@ -32,15 +32,18 @@ typedef struct {
     dt_watch_options_t options; // Of the next watch.
     dt_watch_t *watch;          // NULL: it has been dropped.
     uint32_t default_group;
-    uint32_t group;        // where the path lives
-    uint64_t index;        // up to which everything was told; 0 while a state comes
-    int64_t spoke_ms;      // when something was sent last
-    uint64_t backlog;      // What the watch counts as, among the caller's answers.
-    bool names;            // without values
-    bool has_begun;        // a node has served the watch
-    bool is_resuming;      // The watch replaces a dropped one, and has not been ready yet.
-    bool is_away;          // That was the last event.
-    bool is_blocked;       // The socket has not taken everything.
+    uint32_t group;    // where the path lives
+    uint64_t index;    // up to which everything was told; 0 while a state comes
+    int64_t spoke_ms;  // when something was sent last
+    uint64_t backlog;  // What the watch counts as, among the caller's answers.
+    bool names;        // without values
+    bool has_begun;    // a node has served the watch
+    bool is_resuming;  // The watch replaces a dropped one, and has not been ready yet.
+    bool is_away;      // That was the last event.
+    bool is_blocked;   // The socket has not taken everything.
+    bool is_postponed; // The task will tell of `event`.
+    dt_watch_event_t event;
+    http_task_t task;
     bool is_encoding;      // A thread works on the two fields below.
     dt_iterator_t changes; // The rest of the present event.
     dt_buffer_t piece;     // To be sent next.
@@ -276,15 +279,31 @@ static void s_encode (console_call_t *call)
     console_wait_then (call, s_on_encoded);
 }
 
-static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
+// If the watch has been dropped meanwhile, the next one will get the event again.
+static void s_pass_on (void *argument)
 {
     s_stream_t *self = argument;
-    (void) watch;
-    const bool goes_on = s_tell (self, event, &self->piece);
+    self->is_postponed = false;
+    const bool goes_on = !self->watch || s_tell (self, &self->event, &self->piece);
     if ((self->changes.left > 0 || s_send (self)) && goes_on) {
         s_continue (self->call);
     } else {
         s_end (self);
+    }
+}
+
+// One reply can hold an event for each of 10,000 streams, and other requests must not wait for them all.
+static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
+{
+    s_stream_t *self = argument;
+    http_loop_t *loop = self->call->port->loop;
+    self->event = *event;
+    self->is_postponed = event->count > 0 && http_loop_is_late (loop);
+    if (self->is_postponed) {
+        client_watch_pause (watch, true);
+        http_loop_postpone (loop, &self->task, s_pass_on, self);
+    } else {
+        s_pass_on (self);
     }
 }
 
@@ -354,7 +373,7 @@ static void s_continue (console_call_t *call)
 static void s_on_news (console_call_t *call)
 {
     s_stream_t *self = call->state;
-    if (self->is_encoding) {
+    if (self->is_encoding || self->is_postponed) {
         return;
     }
     self->is_blocked = !http_request_write (call->request, &(dt_buffer_t){0});
