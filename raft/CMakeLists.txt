@@ -22,6 +22,7 @@ dt_library (dt_raft
             topic/raft_files_peers.c topic/raft_files_read.c topic/raft_files_scrub.c topic/raft_files_tidy.c topic/raft_files_write.c
             machine/raft_push_pacer.c machine/raft_stream_routes.c
             machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
+            group/raft_group_admission.c
             group/raft_group_copies.c
             group/raft_group_orphans.c
             group/raft_group_revival.c

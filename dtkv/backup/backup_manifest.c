@@ -6,6 +6,7 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "base/dt_sorted.h"
+#include "dtkv/backup/backup_dir.h"
 
 void backup_manifest_deinit (backup_manifest_t *self)
 {
@@ -90,4 +91,28 @@ bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t
                        target ? "does not hold that subtree" : "is not in the backup");
     dt_buffer_deinit (&path);
     return false;
+}
+
+void backup_manifest_warn_of_mounts (const backup_manifest_t *self, const dt_env_t *env)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < self->groups_count; i++) {
+        const dtkv_mounts_t *mounts = &self->groups[i].mounts;
+        for (uint32_t j = 0; j < mounts->count; j++) {
+            backup_why_t why;
+            if (!backup_manifest_resolves (self, dtkv_mounts_at (mounts, j), &why) &&
+                count++ < BACKUP_MOUNTS_NAMED_MAX) {
+                dt_log_warn (env, BACKUP_LOG_PART,
+                             "%s, so that subtree is left out. If a mount or unmount was "
+                             "interrupted, run that command again. After a revival or a restore, "
+                             "dtctl cluster names the repair. If the group does not exist, use "
+                             "dtctl unmount --force",
+                             why.text);
+            }
+        }
+    }
+    if (count > BACKUP_MOUNTS_NAMED_MAX) {
+        dt_log_warn (env, BACKUP_LOG_PART, "%zu more mount points lead to no subtree",
+                     count - BACKUP_MOUNTS_NAMED_MAX);
+    }
 }

@@ -9,6 +9,7 @@
 #ifndef BACKUP_MANIFEST_H
 #define BACKUP_MANIFEST_H
 
+#include "base/dt_env.h"
 #include "dtkv/backup/backup_cipher.h"
 #include "dtkv/backup/backup_group.h"
 
@@ -64,6 +65,11 @@ bool backup_defects_explain (backup_defects_t defects, backup_why_t *why);
 // Whether a mount point leads to a saved group that holds its subtree. If not, *why says so.
 bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,
                                backup_why_t *why);
+
+enum { BACKUP_MOUNTS_NAMED_MAX = 20 };
+
+// Log a warning for the first so many mount points that do not resolve, and one for the rest.
+void backup_manifest_warn_of_mounts (const backup_manifest_t *self, const dt_env_t *env);
 
 // Append the text. `key` is the backup key, which is needed only if there are recipients.
 void backup_manifest_write (const backup_manifest_t *self, const backup_key_t *key,

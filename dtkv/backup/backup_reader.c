@@ -411,8 +411,13 @@ static int s_check_catalog (backup_reader_t *self)
     return rc;
 }
 
+// Without a manifest, only the mount points show that the file of a group is missing.
 static int s_check_mounts (const backup_reader_t *self)
 {
+    if (self->has_manifest) {
+        backup_manifest_warn_of_mounts (&self->manifest, self->options.env);
+        return 0;
+    }
     int rc = 0;
     for (size_t i = 0; i < self->manifest.groups_count; i++) {
         const backup_group_t *group = &self->manifest.groups[i];

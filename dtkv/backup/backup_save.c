@@ -9,7 +9,9 @@
 // - Each group is then asked whether a subtree has moved in or out since its snapshot, which the
 //   mount points need not show (backup_moves.h). If so, the group becomes due.
 //
-// The backup is finished when a round leaves no group due.
+// The backup is finished when a round leaves no group due. Any principal that administers a subtree
+// can leave its mount point unresolved, or keep changing it. So after the last round, a mount point
+// fails the backup only if it leads to a group that may exist and was not saved (ADR 0089).
 
 #include "dtkv/backup/backup_save.h"
 
@@ -37,6 +39,8 @@ typedef struct {
     backup_key_t key;           // Only used if the manifest has recipients.
     backup_manifest_t manifest; // Lists the groups that are in the draft.
     cluster_catalog_t catalog;  // From the last survey.
+    bool has_listed_all;        // There are no other groups than those in `catalog`.
+    bool is_last_round;         // Changes of mount points no longer make a group due.
     backup_moves_t moves;       // Has the outcome of the last check for moves.
     backup_messages_t messages; // Writes the message files.
     backup_queue_t due;         // The groups that have to be saved, or saved again.
@@ -87,13 +91,19 @@ static backup_name_t s_name (const s_save_t *self, uint32_t group)
 
 // --- groups --------------------------------------------------------------------------------------
 
+static bool s_may_exist (const s_save_t *self, uint32_t id)
+{
+    return !self->has_listed_all || cluster_catalog_group (&self->catalog, id);
+}
+
 // Make the targets due of those mount points that `group` has and `other` lacks.
 static void s_follow_mounts (s_save_t *self, const backup_group_t *group,
                              const backup_group_t *other)
 {
     for (uint32_t i = 0; group && i < group->mounts.count; i++) {
         const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, i);
-        if (!other || !backup_group_has_mount (other, mount)) {
+        if ((!other || !backup_group_has_mount (other, mount)) &&
+            s_may_exist (self, mount->group)) {
             backup_queue_push (&self->due, mount->group);
         }
     }
@@ -192,8 +202,12 @@ static int s_survey (s_save_t *self)
         cluster_catalog_deinit (&catalog);
         return rc == DT_ERR_DENIED || rc == DT_ERR_INTERRUPTED ? rc : DT_ERR_NO_QUORUM;
     }
-    s_follow_catalog (self, &catalog, &self->catalog, true);
-    s_follow_catalog (self, &self->catalog, &catalog, false);
+    if (!self->is_last_round) {
+        s_follow_catalog (self, &catalog, &self->catalog, true);
+        s_follow_catalog (self, &self->catalog, &catalog, false);
+    }
+    self->has_listed_all =
+        self->source->has_listed_all && self->source->has_listed_all (self->source->context);
     cluster_catalog_deinit (&self->catalog);
     self->catalog = catalog;
     for (size_t i = catalog.groups_count; i-- > 0;) {
@@ -232,23 +246,28 @@ static int s_judge_failures (s_save_t *self, const cluster_catalog_t *before)
     return rc;
 }
 
-// Make both sides due of each mount point that does not resolve. `is_last`: report them.
-static void s_check_mounts (s_save_t *self, bool is_last)
+// Make both sides due of each mount point that does not resolve. In the last round, do so only if its
+// group may be missing, and report that.
+static void s_check_mounts (s_save_t *self)
 {
+    size_t named = 0;
     for (size_t i = 0; i < self->manifest.groups_count; i++) {
         const backup_group_t *group = &self->manifest.groups[i];
         for (uint32_t j = 0; j < group->mounts.count; j++) {
+            const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, j);
             backup_why_t why;
-            if (backup_manifest_resolves (&self->manifest, dtkv_mounts_at (&group->mounts, j),
-                                          &why)) {
+            if (!s_may_exist (self, mount->group) ||
+                backup_manifest_resolves (&self->manifest, mount, &why) ||
+                (self->is_last_round && backup_manifest_group (&self->manifest, mount->group))) {
                 continue;
             }
-            backup_queue_push (&self->due, dtkv_mounts_at (&group->mounts, j)->group);
+            backup_queue_push (&self->due, mount->group);
             backup_queue_push (&self->due, group->id);
-            if (is_last) {
+            // A move explains a mount point that does not resolve, and needs no repair.
+            if (self->is_last_round && !*self->moves.why.text &&
+                named++ < BACKUP_MOUNTS_NAMED_MAX) {
                 dt_log_error (self->env, BACKUP_LOG_PART,
-                              "%s. If a mount or unmount was interrupted, run that command again. "
-                              "After a revival or a restore, dtctl cluster names the repair. "
+                              "%s. Start the nodes that are down. "
                               "If the group's nodes are older than 0.3.0, upgrade them, or use "
                               "dtctl backup save. Only if the group is lost and dtctl group "
                               "revive finds no replica, use dtctl unmount --force",
@@ -271,13 +290,16 @@ static int s_run_round (s_save_t *self, bool is_last)
 {
     cluster_catalog_t before = {0};
     cluster_catalog_copy (&before, &self->catalog);
+    self->is_last_round = is_last;
     int rc = s_save_due (self);
+    if (is_last) {
+        backup_queue_deinit (&self->due); // The checks below find what must not be left out.
+    }
     rc = rc ? rc : s_survey (self);
     rc = rc ? rc : s_judge_failures (self, &before);
     rc = rc ? rc : s_check_moves (self);
     if (rc == 0) {
-        // A move explains a mount point that does not resolve, and needs no repair.
-        s_check_mounts (self, is_last && !*self->moves.why.text);
+        s_check_mounts (self);
     }
     cluster_catalog_deinit (&before);
     return rc;
@@ -415,6 +437,9 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     rc = rc ? rc : s_seal_key (&self, options);
     rc = rc ? rc : s_save_groups (&self);
     self.manifest.first_group = self.catalog.first_group;
+    if (rc == 0) {
+        backup_manifest_warn_of_mounts (&self.manifest, self.env);
+    }
     rc = rc ? rc : s_find_disputes (&self);
     rc = rc ? rc : s_write_lists (&self);
     backup_file_destroy (&self.file);

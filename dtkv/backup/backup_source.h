@@ -43,6 +43,9 @@ typedef struct {
     // catalog or any node knows, their members, and the mount points if they are known.
     int (*survey) (void *context, cluster_catalog_t *catalog, backup_why_t *why);
 
+    // Whether the cluster certainly has no groups but those of the last survey. May be NULL.
+    bool (*has_listed_all) (void *context);
+
     // Have the replica take a snapshot that contains every write acknowledged before this call. If
     // the group holds a copy of the access rules, first send it a write that changes nothing, so
     // that its leader renews the copy. If the node is writing another snapshot, wait for it.

@@ -137,15 +137,48 @@ uint32_t group_service_route (const group_service_t *self, group_route_t *route)
 }
 
 // Only a catalog that has a reconciler is believed, because an outdated copy may lack a new group.
-bool group_service_is_gone (const group_service_t *self, const group_route_t *route)
+bool group_service_is_absent (const group_service_t *self, uint32_t group_id)
 {
-    const group_entry_t *hosted = group_catalog_find (self->catalog, route->id);
-    if (route->silent_ns == 0 || fiber_now_ns () - route->silent_ns < GONE_NS ||
-        (hosted && hosted->state != GROUP_REMOVED)) {
+    const group_entry_t *hosted = group_catalog_find (self->catalog, group_id);
+    if (hosted && hosted->state != GROUP_REMOVED) {
         return false;
     }
     const cluster_actor_t *cluster = self->cluster;
     return !cluster ||
            ((cluster->reconciler || cluster_actor_poller (cluster, CLUSTER_SILENT_NS)) &&
-            !cluster_catalog_group (&cluster->copy, route->id));
+            !cluster_catalog_group (&cluster->copy, group_id));
+}
+
+bool group_service_is_gone (const group_service_t *self, const group_route_t *route)
+{
+    return route->silent_ns != 0 && fiber_now_ns () - route->silent_ns >= GONE_NS &&
+           group_service_is_absent (self, route->id);
+}
+
+typedef struct {
+    fiber_fn *fn;
+    void *argument;
+    bool is_running;
+    fiber_condition_t *done; // Signalled when it has finished.
+} s_apart_t;
+
+static void s_run_apart (void *argument)
+{
+    s_apart_t *apart = argument;
+    apart->fn (apart->argument);
+    apart->is_running = false;
+    fiber_condition_signal_later (apart->done);
+}
+
+void group_service_run_apart (fiber_fn *fn, void *argument)
+{
+    s_apart_t apart = {fn, argument, true, fiber_condition_new ("answers about groups")};
+    if (cluster_actor_spawn ("group-answer", s_run_apart, &apart)) {
+        while (apart.is_running) {
+            if (fiber_condition_wait (apart.done, FIBER_FOREVER) == DT_ERR_CANCELLED) {
+                fiber_yield ();
+            }
+        }
+    }
+    fiber_condition_destroy (&apart.done);
 }

@@ -59,6 +59,13 @@ void group_service_count (group_service_t *self, int change);
 // The node to ask about a group; 0 if there is none to try.
 uint32_t group_service_route (const group_service_t *self, group_route_t *route);
 
+// Whether a group is neither on this node nor in a catalog that is being kept up to date.
+bool group_service_is_absent (const group_service_t *self, uint32_t group_id);
+
+// Call a function in a fiber of its own, and wait for it. The node cancels the handler of a message
+// when it stops, and a fiber that inspects replicas must never be cancelled.
+void group_service_run_apart (fiber_fn *fn, void *argument);
+
 // Whether a group has long been silent, and is neither on this node nor in the catalog. A catalog that
 // was rebuilt lacks the groups whose nodes are all down, so this is no proof that it has been removed.
 bool group_service_is_gone (const group_service_t *self, const group_route_t *route);

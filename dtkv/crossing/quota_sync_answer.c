@@ -25,8 +25,6 @@ typedef struct {
     raft_node_t *node;
     s_item_t *items; // Owned.
     size_t count;
-    bool is_inspecting;      // Another fiber is filling in the items.
-    fiber_condition_t *done; // Signalled when it has finished.
 } s_job_t;
 
 static bool s_read (s_job_t *job, const raft_call_asked_t *asked)
@@ -86,23 +84,6 @@ static void s_inspect (void *argument)
     raft_node_inspect (job->node, &(raft_inspection_t){RAFT_INSPECT_CORES, 0, s_visit_core, job});
     raft_node_inspect (job->node,
                        &(raft_inspection_t){RAFT_INSPECT_MACHINES, 0, s_visit_machine, job});
-    job->is_inspecting = false;
-    fiber_condition_signal_later (job->done);
-}
-
-// The node cancels a handler when it stops, and a fiber that inspects must never be cancelled.
-static void s_inspect_apart (s_job_t *job)
-{
-    job->done = fiber_condition_new ("answers about quotas");
-    job->is_inspecting = true;
-    if (cluster_actor_spawn ("quota-answer", s_inspect, job)) {
-        while (job->is_inspecting) {
-            if (fiber_condition_wait (job->done, FIBER_FOREVER) == DT_ERR_CANCELLED) {
-                fiber_yield ();
-            }
-        }
-    }
-    fiber_condition_destroy (&job->done);
 }
 
 static void s_hint (quota_sync_t *self, const s_item_t *item, uint32_t node)
@@ -137,7 +118,7 @@ void quota_sync_answer (void *argument, const raft_call_asked_t *asked, raft_cal
         free (job.items);
         return;
     }
-    s_inspect_apart (&job);
+    group_service_run_apart (s_inspect, &job);
     for (size_t i = 0; i < job.count; i++) {
         s_item_t *item = &job.items[i];
         if (item->is_answered) {

@@ -1,5 +1,6 @@
 // node - how a node comes up and goes down: data directory, hosts, ports, groups.
 
+#include "dtkv/crossing/home_guard.h"
 #include "dtkv/node/node.h"
 
 #include <sched.h>
@@ -67,6 +68,7 @@ struct node {
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
     raft_node_t *node;            // NULL: it was not started
     quota_sync_t *quotas; // counts quotas across groups
+    home_guard_t *homes;  // keeps writes where their quotas count them
     migrator_t *migrator; // moves subtrees between groups
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     uint32_t group_changes;       // Those for which a trim has been planned.
@@ -398,6 +400,7 @@ static void s_new_node (node_t *self)
     }
     quota_sync_serve (self->quotas, self->cluster, &options);
     migrator_serve (self->migrator, self->cluster, &options);
+    home_guard_serve (self->homes, self->rules.board, self->cluster, &options);
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
     if (self->reserve) {
@@ -467,6 +470,7 @@ static int s_start (node_t *self, const char **why)
     self->acts = node_acts_new (self->env, self->audit, self->rules.board);
     self->quotas = quota_sync_new (self->env);
     self->migrator = migrator_new (self->env);
+    self->homes = home_guard_new (self->env);
     s_new_node (self);
     node_shares_renew (self->shares, self->rules.board, raft_node_net (self->node));
     actor_system_start (self->hosts.system);
@@ -484,6 +488,7 @@ static void s_free (node_t **self_p)
     cluster_actor_destroy (&self->cluster);
     quota_sync_destroy (&self->quotas);
     migrator_destroy (&self->migrator);
+    home_guard_destroy (&self->homes);
     node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);
     node_hosts_close (&self->hosts);

@@ -47,6 +47,8 @@ typedef enum {
 
     CLUSTER_MOVE_STEP =
         9, // To the leader of a group, with a step of a subtree's move (dtkv_step.h).
+
+    CLUSTER_HOME = 10, // To the leader of a group: see home_internal.h.
 } cluster_message_t;
 
 typedef struct {

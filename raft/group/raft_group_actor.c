@@ -131,6 +131,7 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
                                "the group's access rules are being updated; try again soon");
         return;
     }
+    raft_group_admit (self, requests);
     raft_group_hold_publishes (self, requests);
     if (requests->count == 0) {
         net_requests_free (requests);
@@ -553,6 +554,8 @@ static void s_run (void *argument)
         int64_t rules_ns = raft_group_follow_rules (self);
         int64_t deadline_ns = self->core ? self->effects.next_deadline_ns : self->recovery_end_ns;
         deadline_ns = rules_ns < deadline_ns ? rules_ns : deadline_ns;
+        const int64_t waiting_ns = raft_group_waiting_due_ns (self);
+        deadline_ns = waiting_ns < deadline_ns ? waiting_ns : deadline_ns;
         actor_message_t *message;
         int rc = actor_receive (self->actor, &message, deadline_ns);
         if (rc != 0) {
@@ -562,11 +565,13 @@ static void s_run (void *argument)
             s_handle (self, message);
             rc = left > 1 && !self->lost ? actor_try_receive (self->actor, &message) : DT_ERR_AGAIN;
         }
+        raft_group_resume_waiting (self, self->lost ? NULL : s_propose);
         s_tick_if_due (self);
         raft_group_carry_out (self);
         s_send_deadline (self);
         raft_group_tell_time (self, false);
     }
+    raft_group_resume_waiting (self, NULL);
     raft_group_leave_recovery (self);
     if (self->failed_rc != 0 && self->core) {
         s_let_go (self);

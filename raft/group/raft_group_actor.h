@@ -14,6 +14,7 @@
 #include "actors/actor.h"
 #include "raft/core/raft_core.h"
 #include "raft/core/raft_pace.h"
+#include "raft/group/raft_admission.h"
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
 #include "raft/group/raft_veto.h"
@@ -76,6 +77,7 @@ typedef struct {
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
+    raft_admission_t admission;    // of the node
     raft_veto_t veto;                // Is asked about new members and voters.
     struct peer_book *book; // Borrowed: the node's address book. May be NULL.
     actor_t *ttl;        // The ttl actor of the group's lane.

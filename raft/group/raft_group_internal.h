@@ -67,6 +67,14 @@ typedef struct {
     raft_clocks_t clocks;
 } raft_group_wall_t;
 
+// Writes that wait to be admitted.
+typedef struct {
+    dt_buffer_t writes;     // Owned pointers to net_requests_t, oldest first.
+    dt_buffer_t principals; // The uint64_t of each principal that has some.
+    unsigned news;          // Of raft_admission_t, when they were last judged.
+    int64_t again_ns;       // When they are judged again without news.
+} raft_group_waiting_t;
+
 struct raft_group {
     actor_t *actor;                                 // owned by its host
     const dt_env_t *env;                            // borrowed
@@ -116,6 +124,7 @@ struct raft_group {
     time_record_t time_told;     // What raft_times was told last,
     uint64_t time_told_entry_ms; // and the time of the entry that it names.
     raft_group_wall_t wall;
+    raft_group_waiting_t waiting;
     raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
@@ -144,6 +153,15 @@ struct raft_group {
 };
 
 enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
+
+// raft_group_admission.c
+typedef void (raft_group_propose_fn) (raft_group_t *self, net_requests_t *requests);
+// Take the writes out of a batch that are refused or have to wait.
+void raft_group_admit (raft_group_t *self, net_requests_t *requests);
+// Call the second function after each round, and at this time at the latest. It passes the waiting
+// writes to `propose` if there is news. With NULL, it refuses them because the group stops.
+int64_t raft_group_waiting_due_ns (const raft_group_t *self);
+void raft_group_resume_waiting (raft_group_t *self, raft_group_propose_fn *propose);
 
 // raft_group_rules.c
 // Put rules of who may do what into the log that it lacks, if this node leads; first: only if it has

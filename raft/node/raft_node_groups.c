@@ -110,6 +110,7 @@ static void s_hide (const raft_node_t *node, raft_group_options_t *options)
     options->alive = NULL;
     options->guard = (net_guard_t){0};
     options->veto = (raft_veto_t){0};
+    options->admission = (raft_admission_t){0};
     options->closes_orphans = false;
     options->measures = NULL;
     options->memory = NULL;
@@ -158,6 +159,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.topic_gate = self->topic_gate;
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;
+    wanted.admission = options->admission;
     wanted.veto = options->cluster_view.veto;
     wanted.book = options->book;
     wanted.memory = options->memory;

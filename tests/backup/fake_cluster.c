@@ -382,7 +382,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
 void fake_cluster_init (fake_cluster_t *self, uint32_t groups)
 {
     *self = (fake_cluster_t){
-        .source = {self, 1, s_survey, s_take, s_read, s_ask_moves, s_pause, s_ask_blocks}};
+        .source = {self, 1, s_survey, NULL, s_take, s_read, s_ask_moves, s_pause, s_ask_blocks}};
     for (uint32_t id = 1; id <= groups; id++) {
         fake_cluster_reset (self, id);
     }

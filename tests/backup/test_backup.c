@@ -210,13 +210,45 @@ START_TEST (an_unmount_during_the_backup_is_in_both_groups)
     s_assert_current ();
 }
 
-START_TEST (a_half_done_unmount_fails_the_backup)
+START_TEST (a_half_done_unmount_is_named_but_stops_no_backup)
 {
     fake_cluster_mount (&cluster, 1, "m", 3);
     fake_cluster_mount (&cluster, 3, "m", 0);
-    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    ck_assert_int_eq (s_save (), 0);
     assert_logged ("the mount point m leads to group 3, which does not hold that subtree");
-    ck_assert_int_ne (access ("b", F_OK), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+}
+
+static bool s_has_listed_all (void *context)
+{
+    (void) context;
+    return true;
+}
+
+START_TEST (a_mount_point_of_a_group_that_cannot_exist_is_named_but_stops_no_backup)
+{
+    cluster.source.has_listed_all = s_has_listed_all;
+    fake_cluster_mount (&cluster, 1, "m", 6);
+    ck_assert_int_eq (s_save (), 0);
+    assert_logged ("the mount point m leads to group 6, which is not in the backup");
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+}
+
+static void s_keep_mounting (fake_cluster_t *self)
+{
+    static unsigned count;
+    char path[16];
+    snprintf (path, sizeof path, "m%u", count++);
+    fake_cluster_mount (self, 1, path, 3);
+    self->takes[1] = 0;
+}
+
+START_TEST (mounts_without_end_stop_no_backup)
+{
+    cluster.trigger = 1;
+    cluster.meanwhile = s_keep_mounting;
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
 }
 
 START_TEST (a_mount_point_of_a_lost_group_fails_the_backup)
@@ -722,7 +754,9 @@ int main (void)
     tcase_add_test (tests, a_group_that_only_a_mount_point_names_is_saved);
     tcase_add_loop_test (tests, a_mount_during_the_backup_is_in_both_groups, 1, 4);
     tcase_add_loop_test (tests, an_unmount_during_the_backup_is_in_both_groups, 1, 4);
-    tcase_add_test (tests, a_half_done_unmount_fails_the_backup);
+    tcase_add_test (tests, a_half_done_unmount_is_named_but_stops_no_backup);
+    tcase_add_test (tests, a_mount_point_of_a_group_that_cannot_exist_is_named_but_stops_no_backup);
+    tcase_add_test (tests, mounts_without_end_stop_no_backup);
     tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);
     tcase_add_test (tests, groups_may_come_and_go_during_the_backup);
     tcase_add_loop_test (tests, a_subtree_that_moves_during_the_backup_is_saved_once, 0, 9);

@@ -25,6 +25,7 @@ endforeach ()
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               addresses
+              homes
               lineage rules_unknown
               revive
               seed shares usage move_topics

@@ -401,9 +401,31 @@ static int s_locate (s_job_t *self, restore_piece_t *piece)
     return rc;
 }
 
+// One subtree whose mount point led nowhere must not keep the rest of the tree from being restored.
+static bool s_leaves_out (const s_job_t *self, const restore_piece_t *piece)
+{
+    const backup_group_t *group = backup_manifest_group (self->manifest, self->saved_root);
+    const dtkv_mount_t *mount;
+    while ((mount = dtkv_mounts_above (&group->mounts, piece->from.data, piece->from.bytes))) {
+        backup_why_t why = {"its mount point led to no group"};
+        if (mount->group == 0 || !backup_manifest_resolves (self->manifest, mount, &why)) {
+            service_note (self->caller, "%.*s is left out: %s", (int) piece->from.bytes,
+                          (const char *) piece->from.data, why.text);
+            self->restore->is_incomplete = true;
+            return true;
+        }
+        group = backup_manifest_group (self->manifest, mount->group);
+    }
+    return false;
+}
+
 static int s_plan_piece (s_job_t *self, size_t number)
 {
     restore_piece_t *piece = &self->pieces[number];
+    if (number > 0 && backup_reader_has_manifest (self->restore->reader) &&
+        s_leaves_out (self, piece)) {
+        return 0;
+    }
     int rc = s_locate (self, piece);
     if (rc != 0 || self->is_file) {
         return rc ? rc : s_plan_keys (self, piece);

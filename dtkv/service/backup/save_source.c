@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/service/backup/save_replica.h"
+#include "dtkv/service/cluster/admin_hosts.h"
 
 void save_note (const save_source_t *self, const char *format, ...)
 {
@@ -189,6 +190,38 @@ static bool s_pause (void *context, uint32_t duration_ms)
     return self->port.pause (self->port.context, duration_ms);
 }
 
+// A catalog that was rebuilt lacks the groups whose nodes are all down, and older nodes report none.
+// Without a catalog, only a single node can be sure that it knows all nodes.
+static bool s_has_listed_all (void *context)
+{
+    const admin_cluster_t *view = &((const save_source_t *) context)->view;
+    const cluster_catalog_t *catalog = &view->catalog;
+    bool has_all = catalog->generation != 0 || catalog->nodes_count == 1;
+    for (size_t i = 0; has_all && i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        has_all = node->state == CLUSTER_NODE_REMOVED ||
+                  (node->is_up && !admin_hosts_is_old (node->version));
+    }
+    return has_all && (view->is_complete || view->is_surveyed);
+}
+
+// A survey lists every group that a mount point names, even if no node has it.
+static void s_drop_phantoms (const admin_cluster_t *view, cluster_catalog_t *catalog)
+{
+    for (size_t at = catalog->groups_count; at-- > 0;) {
+        const uint32_t id = catalog->groups[at].id;
+        bool exists = catalog->groups[at].voters.count > 0 || id == catalog->first_group;
+        for (size_t i = 0; !exists && i < catalog->nodes_count; i++) {
+            const admin_probe_t *probe = admin_probes_find (&view->probes, catalog->nodes[i].id);
+            const admin_replica_t *replica = admin_probe_replica (probe, id);
+            exists = replica && replica->state != ADMIN_HOSTED_REMOVED;
+        }
+        if (!exists) {
+            cluster_catalog_drop_group (catalog, id);
+        }
+    }
+}
+
 static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *why)
 {
     save_source_t *self = context;
@@ -199,6 +232,9 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
     }
     if (rc == 0) {
         cluster_catalog_copy (catalog, &self->view.catalog);
+    }
+    if (rc == 0 && self->view.is_surveyed && s_has_listed_all (self)) {
+        s_drop_phantoms (&self->view, catalog);
     }
     return rc == 0 || s_pause (self, 0) ? rc : backup_why (why, DT_ERR_INTERRUPTED, "interrupted");
 }
@@ -239,6 +275,7 @@ void save_source_init (save_source_t *self, const save_port_t *port)
     self->source = (backup_source_t){.context = self,
                                      .nearest = self->home.limits.node_id,
                                      .survey = s_survey,
+                                     .has_listed_all = s_has_listed_all,
                                      .pause = s_pause};
     save_replica_connect (&self->source);
 }

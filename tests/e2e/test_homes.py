@@ -1,0 +1,130 @@
+"""A principal cannot escape its quota through other groups, or stop backups with mount points."""
+
+from __future__ import annotations
+
+import os
+
+import lib
+from lib import Workspace, check, check_equal, until
+from test_access import DENIED, Guarded
+from test_rights import REFUSED, code, connect
+
+PUT, REMOVE, MKDIR, BATCH_PUT, MOUNT, UNMOUNT = 6, 70, 71, 74, 101, 102
+OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
+HIDDEN = 4294960001
+
+
+def _team(workspace: Workspace, count: int = 1, groups: str = "1-4") -> tuple[Guarded, str]:
+    guarded = Guarded(workspace, count, groups=groups)
+    guarded.admin("mkdir", "-p", "t.a.sub")
+    guarded.admin("quota", "set", "t.a", "--bytes", "1000")
+    return guarded, guarded.add("alice", "all t.a", "admin t.a.sub", "all free")
+
+
+def test_writes_to_another_group_are_refused_only_under_a_quota(workspace: Workspace) -> None:
+    guarded, alice = _team(workspace)
+    for group in ("2", "3"):
+        guarded.admin("--group", group, "put", "-p", "t.a.sub.old", "1")
+    for words in (
+        ("put", "t.a.k", "1"),
+        ("mkdir", "t.a.d"),
+        ("incr", "t.a.n"),
+        ("topic", "add", "t.a.sub.events"),
+        ("quota", "set", "t.a.sub", "--bytes", "1GiB"),
+    ):
+        said = guarded.ask(alice, "--group", "2", *words, code=DENIED).err
+        check("belongs in group 1 and is under a quota" in said, said)
+    guarded.ask(alice, "--group", "2", "lock", "t.a.l", "--", "true", code=DENIED)
+    guarded.ask(alice, "--group", "2", "rm", "t.a.sub.old")
+    guarded.ask(alice, "--group", "2", "put", "-p", "free.k", "1")
+    guarded.ask(guarded.add("root", "all ."), "--group", "2", "put", "t.a.k", "1")
+    guarded.admin("--group", "3", "quota", "set", "t.a.sub", "--keys", "5")
+    guarded.cluster.nodes[1].restart()
+    guarded.ask(alice, "--group", "3", "put", "t.a.sub.k", "1")
+    guarded.ask(alice, "--group", "3", "put", "t.a.k", "1", code=DENIED)
+
+    # Her own quota does not make the group a place for her data.
+    guarded.ask(alice, "--group", "3", "quota", "set", "t.a.sub", "--bytes", "1GiB")
+    until(
+        lambda: guarded.ask(alice, "--group", "3", "put", "t.a.sub.k", "2", code=None).code
+        == DENIED,
+        "the quota that she has raised counts for nothing",
+    )
+
+
+def test_a_teams_mount_points_keep_its_data_counted(workspace: Workspace) -> None:
+    guarded, alice = _team(workspace)
+    client = connect(guarded, alice)
+    for group in (999, HIDDEN, 1):
+        check_equal(code(client, MOUNT, b"t.a.sub.m", group), BAD_CHANGE, f"group {group}")
+    guarded.ask(alice, "mount", "t.a.sub.m", "2")
+    client.group = 2
+    check_equal(code(client, PUT, b"t.a.sub.m.big", bytes(2000)), OVER_QUOTA, "at once")
+    check_equal(code(client, MOUNT, b"t.a.sub.m", 3), BAD_CHANGE, "a second group at the path")
+    check_equal(code(client, MOUNT, b"t.a.sub.m.back", 1), BAD_CHANGE, "a cycle")
+    check_equal(code(client, PUT, b"t.a.sub.m.k", b"1"), 0)
+    items = [[b"t.a.sub.m.k", b"1"], [b"t.a.sub.k", b"1"]]
+    check_equal(code(client, BATCH_PUT, items), REFUSED, "one item is beside the mount point")
+    check("empty" in guarded.ask(alice, "unmount", "--force", "t.a.sub.m", code=DENIED).err, "why")
+    guarded.ask(alice, "rm", "t.a.sub.m.k")
+    guarded.ask(alice, "unmount", "t.a.sub.m")
+    check_equal(code(client, UNMOUNT, b"t.a.sub.m"), REFUSED, "the mark stays")
+    guarded.ask(alice, "mount", "t.a.sub.m", "2")
+    guarded.ask(alice, "put", "t.a.sub.m.k", "1")
+
+    # The directories that a mount begins with are no way around the quota either.
+    client.group = 4
+    check_equal(code(client, MKDIR, b"t.a.sub", 1), 0)
+    codes = [code(client, MKDIR, b"t.a.sub.%d" % n) for n in range(260)]
+    check_equal(codes, [0] * 256 + [REFUSED] * 4)
+
+
+def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> None:
+    guarded, alice = _team(workspace)
+    operator = connect(guarded, guarded.add("operator", "admin ."))
+    for group in (999, HIDDEN):
+        check_equal(code(operator, MOUNT, b"lost%d" % group, group), 0)
+    guarded.ask(alice, "mount", "t.a.sub.m", "2")
+    client = connect(guarded, alice)
+    client.group = 2
+    check_equal(code(client, MOUNT, b"t.a.sub.m", 0), 0, "half of an unmount")
+    guarded.admin("put", "t.a.key", "saved")
+    folder = os.path.join(workspace.path, "backup")
+    for action in ("save", "verify"):
+        said = guarded.admin("backup", action, folder).err
+        for path in ("lost999", f"lost{HIDDEN}", "t.a.sub.m"):
+            check(f"the mount point {path} leads to group" in said, said)
+    guarded.admin("rm", "t.a.key")
+    said = guarded.admin("backup", "restore", folder, "--yes", code=1).err
+    check("lost999 is left out" in said and "t.a.sub.m is left out" in said, said)
+    check_equal(guarded.admin("get", "t.a.key").text, "saved")
+
+
+def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Workspace) -> None:
+    guarded, alice = _team(workspace, 3, "1")
+    guarded.admin("group", "add", "2", "--voters", "3")
+    guarded.admin("group", "add", "3", "--voters", "2")
+    guarded.ask(alice, "mount", "t.a.sub.m", "2")
+    guarded.ask(alice, "put", "t.a.sub.m.k", "1")
+    guarded.ask(alice, "--group", "3", "put", "-p", "t.a.k", "1", code=DENIED)
+    guarded.admin("move-subtree", "t.a.sub.m", "--to", "3")
+    guarded.ask(alice, "put", "t.a.sub.m.k", "2")
+    guarded.admin("move-subtree", "t.a.sub.m", "--to", "2")
+    guarded.ask(alice, "put", "t.a.sub.m.k", "3")
+    client = connect(guarded, guarded.add("operator", "admin ."), guarded.leader())
+    check_equal(code(client, MOUNT, b"lost", 999), 0)
+    guarded.admin("backup", "save", os.path.join(workspace.path, "backup"))
+
+    for number in (1, 2):
+        guarded.cluster.nodes[number].kill()
+    guarded.cluster.nodes[3].stop()
+    guarded.cluster.nodes[3].start(wait=False)
+    guarded.ask(alice, "--group", "2", "--timeout", "30s", "put", "t.a.sub.m.k", "4", node=3)
+    client = connect(guarded, alice, 3)
+    client.group = 2
+    check_equal(code(client, PUT, b"t.a.sub.k", b"1"), NOT_READY)
+    check_equal(code(client, REMOVE, b"t.a.sub.m.k"), 0)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
