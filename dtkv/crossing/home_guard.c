@@ -147,6 +147,9 @@ void home_guard_consult (home_guard_t *self, const home_question_t *question, ui
         *verdict = entry->verdict;
     } else if ((entry = s_find (self, question, &end)) && entry->begun_ns >= since_ns) {
         *verdict = entry->verdict;
+    } else if (self->has_stopped) {
+        *verdict =
+            (home_verdict_t){{DT_ERR_STOPPING, "this node is stopping"}, .quota_bytes = HOME_NONE};
     } else {
         (void) s_begin (self, question, principal, env->now_ns (env));
         *verdict = (home_verdict_t){
@@ -208,6 +211,10 @@ static void s_run (void *argument)
             (void) fiber_condition_wait (self->service.wanted, FIBER_FOREVER);
         }
     }
+    pthread_mutex_lock (&self->lock);
+    self->has_stopped = true;
+    pthread_mutex_unlock (&self->lock);
+    atomic_fetch_add (&self->news, 1);
 }
 
 void home_guard_serve (home_guard_t *self, rules_board_t *rules, cluster_actor_t *cluster,

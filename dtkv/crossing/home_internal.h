@@ -75,6 +75,7 @@ struct home_guard {
     pthread_mutex_t lock; // Guards the rest.
     dt_ranked_t verdicts; // Owned, in the order of their questions.
     size_t verdicts_bytes;
+    bool has_stopped; // No inquiry begins any more.
     home_inquiry_t inquiries[HOME_INQUIRIES_MAX];
 };
 

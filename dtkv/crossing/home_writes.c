@@ -158,6 +158,20 @@ static void s_judge_mount (s_judge_t *self, const dtkv_request_t *request)
     }
 }
 
+// Most writes have one path, with which their body begins. This saves decoding them.
+static bool s_is_beside_the_last (const s_judge_t *self, msgpack_slice_t body)
+{
+    if (!self->admitted.data || protocol_row (self->operation)->paths != PROTOCOL_PATHS_ONE) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    return path.bytes > self->admitted.bytes &&
+           dtkv_path_is_below (path.data, path.bytes, self->admitted.data, self->admitted.bytes);
+}
+
 static void s_judge_write (s_judge_t *self, const net_request_t *write)
 {
     msgpack_slice_t body = {write->body, write->body_bytes};
@@ -168,7 +182,8 @@ static void s_judge_write (s_judge_t *self, const net_request_t *write)
     self->operation = write->operation;
     dtkv_request_unguard (&self->operation, &body);
     const bool mounts = self->operation == PROTOCOL_MOUNT || self->operation == PROTOCOL_UNMOUNT;
-    if ((self->is_first_group && !mounts) || self->operation == PROTOCOL_COMMAND) {
+    if (!mounts && (self->is_first_group || self->operation == PROTOCOL_COMMAND ||
+                    s_is_beside_the_last (self, body))) {
         return;
     }
     self->who = dtkv_access_who (self->access, write->proven ? write->principal : 0);
