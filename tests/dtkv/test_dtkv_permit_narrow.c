@@ -145,8 +145,10 @@ START_TEST (a_copy_gains_its_narrow_permissions_with_its_level)
     permit_rules ("@access.who.alice", "publish t\n" KEY ("aa") "\nwrite k");
     permit_rules ("@access.who.bob", KEY ("bb") "\ncreate t\n");
     dt_buffer_t rules = {0};
-    dtkv_rules_write (dtkv_store_tree (permit_kv.store), dtkv_store_own_access (permit_kv.store), 9,
-                      99, &rules);
+    dtkv_rules_write (&(dtkv_rules_writing_t){.access = dtkv_store_own_access (permit_kv.store),
+                                              .group = 9,
+                                              .index = 99},
+                      &rules);
     permit_end ();
     kv_fixture_init (&permit_kv, &DTKV_LIMITS_DEFAULT);
     dt_buffer_append (&permit_kv.body, rules.data, rules.bytes);

@@ -293,8 +293,8 @@ START_TEST (one_directory_leaves_space_for_the_copies_of_others)
     ck_assert_int_eq (s_copy_all ("app.t"), 30);
     s_publish ("t.b.t", 1);
     (void) s_reject_all ("t.b.t.q");
-    ck_assert_uint_gt (dtkv_topic_copies_left (s_topics ()->items[1], s_topics ()->tree, 400000),
-                       70000);
+    ck_assert_uint_gt (
+        dtkv_topic_copies_left (dtkv_topics_at (s_topics (), 1), s_topics ()->tree, 400000), 70000);
 }
 END_TEST
 
