@@ -35,6 +35,7 @@ typedef struct {
     kv_model_guard_t guard;
     kv_program_t program;
     uint64_t numbers[3]; // of the principals
+    uint32_t level;
     unsigned denied;
     unsigned kept_open; // How often closing a session was denied.
 } s_world_t;
@@ -118,7 +119,7 @@ static void s_restore_replica (s_world_t *self)
     kv_snapshot (self->store, 200, &stream);
     ck_assert_int_eq (kv_restore (&stream, 999, dtkv_store_limits (self->store), &self->replica),
                       0);
-    dtkv_store_tell_level (self->replica, DT_LEVEL_REPLY_SHARES); // As the store has.
+    dtkv_store_tell_level (self->replica, self->level);
     dt_buffer_deinit (&stream);
 }
 
@@ -226,7 +227,7 @@ static void s_step_with_shared (s_world_t *self)
     s_read (self, PROTOCOL_SESSION_GET, key);
 }
 
-static s_world_t *s_world_new (int run, uint32_t sessions_max)
+static s_world_t *s_world_new (int run, uint32_t sessions_max, uint32_t level)
 {
     const char *given = getenv ("DT_SEED");
     uint64_t seed = given ? strtoull (given, NULL, 0) : (uint64_t) run + 1;
@@ -244,7 +245,9 @@ static s_world_t *s_world_new (int run, uint32_t sessions_max)
     self->program.with_sessions = true;
     self->program.with_mounts = seed % 2;
     kv_model_guard_by (self->model, &self->guard);
-    const dtkv_agreed_t agreed = {.reply_shares = true, .has_corrections = true};
+    self->level = level;
+    const dtkv_agreed_t agreed = {.reply_shares = true,
+                                  .has_corrections = level >= DT_LEVEL_CORRECTIONS};
     dtkv_store_agree (self->store, &agreed);
     dtkv_store_agree (self->replica, &agreed);
     kv_model_agree (self->model, &agreed);
@@ -281,7 +284,7 @@ static void s_world_destroy (s_world_t *self)
 
 START_TEST (programs_with_principals_give_what_the_model_gives)
 {
-    s_world_t *self = s_world_new (_i, 20);
+    s_world_t *self = s_world_new (_i, 20, DT_LEVEL);
     s_run (self, false);
     ck_assert_uint_gt (self->denied, STEPS / 10);
     ck_assert_uint_lt (self->denied, STEPS * 9 / 10);
@@ -289,9 +292,10 @@ START_TEST (programs_with_principals_give_what_the_model_gives)
 }
 END_TEST
 
+// The model knows the one limit on shared sessions of level 10. test_dtkv_shares.c has the later shares.
 START_TEST (programs_with_shared_sessions_give_what_the_model_gives)
 {
-    s_world_t *self = s_world_new (_i, SHARED_MAX);
+    s_world_t *self = s_world_new (_i, SHARED_MAX, DT_LEVEL_REPLY_SHARES);
     s_run (self, true);
     ck_assert_uint_gt (self->kept_open, 0);
     s_world_destroy (self);

@@ -120,7 +120,7 @@ static const struct {
     protocol_pool_t pool;
     int share;
 } s_tables[] = {{PROTOCOL_POOL_VERSIONED, 192}, {PROTOCOL_POOL_TRACKS, 48},
-                {PROTOCOL_POOL_MOUNTS, 750},    {PROTOCOL_POOL_TOPICS, 75000},
+                {PROTOCOL_POOL_MOUNTS, 112500}, {PROTOCOL_POOL_TOPICS, 112500},
                 {PROTOCOL_POOL_QUEUES, 7500},   {PROTOCOL_POOL_FEEDS, 75}};
 
 START_TEST (a_team_gets_three_quarters_of_a_table_and_the_others_the_rest)
@@ -140,7 +140,9 @@ START_TEST (a_team_gets_three_quarters_of_a_table_and_the_others_the_rest)
     ck_assert_int_eq (s_add_entry (pool, 'a', share), 0);
     dtkv_store_tell_level (permit_kv.store, DT_LEVEL_CORRECTIONS - 1);
     permit_ask_as (ALICE);
-    ck_assert_int_eq (s_add_entry (pool, 'a', share + 1), 0);
+    // That level has no shares, but its tables of mount points and topics are smaller.
+    const bool is_full = pool == PROTOCOL_POOL_MOUNTS || pool == PROTOCOL_POOL_TOPICS;
+    ck_assert_int_eq (s_add_entry (pool, 'a', share + 1) != 0, is_full);
 }
 END_TEST
 

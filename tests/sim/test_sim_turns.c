@@ -277,8 +277,8 @@ START_TEST (a_large_change_of_the_rules_is_logged_in_slices)
 }
 END_TEST
 
-// After each change, however small, the node reads all rules again.
-START_TEST (small_changes_of_large_rules_share_the_thread)
+// A change costs no more for the rules that are there, so many fit into one slice.
+START_TEST (small_changes_of_large_rules_are_cheap)
 {
     s_begin_with_rules (_i);
     s_send_batch_of_roles ();
@@ -286,7 +286,7 @@ START_TEST (small_changes_of_large_rules_share_the_thread)
     for (int i = 1; i <= 30; i++) {
         s_send_role (ROLES + i, 0);
     }
-    ck_assert_uint_le (s_most_in_a_step (&turns_world.applied), 2);
+    ck_assert_uint_eq (s_most_in_a_step (&turns_world.applied), 30);
     turns_end ();
 }
 END_TEST
@@ -311,7 +311,7 @@ int main (void)
     tcase_add_loop_test (tests, a_flood_of_short_writes_holds_up_nobody, 0, 3);
     tcase_add_loop_test (tests, puts_that_create_many_parents_hold_up_nobody, 0, 3);
     tcase_add_loop_test (tests, a_large_change_of_the_rules_is_logged_in_slices, 0, 6);
-    tcase_add_loop_test (tests, small_changes_of_large_rules_share_the_thread, 0, 3);
+    tcase_add_loop_test (tests, small_changes_of_large_rules_are_cheap, 0, 3);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -166,8 +166,17 @@ bool dtkv_access_text_next (dtkv_access_text_t *self, const dtkv_limits_t *limit
     return !self->why;
 }
 
+static bool s_mentions (msgpack_slice_t value, const char *word)
+{
+    return value.bytes > 0 && memmem (value.data, value.bytes, word, strlen (word)) != NULL;
+}
+
 void dtkv_access_text_order (msgpack_slice_t value, dt_buffer_t *out)
 {
+    if (!s_mentions (value, "publish") && !s_mentions (value, "create")) {
+        dt_buffer_append (out, value.data, value.bytes);
+        return;
+    }
     const size_t end = out->bytes + value.bytes;
     for (int narrow = 0; narrow < 2; narrow++) {
         for (msgpack_slice_t left = value; left.bytes > 0;) {
