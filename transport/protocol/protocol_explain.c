@@ -362,8 +362,9 @@ static bool s_value (s_reader_t *self, const char *word, const s_term_t *term)
     case TERM_OPERAND:
         return s_operand (self, word, term);
     case TERM_AFTER:
-        return self->operation == PROTOCOL_SESSION_LIST ? s_number (self, word, term)
-                                                        : s_bytes (self, word);
+        return self->operation == PROTOCOL_SESSION_LIST || self->operation == PROTOCOL_GROUP_USAGE
+                   ? s_number (self, word, term)
+                   : s_bytes (self, word);
     case TERM_SETTINGS:
         if (self->strict) {
             return s_array (self, word, "[ [ name, number or nil ] ... ]");
