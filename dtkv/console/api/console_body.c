@@ -82,7 +82,7 @@ bool console_body_permit (console_call_t *call)
 bool console_body_admit_json (console_call_t *call)
 {
     const dt_buffer_t *body = &call->request->body;
-    if (body->bytes <= CONSOLE_SHORT_BODY_BYTES) {
+    if (body->bytes <= CONSOLE_UNASKED_BYTES) {
         return true;
     }
     if (!console_body_permit (call)) {

@@ -6,7 +6,7 @@
 
 #include "dtkv/console/api/console_call.h"
 
-enum { CONSOLE_SHORT_BODY_BYTES = 8 * 1024 }; // Up to this size, a body is parsed without asking.
+enum { CONSOLE_UNASKED_BYTES = 8 * 1024 }; // Up to this size, a body is parsed without asking.
 
 // Ask a node whether the caller has a permission that suits the route. This only saves work: the store
 // still checks each operation, so the request continues if no node answers.

@@ -88,15 +88,15 @@ bool console_file_read (console_caller_t *caller, config_format_t format, dt_byt
 {
     const service_room_t *room = caller->base.room;
     // If the file is only a part of the body, then the permission was checked before that was parsed.
-    s_reading_t reading = {caller, caller->call->body && caller->call->request->body.bytes >
-                                                             CONSOLE_SHORT_BODY_BYTES};
+    s_reading_t reading = {caller, caller->call->body &&
+                                       caller->call->request->body.bytes > CONSOLE_UNASKED_BYTES};
     const config_limits_t limits = {VALUES_MAX, EXPANSION_MIB_MAX, true, s_reserve, &reading};
     *document = NULL;
     if (text.bytes > (size_t) FILE_MIB_MAX << 20) {
         return console_refuse (caller->call, 413, DT_TOO_BIG,
                                "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
     }
-    if (text.bytes > CONSOLE_SHORT_BODY_BYTES && !s_permit (&reading)) {
+    if (text.bytes > CONSOLE_UNASKED_BYTES && !s_permit (&reading)) {
         return false;
     }
     size_t count = 0, bytes = 0;

@@ -3,6 +3,7 @@
 #include <semaphore.h>
 #include <stdlib.h>
 
+#include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_wait.h"
@@ -11,6 +12,7 @@
 enum {
     TURN_BYTES = 12 * 1024 * 1024,
     THREAD_BYTES = 128 * 1024, // Charges up to this are part of the cost of a thread.
+    TRIM_BYTES = 16 * 1024 * 1024,
 };
 
 // The kinds of requests, each with threads of its own.
@@ -136,6 +138,18 @@ bool console_call_take_turn (console_call_t *self)
     return s_hold (self, 0, true);
 }
 
+// The allocator would keep freed memory for each thread, after the pool has given it to another request.
+// A short transaction is charged for the most that it could read, which it seldom does.
+static void s_trim (const console_call_t *call)
+{
+    const bool is_estimate = call->run.route->run == console_transaction &&
+                             call->request->body.bytes <= CONSOLE_SHORT_BODY_BYTES;
+    if (call->run.charged > TRIM_BYTES && !is_estimate) {
+        dt_heap_trim ();
+        dt_heap_trim_thread ();
+    }
+}
+
 // --- jobs ----------------------------------------------------------------------------------------
 
 // False, after answering: the caller's token has been revoked.
@@ -152,6 +166,7 @@ static void s_work (void *argument)
     call->run.step (call);
     if (!call->run.next) {
         console_call_release (call);
+        s_trim (call);
     }
     if (call->answer->status == 403) { // It may have been revoked in the meantime.
         (void) s_check_token (call);
