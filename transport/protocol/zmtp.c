@@ -200,9 +200,9 @@ static int s_on_revision (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         self->stage = ZMTP_SOCKET;
         return s_take (item, 1);
     }
-    // A DEALER hears the other mechanism first. A libzmq that encrypts hangs up on reading NULL, perhaps
-    // before it has sent its own, and nobody could be told that a key is needed.
-    if (!self->is_dealer) {
+    // A libzmq that encrypts hangs up on reading NULL, perhaps before it has sent its own mechanism. So a
+    // DEALER that wants to learn that mechanism hears it first.
+    if (!self->is_dealer || self->greets_at_once) {
         s_greet (answer);
     }
     self->stage = ZMTP_GREETING;
@@ -220,8 +220,10 @@ static int s_on_greeting (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         item->fault = encrypts ? ZMTP_ENCRYPTED : ZMTP_STRANGE;
         return s_refuse (item, "it requests a security mechanism other than NULL");
     }
-    if (self->is_dealer) {
+    if (self->is_dealer && !self->greets_at_once) {
         s_greet (answer);
+    }
+    if (self->is_dealer) {
         dt_buffer_append (answer, s_dealer_ready, sizeof s_dealer_ready - 1);
     } else {
         dt_buffer_append (answer, s_ready, sizeof s_ready);

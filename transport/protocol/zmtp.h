@@ -43,6 +43,7 @@ typedef enum {
 typedef struct {
     zmtp_stage_t stage;     // what comes next
     bool is_dealer;         // this side
+    bool greets_at_once;    // A dealer names its mechanism before it has heard the other's.
     bool old_frames;        // framed as in 1.0
     bool delimiter;         // of the message being read
     bool dropping;          // it, up to its last frame

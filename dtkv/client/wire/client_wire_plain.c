@@ -154,7 +154,9 @@ static client_wire_status_t s_shake_hands (s_wire_t *self, client_end_t *end)
         }
         zmtp_stream_add (&self->stream, self->answer.data, self->answer.bytes);
     }
-    *end = rc < 0 ? ends[item.fault] : CLIENT_END_ELSE;
+    // A node that hangs up on our greeting may want a key. The link then asks how it greets.
+    const bool is_snubbed = !self->asks && self->stream.zmtp.stage == ZMTP_GREETING;
+    *end = rc < 0 ? ends[item.fault] : is_snubbed ? CLIENT_END_KEY : CLIENT_END_ELSE;
     return rc < 0 || self->ends ? CLIENT_WIRE_ENDED : CLIENT_WIRE_QUIET;
 }
 
@@ -253,6 +255,7 @@ static client_wire_t *s_new (const client_wire_options_t *options, bool asks)
     self->scratch = zmtp_chunk_new (SCRATCH_BYTES);
     self->stream.fd = fd;
     zmtp_init_dealer (&self->stream.zmtp, options->frame_bytes_max, &self->stream.unsent);
+    self->stream.zmtp.greets_at_once = !asks; // The relay of allow-plain waits for our mechanism.
     if ((connect (fd, &address.any, bytes) != 0 && errno != EINPROGRESS) ||
         s_watch (self, EPOLL_CTL_ADD) != 0) {
         int why = errno;
