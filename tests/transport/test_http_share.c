@@ -88,6 +88,27 @@ START_TEST (claims_that_wait_for_each_other_proceed_one_at_a_time)
 }
 END_TEST
 
+START_TEST (similar_claims_take_one_place_in_the_line_and_keep_their_order)
+{
+    static http_claim_t many[JOBS], small;
+    for (int i = 0; i < JOBS; i++) {
+        s_ask (&many[i], 0, 100 + (uint64_t) i % 8);
+    }
+    ck_assert_ptr_eq (TAILQ_FIRST (&s_line.waiting), &many[1]);
+    ck_assert_ptr_null (TAILQ_NEXT (&many[1], link));
+    s_ask (&small, 0, 10);
+    ck_assert_uint_eq (small.held, 10);
+    for (int i = 1; i < JOBS; i += 2) {
+        http_line_keep (&s_line, &many[i], 0);
+    }
+    for (int i = 0; i < JOBS; i += 2) {
+        ck_assert_uint_gt (many[i].held, 0);
+        http_line_keep (&s_line, &many[i], 0);
+    }
+    ck_assert (TAILQ_EMPTY (&s_line.waiting));
+}
+END_TEST
+
 static sem_t s_quorum;
 static int s_done;
 
@@ -145,6 +166,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     tcase_add_test (tcase, a_large_claim_is_not_starved_by_another_principal);
     tcase_add_test (tcase, claims_that_wait_for_each_other_proceed_one_at_a_time);
+    tcase_add_test (tcase, similar_claims_take_one_place_in_the_line_and_keep_their_order);
     tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -72,11 +72,47 @@ void http_line_init (http_line_t *self, tcp_loop_t *loop, protocol_pool_t pool, 
     TAILQ_INIT (&self->waiting);
 }
 
-static void s_leave (http_line_t *self, http_claim_t *claim)
+// Claims that hold memory or stretch are never similar. They are few, because each has a thread.
+static bool s_are_similar (const http_claim_t *one, const http_claim_t *other)
 {
-    TAILQ_REMOVE (&self->waiting, claim, link);
+    const bool has_same_top_bit = (one->wanted ^ other->wanted) < (one->wanted & other->wanted);
+    return one->owner.account == other->owner.account && has_same_top_bit &&
+           one->held + other->held == 0 && !one->stretches && !other->stretches;
+}
+
+static void s_join (http_line_t *self, http_claim_t *claim)
+{
+    http_claim_t *first = TAILQ_FIRST (&self->waiting);
+    while (first && !s_are_similar (first, claim)) {
+        first = TAILQ_NEXT (first, link);
+    }
+    claim->line = self;
+    claim->is_first = !first;
+    claim->behind = first ? first : claim;
+    claim->ahead = first ? first->ahead : claim;
+    claim->ahead->behind = claim->behind->ahead = claim;
+    if (claim->is_first) {
+        TAILQ_INSERT_TAIL (&self->waiting, claim, link);
+    }
+}
+
+// Returns what now stands in the place of a claim that was first.
+static http_claim_t *s_leave (http_line_t *self, http_claim_t *claim)
+{
+    http_claim_t *next = NULL;
+    claim->ahead->behind = claim->behind;
+    claim->behind->ahead = claim->ahead;
+    if (claim->is_first) {
+        if (claim->behind != claim) {
+            claim->behind->is_first = true;
+            TAILQ_INSERT_AFTER (&self->waiting, claim, claim->behind, link);
+        }
+        next = TAILQ_NEXT (claim, link);
+        TAILQ_REMOVE (&self->waiting, claim, link);
+    }
     tcp_timer_stop (&claim->timer);
     claim->line = NULL;
+    return next;
 }
 
 static s_stuck_t s_stuck (const http_line_t *self, const http_claim_t *claim)
@@ -105,7 +141,7 @@ static void s_serve_some (http_line_t *self, const client_account_t *last, bool 
         if (!gives_way && (takes_last || claim->owner.account != last) &&
             s_fits (claim->owner, self->pool, claim->wanted, claim->stretches,
                     s_stuck (self, claim))) {
-            s_leave (self, claim);
+            next = s_leave (self, claim);
             http_share_set (claim->owner, self->pool, &claim->held, claim->held + claim->wanted);
             claim->on_end (claim->argument, true);
         }
@@ -133,8 +169,7 @@ void http_line_ask (http_line_t *self, http_claim_t *claim, uint64_t amount)
 {
     dt_assert (!claim->line);
     claim->wanted = amount;
-    claim->line = self;
-    TAILQ_INSERT_TAIL (&self->waiting, claim, link);
+    s_join (self, claim);
     tcp_timer_start (self->loop, &claim->timer, self->wait_ms, s_on_timeout, claim);
     s_serve (self, claim->owner.account);
 }

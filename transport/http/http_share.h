@@ -47,10 +47,13 @@ typedef struct http_claim {
     uint64_t wanted;   // In addition to `held`.
     http_line_t *line; // NULL unless it waits.
     tcp_timer_t timer;
+    struct http_claim *ahead, *behind; // The ring of similar claims, in order of arrival.
+    bool is_first;                     // Of its ring. Only then is it linked into the line.
     TAILQ_ENTRY (http_claim) link;
 } http_claim_t;
 
 // Principals take turns: one that holds memory gets no more while one that holds none is waiting.
+// A principal's claims of about one size wait behind each other, so their number costs no time.
 struct http_line {
     tcp_loop_t *loop;
     protocol_pool_t pool;
