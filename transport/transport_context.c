@@ -32,15 +32,15 @@ void transport_environment_clear (void)
     }
 }
 
-static void s_check_files (const dt_env_t *env, int max_sockets, uint64_t files)
+static void s_check_files (const dt_env_t *env, int max_sockets, uint64_t files, uint64_t optional)
 {
     rlim_t need = (rlim_t) max_sockets * 2 + FILES_BESIDES + files;
     struct rlimit limit;
-    if (getrlimit (RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= need) {
+    if (getrlimit (RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= need + optional) {
         return;
     }
     struct rlimit raised = limit;
-    raised.rlim_cur = limit.rlim_max < need ? limit.rlim_max : need;
+    raised.rlim_cur = limit.rlim_max < need + optional ? limit.rlim_max : need + optional;
     if (setrlimit (RLIMIT_NOFILE, &raised) != 0) {
         raised = limit;
     }
@@ -50,7 +50,7 @@ static void s_check_files (const dt_env_t *env, int max_sockets, uint64_t files)
                      "need %llu file descriptors: raise the limit (ulimit -n, LimitNOFILE=) or set "
                      "a lower max-clients",
                      (unsigned long long) raised.rlim_cur, max_sockets, (unsigned long long) need);
-    } else {
+    } else if (raised.rlim_cur > limit.rlim_cur) {
         dt_log_info (env, "transport", "raised the open file limit from %llu to %llu",
                      (unsigned long long) limit.rlim_cur, (unsigned long long) raised.rlim_cur);
     }
@@ -58,15 +58,15 @@ static void s_check_files (const dt_env_t *env, int max_sockets, uint64_t files)
 
 void *transport_zmq_context_new (const dt_env_t *env, int io_threads, int max_sockets)
 {
-    return transport_zmq_context_beside (env, io_threads, max_sockets, 0);
+    return transport_zmq_context_beside (env, io_threads, max_sockets, 0, 0);
 }
 
 void *transport_zmq_context_beside (const dt_env_t *env, int io_threads, int max_sockets,
-                                    uint64_t files)
+                                    uint64_t files, uint64_t optional)
 {
     dt_assert (io_threads >= 1);
     dt_assert (max_sockets >= 1);
-    s_check_files (env, max_sockets, files);
+    s_check_files (env, max_sockets, files, optional);
     void *context = zmq_ctx_new ();
     if (!context) {
         dt_log_error (env, "transport", "cannot create a ZeroMQ context: %s", zmq_strerror (errno));

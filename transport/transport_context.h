@@ -19,9 +19,10 @@ void transport_environment_clear (void);
 // closed.
 void *transport_zmq_context_new (const dt_env_t *env, int io_threads, int max_sockets);
 
-// The same for a process that opens so many files more.
+// The same for a process that needs so many `files` more. The limit is also raised for `optional` ones,
+// whose users adapt to a lower limit, so their lack is no warning.
 void *transport_zmq_context_beside (const dt_env_t *env, int io_threads, int max_sockets,
-                                    uint64_t files);
+                                    uint64_t files, uint64_t optional);
 
 // How many of so many descriptors a process keeps from its clients.
 uint64_t transport_files_held_back (uint64_t files);

@@ -219,18 +219,17 @@ static int s_listen (console_t *self, const console_options_t *options)
                             self->env);
 }
 
-static void s_warn_if_small (const console_options_t *options, const dt_env_t *env)
+// It is not a warning, because few nodes ever have so many watches, and a refusal names the pool.
+static void s_tell_if_small (const console_options_t *options, const dt_env_t *env)
 {
     const protocol_pool_t pool = PROTOCOL_POOL_HTTP_WAITS;
     const uint64_t size = client_accounts_size (options->accounts, pool);
     const uint64_t share = protocol_ledger_share (pool, size, 0, 0);
     if (share < options->watches_max) {
-        dt_log_warn (env, "http",
+        dt_log_info (env, "http",
                      "memory and the open file limit are enough for %" PRIu64
-                     " watches and waiting requests, and for %" PRIu64
-                     " of one principal, but console-watches-max is %u; give the node more memory "
-                     "and files (ulimit -n), or lower the setting",
-                     size, share, options->watches_max);
+                     " watches and waiting requests, and for %" PRIu64 " of one principal",
+                     size, share);
     }
 }
 
@@ -253,7 +252,7 @@ int console_start (console_t **self_p, const console_options_t *options, const d
                     CONSOLE_TURN_WAIT_MS);
     self->clients = console_clients_new (options, port->loop, env);
     http_loop_start (port->loop);
-    s_warn_if_small (options, env);
+    s_tell_if_small (options, env);
     dt_log_info (env, "http", "console at %s://%s%s/", self->tls ? "https" : "http",
                  http_server_address (self->server), options->prefix);
     *self_p = self;

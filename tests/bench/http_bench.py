@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measure what many HTTP watchers and waiting workers cost a node, and how long it takes to reach them.
 
-usage: http_bench.py BUILD [--count 10000] [--encrypted]
+usage: http_bench.py BUILD [--count 10000] [--encrypted] [--wait-ms 60000]
 
 The node is started here, on loopback. With --encrypted it has a cluster key, access rules and a
 certificate, and the bystander is another principal. The watchers leave before the workers come, so the hard
@@ -17,6 +17,7 @@ import json
 import os
 import re
 import resource
+import selectors
 import ssl
 import sys
 import threading
@@ -128,14 +129,43 @@ class Bench:
         for connection in connections:
             connection.close()
 
-    def workers(self, count):
+    def workers(self, count, wait_ms):
         self.ask("PUT", "/v1/topics/t")
         self.ask("PUT", "/v1/queues/t/q", {"lease_ms": 600000, "max_open": 100000})
         before = self.usage()
-        take = {"do": "take", "wait_ms": 60000}
-        connections = [self.send("POST", "/v1/jobs/t/q", take) for _ in range(count)]
+        take = {"do": "take", "wait_ms": wait_ms}
+        jobs, connections, waiting = [], [], selectors.DefaultSelector()
+
+        def ask(connection):
+            connection.request("POST", "/v1/jobs/t/q", json.dumps(take).encode(), self.headers)
+
+        def serve(timeout_s):
+            """Collect the answers that have come. A worker without a job asks again."""
+            ready = waiting.select(timeout_s)
+            for key, _ in ready:
+                answer = key.data.getresponse()
+                body = json.load(answer)
+                lib.check_equal(answer.status, 200, f"the status of a take ({body})")
+                if body["items"]:
+                    jobs.append(body["items"][0]["offset"])
+                    waiting.unregister(key.fileobj)
+                else:
+                    ask(key.data)
+            return ready
+
+        def count_waiting():
+            serve(0)
+            return self.ask("GET", "/v1/queues/t/q")["queue"]["waiting_takes"]
+
+        for _ in range(count):
+            # After a first answer, no TLS session ticket can make the socket look readable.
+            connections.append(self.send("GET", "/v1/keys/bystander"))
+            connections[-1].getresponse().read()
+            ask(connections[-1])
+            waiting.register(connections[-1].sock, selectors.EVENT_READ, connections[-1])
+            serve(0)
         lib.until(
-            lambda: self.ask("GET", "/v1/queues/t/q")["queue"]["waiting_takes"] > 0.95 * count,
+            lambda: count_waiting() > 0.95 * count,
             "the workers wait",  # At any moment, some of them are registering again.
             period_s=0.2,
         )
@@ -143,8 +173,9 @@ class Bench:
         def reach():
             for first in range(0, count, 1000):
                 self.ask("POST", "/v1/messages/t", [{"value": "job"}] * min(1000, count - first))
-            jobs = {json.load(each.getresponse())["items"][0]["offset"] for each in connections}
-            lib.check_equal(len(jobs), count)
+            while len(jobs) < count:
+                lib.check(serve(120), "a worker gets an answer")
+            lib.check_equal(len(set(jobs)), count)
 
         self.measure("workers", count, before, reach)
         for connection in connections:
@@ -155,6 +186,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build")
     parser.add_argument("--count", type=int, default=10000)
+    parser.add_argument("--wait-ms", type=int, default=60000, help="of each take")
     parser.add_argument("--encrypted", action="store_true")
     arguments = parser.parse_args()
     files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
@@ -164,7 +196,7 @@ def main():
         bench = Bench(workspace, arguments.encrypted)
         bench.ask("PUT", "/v1/keys/bystander", "v")
         bench.watchers(arguments.count)
-        bench.workers(arguments.count)
+        bench.workers(arguments.count, arguments.wait_ms)
 
     sys.argv[1:] = [arguments.build]
     lib.main({"test_many_waiters": test_many_waiters})

@@ -243,7 +243,8 @@ def tour_cluster(call: Client, node: lib.Node) -> None:
     for name, place in ("listQuotas", {"path": "app"}), ("listAllQuotas", {}):
         check(call(name, 200, **place, limit=5, after="a", near=False)["items"], name)
     check(call("listSlowRequests", 200, limit=20)["items"], "a slow request is listed")
-    check(call("getUsage", 200)["items"], "some usage is listed")
+    check_equal({"path" in row for row in call("getUsage", 200)["items"]}, {False})
+    check("app" in {row["path"] for row in call("getUsage", 200, quotas=True)["items"]}, "a quota")
     call("getOverview", 200, limit=5, offset=0)
     until(lambda: any(each["latency"] for each in call("getFigures", 200)["nodes"]), "figures")
     leader = call("getCluster", 200, group=1)["groups"][0]["leader"]
@@ -269,7 +270,9 @@ def test_the_node_serves_the_description(workspace: Workspace) -> None:
 
 def test_the_routes_in_the_source_are_the_described_ones(_workspace: Workspace) -> None:
     table = (CONSOLE / "api/console_routes.c").read_text()
-    routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?"', table))
+    rows = table.split("console_routes[] = {")[1].split("{0},")[0]
+    routes = set(re.findall(r'\{"([A-Z]+)",\s*"([^"]+?)/?",[^{}]*\s(?:PORT|WAIT|WATCH)\}', rows))
+    check_equal(len(routes), rows.count("{"), "rows that are distinct and name their pools")
     check_equal(routes ^ Description(DOCUMENT).routes(), set(), "routes on one side only")
 
 

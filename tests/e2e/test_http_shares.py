@@ -6,6 +6,7 @@ import contextlib
 import http.client
 import json
 import socket
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from https import Client, console_url, next_event
@@ -73,7 +74,7 @@ def test_a_team_at_its_shares_finishes_its_work_and_spares_the_other(workspace: 
     workspace.node_prefix = ["prlimit", "--nofile=480"]  # The port gets 360 connections.
     guarded = Guarded(workspace, console=PORT)
     node = guarded.cluster.nodes[1]
-    node.wait_log("lower the setting")
+    node.wait_log("info .* are enough for 338 watches")
     greedy = Api(node, guarded.add("greedy", "admin t", "all app"))
     modest = Api(node, guarded.add("modest", "all other"))
     check_equal(hear(send(Api(node), "PUT /v1/keys/k", f"Content-Length: {MIB}"))[0], 401)
@@ -144,6 +145,52 @@ def test_revocation_ends_waiting_requests(workspace: Workspace) -> None:
     guarded.admin("token", "revoke", "owner", token["id"])
     check_equal([hear(reader)[0], *(each.getresponse().status for each in waiters)], [401] * 3)
     queue.check_figures(waiting_takes=0)
+
+
+def test_a_revoked_token_is_named_when_the_store_ends_a_wait(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    node = guarded.cluster.nodes[1]
+    owner = Api(node, guarded.add("owner", "admin ."))
+    owner.fill("t", 1)
+    queue, token = Queue(owner).add("end"), new_token(guarded, "owner")
+    client, api = Client(console_url(node), token["token"]), Api(node)
+    await_status(client, "/v1/keys/", 200)
+    api.headers["Authorization"] = "Bearer " + token["token"]
+    watch, take = client.open("GET", "/v1/watch/k"), Queue(api).wait()
+    check_equal(next_event(watch)[0], "ready")
+    queue.await_figures(waiting_takes=1)
+    guarded.admin("token", "revoke", "owner", token["id"])
+    check_equal(take.getresponse().status, 401)
+    name, error = next_event(watch)
+    check_equal((name, error["detail"]), ("ended", "the token has been revoked"))
+
+
+def test_a_listing_counts_for_its_sender(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT)
+    api = Api(guarded.cluster.nodes[1], guarded.add("team", "all app"))
+    api.http.put("/v1/keys/app/k", bytes(MIB), **api.headers)
+
+    def charged() -> int:
+        rows = guarded.admin("usage", "team", "-o", "json").records()
+        return sum(row["used"] for row in rows if row["pool"] == "http-work-bytes")
+
+    with ThreadPoolExecutor(1) as pool:
+        seen = pool.submit(until, lambda: charged() > MIB, "the listing is charged")
+        while not seen.done():
+            check_equal(api.http.get("/v1/keys/app/?values", **api.headers).status, 200)
+        seen.result()
+    check_equal(charged(), 0)
+
+
+def test_a_long_history_is_cut_to_its_newest_values(workspace: Workspace) -> None:
+    http_ = Http(workspace.node(console=PORT))
+    with contextlib.closing(Events(http_, "/v1/watch/other")) as events:
+        events.until("ready")  # From now on, the node keeps changes.
+        for letter in b"abcdefghij":
+            http_.put("/v1/keys/k", bytes([letter]) * MIB)
+        history = http_.get("/v1/history/k").json()
+    letters = "".join(item["value"]["text"][0] for item in history["items"])
+    check_equal((letters, history["complete"]), ("jihgfed", False))
 
 
 def test_a_watcher_that_pauses_misses_nothing(workspace: Workspace) -> None:

@@ -196,7 +196,7 @@ def _flags(who: str, text: str) -> Iterable[str]:
         )
 
 
-def of_programs(build: str) -> Iterable[str]:
+def of_programs(build: str, old_defaults: dict[str, str] | None = None) -> Iterable[str]:
     """Flags, commands, exit codes, settings with their defaults, and variables of the environment."""
     for name in ("dtd", "dtctl", "dtutl", "dtbench"):
         program = _program(build, name)
@@ -222,20 +222,22 @@ def of_programs(build: str) -> Iterable[str]:
             code=None,
         ).code
         yield f"environment dtctl DTCTL_{name}=?: {code}"
-    yield from _settings(_program(build, "dtd"))
+    yield from _settings(_program(build, "dtd"), old_defaults)
 
 
-def _settings(dtd: str) -> Iterable[str]:
-    """Settings with their defaults, and where else they are looked for."""
-    text = run([dtd, "--print-config"]).text
-    settings = re.findall(r'^(\S+) *= "(.*?)"', text, re.M)
+def _settings(dtd: str, old_defaults: dict[str, str] | None = None) -> Iterable[str]:
+    """Settings with their defaults, and where else they are looked for. Old defaults are set instead."""
+    text = given = run([dtd, "--print-config"]).text
+    for name, value in (old_defaults or {}).items():
+        given = re.sub(rf'^({name} *= )".*?"', rf'\1"{value}"', given, flags=re.M)
+    settings = re.findall(r'^(\S+) *= "(.*?)"', given, re.M)
     environment = {
         f"DTD_{name.upper().replace('-', '_')}": value for name, value in settings if value
     }
     told = (
         text
         + run([dtd, "--print-config"], env=environment).text
-        + run([dtd, "--config", "/dev/stdin", "--print-config"], stdin=text.encode()).text
+        + run([dtd, "--config", "/dev/stdin", "--print-config"], stdin=given.encode()).text
     )
     yield from (
         f"setting {name} = {value} by {source}"

@@ -15,7 +15,7 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "backup": "",
         "cluster": "",
         "completion": "",
-        "console": "watches_are|leaders_change|other_sites|others_cannot|the_examples",
+        "console": "leaders_change|other_sites|others_cannot|the_examples",
         "dtctl": "the_timeout|the_environment|output_that",
         "dtctl_careful": "",
         "dtctl_exit_codes": "",
@@ -50,7 +50,7 @@ LEFT_OUT: dict[str, dict[str, str]] = {
     "0.3.0": {
         "any_name": "",
         "apply": "leader_dies",
-        "console": "large_values|large_directory|large_revision|watches_are|slow_requests|leaders_change|other_sites|others_cannot|the_examples",
+        "console": "large_values|large_directory|large_revision|slow_requests|leaders_change|other_sites|others_cannot|the_examples",
         "dtctl": "the_timeout|the_environment|output_that",
         "dtctl_careful": "",
         "dtctl_exit_codes": "",
@@ -63,7 +63,7 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "dtctl_typed": "found_wherever|endpoints_and",
         "http_documents": "is_refused|large_writes",
         "http_keys": "or_refused",
-        "http_locks": "waiters_are",
+        "http_locks": "",
         "kv": "",
         "lock": "",
         "metrics": "",
@@ -81,9 +81,17 @@ LEFT_OUT: dict[str, dict[str, str]] = {
     },
 }
 
+# The default limit on watches has been raised, so the test sets the old one.
+OLD_WATCHES_MAX = (
+    "console",
+    "console(workspace)\n    watches = [",
+    'console(workspace, console_watches_max="32")\n    watches = [',
+)
+
 # (file, what its test expects, what is right today), beside those in test_programs.py.
 CHANGED = {
     "0.2.0": [
+        OLD_WATCHES_MAX,
         # A number beyond 2^53 is a string in JSON, as documented.
         ("kv", '["number"], 9223372036854775799)', '["number"], "9223372036854775799")'),
         # Without a path, quota show also lists the quotas in mounted groups.
@@ -115,6 +123,18 @@ CHANGED = {
         ("start_stop", "STATUS=waits for a leader", "STATUS=waiting for a leader"),
     ],
     "0.3.0": [
+        OLD_WATCHES_MAX,
+        # The limit of 32 waiters is gone, and had no setting. The 33rd now waits, and then leaves.
+        (
+            "http_locks",
+            "answered = select.select([waiter.sock for waiter in waiters], [], [], lib.WAIT_S)[0]",
+            "lock.await_contenders(34); answered = [waiters[-1].sock]",
+        ),
+        (
+            "http_locks",
+            "check_equal([waiter.getresponse().status for waiter in refused], [503])",
+            "refused[0].close(); lock.await_contenders(33)",
+        ),
         # Settings have been added since.
         ("settings", "sorted(defaults), sorted(VALUES),", "set(VALUES) - set(defaults), set(),"),
         # A revert is complete if the mounted subtree has not changed, so this changes it.

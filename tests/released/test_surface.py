@@ -15,10 +15,11 @@ CORRECTED: set[str] = {
         # The note claimed that the voters had no quorum, although all nodes were running.
         'http POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}: note str',
     },
-    "0.3.0": {
-        'setting console-watches-max = "32" by default',  # Watches no longer need a thread each.
-    },
 }.get(release.VERSION, set())
+
+# Limits whose defaults have been raised on purpose, as CHANGELOG.md says. The old values can still be set.
+OLD_DEFAULTS = {"0.3.0": {"console-watches-max": "32"}}.get(release.VERSION, {})
+CORRECTED |= {f'setting {name} = "{value}" by default' for name, value in OLD_DEFAULTS.items()}
 
 
 def test_each_line_of_the_released_surface_holds(workspace: Workspace) -> None:
@@ -30,7 +31,7 @@ def test_each_line_of_the_released_surface_holds(workspace: Workspace) -> None:
         )
         released = {line for line in released if not line.startswith("gateway ")}
     today = {
-        *surface.of_programs(workspace.build),
+        *surface.of_programs(workspace.build, OLD_DEFAULTS),
         *surface.of_protocol(ROOT),
         *surface.of_openapi(ROOT),
         *surface.of_nodes(workspace, workspace.build),

@@ -172,6 +172,12 @@ bool console_call_has_no_tag (console_call_t *self);
 // It waits while the caller's principal is over its share.
 bool console_call_charge (console_call_t *self, uint64_t bytes);
 
+// Charge the caller for an answer's JSON with so many objects, and so many bytes of paths and values.
+bool console_call_charge_json (console_call_t *self, uint64_t items, uint64_t bytes);
+
+// The same for the JSON of a whole reply, which may be NULL. A short one is free, and never waits.
+bool console_call_charge_reply (console_call_t *self, const dt_result_t *result);
+
 // Charge the caller, once, for a request that reads much more than it sends.
 bool console_call_take_turn (console_call_t *self);
 

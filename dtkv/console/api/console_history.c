@@ -10,22 +10,40 @@ enum {
     ITEMS_MAX = 1000,
     ITEMS_PRESET = 100,
     WAIT_MS = 5000,
+    BYTES_MAX = 8 << 20, // Of the paths and values in an answer.
 };
 
 typedef struct {
-    json_t *items; // the oldest first
+    console_call_t *call;
+    json_t *items;         // the oldest first
+    size_t bytes, charged; // Of the items now, and at most so far.
+    bool is_refused;       // A charge has failed, and has answered the request.
     uint64_t limit;
     uint64_t until;                       // index up to which it is to be read
     bool complete;                        // there was nothing before
     char refusal[DT_WATCH_MESSAGE_BYTES]; // names the limit for which the watch was refused
 } s_history_t;
 
+static size_t s_bytes (const s_history_t *self, const json_t *item)
+{
+    enum { FIELDS_BYTES = 320 };
+    return FIELDS_BYTES + self->call->path.bytes +
+           (size_t) json_integer_value (json_object_get (item, "bytes"));
+}
+
 static void s_add (s_history_t *self, json_t *item)
 {
     json_array_append_new (self->items, item);
-    if (json_array_size (self->items) > self->limit) {
+    self->bytes += s_bytes (self, item);
+    while (json_array_size (self->items) > self->limit ||
+           (self->bytes > BYTES_MAX && json_array_size (self->items) > 1)) {
+        self->bytes -= s_bytes (self, json_array_get (self->items, 0));
         json_array_remove (self->items, 0);
         self->complete = false;
+    }
+    if (self->bytes > self->charged && !self->is_refused) {
+        self->is_refused = !console_call_charge_json (self->call, 0, self->bytes - self->charged);
+        self->charged = self->bytes;
     }
 }
 
@@ -84,7 +102,7 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
     int64_t deadline_ns = call->env->now_ns (call->env) + WAIT_MS * INT64_C (1000000);
     dt_watch_t *watch;
     int code = dt_watch_new (&watch, call->client, &options);
-    while (code == DT_SUCCESS) {
+    while (code == DT_SUCCESS && !self->is_refused) {
         int64_t left_ns = deadline_ns - call->env->now_ns (call->env);
         code =
             left_ns > 0 ? s_take (self, watch, (uint64_t) left_ns / 1000000, oldest) : DT_TIMEOUT;
@@ -109,7 +127,7 @@ static void s_answer (console_call_t *call, const s_history_t *self)
 void console_history (console_call_t *call)
 {
     static const char *const parameters[] = {"limit", NULL};
-    s_history_t self = {.limit = ITEMS_PRESET, .complete = true};
+    s_history_t self = {.call = call, .limit = ITEMS_PRESET, .complete = true};
     if (!console_call_allows (call, parameters) ||
         !console_call_number (call, "limit", ITEMS_MAX, &self.limit)) {
         return;
@@ -137,9 +155,9 @@ void console_history (console_call_t *call)
     if (there && dt_code_is_success (code) && json_array_size (self.items) == 0) {
         s_add (&self, console_json_node (console_call_path (call), &node, true, UINT64_MAX));
     }
-    if (dt_code_is_success (code)) {
+    if (!self.is_refused && dt_code_is_success (code)) {
         s_answer (call, &self);
-    } else {
+    } else if (!self.is_refused) {
         console_fail (
             call, code,
             &(dt_result_t){.outcome = DT_OUTCOME_NOT_DONE, .message = dt_text (self.refusal)});

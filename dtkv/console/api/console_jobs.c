@@ -58,6 +58,9 @@ static void s_list (console_call_t *call)
     list.items_max = (uint32_t) limit;
     const int code =
         dt_client_job_list (call->client, &call->queue, &list, NULL, console_reply (call));
+    if (!console_call_charge_reply (call, call->result)) {
+        return;
+    }
     json_t *page = code == DT_SUCCESS ? s_show_jobs (call->result) : NULL;
     if (page) {
         const uint32_t group = call->result->group;

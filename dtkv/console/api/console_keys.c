@@ -68,6 +68,9 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
     case CONSOLE_HOLDS:
         break;
     }
+    if (meta && !console_call_charge_json (self, 1, node.value.bytes)) {
+        return;
+    }
     if (meta) {
         json_t *shown = console_json_node (console_call_path (self), &node, true,
                                            past ? UINT64_MAX : dt_result_left_ms (result));

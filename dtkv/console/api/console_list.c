@@ -16,6 +16,7 @@ enum {
     ITEMS_MAX = 10000,
     ITEMS_PRESET = 1000,
     LOOKS_MAX = 100000, // at names for one page, when few of them match
+    MOUNT_BYTES = 128,  // What a path takes in a JSON array, besides its text.
     PAGES_MAX = 8,      // of a megabyte each, when values are large and nobody wants them
 };
 
@@ -58,10 +59,15 @@ static bool s_matches (dt_bytes_t text, dt_bytes_t name, dt_buffer_t *scratch)
     return memmem (scratch->data, name.bytes, scratch->data + name.bytes, text.bytes) != NULL;
 }
 
-static void s_add (console_call_t *self, const s_query_t *query, const dt_list_item_t *item,
+// Returns false after answering.
+static bool s_add (console_call_t *self, const s_query_t *query, const dt_list_item_t *item,
                    s_page_t *page)
 {
     const dt_bytes_t path = document_whole_path (&page->path, console_call_path (self), item->name);
+    const size_t value_bytes = query->values && item->has_node ? item->node.value.bytes : 0;
+    if (!console_call_charge_json (self, 1, path.bytes + value_bytes)) {
+        return false;
+    }
     if (query->match.bytes > 0 && !query->names) { // the node is fetched later
         page->paths[page->found] = console_call_keep (self, path);
     } else {
@@ -72,6 +78,7 @@ static void s_add (console_call_t *self, const s_query_t *query, const dt_list_i
     }
     page->found++;
     page->listed += path.bytes;
+    return true;
 }
 
 // Fetch the nodes of the paths found. Returns false after answering.
@@ -84,6 +91,9 @@ static bool s_fetch_found (console_call_t *self, const s_query_t *query, s_page_
     dt_batch_item_t node;
     if (!dt_code_is_success (code) || !dt_result_batch (self->result, &nodes)) {
         return console_fail_reply (self, code);
+    }
+    if (query->values && !console_call_charge_json (self, 0, self->result->body.bytes)) {
+        return false;
     }
     for (size_t i = 0; i < page->found && dt_batch_item_next (&nodes, &node); i++) {
         if (node.has_node) {
@@ -128,8 +138,9 @@ static bool s_take_page (console_call_t *self, s_query_t *query, s_page_t *page,
     }
     while (dt_list_item_next (&items, &item)) {
         ++*looks;
-        if (!searches || s_matches (query->match, item.name, &page->path)) {
-            s_add (self, query, &item, page);
+        if ((!searches || s_matches (query->match, item.name, &page->path)) &&
+            !s_add (self, query, &item, page)) {
+            return false;
         }
         query->limit = page->listed > CONSOLE_LISTED_PATH_BYTES ? page->found : query->limit;
         if (page->found == query->limit && items.left > 0) {
@@ -148,15 +159,17 @@ bool console_list_mounts (console_call_t *self, json_t **mounts_p)
     client_walk_t walk = client_walk (self->client, console_call_path (self),
                                       console_call_reading (self, 0), CLIENT_WALK_DIRECTORY);
     json_t *mounts = json_array ();
-    while (client_walk_next (&walk)) {
+    bool fits = true;
+    while (client_walk_next (&walk) &&
+           (fits = console_call_charge (self, MOUNT_BYTES + 8 * walk.path.bytes))) {
         json_array_append_new (mounts, console_json_path (walk.path, true));
     }
     if (walk.code != DT_SUCCESS) {
         s_fail (self, walk.code, walk.result);
     }
-    *mounts_p = !walk.code && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
+    *mounts_p = fits && !walk.code && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
     json_decref (mounts);
-    return client_walk_end (&walk) == DT_SUCCESS;
+    return client_walk_end (&walk) == DT_SUCCESS && fits;
 }
 
 json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)

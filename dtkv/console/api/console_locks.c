@@ -20,14 +20,16 @@ static json_t *s_show_contender (const dt_list_item_t *item, uint64_t left_ms)
                       "value", console_json_bytes (contender.value));
 }
 
-// Who holds a lock and who waits for it, in the order of their turns. NULL: it is none any more.
-static json_t *s_show_lock (dt_client_t *client, dt_bytes_t path)
+// Who holds a lock and who waits for it, in the order of their turns. Returns false after answering.
+static bool s_add_lock (console_call_t *call, dt_bytes_t path, json_t *items)
 {
     const dt_call_options_t options = {.flags = DT_META};
-    dt_list_t *list = dt_list_open (client, path, 0, &options);
+    dt_list_t *list = dt_list_open (call->client, path, 0, &options);
     json_t *contenders = json_array ();
-    for (dt_list_item_t item; dt_list_next (list, &item) == DT_SUCCESS;) {
-        json_t *contender = s_show_contender (&item, dt_list_left_ms (list));
+    bool fits = console_call_charge_json (call, 1, path.bytes);
+    for (dt_list_item_t item; fits && dt_list_next (list, &item) == DT_SUCCESS;) {
+        fits = console_call_charge_json (call, 1, item.node.value.bytes);
+        json_t *contender = fits ? s_show_contender (&item, dt_list_left_ms (list)) : NULL;
         if (contender) {
             json_array_append_new (contenders, contender);
         }
@@ -35,7 +37,8 @@ static json_t *s_show_lock (dt_client_t *client, dt_bytes_t path)
     dt_list_close (&list);
     json_t *self = console_json_key (path, false);
     json_object_set_new (self, "contenders", contenders);
-    return self;
+    json_array_append_new (items, self);
+    return fits;
 }
 
 // A search for locks below a path.
@@ -62,7 +65,7 @@ static int s_search_page (console_call_t *call, s_search_t *search)
         console_fail_free (call, code, &result);
         return code;
     }
-    while (dt_list_item_next (&items, &item)) {
+    while (code != DT_BUSY && dt_list_item_next (&items, &item)) {
         if (!(item.node.flags & DT_NODE_LOCK)) {
             continue;
         }
@@ -70,8 +73,7 @@ static int s_search_page (console_call_t *call, s_search_t *search)
         dt_buffer_append (&path, call->path.data, call->path.bytes);
         dt_buffer_append (&path, ".", path.bytes > 0);
         dt_buffer_append (&path, item.name.data, item.name.bytes);
-        json_array_append_new (search->items,
-                               s_show_lock (call->client, dt_bytes (path.data, path.bytes)));
+        code = s_add_lock (call, dt_bytes (path.data, path.bytes), search->items) ? code : DT_BUSY;
         dt_buffer_deinit (&path);
         if (json_array_size (search->items) == search->limit) {
             next = items.left > 0 || next.bytes > 0 ? item.name : next;
@@ -81,7 +83,7 @@ static int s_search_page (console_call_t *call, s_search_t *search)
     dt_buffer_clear (&search->after);
     dt_buffer_append (&search->after, next.data, next.bytes);
     dt_result_free (&result);
-    return DT_SUCCESS;
+    return code;
 }
 
 // Whether the path itself is a lock.
@@ -108,7 +110,7 @@ void console_locks (console_call_t *call)
     search.items = json_array ();
     int code = DT_SUCCESS;
     if (call->path.bytes > 0 && s_is_lock (call)) {
-        json_array_append_new (search.items, s_show_lock (call->client, console_call_path (call)));
+        code = s_add_lock (call, console_call_path (call), search.items) ? code : DT_BUSY;
         dt_buffer_clear (&search.after);
     } else {
         int pages = 0;

@@ -136,6 +136,9 @@ static void s_answer (console_call_t *call, s_reading_t *self)
         console_fail_reply (call, code);
         return;
     }
+    if (page->messages.left > 0 && !console_call_charge_reply (call, call->result)) {
+        return;
+    }
     json_t *shown = code == DT_SUCCESS
                         ? s_show_messages (page)
                         : console_json_error (code, dt_result_reason (call->result),

@@ -80,7 +80,12 @@ void console_quotas (console_call_t *call)
         .context = &listing,
     };
     admin_quotas_t found = {0};
-    if (admin_quotas_collect (&found, &query) == 0) {
+    const bool is_read = admin_quotas_collect (&found, &query) == 0;
+    size_t bytes = 0;
+    for (size_t i = 0; i < found.count; i++) {
+        bytes += found.rows[i].quota.path.bytes;
+    }
+    if (is_read && console_call_charge_json (call, found.count, bytes)) {
         console_answer_json (call, 200, s_show_page (&found, near_only, listing.left_out));
     }
     admin_quotas_deinit (&found);

@@ -12,6 +12,7 @@
 enum {
     TURN_BYTES = 12 * 1024 * 1024,
     THREAD_BYTES = 128 * 1024, // Charges up to this are part of the cost of a thread.
+    STEP_BYTES = 1024 * 1024,  // Small charges are taken ahead in such steps.
     TRIM_BYTES = 16 * 1024 * 1024,
 };
 
@@ -49,14 +50,25 @@ console_call_t *console_run_new (console_port_t *port, console_clients_t *client
     return call;
 }
 
+// Every job that leaves status 403 checks the token afterwards.
+static void s_only_check (console_call_t *call)
+{
+    (void) call;
+}
+
 void console_run_end (console_call_t *call)
 {
     s_whole_t *whole = (s_whole_t *) call;
     const char *ended = atomic_load (&call->run.ended);
+    tcp_timer_stop (&call->run.timer);
+    if (call->run.is_waiting && call->answer->status == 403 && call->run.step != s_only_check) {
+        console_wait_listen (call, NULL);
+        console_wait_work (call, s_only_check);
+        return;
+    }
     if (ended && !call->run.is_streaming && call->answer->status != 401) {
         console_refuse (call, 401, DT_REASON_KEY_REFUSED, "%s", ended);
     }
-    tcp_timer_stop (&call->run.timer);
     console_wait_end (call);
     if (call->client) {
         console_clients_give_back (call->clients, call->client);
@@ -113,6 +125,7 @@ static bool s_hold (console_call_t *call, uint64_t more, bool has_turn)
                          .wanted = call->run.charged + more + (has_turn ? TURN_BYTES : 0)};
     if (charge.wanted > call->run.claim.held + THREAD_BYTES) {
         http_task_t task;
+        charge.wanted += more > 0 && more < THREAD_BYTES ? STEP_BYTES : 0;
         sem_init (&charge.done, 0, 0);
         http_loop_post (call->port->loop, &task, s_charge, &charge);
         while (sem_wait (&charge.done) != 0) {
@@ -131,6 +144,21 @@ static bool s_hold (console_call_t *call, uint64_t more, bool has_turn)
 bool console_call_charge (console_call_t *self, uint64_t bytes)
 {
     return s_hold (self, bytes, self->has_turn);
+}
+
+// An object with a dozen fields takes ITEM_BYTES. A text is copied, and escaped in up to six bytes each.
+bool console_call_charge_json (console_call_t *self, uint64_t items, uint64_t bytes)
+{
+    enum { ITEM_BYTES = 2560, TEXT_FACTOR = 8 };
+    return console_call_charge (self, items * ITEM_BYTES + bytes * TEXT_FACTOR);
+}
+
+bool console_call_charge_reply (console_call_t *self, const dt_result_t *result)
+{
+    enum { ITEM_BYTES_MIN = 8, ITEMS_MAX = 4096 };
+    const size_t bytes = result ? result->body.bytes : 0, items = bytes / ITEM_BYTES_MIN;
+    return bytes <= HTTP_FREE_BYTES ||
+           console_call_charge_json (self, items < ITEMS_MAX ? items : ITEMS_MAX, bytes);
 }
 
 bool console_call_take_turn (console_call_t *self)
@@ -309,8 +337,7 @@ bool console_run_check_body (console_call_t *call)
     const http_request_t *request = call->request;
     if (request->refused == 413) {
         return console_refuse (call, 413, DT_VALUE_TOO_LONG,
-                               "the request body exceeds the limit of %d bytes, or too many large "
-                               "bodies are being sent at once",
+                               "the request body exceeds the limit of %d bytes",
                                CONSOLE_BODY_BYTES_MAX);
     }
     if (request->refused == 503) {

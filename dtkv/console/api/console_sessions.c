@@ -18,15 +18,15 @@ static void s_list (console_call_t *call, const dt_call_options_t *options, uint
     admin_page_t page;
     dt_result_t *result;
     const int code = admin_page_sessions (&page, call->client, options, after, limit, &result);
-    if (code == DT_SUCCESS) {
+    if (code != DT_SUCCESS) {
+        console_fail (call, code, result);
+    } else if (console_call_charge_reply (call, result)) {
         json_t *items = json_array ();
         for (admin_session_t session; admin_page_next_session (&page, &session);) {
             json_array_append_new (items, s_show_session (&session));
         }
         console_answer_page (call, items,
                              page.more ? console_json_digits (page.after_number) : json_null ());
-    } else {
-        console_fail (call, code, result);
     }
     dt_result_free (&result);
 }
@@ -49,15 +49,15 @@ static void s_show_one (console_call_t *call, const dt_call_options_t *options)
         dt_result_free (&result);
         code = admin_page_owned (&page, call->client, options, id, dt_bytes (NULL, 0), &result);
     }
-    if (code == DT_SUCCESS) {
+    if (code != DT_SUCCESS) {
+        console_fail (call, code, result);
+    } else if (console_call_charge_reply (call, result)) {
         json_t *shown = s_show_session (&session), *keys = json_array ();
         for (dt_bytes_t path; admin_page_next_owned (&page, &path);) {
             json_array_append_new (keys, console_json_key (path, false));
         }
         json_object_set_new (shown, "keys", keys);
         console_answer_json (call, 200, shown);
-    } else {
-        console_fail (call, code, result);
     }
     dt_result_free (&result);
 }

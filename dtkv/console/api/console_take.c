@@ -67,6 +67,9 @@ static void s_answer_none (s_poll_t *self, int code, const dt_result_t *result)
     dt_taken_t ended = self->taken;
     ended.token = 0;
     self->is_answered = true;
+    if (self->call->answer->status == 503) { // A charge has been refused.
+        return;
+    }
     dt_buffer_deinit (&self->call->answer->body);
     if (code == DT_NO_MESSAGE || code == DT_NOT_HELD) {
         console_answer_json (self->call, 200, console_json_taken (&ended, json_array ()));
@@ -100,6 +103,9 @@ static int s_collect (s_poll_t *self, json_t *items)
         dt_message_t message;
         if (code != DT_SUCCESS || !dt_message_next (page, &message)) {
             return code ? code : DT_MALFORMED;
+        }
+        if (!console_call_charge_json (self->call, 1, console_message_bytes (&message))) {
+            return DT_BUSY;
         }
         json_t *item = console_json_message (&message);
         json_object_set_new (item, "attempt", console_json_number (jobs.attempt));

@@ -51,8 +51,11 @@ void console_timers_get (console_call_t *call)
         const dt_bytes_t topic = call->queue.topic;
         const int code = dt_client_timer_get (call->client, topic, call->queue.consumer, NULL,
                                               console_reply (call));
-        console_finish_json (call, code, 200,
-                             code == DT_SUCCESS ? s_show_timer (topic, call->result, from) : NULL);
+        if (console_call_charge_reply (call, call->result)) {
+            console_finish_json (call, code, 200,
+                                 code == DT_SUCCESS ? s_show_timer (topic, call->result, from)
+                                                    : NULL);
+        }
     }
 }
 

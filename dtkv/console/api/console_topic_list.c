@@ -94,7 +94,7 @@ void console_topic_list (console_call_t *call)
     s_listing_t self = {0};
     if (!console_call_allows (call, CONSOLE_NAMES ("limit", "after")) ||
         !console_call_limit (call, &self.limit) ||
-        !console_call_place (call, "after", &self.after)) {
+        !console_call_place (call, "after", &self.after) || !console_call_take_turn (call)) {
         dt_buffer_deinit (&self.after);
         return;
     }

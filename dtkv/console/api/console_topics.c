@@ -17,6 +17,10 @@ void console_topics_get (console_call_t *call)
         dt_topic_t topic;
         const int code = dt_client_topic_get (call->client, path, NULL, console_reply (call));
         const bool is_read = code == DT_SUCCESS && dt_result_topic (call->result, &topic);
+        const size_t count = is_read ? topic.consumers.left : 0;
+        if (!console_call_charge_json (call, count, count * path.bytes)) {
+            return;
+        }
         json_t *shown = is_read ? console_json_topic (path, &topic) : NULL;
         const char *stopped =
             shown ? protocol_revoked_stop (client_result_revoked (call->result)) : NULL;
@@ -38,8 +42,11 @@ void console_topic_children (console_call_t *call, console_page_fn *ask,
         const dt_bytes_t topic = console_call_path (call);
         const int code =
             ask (call->client, topic, after, (uint32_t) limit, NULL, console_reply (call));
-        console_finish_json (call, code, 200,
-                             code == DT_SUCCESS ? show (topic, call->result) : NULL);
+        if (console_call_charge_reply (call, call->result) &&
+            console_call_charge (call, 3 * limit * topic.bytes)) { // Each item repeats the path.
+            console_finish_json (call, code, 200,
+                                 code == DT_SUCCESS ? show (topic, call->result) : NULL);
+        }
     }
 }
 

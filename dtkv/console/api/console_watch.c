@@ -19,6 +19,7 @@
 enum {
     WINDOW_BYTES = 256 * 1024,
     QUIET_MS = 10000,         // then it says that it is still there
+    DENIED_MS = 2000,         // A refused watch that has not ended by then is away.
     LOOP_BYTES = 32 * 1024,   // Longer changes are turned into JSON on a thread,
     SLICE_BYTES = 256 * 1024, // and about so many of them at a time.
     CHANGE_BYTES = 64,        // What a change counts as, besides its path and values.
@@ -35,6 +36,7 @@ typedef struct {
     uint32_t group;    // where the path lives
     uint64_t index;    // up to which everything was told; 0 while a state comes
     int64_t spoke_ms;  // when something was sent last
+    int64_t denied_ms; // When a node refused the watch, if that has not been told; otherwise 0.
     uint64_t backlog;  // What the watch counts as, among the caller's answers.
     bool names;        // without values
     bool has_begun;    // a node has served the watch
@@ -152,6 +154,12 @@ static json_t *s_show_error (const s_stream_t *self, int code)
     }
     const char *needs = self->names ? "needs list on it or above" : "needs watch on it or above";
     const bool is_denied = code == DT_DENIED;
+    const console_call_t *call = self->call;
+    const char *why =
+        console_clients_why_ended (call->clients, call->client, call->request->owner.account);
+    if (is_denied && why) {
+        return console_json_error (code, 0, DT_OUTCOME_NOT_DONE, dt_text (why));
+    }
     return console_json_error (code, is_denied ? DT_REASON_NO_PERMISSION : 0, DT_OUTCOME_NOT_DONE,
                                dt_text (is_denied ? needs : ""));
 }
@@ -185,6 +193,7 @@ static void s_tell_ready (s_stream_t *self, const dt_watch_event_t *event, dt_bu
         s_say (self, "ready", s_show_index ("index", event->index), out);
     }
     self->is_away = false;
+    self->denied_ms = 0;
 }
 
 // False: it was the last event.
@@ -221,7 +230,11 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
             return false;
         }
         self->is_away = true;
-        s_say (self, "away", s_show_error (self, event->code), out);
+        // The other nodes are asked now, and usually the watch then ends.
+        self->denied_ms = event->code == DT_DENIED ? console_call_now_ms (self->call) : 0;
+        if (event->code != DT_DENIED) {
+            s_say (self, "away", s_show_error (self, event->code), out);
+        }
         break;
     case DT_WATCH_GAP:
         self->is_resuming = false;
@@ -378,7 +391,11 @@ static void s_on_news (console_call_t *call)
     }
     self->is_blocked = !http_request_write (call->request, &(dt_buffer_t){0});
     if (!self->is_blocked && self->changes.left == 0 && !console_wait_is_over (call)) {
-        if (console_call_now_ms (call) - self->spoke_ms > QUIET_MS) {
+        if (self->denied_ms && console_call_now_ms (call) - self->denied_ms > DENIED_MS) {
+            self->denied_ms = 0;
+            s_say (self, "away", s_show_error (self, DT_DENIED), &self->piece);
+            (void) s_send (self);
+        } else if (console_call_now_ms (call) - self->spoke_ms > QUIET_MS) {
             // An id alone is no event, but EventSource keeps it.
             s_say_id (self, &self->piece);
             dt_buffer_printf (&self->piece, self->index > 0 ? "\n" : ":\n\n");

@@ -137,7 +137,7 @@ export async function showQuotas(path, signal) {
 
 /** @param {string} _path @param {AbortSignal} signal */
 export async function showUsage(_path, signal) {
-  const { items, left_out: gaps, has_all_quotas: complete } = await get('usage', signal);
+  const { items, left_out: gaps, has_all_quotas: complete } = await get('usage?quotas', signal);
   const heads = ['Principal or path', 'Pool', 'Where', 'Used', 'Kind of limit'];
   const cells = (/** @type {any} */ item) => {
     const text = item.unit === 'bytes' ? size : count;

@@ -924,6 +924,11 @@ paths:
       operationId: getUsage
       tags: [cluster]
       summary: List what each principal uses
+      parameters:
+        - name: quotas
+          in: query
+          description: Also list quotas, and add the fields `unit`, `path` and `has_all_quotas`.
+          schema: {type: boolean}
       responses:
         '200':
           description: The usage, and the nodes and groups that could not be asked.
