@@ -116,6 +116,19 @@ START_TEST (only_the_null_mechanism_reaches_the_plain_listener)
 }
 END_TEST
 
+START_TEST (a_client_that_names_no_mechanism_hears_the_encrypted_listener)
+{
+    const uint8_t greeting[GREETING_BYTES] = {0xff, [8] = 1, 0x7f, 3, 1, 'C', 'U', 'R', 'V', 'E'};
+    const int client = s_connect ();
+    s_send (client, greeting, ZMTP_OPENING_PROMPT_BYTES);
+    ck_assert (s_is_readable (s_listeners[0], WAIT_MS));
+    const int server = accept (s_listeners[0], NULL, NULL);
+    s_expect (server, greeting, ZMTP_OPENING_PROMPT_BYTES);
+    s_send (server, greeting, sizeof greeting);
+    s_expect (client, greeting, sizeof greeting);
+}
+END_TEST
+
 START_TEST (forbidding_closes_plain_connections_and_keeps_encrypted_ones)
 {
     s_pair_t plain = s_greet ("NULL", true), encrypted = s_greet ("CURVE", false);
@@ -195,6 +208,7 @@ int main (void)
     tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, only_the_null_mechanism_reaches_the_plain_listener);
+    tcase_add_test (tests, a_client_that_names_no_mechanism_hears_the_encrypted_listener);
     tcase_add_test (tests, forbidding_closes_plain_connections_and_keeps_encrypted_ones);
     tcase_add_loop_test (tests, a_slow_reader_gets_every_byte_and_delays_nobody_else, 0, 2);
     tcase_add_test (tests, oversized_handshakes_are_closed);

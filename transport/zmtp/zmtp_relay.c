@@ -25,6 +25,7 @@
 #include "transport/zmtp/zmtp_opening.h"
 
 #define GREETING_NS  INT64_C (3000000000)  // A client must name its mechanism within this time.
+#define ASKING_NS    INT64_C (500000000)   // One that has named none by then waits for ours.
 #define LOG_EVERY_NS INT64_C (60000000000) // The time between two log lines of one kind.
 #define INNER_PREFIX "ipc://@"
 
@@ -282,6 +283,19 @@ static void s_accept (zmtp_relay_t *self)
     }
 }
 
+// A client whose handshake has failed asks which mechanism the node has, and names none itself. The
+// encrypted listener answers it, so that it can report a wrong key. False: it must be closed.
+static bool s_answer_asker (zmtp_relay_t *self, s_connection_t *connection, int64_t now_ns)
+{
+    const zmtp_opening_t *opening = &connection->opening;
+    if (connection->sides[INNER].fd >= 0 || opening->received != ZMTP_OPENING_PROMPT_BYTES ||
+        now_ns - connection->accepted_ns < ASKING_NS) {
+        return true;
+    }
+    return s_connect_inner (self, connection, false) &&
+           s_send_all (connection->sides[INNER].fd, opening->head, ZMTP_OPENING_PROMPT_BYTES);
+}
+
 // Connections are freed only here, because events that are still to be served may point to them.
 static void s_sweep (zmtp_relay_t *self, int64_t now_ns, bool closes_all)
 {
@@ -290,7 +304,8 @@ static void s_sweep (zmtp_relay_t *self, int64_t now_ns, bool closes_all)
         bool is_late =
             connection->sides[INNER].fd < 0 && now_ns - connection->accepted_ns > GREETING_NS;
         if (connection->sides[OUTER].fd >= 0 &&
-            (closes_all || is_late || s_is_forbidden (self, connection))) {
+            (closes_all || is_late || s_is_forbidden (self, connection) ||
+             !s_answer_asker (self, connection, now_ns))) {
             s_close (self, connection);
         }
         if (connection->sides[OUTER].fd < 0) {
