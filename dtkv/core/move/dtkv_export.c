@@ -123,7 +123,7 @@ void dtkv_export_begin (dtkv_mover_t *mover, uint64_t attempt)
     dt_buffer_append (&self->top, departure->path.data, departure->path.bytes);
     dt_buffer_append (&self->passed, departure->path.data, departure->path.bytes);
     s_observe (self, self->top.data, self->top.bytes, 0);
-    self->topics = dtkv_topic_export_new (mover->tree->topics, &self->top);
+    self->topics = dtkv_topic_export_new (mover->tree->topics, mover->sessions, &self->top);
     mover->export = self;
     mover->tree->observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
     mover->tree->observe_context = self;
@@ -380,7 +380,8 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
         .data = {page.records.data, page.records.bytes},
         .is_last = is_last,
         .topics = {topics.records.data, topics.records.bytes},
-        .topics_digest = is_last ? dtkv_topic_move_digest (mover->tree->topics, &self->top) : 0,
+        .topics_digest =
+            is_last ? dtkv_topic_move_digest (mover->tree->topics, mover->sessions, &self->top) : 0,
     };
     if (!progress->is_empty) {
         dtkv_step_write (&step, payload);

@@ -172,7 +172,7 @@ static int s_take_topics (dtkv_stepping_t *self)
     if (code != 0 || !step->is_last) {
         return code;
     }
-    if (dtkv_topic_move_digest (tree->topics, &tree->hidden.path) != step->topics_digest ||
+    if (dtkv_topic_move_digest (tree->topics, NULL, &tree->hidden.path) != step->topics_digest ||
         !dtkv_topic_move_is_whole (tree)) {
         return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
                             "the copy of the topics differs from the source");

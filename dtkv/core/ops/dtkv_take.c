@@ -130,7 +130,7 @@ int dtkv_take_extend (dtkv_context_t *self, const dtkv_request_t *request)
     for (dtkv_job_t *job = s_first_held (self, queue, request->queue.token); job;
          job = dtkv_queue_next_held (queue, job, request->queue.token), count++) {
         dtkv_jobs_edit (&queue->jobs, job);
-        job->session = s_holder (self, job->session); // A move leaves a job without its session.
+        job->session = s_holder (self, job->session); // An older version has moved it here.
         job->due_ms =
             self->now_ms + (request->queue.lease_ms ? request->queue.lease_ms : job->lease_ms);
         dtkv_jobs_keep (&queue->jobs, job);

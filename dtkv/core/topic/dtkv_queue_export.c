@@ -41,6 +41,15 @@ static void s_write_head (const dtkv_queue_t *queue, dt_buffer_t *out)
     s_write_record (&record, out);
 }
 
+dtkv_job_t dtkv_queue_export_job (const dtkv_job_t *job, const dtkv_sessions_t *sessions)
+{
+    const dtkv_session_t *session =
+        job->session ? dtkv_sessions_find (sessions, job->session, 0) : NULL;
+    dtkv_job_t sent = *job;
+    sent.session = session ? DTKV_HOLDER_PRINCIPAL | session->principal : job->session;
+    return sent;
+}
+
 static void s_write_job (const dtkv_job_t *old, dtkv_job_t job, dt_buffer_t *out)
 {
     const bool keeps_copy = old && old->copy == job.copy;
@@ -70,7 +79,7 @@ static bool s_compare_next (dtkv_queue_export_t *self, const dtkv_queue_t *old_q
         return true;
     }
     if (job && !(old && s_is_equal (old, job))) {
-        s_write_job (old, *job, out);
+        s_write_job (old, dtkv_queue_export_job (job, self->sessions), out);
     }
     self->old_jobs++;
     self->jobs++;
@@ -104,8 +113,9 @@ bool dtkv_queue_export (dtkv_queue_export_t *self, const dtkv_topic_t *old,
         } else if (!queue) {
             return true;
         } else if (old_queue == queue || s_write_queue (self, old_queue, queue, end, out)) {
-            *self = (dtkv_queue_export_t){.old_queues = self->old_queues + 1,
-                                          .queues = self->queues + 1};
+            self->old_queues++;
+            self->queues++;
+            self->old_jobs = self->jobs = 0;
         }
     }
     return false;

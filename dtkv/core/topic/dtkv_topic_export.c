@@ -39,10 +39,12 @@ struct dtkv_topic_export {
     uint32_t stalls; // Long rounds since the last short one that were not clearly getting shorter.
 };
 
-dtkv_topic_export_t *dtkv_topic_export_new (const dtkv_topics_t *topics, const dt_buffer_t *top)
+dtkv_topic_export_t *dtkv_topic_export_new (const dtkv_topics_t *topics,
+                                            const dtkv_sessions_t *sessions, const dt_buffer_t *top)
 {
     dtkv_topic_export_t *self = dt_zalloc (1, sizeof *self);
     self->topics = topics;
+    self->queues.sessions = sessions;
     self->top = top;
     return self;
 }
@@ -167,7 +169,7 @@ static bool s_write_topic (dtkv_topic_export_t *self, const dtkv_topic_t *old, s
         return false;
     }
     if (dtkv_queue_export (&self->queues, old, topic, space, &self->records)) {
-        self->queues = (dtkv_queue_export_t){0};
+        self->queues = (dtkv_queue_export_t){.sessions = self->queues.sessions};
         self->next = 0;
         self->has_head = false;
         self->weight += TOPIC_WEIGHT;

@@ -8,11 +8,14 @@
 #define DTKV_TOPIC_EXPORT_H
 
 #include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_session.h"
 
 typedef struct dtkv_topic_export dtkv_topic_export_t;
 
-// Both arguments are borrowed. `top` is the subtree's path.
-dtkv_topic_export_t *dtkv_topic_export_new (const dtkv_topics_t *topics, const dt_buffer_t *top);
+// All arguments are borrowed. `top` is the subtree's path.
+dtkv_topic_export_t *dtkv_topic_export_new (const dtkv_topics_t *topics,
+                                            const dtkv_sessions_t *sessions,
+                                            const dt_buffer_t *top);
 void dtkv_topic_export_destroy (dtkv_topic_export_t **self_p);
 
 // Fill the page with about `bytes_max` of records. Returns true when it is ready. Otherwise it has

@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_queue_export.h"
 #include "dtkv/core/topic/dtkv_words.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
@@ -25,7 +26,21 @@ uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *
     return bytes;
 }
 
-uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dt_buffer_t *top)
+// This changes only the sums, which belong to a shallow copy of a queue.
+static void s_sum_as_sent (dtkv_jobs_t *jobs, const dtkv_sessions_t *sessions)
+{
+    for (dtkv_job_t *job = dtkv_jobs_find (jobs, PROTOCOL_JOB_HELD, 0); job;
+         job = dtkv_jobs_next (jobs, job)) {
+        if (job->session) {
+            const dtkv_job_t sent = dtkv_queue_export_job (job, sessions);
+            dtkv_jobs_edit (jobs, job);
+            dtkv_jobs_keep (jobs, &sent);
+        }
+    }
+}
+
+uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dtkv_sessions_t *sessions,
+                                 const dt_buffer_t *top)
 {
     const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
     uint64_t digest = 0;
@@ -37,6 +52,9 @@ uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dt_buffer_t 
         for (size_t j = 0; j < topic->queue_count; j++) {
             dtkv_queue_t queue = *topic->queues[j];
             queue.takes_digest = digest; // Waiting takes do not move.
+            if (sessions) {
+                s_sum_as_sent (&queue.jobs, sessions);
+            }
             digest = dtkv_queue_digest (&queue);
         }
     }

@@ -2,12 +2,13 @@
 //
 // A hidden topic is in the digest and in snapshots, and has its files. But nothing in it expires, it is
 // not listed, it hears no changes, and no quota counts it. While it arrives, it keeps the cluster times
-// and sessions of the source, and need not agree with its queues or with the nodes of the tree.
+// of the source, and need not agree with its queues or with the nodes of the tree.
 
 #ifndef DTKV_TOPIC_MOVE_H
 #define DTKV_TOPIC_MOVE_H
 
 #include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_session.h"
 
 // A part of the group's array of topics. It is valid until a topic is added or removed.
 typedef struct {
@@ -22,7 +23,9 @@ dtkv_topic_span_t dtkv_topic_move_span (const dtkv_topics_t *topics, const dt_bu
 uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *top);
 
 // A digest of their offsets, settings and queues, which is equal in the source and in a complete copy.
-uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dt_buffer_t *top);
+// `sessions` are those of the source, and NULL in the target.
+uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dtkv_sessions_t *sessions,
+                                 const dt_buffer_t *top);
 
 // Whether the hidden topics keep all invariants of the others.
 bool dtkv_topic_move_is_whole (const dtkv_tree_t *tree);
