@@ -333,6 +333,18 @@ bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_
     return admits;
 }
 
+bool rules_board_shuts_out (void *self, uint64_t who)
+{
+    rules_edition_t *latest = NULL;
+    rules_board_take (self, &latest);
+    const dtkv_access_t *rules = latest ? &latest->access : NULL;
+    const bool shuts_out = rules && rules->in_force && who != DTKV_ACCESS_NOBODY &&
+                           dtkv_access_who (rules, who) == &rules->anyone &&
+                           !dtkv_access_may_anything (&rules->anyone);
+    rules_edition_release (&latest);
+    return shuts_out;
+}
+
 // --- as raft asks --------------------------------------------------------------------------------
 
 static int s_judge (void *argument, uint64_t who, uint32_t operation, dt_buffer_t *why)

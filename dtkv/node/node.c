@@ -400,6 +400,7 @@ static void s_new_node (node_t *self)
     if (options.peer_port) {
         s_new_cluster_actor (self, &options);
     }
+    options.guard.shuts_out = rules_board_shuts_out;
     quota_sync_serve (self->quotas, self->cluster, &options);
     migrator_serve (self->migrator, self->cluster, &options);
     home_guard_serve (self->homes, self->rules.board, self->cluster, &options);

@@ -56,7 +56,16 @@ void raft_group_refuse_after (raft_group_t *self, const net_requests_t *requests
     hint.passed = passed;
     hint.now_ns = now_ns;
     self->tally.writes_refused += requests->message.type == NET_WRITE ? to - from : 0;
-    net_replies_refuse (replies, requests, from, to, rc, text, &hint);
+    for (uint32_t at = from, end = at; at < to; at = end) { // The requests of one client.
+        const uint32_t client = requests->items[at].client;
+        while (end < to && requests->items[end].client == client) {
+            end++;
+        }
+        const bool denies = rc == DT_ERR_NOT_LEADER && requests->by_node == 0 &&
+                            net_guard_shuts_out (&self->options.guard, requests->clients[client].who);
+        net_replies_refuse (replies, requests, at, end, denies ? DT_ERR_DENIED : rc,
+                            denies ? NET_GUARD_SHUT_OUT : text, &hint);
+    }
     if (to > from && requests->message.type != NET_ADMIN &&
         net_requests_are_slow (requests, now_ns)) {
         net_replies_tell_slow (

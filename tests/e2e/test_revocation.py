@@ -9,13 +9,13 @@ from typing import Any, Sequence
 import lib
 from lib import check, check_equal, until
 from test_access import DENIED, Guarded
-from test_rights import REFUSED, code, connect
+from test_rights import REFUSED, code, connect, connect_to_all
 
 import dongting_client as dongting
 
 GROUPS = (1, 2)
 ENDED, CHANGES = 6, (1, 2)
-SESSION_LIST, PUT_ATTACHED = 103, 113
+SESSION_LIST, PUT_ATTACHED, TAKE = 103, 113, 144
 HOUR_MS = 3_600_000
 
 
@@ -280,6 +280,30 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     guarded.admin("put", "far.secret.x", "shown")
     words = re.findall("stop|reload|hidden|shown", messages("far.own.copy"))
     check_equal(words, ["stop", "reload", "shown"])
+
+
+def test_a_removed_principal_ends_alike_after_a_move(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, 3)
+    guarded.admin("topic", "add", "far.jobs")
+    guarded.admin("publish", "far.jobs", "job")
+    guarded.admin("put", "app", "read by connect_to_all")
+    key = guarded.add("alice", "all far")
+    clients = connect_to_all(guarded, key)
+    worker = clients[guarded.leader() - 1]
+    session = dongting.Session(worker, HOUR_MS)
+    session.write(TAKE, [b"far.jobs.q", 1, 0, HOUR_MS])
+    check_equal(guarded.admin("queue", "jobs", "far.jobs", "q").lines, ["0\theld\t1\tnone\t"])
+    guarded.admin("move-subtree", "far", "--to", "new")
+    guarded.admin("access", "rm", "alice")
+    until(
+        lambda: guarded.admin("queue", "jobs", "far.jobs", "q").lines == ["0\tready\t0\tnone\t"],
+        "the job is back, and has lost no attempt",
+    )
+    # No node would let the key in again, so none refers its client to another one.
+    for client in clients:
+        for client.group in (2, 77):
+            until(lambda: code(client, dongting.SESSION_OPEN, HOUR_MS) == REFUSED, "DENIED")
+        client.close()
 
 
 if __name__ == "__main__":

@@ -288,6 +288,10 @@ static void s_on_request (net_t *self, net_client_t *client, const protocol_requ
         return;
     }
     net_served_t *group = of_node ? NULL : net_find_group (self, request->group);
+    if (!group && net_guard_shuts_out (&self->options.guard, client->who)) {
+        net_refuse (self, client, request->id, DT_ERR_DENIED, NET_GUARD_SHUT_OUT);
+        return;
+    }
     if (!group && self->keeper.group.actor) {
         group = &self->keeper; // it also knows who hosts a group that is not here
     }

@@ -54,6 +54,8 @@ typedef struct {
     void *argument; // of all of them
     // May he (transport_message_t.who) send such a request? 0, or a DT_ERR_* with a text in *why.
     int (*judge) (void *argument, uint64_t who, uint32_t operation, dt_buffer_t *why);
+    // Whether nodes would refuse a new connection of this client. May be NULL.
+    bool (*shuts_out) (void *argument, uint64_t who);
     // The number by which he is known as a writer; 0: none.
     uint64_t (*number) (void *argument, uint64_t who);
     // Append the name of the client's principal, as text with its NUL.
@@ -101,5 +103,14 @@ typedef struct {
     // then, with nothing locked.
     void (*write_record) (void *argument, void (*pause) (void), dt_buffer_t *record);
 } net_guard_t;
+
+// Such a client is not referred to another node, which it would try to reach for ever. It gets DENIED,
+// with this text.
+#define NET_GUARD_SHUT_OUT "the client's key is no longer registered to a principal"
+
+static inline bool net_guard_shuts_out (const net_guard_t *self, uint64_t who)
+{
+    return self->shuts_out && self->shuts_out (self->argument, who);
+}
 
 #endif // NET_GUARD_H
