@@ -6,6 +6,7 @@
 #include "base/dt_random.h"
 #include "tests/run_suite.h"
 #include "transport/net/net_common.h"
+#include "transport/protocol/protocol_operation.h"
 
 #define SECOND INT64_C (1000000000)
 
@@ -87,6 +88,37 @@ START_TEST (upkeep_passes_a_rate_limit_but_not_without_bound)
     s_time_ns += SECOND;
     ck_assert_uint_eq (s_flood (alice, NET_CLASS_WORK, true), 10);
     net_common_deinit (&s_common);
+}
+END_TEST
+
+// In each millisecond a put comes first, and so gets all that the rate allows.
+START_TEST (takes_get_a_third_of_a_rate_and_one_place_beside_a_flood)
+{
+    s_begin ((net_share_limits_t){.in_flight_max = 2, .writes_max = 30});
+    const net_applicant_t put = {.owner = 1, .is_write = true};
+    const net_applicant_t take = {.owner = 1, .is_write = true, .has_turn = true};
+    s_time_ns = SECOND;
+    ck_assert_uint_eq (s_flood (put, NET_CLASS_WORK, false), 2);
+    ck_assert_uint_eq (s_flood (take, NET_CLASS_WORK, false), 1);
+    s_give_back (1, 3);
+    uint64_t puts = 0, takes = 0;
+    for (int ms = -5000; ms < 10000; ms++, s_time_ns += SECOND / 1000) {
+        puts += s_flood (put, NET_CLASS_WORK, true) * (ms >= 0);
+        takes += s_flood (take, NET_CLASS_WORK, true) * (ms >= 0);
+    }
+    ck_assert_uint_eq (takes, 100);
+    ck_assert_uint_eq (puts, 200);
+    net_common_deinit (&s_common);
+}
+END_TEST
+
+// HTTP renews a key in this way.
+START_TEST (a_transaction_that_renews_a_key_is_on_credit)
+{
+    const uint8_t body[] = {0x92, 0x90, 0x91, 0x92, PROTOCOL_UPDATE_TTL, 0x92, 0xa1, 'k', 100};
+    const protocol_request_t request = {.operation = PROTOCOL_TRANSACTION,
+                                        .body = {body, sizeof body}};
+    ck_assert (net_class_claim (&request).is_on_credit);
 }
 END_TEST
 
@@ -190,6 +222,8 @@ int main (void)
     tcase_add_test (tcase, what_nobody_answers_is_not_held_against_a_client);
     tcase_add_test (tcase, waits_and_upkeep_have_shares_of_their_own);
     tcase_add_test (tcase, upkeep_passes_a_rate_limit_but_not_without_bound);
+    tcase_add_test (tcase, a_transaction_that_renews_a_key_is_on_credit);
+    tcase_add_test (tcase, takes_get_a_third_of_a_rate_and_one_place_beside_a_flood);
     tcase_add_test (tcase, the_share_of_kept_replies_is_the_released_one);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

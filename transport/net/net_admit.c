@@ -33,12 +33,13 @@ void net_take_back (net_t *self, const net_client_t *client, uint64_t bytes, con
 
 // Count a request that waits, renews or releases in the pool for that. False: it is work.
 static bool s_set_aside (net_t *self, net_client_t *client, const protocol_request_t *request,
-                         net_applicant_t who)
+                         net_applicant_t *who)
 {
     const net_claim_t claim = net_class_claim (request);
     transport_port_t *port = self->options.port;
-    who.is_on_credit = claim.is_on_credit;
-    if (claim.may_wait && net_common_take (self->common, &who, NET_CLASS_WAIT)) {
+    who->is_on_credit = claim.is_on_credit;
+    who->has_turn = claim.has_turn;
+    if (claim.may_wait && net_common_take (self->common, who, NET_CLASS_WAIT)) {
         client->terms.of_class = NET_CLASS_WAIT;
         if (port->presence) {
             transport_route_t route = client->route;
@@ -47,7 +48,7 @@ static bool s_set_aside (net_t *self, net_client_t *client, const protocol_reque
         }
     } else {
         client->terms.may_not_wait = claim.may_wait && client->who != ZAP_ADMINISTRATOR;
-        if (claim.upkeep == NET_CLASS_WORK || !net_common_take (self->common, &who, claim.upkeep)) {
+        if (claim.upkeep == NET_CLASS_WORK || !net_common_take (self->common, who, claim.upkeep)) {
             return false;
         }
         client->terms.of_class = (uint8_t) claim.upkeep;
@@ -63,7 +64,7 @@ bool net_admit (net_t *self, net_served_t *group, uint16_t kind, net_client_t *c
     client->owner = net_client_owner (client);
     net_applicant_t who = s_applicant (self, client, request);
     who.is_write = kind == NET_WRITE && is_limited;
-    if (kind != NET_ADMIN && s_set_aside (self, client, request, who)) {
+    if (kind != NET_ADMIN && s_set_aside (self, client, request, &who)) {
         self->aside++;
         group->aside++;
         return true;

@@ -20,14 +20,15 @@ static bool s_is_upkeep (uint64_t operation)
     return operation < PROTOCOL_ROWS && protocol_rows[operation].is_upkeep;
 }
 
-// Whether a transaction acknowledges something if its conditions hold.
+// Whether a transaction acknowledges or renews something if its conditions hold.
 static bool s_acknowledges (msgpack_cursor_t *cursor)
 {
     s_seek (cursor, THEN_AT);
     for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
         msgpack_cursor_t item = *cursor;
         s_seek (&item, 0);
-        if (s_is_upkeep (msgpack_cursor_uint (&item))) {
+        const uint64_t operation = msgpack_cursor_uint (&item);
+        if (s_is_upkeep (operation) || operation == PROTOCOL_UPDATE_TTL) {
             return true;
         }
         msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX);
@@ -44,7 +45,9 @@ net_claim_t net_class_claim (const protocol_request_t *request)
         s_seek (&cursor, GUARDED_OPERATION_AT);
         operation = msgpack_cursor_uint (&cursor);
     }
-    net_claim_t claim = {.upkeep = NET_CLASS_WORK};
+    net_claim_t claim = {.upkeep = NET_CLASS_WORK,
+                         .has_turn = operation == PROTOCOL_TAKE || operation == PROTOCOL_LOCK ||
+                                     operation == PROTOCOL_SESSION_OPEN};
     if (s_is_upkeep (operation)) {
         claim.upkeep = protocol_rows[operation].is_renewal ? NET_CLASS_RENEWAL : NET_CLASS_RELEASE;
     }

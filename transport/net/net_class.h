@@ -22,6 +22,7 @@ typedef struct {
     bool may_wait;      // It tries NET_CLASS_WAIT first.
     net_class_t upkeep; // NET_CLASS_RENEWAL or NET_CLASS_RELEASE; NET_CLASS_WORK if it is neither.
     bool is_on_credit;  // It also changes keys. So it counts as a write, but may overdraw the rate.
+    bool has_turn; // It starts a worker or a job, so its owner's other work must not starve it.
 } net_claim_t;
 
 // For a request that has passed its group's check.

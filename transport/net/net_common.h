@@ -99,6 +99,7 @@ typedef struct {
     size_t body_bytes;
     bool is_write;     // It counts towards a rate.
     bool is_on_credit; // As in net_claim_t.
+    bool has_turn;     // Likewise.
     dt_buffer_t *why;  // A refusal of work or of bytes appends its text here, with a NUL.
 } net_applicant_t;
 

@@ -13,6 +13,7 @@ enum {
     RENEWALS_MORE = 20000,  // Per second, beyond the limit on writes.
     RELEASES_MORE = 2000,   // The same.
     WAITS_SIZE_MAX = 65536, // A group looks at all its waiting reads in one step.
+    TURNS_PART = 3,         // This part of a limit on writes is assured to those with a turn.
     UPKEEP_BYTES = 2 * UPKEEP_SIZE * NET_CLASS_UNIT_BYTES,
 };
 
@@ -90,17 +91,28 @@ static bool s_refuse_by_limit (const net_applicant_t *who, protocol_pool_t pool,
     return false;
 }
 
+// A turn overdraws the rate, so other writes pay for it. It leaves most of the credit to acknowledgements.
+static bool s_pays_turn (net_common_t *self, uint64_t owner, net_rate_t rate, int64_t now_ns)
+{
+    const net_rate_t turns = {NET_CLASS_WAIT, (rate.writes_max - 1) / TURNS_PART + 1, 0};
+    rate.credit_ns = SECOND_NS;
+    return net_shares_pay (&self->shares, owner, &turns, now_ns) &&
+           net_shares_pay (&self->shares, owner, &rate, now_ns);
+}
+
 static bool s_admits_work (net_common_t *self, const net_applicant_t *who, int64_t now_ns)
 {
     const uint64_t own = s_own_limit (who->account, PROTOCOL_POOL_IN_FLIGHT);
     const uint64_t most = own ? own : self->settings.in_flight_max;
-    if (most > 0 && net_shares_find (&self->shares, who->owner)->amounts[NET_CLASS_WORK] >= most) {
+    const uint64_t used = net_shares_find (&self->shares, who->owner)->amounts[NET_CLASS_WORK];
+    if (most > 0 && used >= most + who->has_turn) {
         return s_refuse_by_limit (
             who, PROTOCOL_POOL_IN_FLIGHT,
             "this client has too many requests in flight on this node (client-in-flight-max)");
     }
     const net_rate_t rate = s_rate (self, who);
     return !who->is_write || net_shares_pay (&self->shares, who->owner, &rate, now_ns) ||
+           (who->has_turn && s_pays_turn (self, who->owner, rate, now_ns)) ||
            s_refuse_by_limit (who, PROTOCOL_POOL_WRITES,
                               "this client has exceeded its rate limit for writes on this node "
                               "(client-writes-max)");

@@ -49,7 +49,7 @@ void net_shares_add (net_shares_t *self, const net_use_t *use, int64_t now_ns);
 void net_shares_remove (net_shares_t *self, const net_use_t *use);
 
 typedef struct {
-    net_class_t of_class; // Each class has its own allowance.
+    net_class_t of_class; // Each class has its own allowance. That of waits counts turns.
     uint64_t writes_max;  // Per second; 0: any number.
     int64_t credit_ns;    // How far the allowance may be overdrawn.
 } net_rate_t;
