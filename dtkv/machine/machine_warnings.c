@@ -2,8 +2,12 @@
 
 #include <inttypes.h>
 
+#include "base/dt_escape.h"
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_fallback.h"
+#include "dtkv/core/topic/dtkv_topics.h"
+
+enum { QUIET_MS = 60000, SHOWN_BYTES = 200 };
 
 static const char s_part[] = "groups";
 
@@ -24,8 +28,29 @@ static void s_warn_of_level (const machine_warnings_t *self, int level, const ch
                  self->group_id, level, result);
 }
 
+static void s_warn_of_losses (machine_warnings_t *self, dtkv_topics_t *topics, uint64_t wall_ms)
+{
+    if (wall_ms >= self->started_ms) {
+        dt_buffer_t path = {0};
+        dt_escape (&path, topics->lost_path.data, dtkv_least (topics->lost_path.bytes, SHOWN_BYTES),
+                   "");
+        dt_log_warn (self->env, s_part,
+                     "group %" PRIu32 " has lost %" PRIu64 " dead letters or unfinished jobs, most "
+                     "recently in %.*s, because retention or a trim deleted messages of which the "
+                     "queue had no copy (see `missed` in dtctl queue ls)",
+                     self->group_id, topics->lost_jobs, (int) path.bytes, (const char *) path.data);
+        dt_buffer_deinit (&path);
+        self->quiet_ms = wall_ms + QUIET_MS;
+    }
+    topics->lost_jobs = 0;
+}
+
 void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const dt_entry_t *entry)
 {
+    dtkv_topics_t *topics = dtkv_store_tree (store)->topics;
+    if (topics->lost_jobs > 0 && entry->wall_ms >= self->quiet_ms) {
+        s_warn_of_losses (self, topics, entry->wall_ms);
+    }
     const uint32_t fallbacks = dtkv_store_take_fallbacks (store) & ~self->fallbacks;
     // The level may have been raised since an entry that is only being replayed.
     if (fallbacks != 0 && entry->wall_ms >= self->started_ms) {

@@ -1,7 +1,7 @@
-// machine_warnings - logs when a group's deadlines may not be what its clients asked for.
+// machine_warnings - logs when a group's deadlines may not be what its clients asked for, and when it loses jobs.
 //
-// The cause is a feature level that is too low for a request (dtkv_fallback.h). The state does not
-// depend on any of this.
+// The cause of the first is a feature level that is too low for a request (dtkv_fallback.h). The state
+// does not depend on any of this.
 
 #ifndef MACHINE_WARNINGS_H
 #define MACHINE_WARNINGS_H
@@ -14,6 +14,7 @@ typedef struct {
     uint32_t group_id;
     uint32_t fallbacks;  // Those that have been logged.
     uint64_t started_ms; // By the wall clock.
+    uint64_t quiet_ms;   // Further losses are added up until this wall time.
 } machine_warnings_t;
 
 void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint32_t group_id);

@@ -86,6 +86,20 @@ START_TEST (neither_a_replay_nor_a_raised_group_warns)
 }
 END_TEST
 
+START_TEST (dead_letters_without_a_copy_are_logged_when_they_are_lost)
+{
+    char body[64];
+    QUIET (PUBLISH, "['t' [['a'] ['b'] ['c'] ['not started']]]", SUCCESS);
+    QUIET (TAKE, "['t.q' 3]", SUCCESS);
+    (void) snprintf (body, sizeof body, "['t.q' %d 2 0 3]", (int) s_kv.outcome.index);
+    QUIET (SETTLE, body, SUCCESS);
+    WARNS (TOPIC_TRIM, "['t' 1]", SUCCESS, "group 7 has lost 1 dead letters");
+    QUIET (TOPIC_TRIM, "['t' 4]", SUCCESS);
+    s_kv.context.wall_ms += 60000;
+    WARNS (PUT, "['b' '']", SUCCESS, "lost 2 dead letters or unfinished jobs, most recently in t,");
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("machine_warnings");
@@ -93,6 +107,7 @@ int main (void)
     tcase_add_checked_fixture (tests, s_set_up, s_tear_down);
     tcase_add_test (tests, each_fallback_is_logged_once_with_the_command);
     tcase_add_test (tests, neither_a_replay_nor_a_raised_group_warns);
+    tcase_add_test (tests, dead_letters_without_a_copy_are_logged_when_they_are_lost);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

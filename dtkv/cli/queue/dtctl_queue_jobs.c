@@ -82,6 +82,19 @@ static int s_page (s_listing_t *self, bool *has_more)
     return jobs.malformed ? dtctl_fail_answer ("queue") : rc;
 }
 
+static void s_note_missed (dtctl_t *dtctl, const dt_queue_name_t *queue)
+{
+    const dt_call_options_t options = {.group = dtctl->group};
+    dt_consumer_t consumer;
+    if (dt_client_queue_get (dtctl->client, queue, &options, &consumer, NULL) == DT_SUCCESS &&
+        consumer.queue.missed > 0) {
+        dtctl_complain ("note: the queue has missed %" PRIu64
+                        " messages, which retention or a trim "
+                        "deleted; these include the dead letters that had no copy",
+                        consumer.queue.missed);
+    }
+}
+
 int dtctl_queue_jobs (dtctl_t *dtctl, const dt_queue_name_t *queue)
 {
     const char *const *words = dtctl->args.arguments;
@@ -98,6 +111,9 @@ int dtctl_queue_jobs (dtctl_t *dtctl, const dt_queue_name_t *queue)
     do {
         rc = s_page (&self, &has_more);
     } while (rc == 0 && has_more && !is_one && !dtctl_output_is_unread (dtctl->out));
+    if (rc == 0 && is_dead) {
+        s_note_missed (dtctl, queue);
+    }
     if (rc == 0 && is_one && !self.has_found) {
         dtctl_complain ("queue %s: there is no %s at offset %s", words[0],
                         is_dead ? "dead letter" : "open job", words[3]);

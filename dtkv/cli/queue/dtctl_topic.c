@@ -323,6 +323,23 @@ static int s_partition (dtctl_t *self, const dtctl_partitions_t *topics)
     return 0;
 }
 
+// What the queues of a topic have missed; 0 for a user who may not read that.
+static uint64_t s_missed_by_queues (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = {.group = self->group};
+    dt_result_t *result;
+    dt_topic_t topic;
+    uint64_t missed = 0;
+    if (dt_client_topic_get (self->client, path, &options, &result) == DT_SUCCESS &&
+        dt_result_topic (result, &topic)) {
+        for (dt_consumer_t each; dt_consumer_next (&topic.consumers, &each);) {
+            missed += each.is_queue ? each.queue.missed : 0;
+        }
+    }
+    dt_result_free (&result);
+    return missed;
+}
+
 static int s_trim (dtctl_t *self, const dtctl_partitions_t *topics)
 {
     const dt_bytes_t path = topics->path;
@@ -338,8 +355,15 @@ static int s_trim (dtctl_t *self, const dtctl_partitions_t *topics)
     }
     const dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;
+    const uint64_t before_trim = s_missed_by_queues (self, path);
     const int code =
         dt_client_topic_trim (self->client, path, place.offset, place.topic_id, &options, &result);
+    const uint64_t missed = code == DT_SUCCESS ? s_missed_by_queues (self, path) : 0;
+    if (missed > before_trim) {
+        dtctl_complain ("note: queues have lost %" PRIu64 " unfinished messages or dead letters "
+                        "(see `missed` in dtctl queue ls)",
+                        missed - before_trim);
+    }
     return s_report (self, path, "trimmed", code, &result);
 }
 

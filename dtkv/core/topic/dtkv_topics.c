@@ -29,6 +29,7 @@ void dtkv_topics_deinit (dtkv_topics_t *self)
     dt_buffer_deinit (&self->open);
     dt_buffer_deinit (&self->staged);
     dt_buffer_deinit (&self->selected);
+    dt_buffer_deinit (&self->lost_path);
     dtkv_feeds_deinit (&self->feeds);
 }
 
@@ -346,7 +347,13 @@ static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t
     for (size_t i = 0; i < topic->queue_count; i++) {
         const dtkv_queue_context_t context = dtkv_topics_context (self, topic, now);
         const uint64_t jobs = *context.group_jobs;
-        const uint64_t looks = dtkv_queue_serve (dtkv_topic_open_queue (topic, i), &context);
+        dtkv_queue_t *queue = dtkv_topic_open_queue (topic, i);
+        const uint64_t other_missed = queue->missed + dtkv_left (topic->first, queue->next);
+        const uint64_t looks = dtkv_queue_serve (queue, &context);
+        if (queue->missed > other_missed) {
+            self->lost_jobs += queue->missed - other_missed;
+            dtkv_buffer_set (&self->lost_path, topic->path, topic->path_bytes);
+        }
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS + (looks + *context.group_jobs - jobs) *
                                                                 DTKV_COST_VISIT_NS);
     }

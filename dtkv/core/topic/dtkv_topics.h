@@ -49,6 +49,8 @@ typedef struct dtkv_topics {
     uint64_t changes;            // How many entries have changed a topic.
     uint64_t published;          // How many messages this store has appended.
     uint64_t fired;              // How many timers have fired in it.
+    uint64_t lost_jobs;          // Jobs without a copy that it has deleted, and nobody has logged.
+    dt_buffer_t lost_path;       // The topic of the last one.
     bool has_no_held_timer;      // It may be false although there is none.
     bool has_changed_frozen;     // The current entry has changed a topic of a frozen subtree.
     dtkv_feeds_t feeds;
