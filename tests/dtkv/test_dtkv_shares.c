@@ -352,7 +352,24 @@ START_TEST (a_removed_principal_leaves_only_the_leases_that_others_need)
     uint64_t ids[SESSIONS_MAX];
     ck_assert_uint_eq (dtkv_store_orphans (permit_kv.store, ids, SESSIONS_MAX), SESSIONS_MAX - 2);
     ck_assert_uint_eq (ids[0], LEASE (ALICE * 100 + 2));
+    permit_ask_as (DTKV_ACCESS_LOCAL);
+    for (int i = 0; i < SESSIONS_MAX - 2; i++) {
+        DO (SESSION_CLOSE, SUCCESS, "[%" PRIu64 "]", ids[i]);
+    }
     ck_assert_int_eq (s_open_leases (BOB), SESSIONS_MAX - 1);
+}
+END_TEST
+
+START_TEST (the_leases_that_a_removed_principal_leaves_count_for_their_path)
+{
+    for (int i = s_open_leases (ALICE) - 1; i >= 0; i--) {
+        DO (PUT_ATTACHED, SUCCESS, "['t.a.%d' 'v' %" PRIu64 "]", i, LEASE (ALICE * 100 + i));
+    }
+    permit_rules ("@access.who.alice", NULL);
+    permit_rules ("@access.who.carol", KEY ("dd") "\nall t.a");
+    s_restart ();
+    ck_assert_int_eq (s_open_leases (CAROL), 0);
+    ck_assert_int_eq (s_open_leases (BOB), 8);
 }
 END_TEST
 
@@ -403,6 +420,7 @@ int main (void)
     tcase_add_test (tcase, a_team_cannot_restore_copies_beyond_its_quota);
     tcase_add_test (tcase, a_team_alone_gets_all_leases_and_yet_leaves_some_for_another);
     tcase_add_test (tcase, a_removed_principal_leaves_only_the_leases_that_others_need);
+    tcase_add_test (tcase, the_leases_that_a_removed_principal_leaves_count_for_their_path);
     tcase_add_test (tcase, ten_principals_together_leave_sessions_for_another);
     tcase_add_test (tcase, a_reply_far_ahead_of_the_others_takes_no_more_memory);
     suite_add_tcase (suite, tcase);

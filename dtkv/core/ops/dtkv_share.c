@@ -303,22 +303,65 @@ static uint64_t s_team (const dtkv_tree_t *tree, const dtkv_principal_t *who)
     return team;
 }
 
-// The team that each owner's sessions are charged to as leases. The caller frees the array. The leases
-// that a removed principal has left behind are charged to nobody.
-static uint64_t *s_teams (const dtkv_tree_t *tree, const dtkv_session_owners_t *owners)
+// Whom the sessions of one owner are charged to as leases.
+typedef struct {
+    uint64_t team;
+    dt_buffer_t path; // If the holder was removed: a key of its leases. They count for its writers.
+} s_payer_t;
+
+static const dtkv_node_t *s_oldest_key (const dtkv_tree_t *tree, uint64_t session)
 {
-    uint64_t *teams = dt_malloc ((owners->count + 1) * sizeof *teams);
+    const dtkv_node_t *oldest = NULL;
+    for (const dtkv_temporary_t *owned = dtkv_temporaries_of (&tree->temporaries, session); owned;
+         owned = dtkv_temporaries_next (&tree->temporaries, owned)) {
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
+        if (!oldest || dtkv_deadlines_compare_created (owned->node, oldest) < 0) {
+            oldest = owned->node;
+        }
+    }
+    return oldest;
+}
+
+// One for each owner. A removed holder whose leases have no keys pays nothing, because they are closed.
+static s_payer_t *s_payers_new (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions)
+{
+    const dtkv_session_owners_t *owners = &sessions->owners;
+    s_payer_t *payers = dt_zalloc (owners->count + 1, sizeof *payers);
+    uint32_t removed = 0;
     for (uint32_t i = 0; i < owners->count; i++) {
         const uint64_t owner = owners->items[i].principal;
+        const bool is_shared = dtkv_principal_is_shared (owner);
         const dtkv_principal_t *holder =
-            dtkv_principal_is_shared (owner)
-                ? dtkv_access_numbered (tree->access, owner & ~DTKV_SESSION_SHARED)
-                : NULL;
-        teams[i] = holder                         ? s_team (tree, holder)
-                   : owner == DTKV_SESSION_UNHELD ? TEAM_UNKNOWN
-                                                  : TEAM_NONE;
+            is_shared ? dtkv_access_numbered (tree->access, owner & ~DTKV_SESSION_SHARED) : NULL;
+        payers[i].team = holder                         ? s_team (tree, holder)
+                         : owner == DTKV_SESSION_UNHELD ? TEAM_UNKNOWN
+                                                        : TEAM_NONE;
+        removed += is_shared && payers[i].team == TEAM_NONE;
     }
-    return teams;
+    for (const dtkv_session_t *session = dtkv_sessions_behind (sessions, 0); session && removed > 0;
+         session = dtkv_sessions_next (session)) {
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
+        s_payer_t *payer =
+            dtkv_principal_is_shared (session->principal)
+                ? payers + (dtkv_session_owners_at (owners, session->principal) - owners->items)
+                : NULL;
+        const dtkv_node_t *key =
+            payer && payer->team == TEAM_NONE ? s_oldest_key (tree, session->id) : NULL;
+        if (key) {
+            payer->team = TEAM_UNKNOWN;
+            dtkv_node_path (key, &payer->path);
+            removed--;
+        }
+    }
+    return payers;
+}
+
+static void s_payers_free (s_payer_t *payers, const dtkv_sessions_t *sessions)
+{
+    for (uint32_t i = 0; i < sessions->owners.count; i++) {
+        dt_buffer_deinit (&payers[i].path);
+    }
+    free (payers);
 }
 
 // A team that is alone gets `sessions-max`.
@@ -329,15 +372,21 @@ static uint64_t s_leases_size (const dtkv_sessions_t *sessions, uint64_t team)
 }
 
 // Readers have a pool of their own, so their leases take nothing from a gateway.
-static s_share_t s_share_of_leases (const dtkv_sessions_t *sessions, const uint64_t *teams,
-                                    uint64_t team)
+static s_share_t s_share_of_leases (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
+                                    const s_payer_t *payers, const dtkv_principal_t *who)
 {
+    const uint64_t team = s_team (tree, who);
     uint64_t total = 0;
     uint64_t used = 0;
     for (uint32_t i = 0; i < sessions->owners.count; i++) {
-        if (teams[i] != TEAM_NONE && (teams[i] == TEAM_READERS) == (team == TEAM_READERS)) {
+        const s_payer_t *payer = &payers[i];
+        if (payer->team != TEAM_NONE && (payer->team == TEAM_READERS) == (team == TEAM_READERS)) {
+            const bool pays =
+                payer->team == team ||
+                (payer->path.bytes > 0 && dtkv_access_may (tree->access, who, PROTOCOL_RIGHT_WRITE,
+                                                           payer->path.data, payer->path.bytes));
             total += sessions->owners.items[i].sessions;
-            used += teams[i] == team ? sessions->owners.items[i].sessions : 0;
+            used += pays ? sessions->owners.items[i].sessions : 0;
         }
     }
     const uint64_t size = s_leases_size (sessions, team);
@@ -357,9 +406,9 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
         protocol_ledger_share (PROTOCOL_POOL_LEASES, s_leases_size (sessions, team), 0, 0)) {
         return 0;
     }
-    uint64_t *teams = s_teams (tree, &sessions->owners);
-    const s_share_t share = s_share_of_leases (sessions, teams, team);
-    free (teams);
+    s_payer_t *payers = s_payers_new (tree, sessions);
+    const s_share_t share = s_share_of_leases (tree, sessions, payers, who);
+    s_payers_free (payers, sessions);
     return s_judge (share, PROTOCOL_POOL_LEASES, DTKV_TOO_MANY_SESSIONS, why);
 }
 
@@ -368,7 +417,7 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
 typedef struct {
     const dtkv_view_t *view;
     s_share_t tables[PROTOCOL_POOLS]; // Of those whose owner is GRANTS.
-    uint64_t *teams;                  // Owned; see s_teams.
+    s_payer_t *payers;                // Owned.
     dt_buffer_t rows;
     uint32_t count;
 } s_report_t;
@@ -428,7 +477,7 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
     }
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
         s_report (self, who, PROTOCOL_POOL_LEASES,
-                  s_share_of_leases (sessions, self->teams, s_team (tree, who)));
+                  s_share_of_leases (tree, sessions, self->payers, who));
     }
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         if (self->tables[pool].used > 0 && s_is_team (tree, who)) {
@@ -446,7 +495,7 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
                              dt_buffer_t *reply)
 {
     const dtkv_tree_t *tree = view->tree;
-    s_report_t report = {.view = view, .teams = s_teams (tree, &view->sessions->owners)};
+    s_report_t report = {.view = view, .payers = s_payers_new (tree, view->sessions)};
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         if (protocol_ledger[pool].owner == PROTOCOL_OWNER_GRANTS) {
             report.tables[pool] = s_whole_table (tree, view->limits, pool);
@@ -472,7 +521,7 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
         msgpack_write_nil (reply);
     }
     dt_buffer_deinit (&report.rows);
-    free (report.teams);
+    s_payers_free (report.payers, view->sessions);
     return DTKV_SUCCESS;
 }
 
