@@ -340,6 +340,27 @@ START_TEST (the_feeds_under_a_disk_quota_fit_into_it_together)
 }
 END_TEST
 
+// Each write gets a file of its own. With _i, the feature level is too low.
+START_TEST (a_feed_that_is_older_than_its_disk_quota_stops_growing)
+{
+    dtkv_store_agree (s_kv.store, &(dtkv_agreed_t){.quotas = true});
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS - (uint32_t) _i);
+    APPLY (TOPIC_SET, SUCCESS, "['d.a' 1 [80000] 1]");
+    APPLY (TOPIC_SOURCE, SUCCESS, "['d.a' 'src']");
+    const dtkv_topics_t *topics = dtkv_store_tree (s_kv.store)->topics;
+    for (int i = 0; i < 7; i++) {
+        if (i == 4) {
+            APPLY (PUT, SUCCESS, "['@quota.d' 'disk 10' 1]");
+        }
+        s_kv.context.cluster_time_ms += 10000;
+        APPLY (PUT, SUCCESS, "['src.%d' 'v' 1]", i);
+    }
+    const dtkv_topic_t *topic = dtkv_topics_find (topics, (const uint8_t *) "d.a", 3);
+    ck_assert_uint_eq (topic->end, 8);
+    ck_assert_uint_eq (topic->file_count, _i ? 7 : 4);
+}
+END_TEST
+
 static const struct {
     uint16_t operation;
     int code;
@@ -443,6 +464,7 @@ int main (void)
     tcase_add_test (tcase, feeds_are_limited_for_a_key_and_for_a_group);
     tcase_add_test (tcase, timers_checkpoints_and_names_have_limited_sizes);
     tcase_add_test (tcase, the_feeds_under_a_disk_quota_fit_into_it_together);
+    tcase_add_loop_test (tcase, a_feed_that_is_older_than_its_disk_quota_stops_growing, 0, 2);
     tcase_add_loop_test (tcase, a_refused_request_changes_no_timer_producer_or_feed, 0,
                          sizeof s_refusals / sizeof *s_refusals);
     Suite *suite = suite_create ("dtkv_publishing");

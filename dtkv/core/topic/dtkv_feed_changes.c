@@ -241,6 +241,37 @@ static void s_replace_by_reload (const dtkv_tree_t *tree, dtkv_feed_t *feed)
     writer.feeds->reloads += !stops;
 }
 
+// A feed that is older than a disk quota need not fit into it.
+static bool s_has_outgrown_quota (const dtkv_tree_t *tree, const dtkv_topic_t *topic)
+{
+    const uint64_t bytes_max = topic->settings[PROTOCOL_TOPIC_BYTES_MAX];
+    const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, topic->path, topic->path_bytes);
+    while (quota && ((bytes_max > 0 && bytes_max <= quota->limits.disk_max) ||
+                     dtkv_quota_used (quota, tree).disk <= quota->limits.disk_max)) {
+        quota = quota->above;
+    }
+    return quota != NULL;
+}
+
+// Such a feed stops growing, but does not shrink: files that it finishes replace its oldest ones.
+static void s_append (const dtkv_tree_t *tree, const dtkv_publish_t *publish, dtkv_topic_now_t now)
+{
+    dtkv_topic_t *topic = publish->topic;
+    const size_t old = topic->file_count > 0 ? topic->file_count - 1 : 0; // Finished files.
+    dtkv_topics_append (tree->topics, publish, now, tree->pacer);
+    if (topic->file_count <= old + 1 || !tree->has_shares || !s_has_outgrown_quota (tree, topic)) {
+        return;
+    }
+    uint64_t growth = 0;
+    for (size_t i = old; i + 1 < topic->file_count; i++) {
+        growth += topic->files[i].bytes;
+    }
+    for (size_t i = 0; i < old && (i == 0 || growth >= topic->files[0].bytes); i++) {
+        growth = dtkv_left (growth, topic->files[0].bytes);
+        dtkv_topic_delete_before (topic, topic->files[0].end, tree->topics->outbox);
+    }
+}
+
 void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)
 {
     for (size_t i = 0; self->index != 0 && i < self->count; i++) {
@@ -251,7 +282,7 @@ void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_n
         if (feed->collected.count > 0) {
             dtkv_publish_t publish = {.topic = s_open (tree, feed), .count = feed->collected.count};
             msgpack_cursor_init (&publish.messages, feed->messages.data, feed->messages.bytes);
-            dtkv_topics_append (tree->topics, &publish, now, tree->pacer);
+            s_append (tree, &publish, now);
         }
         feed->collected = feed->certain = (dtkv_feed_extent_t){0};
         dt_buffer_clear (&feed->messages);
