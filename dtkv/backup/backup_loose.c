@@ -79,7 +79,7 @@ static void s_check_defects (backup_loose_t *self)
     backup_reader_close (&reader);
     if (backup_defects_explain (defects, &why)) {
         dt_log_error (self->env, BACKUP_LOG_PART, "the backup is saved, but %s", why.text);
-        s_note_failure (self, defects.disputes > 0 ? DT_ERR_CHANGE_BUSY : 0);
+        s_note_failure (self, DT_ERR_CHANGE_BUSY);
     }
 }
 

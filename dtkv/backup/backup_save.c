@@ -9,9 +9,9 @@
 // - Each group is then asked whether a subtree has moved in or out since its snapshot, which the
 //   mount points need not show (backup_moves.h). If so, the group becomes due.
 //
-// The backup is finished when a round leaves no group due. Any principal that administers a subtree
-// can leave its mount point unresolved, or keep changing it. So after the last round, a mount point
-// fails the backup only if it leads to a group that may exist and was not saved (ADR 0089).
+// The backup is finished when a round leaves no group due. With access rules, a team can leave its
+// mount point unresolved, or keep changing it. So after the last round, a mount point then fails the
+// backup only if it leads to a group that may exist and was not saved (ADR 0089).
 
 #include "dtkv/backup/backup_save.h"
 
@@ -40,7 +40,8 @@ typedef struct {
     backup_manifest_t manifest; // Lists the groups that are in the draft.
     cluster_catalog_t catalog;  // From the last survey.
     bool has_listed_all;        // There are no other groups than those in `catalog`.
-    bool is_last_round;         // Changes of mount points no longer make a group due.
+    bool has_teams;             // A saved group has access rules.
+    bool is_lenient;            // Changes of mount points no longer make a group due.
     backup_moves_t moves;       // Has the outcome of the last check for moves.
     backup_messages_t messages; // Writes the message files.
     backup_queue_t due;         // The groups that have to be saved, or saved again.
@@ -93,7 +94,7 @@ static backup_name_t s_name (const s_save_t *self, uint32_t group)
 
 static bool s_may_exist (const s_save_t *self, uint32_t id)
 {
-    return !self->has_listed_all || cluster_catalog_group (&self->catalog, id);
+    return !self->has_teams || !self->has_listed_all || cluster_catalog_group (&self->catalog, id);
 }
 
 // Make the targets due of those mount points that `group` has and `other` lacks.
@@ -140,6 +141,7 @@ static int s_save_group (s_save_t *self, uint32_t id)
     if (rc == 0) {
         const backup_group_t *before = backup_manifest_group (&self->manifest, id);
         s_follow_mounts (self, before, &fresh);
+        self->has_teams |= fresh.has_rules;
         s_follow_mounts (self, &fresh, before);
         backup_manifest_put (&self->manifest, &fresh);
     }
@@ -202,7 +204,7 @@ static int s_survey (s_save_t *self)
         cluster_catalog_deinit (&catalog);
         return rc == DT_ERR_DENIED || rc == DT_ERR_INTERRUPTED ? rc : DT_ERR_NO_QUORUM;
     }
-    if (!self->is_last_round) {
+    if (!self->is_lenient) {
         s_follow_catalog (self, &catalog, &self->catalog, true);
         s_follow_catalog (self, &self->catalog, &catalog, false);
     }
@@ -246,9 +248,8 @@ static int s_judge_failures (s_save_t *self, const cluster_catalog_t *before)
     return rc;
 }
 
-// Make both sides due of each mount point that does not resolve. In the last round, do so only if its
-// group may be missing, and report that.
-static void s_check_mounts (s_save_t *self)
+// Make both sides due of each mount point that does not resolve. `is_last`: report them.
+static void s_check_mounts (s_save_t *self, bool is_last)
 {
     size_t named = 0;
     for (size_t i = 0; i < self->manifest.groups_count; i++) {
@@ -258,16 +259,15 @@ static void s_check_mounts (s_save_t *self)
             backup_why_t why;
             if (!s_may_exist (self, mount->group) ||
                 backup_manifest_resolves (&self->manifest, mount, &why) ||
-                (self->is_last_round && backup_manifest_group (&self->manifest, mount->group))) {
+                (self->is_lenient && backup_manifest_group (&self->manifest, mount->group))) {
                 continue;
             }
             backup_queue_push (&self->due, mount->group);
             backup_queue_push (&self->due, group->id);
-            // A move explains a mount point that does not resolve, and needs no repair.
-            if (self->is_last_round && !*self->moves.why.text &&
-                named++ < BACKUP_MOUNTS_NAMED_MAX) {
+            if (is_last && named++ < BACKUP_MOUNTS_NAMED_MAX) {
                 dt_log_error (self->env, BACKUP_LOG_PART,
-                              "%s. Start the nodes that are down. "
+                              "%s. If a mount or unmount was interrupted, run that command again. "
+                              "After a revival or a restore, dtctl cluster names the repair. "
                               "If the group's nodes are older than 0.3.0, upgrade them, or use "
                               "dtctl backup save. Only if the group is lost and dtctl group "
                               "revive finds no replica, use dtctl unmount --force",
@@ -290,16 +290,17 @@ static int s_run_round (s_save_t *self, bool is_last)
 {
     cluster_catalog_t before = {0};
     cluster_catalog_copy (&before, &self->catalog);
-    self->is_last_round = is_last;
     int rc = s_save_due (self);
-    if (is_last) {
+    self->is_lenient = is_last && self->has_teams;
+    if (self->is_lenient) {
         backup_queue_deinit (&self->due); // The checks below find what must not be left out.
     }
     rc = rc ? rc : s_survey (self);
     rc = rc ? rc : s_judge_failures (self, &before);
     rc = rc ? rc : s_check_moves (self);
     if (rc == 0) {
-        s_check_mounts (self);
+        // A move explains a mount point that does not resolve, and needs no repair.
+        s_check_mounts (self, is_last && !*self->moves.why.text);
     }
     cluster_catalog_deinit (&before);
     return rc;

@@ -6,12 +6,14 @@
 #include "dtkv/backup/backup_scan.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
@@ -103,6 +105,8 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
     self->path.bytes = self->ends[record->depth - 1];
     dt_buffer_append (&self->path, ".", record->depth > 1);
     dt_buffer_append (&self->path, parser->part.data, record->name_bytes);
+    self->group.has_rules |= self->path.bytes == strlen (DTKV_ACCESS_PATH) &&
+                             memcmp (self->path.data, DTKV_ACCESS_PATH, self->path.bytes) == 0;
     self->depth = record->depth;
     self->ends[self->depth] = (uint32_t) self->path.bytes;
     self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;

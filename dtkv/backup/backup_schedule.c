@@ -143,11 +143,12 @@ static int s_save (backup_schedule_t *self)
     rc = rc ? rc : backup_store_add (&self->store, &manifest, name);
     backup_why_t why;
     const bool has_defects = backup_defects_explain (backup_manifest_defects (&manifest), &why);
-    options->end (options->context, rc == 0 && manifest.disputes == 0);
+    options->end (options->context, rc == 0 && !has_defects);
     if (rc == 0 && has_defects) {
-        dt_log_warn (self->env, BACKUP_LOG_PART, "the backup %s/%s is saved, but %s%s",
-                     self->store.path, name, why.text,
-                     manifest.disputes > 0 ? ". It does not reset the alert for old backups" : "");
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup %s/%s is saved, but %s. It does not reset the alert for old "
+                     "backups",
+                     self->store.path, name, why.text);
     } else if (rc == 0) {
         dt_log_info (self->env, BACKUP_LOG_PART, "the backup %s/%s is complete, with %zu group%s",
                      self->store.path, name, manifest.groups_count,

@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/topic/dtkv_producer.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "storage/storage_bytes.h"
@@ -381,10 +382,12 @@ size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group
                          ", because its own restore was not finished. Keep the backup that it was "
                          "being restored from",
                          (int) topic->path_bytes, (const char *) topic->path, group);
-            if (ids) {
+            // One team must not be able to make everybody's backups doubtful.
+            const bool counts = !topic->settings[DTKV_TOPIC_BEGUN_BY_TEAM];
+            if (ids && counts) {
                 dt_buffer_append (ids, &topic->file_index, sizeof topic->file_index);
             }
-            count++;
+            count += counts;
         }
     }
     return count;

@@ -29,8 +29,8 @@ int backup_topic_send (const backup_topic_t *self);
 // file begins with deleted messages, that file is read. `send` is not used. Errors are as above.
 int backup_topic_measure (const backup_topic_t *self, dtkv_used_t *used);
 
-// Log a warning for each topic of a saved group that cannot be restored from it. Returns
-// their number, and appends the file_index of each to `ids`, which may be NULL.
+// Log a warning for each topic of a saved group that cannot be restored from it. Returns the number of
+// those that no team has left, and appends the file_index of each of them to `ids`, which may be NULL.
 size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,
                                      const dt_env_t *env, dt_buffer_t *ids);
 

@@ -79,8 +79,10 @@ static void s_remember (home_guard_t *self, const home_inquiry_t *inquiry,
     const dt_env_t *env = self->service.env;
     home_question_t question = inquiry->question;
     size_t end;
-    while (s_find_lasting (self, &question, &end)) {
-        if (verdict->refusal.rc == DT_ERR_NOT_READY) {
+    for (const s_entry_t *old; (old = s_find_lasting (self, &question, &end));) {
+        if (verdict->refusal.rc == DT_ERR_NOT_READY &&
+            (verdict->quota_bytes == HOME_NONE ||
+             verdict->quota_bytes < old->question.path.bytes)) {
             return; // What was known stays true while a group is down.
         }
         s_forget (self, end - 1);
@@ -179,17 +181,32 @@ static void s_end (home_inquiry_t *inquiry)
     *inquiry = (home_inquiry_t){0};
 }
 
+// Returns true if the inquiry continues, to find out whether the first group is back.
+static bool s_decide (home_inquiry_t *inquiry, bool insists)
+{
+    home_guard_t *self = inquiry->guard;
+    home_verdict_t verdict;
+    home_inquire (self, &inquiry->question, insists, &verdict);
+    const bool continues = verdict.is_recalled && !self->is_probing;
+    pthread_mutex_lock (&self->lock);
+    s_remember (self, inquiry, &verdict);
+    if (!continues) {
+        s_end (inquiry);
+    }
+    pthread_mutex_unlock (&self->lock);
+    atomic_fetch_add (&self->news, 1);
+    return continues;
+}
+
 static void s_inquire (void *argument)
 {
     home_inquiry_t *inquiry = argument;
     home_guard_t *self = inquiry->guard;
-    home_verdict_t verdict;
-    home_inquire (self, &inquiry->question, &verdict);
-    pthread_mutex_lock (&self->lock);
-    s_remember (self, inquiry, &verdict);
-    s_end (inquiry);
-    pthread_mutex_unlock (&self->lock);
-    atomic_fetch_add (&self->news, 1);
+    if (s_decide (inquiry, false)) {
+        self->is_probing = true;
+        (void) s_decide (inquiry, true);
+        self->is_probing = false;
+    }
 }
 
 static void s_run (void *argument)
@@ -249,6 +266,7 @@ void home_guard_destroy (home_guard_t **self_p)
         s_end (&self->inquiries[i]);
     }
     dt_ranked_deinit (&self->verdicts, free);
+    dt_ranked_deinit (&self->quotas, free);
     pthread_mutex_destroy (&self->lock);
     group_service_deinit (&self->service);
     free (self);

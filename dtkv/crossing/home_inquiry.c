@@ -22,6 +22,7 @@ typedef struct {
     home_guard_t *guard;
     const home_question_t *question;
     home_verdict_t *verdict;
+    bool insists;      // It asks the first group even if that has been silent.
     bool is_patient;   // It may wait for a change that is under way,
     bool is_unsettled; // and has met one.
     home_sight_t here; // Of the group that got the write.
@@ -32,6 +33,7 @@ typedef struct {
     uint32_t entry_bytes; // The last mount point, or 0.
     uint32_t quota_bytes; // The highest quota on the way.
     bool is_changing;     // A group on the way may be unmounting the path.
+    uint32_t silent;      // The first group, if it has not answered.
 } s_case_t;
 
 static void s_refuse (const s_case_t *self, int rc, const char *format, ...)
@@ -63,6 +65,14 @@ static void s_admit_below (const s_case_t *self, uint64_t bytes)
                                       .subtree_bytes = (uint32_t) bytes};
 }
 
+static void s_refuse_unanswered (const s_case_t *self, uint32_t group)
+{
+    s_refuse (self, DT_ERR_NOT_READY,
+              "cannot be checked against its quotas and mount points, because group %" PRIu32
+              " does not answer; try again",
+              group);
+}
+
 // A group that cannot be asked decides the verdict. During an upgrade, writes work as they did before.
 static int s_ask (const s_case_t *self, uint32_t group, home_sight_t *sight)
 {
@@ -71,10 +81,7 @@ static int s_ask (const s_case_t *self, uint32_t group, home_sight_t *sight)
     if (rc == DT_ERR_UNKNOWN_OPERATION) {
         s_admit_below (self, 0);
     } else if (rc == DT_ERR_NOT_READY) {
-        s_refuse (self, rc,
-                  "cannot be checked against its quotas and mount points, because group %" PRIu32
-                  " does not answer; try again",
-                  group);
+        s_refuse_unanswered (self, group);
     }
     return rc;
 }
@@ -89,6 +96,27 @@ static uint32_t s_first_group (home_guard_t *guard)
     return atomic_load (&guard->first_group);
 }
 
+static int s_ask_first (s_case_t *self)
+{
+    home_guard_t *guard = self->guard;
+    int rc = DT_ERR_NOT_READY;
+    if (guard->is_first_silent && !self->insists && self->question->kind == HOME_WRITE) {
+        s_refuse_unanswered (self, self->home);
+    } else {
+        rc = s_ask (self, self->home, &self->there);
+    }
+    const bool is_silent = rc == DT_ERR_NOT_READY && !guard->service.is_stopping;
+    if (is_silent && !guard->is_first_silent) {
+        dt_log_warn (guard->service.env, CLUSTER_LOG_PART,
+                     "group %" PRIu32 " does not answer; until it does, this node checks writes to "
+                     "other groups only against the quotas that it already knows",
+                     self->home);
+    }
+    guard->is_first_silent = is_silent;
+    self->silent = is_silent ? self->home : 0;
+    return rc;
+}
+
 // False if a group cannot be asked.
 static bool s_walk (s_case_t *self)
 {
@@ -99,7 +127,9 @@ static bool s_walk (s_case_t *self)
         return false;
     }
     for (int hops = 0; self->home != 0 && self->home != self->question->group; hops++) {
-        const int rc = hops < HOPS_MAX ? s_ask (self, self->home, &self->there) : 0;
+        const int rc = hops == 0         ? s_ask_first (self)
+                       : hops < HOPS_MAX ? s_ask (self, self->home, &self->there)
+                                         : 0;
         if (rc != 0 || hops == HOPS_MAX) {
             self->home = 0;
             return rc == 0 || rc == DT_ERR_UNKNOWN_GROUP;
@@ -168,7 +198,8 @@ static bool s_judge_place (const s_case_t *self)
     return self->verdict->refusal.rc == 0;
 }
 
-// A group that is down must not stop the groups that it mounts, or those with a quota of their own.
+// A group that is down must not stop the groups that it mounts, or those with a quota of their own. The
+// first group must not stop any. The others may be a team's own, which it could keep from answering.
 static void s_judge_alone (const s_case_t *self)
 {
     const cluster_actor_t *cluster = self->guard->service.cluster;
@@ -182,10 +213,18 @@ static void s_judge_alone (const s_case_t *self)
             return;
         }
     }
+    home_sight_t known = {.quota_bytes = self->quota_bytes};
+    if (self->silent) {
+        home_sight_recall (self->guard, self->silent, path, &known);
+    }
     if (s_has_own_quota (self, 0)) {
         s_admit_below (self, self->here.quota_bytes);
     } else if (!self->here.has_level) {
         s_admit_below (self, 0); // Nodes before 0.3.0 do not answer at all.
+    } else if (self->silent && known.quota_bytes == HOME_NONE) {
+        s_admit_below (self, known.clear_bytes);
+    } else {
+        self->verdict->quota_bytes = (uint32_t) known.quota_bytes;
     }
 }
 
@@ -196,10 +235,17 @@ static void s_judge_write (s_case_t *self)
     }
     if (self->here.bound_bytes != HOME_NONE) {
         s_admit_below (self, self->here.bound_bytes);
-    } else if (!s_walk (self)) {
+        return;
+    }
+    const bool has_arrived = s_walk (self);
+    if (has_arrived || self->quota_bytes != HOME_NONE) {
+        home_sight_learn (self->guard, self->question->path, self->quota_bytes);
+    }
+    if (!has_arrived) {
         if (self->verdict->refusal.rc != 0) {
             s_judge_alone (self);
         }
+        self->verdict->is_recalled = self->silent && !self->insists;
     } else if (s_judge_place (self)) {
         // After a mount or a move, the limits of the quotas above have yet to arrive.
         self->is_unsettled = self->home == self->question->group &&
@@ -304,7 +350,8 @@ static void s_judge (s_case_t *self)
     }
 }
 
-void home_inquire (home_guard_t *self, const home_question_t *question, home_verdict_t *verdict)
+void home_inquire (home_guard_t *self, const home_question_t *question, bool insists,
+                   home_verdict_t *verdict)
 {
     const int64_t until_ns = fiber_now_ns () + SETTLE_NS;
     for (;;) {
@@ -312,6 +359,7 @@ void home_inquire (home_guard_t *self, const home_question_t *question, home_ver
         s_case_t inquiry = {.guard = self,
                             .question = question,
                             .verdict = verdict,
+                            .insists = insists,
                             .is_patient = fiber_now_ns () < until_ns && !self->service.is_stopping,
                             .quota_bytes = HOME_NONE};
         s_judge (&inquiry);

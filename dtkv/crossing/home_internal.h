@@ -37,6 +37,7 @@ typedef struct {
 typedef struct {
     raft_refusal_t refusal; // Its rc is 0 if the write is admitted.
     uint32_t quota_bytes;   // The highest quota that the refusal protects; or HOME_NONE.
+    bool is_recalled;       // The first group was not asked, because it has been silent.
     bool lasts;             // It admits later writes too, of any principal:
     uint32_t subtree_bytes; // those at and below this path, or only at the path if HOME_NONE.
 } home_verdict_t;
@@ -72,6 +73,12 @@ struct home_guard {
     atomic_uint first_group; // 0 until it is known.
     atomic_uint news;        // Counts the inquiries that have ended.
 
+    // Only the fibers of the service use these.
+    bool is_first_silent; // The first group has not answered the last question.
+    bool is_probing;      // An inquiry is asking it again.
+    dt_ranked_t quotas;   // Owned dtkv_pathed_t: the quotas that inquiries have met.
+    size_t quotas_bytes;
+
     pthread_mutex_t lock; // Guards the rest.
     dt_ranked_t verdicts; // Owned, in the order of their questions.
     size_t verdicts_bytes;
@@ -93,8 +100,10 @@ uint32_t home_writes_judge (void *argument, const net_requests_t *writes, uint32
                             raft_refusal_t *refusal);
 
 // home_inquiry.c
-// The calling fiber must never be cancelled.
-void home_inquire (home_guard_t *self, const home_question_t *question, home_verdict_t *verdict);
+// The calling fiber must never be cancelled. Unless it `insists`, a write does not wait for a first
+// group that has been silent.
+void home_inquire (home_guard_t *self, const home_question_t *question, bool insists,
+                   home_verdict_t *verdict);
 
 // home_sight.c
 raft_call_handler_fn home_sight_answer;
@@ -102,5 +111,10 @@ raft_call_handler_fn home_sight_answer;
 // such group; DT_ERR_UNKNOWN_OPERATION if its node runs an older version; or DT_ERR_NOT_READY.
 int home_sight_ask (home_guard_t *self, uint32_t group, const home_question_t *question,
                     home_sight_t *sight, int64_t deadline_ns);
+// Remember the highest quota above a path, or that there is none (HOME_NONE).
+void home_sight_learn (home_guard_t *self, msgpack_slice_t path, uint32_t quota_bytes);
+// Set quota_bytes and clear_bytes from what was learned, and from this node's replica of the group.
+void home_sight_recall (home_guard_t *self, uint32_t group, msgpack_slice_t path,
+                        home_sight_t *sight);
 
 #endif // HOME_INTERNAL_H

@@ -1,7 +1,9 @@
 // How the leader of a group describes what the group has at a path, and how it is asked.
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_memory.h"
 #include "dtkv/crossing/home_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
@@ -15,6 +17,7 @@
 enum {
     NUMBERS = sizeof (home_sight_t) / sizeof (uint64_t),
     QUOTAS_MAX = 10000, // So many are looked at to count the strays.
+    LEARNED_BYTES_MAX = 4 * 1024 * 1024,
 };
 
 typedef struct {
@@ -53,12 +56,18 @@ static void s_see_quotas (const dtkv_tree_t *tree, msgpack_slice_t path, home_si
     }
 }
 
-static uint32_t s_clear_bytes (const dtkv_tree_t *tree, msgpack_slice_t path)
+static bool s_is_prefix (msgpack_slice_t path, uint32_t bytes)
 {
-    const dt_ranked_t *quotas = &tree->quotas.items;
+    return bytes == 0 || bytes == path.bytes || path.data[bytes] == '.';
+}
+
+// `mounts` may be NULL.
+static uint32_t s_clear_bytes (const dt_ranked_t *quotas, const dtkv_mounts_t *mounts,
+                               msgpack_slice_t path)
+{
     for (uint32_t bytes = 0; bytes <= path.bytes; bytes++) {
-        if ((bytes == 0 || bytes == path.bytes || path.data[bytes] == '.') &&
-            !dtkv_mounts_below (&tree->mounts, path.data, bytes) &&
+        if (s_is_prefix (path, bytes) &&
+            !(mounts && dtkv_mounts_below (mounts, path.data, bytes)) &&
             dtkv_by_path_before (quotas, path.data, bytes) ==
                 dtkv_by_path_end (quotas, path.data, bytes)) {
             return bytes;
@@ -114,11 +123,17 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         sight->mount_group = mount->group;
     }
     sight->has_level = tree->quotas.knows_disk;
-    sight->clear_bytes = s_clear_bytes (tree, job->path);
+    sight->clear_bytes = s_clear_bytes (&tree->quotas.items, &tree->mounts, job->path);
     s_see_quotas (tree, job->path, sight);
     if (job->scope_bytes > 0) {
         sight->strays = s_strays (tree, (msgpack_slice_t){job->path.data, job->scope_bytes});
     }
+}
+
+static void s_inspect_replica (s_job_t *job)
+{
+    raft_node_inspect (
+        job->node, &(raft_inspection_t){RAFT_INSPECT_MACHINES, job->group, s_visit_machine, job});
 }
 
 static void s_inspect (void *argument)
@@ -128,8 +143,7 @@ static void s_inspect (void *argument)
                        &(raft_inspection_t){RAFT_INSPECT_CORES, job->group, s_visit_core, job});
     if (job->sight.is_led) {
         job->sight.is_led = false; // The group may leave the node before it is visited again.
-        raft_node_inspect (job->node, &(raft_inspection_t){RAFT_INSPECT_MACHINES, job->group,
-                                                           s_visit_machine, job});
+        s_inspect_replica (job);
     }
 }
 
@@ -255,4 +269,57 @@ int home_sight_ask (home_guard_t *self, uint32_t group, const home_question_t *q
     return !is_seen && !service->is_stopping && group_service_is_absent (service, group)
                ? DT_ERR_UNKNOWN_GROUP
                : DT_ERR_NOT_READY;
+}
+
+// --- while the first group is silent -------------------------------------------------------------
+
+static bool s_has_learned (const home_guard_t *self, msgpack_slice_t path, uint32_t bytes,
+                           size_t *at)
+{
+    *at = dtkv_by_path_before (&self->quotas, path.data, bytes);
+    return *at < dtkv_by_path_through (&self->quotas, path.data, bytes, NULL);
+}
+
+static void s_unlearn (home_guard_t *self, size_t at)
+{
+    dtkv_pathed_t *quota = dt_ranked_remove (&self->quotas, at);
+    self->quotas_bytes -= DT_RANKED_ITEM_MEMORY + sizeof *quota + quota->path_bytes;
+    free (quota);
+}
+
+void home_sight_learn (home_guard_t *self, msgpack_slice_t path, uint32_t quota_bytes)
+{
+    const dt_env_t *env = self->service.env;
+    size_t at;
+    for (uint32_t bytes = 0; bytes <= path.bytes && bytes < quota_bytes; bytes++) {
+        if (s_is_prefix (path, bytes) && s_has_learned (self, path, bytes, &at)) {
+            s_unlearn (self, at);
+        }
+    }
+    while (self->quotas_bytes > LEARNED_BYTES_MAX) {
+        s_unlearn (self, env->entropy (env) % dt_ranked_count (&self->quotas));
+    }
+    if (quota_bytes != HOME_NONE && !s_has_learned (self, path, quota_bytes, &at)) {
+        dtkv_pathed_t *quota = dt_malloc (sizeof *quota + quota_bytes);
+        *quota = (dtkv_pathed_t){memcpy (quota + 1, path.data, quota_bytes), quota_bytes};
+        dt_ranked_insert (&self->quotas, at, quota);
+        self->quotas_bytes += DT_RANKED_ITEM_MEMORY + sizeof *quota + quota_bytes;
+    }
+}
+
+void home_sight_recall (home_guard_t *self, uint32_t group, msgpack_slice_t path,
+                        home_sight_t *sight)
+{
+    s_job_t job = {raft_calls_node (self->service.calls), group, path,
+                   .sight = {.mount_bytes = HOME_NONE, .quota_bytes = HOME_NONE}};
+    s_inspect_replica (&job);
+    *sight = job.sight;
+    const uint32_t clear_bytes = s_clear_bytes (&self->quotas, NULL, path);
+    sight->clear_bytes = clear_bytes > sight->clear_bytes ? clear_bytes : sight->clear_bytes;
+    size_t at;
+    for (uint32_t bytes = 0; bytes <= path.bytes && bytes < sight->quota_bytes; bytes++) {
+        if (s_is_prefix (path, bytes) && s_has_learned (self, path, bytes, &at)) {
+            sight->quota_bytes = bytes;
+        }
+    }
 }

@@ -104,11 +104,13 @@ static bool s_is_below (msgpack_slice_t path, const char *top)
     return dtkv_path_is_below (path.data, path.bytes, (const uint8_t *) top, strlen (top));
 }
 
-// A take stores only who holds a job, and lets a worker finish what is there.
+// A take stores only who holds a job, and lets a worker finish what is there. A full group
+// accepts versions_set, because it can free space, but it can also take a slot and keep data.
 static bool s_adds (uint16_t operation)
 {
-    return protocol_row (operation)->space != PROTOCOL_SPACE_NONE && operation != PROTOCOL_TAKE &&
-           operation != PROTOCOL_GUARDED && operation != PROTOCOL_TRANSACTION;
+    return operation == PROTOCOL_VERSIONS_SET ||
+           (protocol_row (operation)->space != PROTOCOL_SPACE_NONE && operation != PROTOCOL_TAKE &&
+            operation != PROTOCOL_GUARDED && operation != PROTOCOL_TRANSACTION);
 }
 
 static void s_judge_place (void *argument, const dtkv_place_t *place)

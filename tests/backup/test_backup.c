@@ -210,8 +210,23 @@ START_TEST (an_unmount_during_the_backup_is_in_both_groups)
     s_assert_current ();
 }
 
-START_TEST (a_half_done_unmount_is_named_but_stops_no_backup)
+START_TEST (a_half_done_unmount_fails_the_backup)
 {
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    fake_cluster_mount (&cluster, 3, "m", 0);
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("the mount point m leads to group 3, which does not hold that subtree");
+    ck_assert_int_ne (access ("b", F_OK), 0);
+}
+
+static void s_add_rules (void)
+{
+    fake_cluster_mkdir (&cluster, 1, "@access");
+}
+
+START_TEST (among_teams_a_half_done_unmount_is_named_but_stops_no_backup)
+{
+    s_add_rules ();
     fake_cluster_mount (&cluster, 1, "m", 3);
     fake_cluster_mount (&cluster, 3, "m", 0);
     ck_assert_int_eq (s_save (), 0);
@@ -227,6 +242,7 @@ static bool s_has_listed_all (void *context)
 
 START_TEST (a_mount_point_of_a_group_that_cannot_exist_is_named_but_stops_no_backup)
 {
+    s_add_rules ();
     cluster.source.has_listed_all = s_has_listed_all;
     fake_cluster_mount (&cluster, 1, "m", 6);
     ck_assert_int_eq (s_save (), 0);
@@ -245,6 +261,7 @@ static void s_keep_mounting (fake_cluster_t *self)
 
 START_TEST (mounts_without_end_stop_no_backup)
 {
+    s_add_rules ();
     cluster.trigger = 1;
     cluster.meanwhile = s_keep_mounting;
     ck_assert_int_eq (s_save (), 0);
@@ -754,7 +771,8 @@ int main (void)
     tcase_add_test (tests, a_group_that_only_a_mount_point_names_is_saved);
     tcase_add_loop_test (tests, a_mount_during_the_backup_is_in_both_groups, 1, 4);
     tcase_add_loop_test (tests, an_unmount_during_the_backup_is_in_both_groups, 1, 4);
-    tcase_add_test (tests, a_half_done_unmount_is_named_but_stops_no_backup);
+    tcase_add_test (tests, a_half_done_unmount_fails_the_backup);
+    tcase_add_test (tests, among_teams_a_half_done_unmount_is_named_but_stops_no_backup);
     tcase_add_test (tests, a_mount_point_of_a_group_that_cannot_exist_is_named_but_stops_no_backup);
     tcase_add_test (tests, mounts_without_end_stop_no_backup);
     tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);

@@ -8,8 +8,10 @@ import lib
 from lib import Workspace, check, check_equal, until
 from test_access import DENIED, Guarded
 from test_rights import REFUSED, code, connect
+from test_rules_unknown import add_group_to_joiner, start_joiner
 
 PUT, REMOVE, MKDIR, BATCH_PUT, MOUNT, UNMOUNT = 6, 70, 71, 74, 101, 102
+TRACK, SUBTREE_MOVE, TOPIC_BEGIN = 167, 141, 192
 OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
 HIDDEN = 4294960001
 
@@ -31,11 +33,18 @@ def test_writes_to_another_group_are_refused_only_under_a_quota(workspace: Works
         ("incr", "t.a.n"),
         ("topic", "add", "t.a.sub.events"),
         ("quota", "set", "t.a.sub", "--bytes", "1GiB"),
+        ("versions", "t.a.sub", "--count", "2"),
     ):
         said = guarded.ask(alice, "--group", "2", *words, code=DENIED).err
         check("belongs in group 1 and is under a quota" in said, said)
     guarded.ask(alice, "--group", "2", "lock", "t.a.l", "--", "true", code=DENIED)
     guarded.ask(alice, "--group", "2", "rm", "t.a.sub.old")
+    guarded.admin("--group", "2", "versions", "t.a.sub", "--count", "2")
+    guarded.ask(alice, "--group", "2", "versions", "t.a.sub", "--off", "--yes")
+    client = connect(guarded, alice)
+    check_equal(code(client, SUBTREE_MOVE, b"t.a.sub", 2, 1, 7), REFUSED, "a move suspends the quota")
+    client.group = 2
+    check_equal([code(client, TRACK, b"t.a", stops) for stops in (0, 1)], [REFUSED, 0])
     guarded.ask(alice, "--group", "2", "put", "-p", "free.k", "1")
     guarded.ask(guarded.add("root", "all ."), "--group", "2", "put", "t.a.k", "1")
     guarded.admin("--group", "3", "quota", "set", "t.a.sub", "--keys", "5")
@@ -62,6 +71,9 @@ def test_a_teams_mount_points_keep_its_data_counted(workspace: Workspace) -> Non
     check_equal(code(client, PUT, b"t.a.sub.m.big", bytes(2000)), OVER_QUOTA, "at once")
     check_equal(code(client, MOUNT, b"t.a.sub.m", 3), BAD_CHANGE, "a second group at the path")
     check_equal(code(client, MOUNT, b"t.a.sub.m.back", 1), BAD_CHANGE, "a cycle")
+    check_equal(code(client, REMOVE, b"t.a.sub.m"), 0)
+    check_equal(code(client, PUT, b"t.a.sub.m", bytes(2000)), OVER_QUOTA, "at the mount point")
+    check_equal(code(client, MKDIR, b"t.a.sub.m"), 0)
     check_equal(code(client, PUT, b"t.a.sub.m.k", b"1"), 0)
     items = [[b"t.a.sub.m.k", b"1"], [b"t.a.sub.k", b"1"]]
     check_equal(code(client, BATCH_PUT, items), REFUSED, "one item is beside the mount point")
@@ -88,6 +100,8 @@ def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> 
     client = connect(guarded, alice)
     client.group = 2
     check_equal(code(client, MOUNT, b"t.a.sub.m", 0), 0, "half of an unmount")
+    guarded.ask(alice, "mount", "t.a.sub.gone", "2")
+    check_equal(code(client, REMOVE, b"t.a.sub.gone"), 0, "the directory in the mounted group")
     guarded.admin("put", "t.a.key", "saved")
     folder = os.path.join(workspace.path, "backup")
     for action in ("save", "verify"):
@@ -98,6 +112,38 @@ def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> 
     said = guarded.admin("backup", "restore", folder, "--yes", code=1).err
     check("lost999 is left out" in said and "t.a.sub.m is left out" in said, said)
     check_equal(guarded.admin("get", "t.a.key").text, "saved")
+
+
+def test_a_teams_unfinished_topic_leaves_the_backup_good(workspace: Workspace) -> None:
+    guarded, alice = _team(workspace)
+    folder = os.path.join(workspace.path, "backup")
+    guarded.admin("backup", "save", folder)
+    check_equal(code(connect(guarded, alice), TOPIC_BEGIN, b"t.a.sub.jobs", 0, 0, 0), 0)
+    guarded.cluster.nodes[1].restart()
+    for action in ("save", "verify"):
+        said = guarded.admin("backup", action, folder).err
+        check("the topic t.a.sub.jobs cannot be restored" in said and "kept" not in said, said)
+    operator = connect(guarded, guarded.add("operator", "admin ."))
+    check_equal(code(operator, TOPIC_BEGIN, b"jobs", 0, 0, 0), 0)
+    check("lacks 1 topic" in guarded.admin("backup", "save", folder, code=6).err, "the operator's")
+
+
+def test_a_separate_group_takes_writes_while_the_first_is_down(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, spare=1)
+    guarded.admin("quota", "set", "t.a", "--bytes", "1000")
+    alice = guarded.add("alice", "all t", "all free")
+    joiner = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    client = connect(guarded, alice, 2)
+    client.group = 103
+    check_equal(code(client, MKDIR, b"t.a", 1), REFUSED)
+    guarded.cluster.nodes[1].kill()
+    for path in (b"free", b"t.b", b"t.c"):
+        check_equal(code(client, MKDIR, path, 1), 0)
+    check_equal(code(client, MKDIR, b"t.a.other", 1), NOT_READY, "the node has met that quota")
+    check_equal(joiner.log().count("group 1 does not answer; until it does"), 1)
+    guarded.cluster.nodes[1].start()
+    until(lambda: code(client, MKDIR, b"t.a.other", 1) == REFUSED, "the first group is asked again")
 
 
 def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Workspace) -> None:

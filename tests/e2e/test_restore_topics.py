@@ -78,17 +78,17 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     check("restore not finished" in node.ctl("topic", "list", "app.jobs").text, "the list")
     file_of_keys = folder + ".snapshot"
     for code, *command in (
-        (0, "backup", "save", folder, "--encrypt-to", key),
-        (0, "backup", "verify", folder, "--decrypt-with", key),
+        (6, "backup", "save", folder, "--encrypt-to", key),
+        (6, "backup", "verify", folder, "--decrypt-with", key),
         (0, "snapshot", "save", file_of_keys, "--keys-only"),
         (0, "snapshot", "status", file_of_keys, "--keys-only"),
     ):
         said = node.ctl(*command, code=code).err
         check("the topic app.jobs cannot be restored" in said, said)
-    check("lacks 4 topics" in node.ctl("backup", "verify", folder).err, "without the key")
+    check("lacks 4 topics" in node.ctl("backup", "verify", folder, code=6).err, "without the key")
 
     # The backup that the restore needs has been kept, and only that one.
-    node.ctl("backup", "save", folder, "--encrypt-to", key)
+    node.ctl("backup", "save", folder, "--encrypt-to", key, code=6)
     (kept,) = Path(folder).glob("kept-*")
     restore = ("backup", "restore", str(kept), "--decrypt-with", key)
     node.restart()

@@ -154,8 +154,7 @@ static void s_note_older_cluster (const cluster_catalog_t *catalog)
     }
 }
 
-// A backup with disputes does not reset the alert for old backups. An unfinished topic does not count,
-// because any principal that manages topics can leave one.
+// A backup with defects does not reset the alert for old backups.
 static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest)
 {
     backup_why_t why;
@@ -167,8 +166,6 @@ static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *mani
         dtctl_complain ("%s: the backup is saved, but %s. Keep your earlier backups, repair the "
                         "cluster, and save again",
                         s_save, why.text);
-    }
-    if (manifest->disputes > 0) {
         return DTCTL_EXIT_UNAVAILABLE;
     }
     if (save_source_record (&source->save, &why) != 0) {
@@ -306,7 +303,7 @@ static int s_verify_directory (dtctl_t *self, const char *action, const char *di
     if (rc == 0 && has_defects) {
         dtctl_complain ("%s: the backup is intact, but %s. An earlier backup may be better", action,
                         why.text);
-        rc = backup_reader_defects (reader).disputes > 0 ? DTCTL_EXIT_UNAVAILABLE : 0;
+        rc = DTCTL_EXIT_UNAVAILABLE;
     }
     return rc;
 }

@@ -193,6 +193,27 @@ int dtkv_quota_judge_versions (const dtkv_context_t *self, const dtkv_path_t *pa
     return 0;
 }
 
+// A quota counts only what is below its path. So a team could store one value at each path at which it has
+// mounted this group. It may put nothing longer there than the value of a mount point.
+static int s_judge_entrance (const dtkv_context_t *self, const dtkv_path_t *path,
+                             size_t value_bytes)
+{
+    enum { MOUNT_VALUE_BYTES_MAX = 10 };
+    if (!self->tree->quotas.spans || value_bytes <= MOUNT_VALUE_BYTES_MAX ||
+        !dtkv_share_applies (self)) {
+        return 0;
+    }
+    const dtkv_quota_t *quota = dtkv_quotas_above (&self->tree->quotas, path->data, path->bytes);
+    for (; quota && quota->path_bytes == path->bytes; quota = quota->above) {
+        if (quota->bound) {
+            return dtkv_refuse (self->why, DTKV_OVER_QUOTA,
+                                "this group is mounted at the path, and the quota above would not "
+                                "count a value there; store it below the path");
+        }
+    }
+    return 0;
+}
+
 int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *directory,
                           size_t directory_bytes, const dtkv_path_t *path, const dtkv_load_t *load)
 {
@@ -203,7 +224,8 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
     if (s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
         return dtkv_quota_judge_key (self, path, load);
     }
-    if (self->tree->versions && dtkv_quota_judge_versions (self, path)) {
+    if ((self->tree->versions && dtkv_quota_judge_versions (self, path)) ||
+        (load->nodes == 1 && !load->suffix_bytes && s_judge_entrance (self, path, load->bytes))) {
         return DTKV_OVER_QUOTA;
     }
     const size_t there = directory_bytes;
@@ -236,8 +258,9 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     if (quotas->count == 0) {
         return 0;
     }
-    if (self->tree->versions && dtkv_state_of_node (node).kind == DTKV_STATE_KEY &&
-        dtkv_quota_judge_versions (self, path)) {
+    if ((self->tree->versions && dtkv_state_of_node (node).kind == DTKV_STATE_KEY &&
+         dtkv_quota_judge_versions (self, path)) ||
+        s_judge_entrance (self, path, value_bytes)) {
         return DTKV_OVER_QUOTA;
     }
     const int64_t growth =

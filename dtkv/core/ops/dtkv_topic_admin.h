@@ -15,6 +15,9 @@ int dtkv_topic_create (dtkv_context_t *self, const dtkv_request_t *request);
 // Put an empty topic in the place of one that is not open.
 void dtkv_topic_replace (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path);
 
+// An unfinished topic has no limits, so this setting has no effect. It is 1 if a team began the restore.
+#define DTKV_TOPIC_BEGUN_BY_TEAM PROTOCOL_TOPIC_REFUSE_WHEN_FULL
+
 // 0, or why no restore can begin at the request's path now (dtkv_topic_restore.c).
 int dtkv_topic_judge_restore (const dtkv_context_t *self, const dtkv_request_t *request);
 

@@ -1,10 +1,11 @@
 // topic_begin and topic_finish: the first and the last step of a topic's restore (ADR 0069).
 //
-// In between, the topic has no id, so no client can use it, and no settings, so it deletes nothing. The
+// In between, the topic has no id, so no client can use it, and no limits, so it deletes nothing. The
 // restore's id is the index of its first step, after which the topic's files are named too.
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_fill.h"
@@ -55,6 +56,7 @@ int dtkv_topic_begin (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_topics_open (topics, dtkv_topics_find (topics, path->data, path->bytes));
     dt_assert (topic->file_index == self->change.index);
     topic->id = 0;
+    topic->settings[DTKV_TOPIC_BEGUN_BY_TEAM] = dtkv_share_applies (self);
     topic->first = topic->end = request->topic.offset;
     topic->time_ms = request->topic.time_ms;
     return DTKV_SUCCESS;
@@ -90,6 +92,8 @@ int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         return dtkv_reply_nil (self, code);
     }
+    const uint64_t by_team = topic->settings[DTKV_TOPIC_BEGUN_BY_TEAM];
+    topic->settings[DTKV_TOPIC_BEGUN_BY_TEAM] = 0;
     msgpack_cursor_t settings = request->topic.settings;
     (void) dtkv_topic_read_settings (&settings, topic->settings);
     topic->id = self->change.index;
@@ -101,6 +105,7 @@ int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         topic->id = 0;
         memset (topic->settings, 0, sizeof topic->settings);
+        topic->settings[DTKV_TOPIC_BEGUN_BY_TEAM] = by_team;
         return code;
     }
     // The feed has missed the changes since the backup.

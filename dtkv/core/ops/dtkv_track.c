@@ -8,6 +8,7 @@
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->stops_tracking = dtkv_decoder_optional (decoder, 1);
+    request->only_removes = request->stops_tracking;
 }
 
 static int s_refuse (dtkv_context_t *self, int code, const char *text, int limit)

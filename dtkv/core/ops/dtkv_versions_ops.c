@@ -69,6 +69,7 @@ static void s_decode_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->versions.keep_ms = msgpack_cursor_uint_max (&decoder->cursor, DTKV_TTL_MS_MAX);
     dtkv_require (&decoder->cursor,
                   request->versions.keep_ms == 0 || request->versions.keep_ms >= KEEP_MS_MIN);
+    request->only_removes = request->versions.count == 0 && request->versions.keep_ms == 0;
 }
 
 static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
