@@ -42,7 +42,9 @@ def test_writes_to_another_group_are_refused_only_under_a_quota(workspace: Works
     guarded.admin("--group", "2", "versions", "t.a.sub", "--count", "2")
     guarded.ask(alice, "--group", "2", "versions", "t.a.sub", "--off", "--yes")
     client = connect(guarded, alice)
-    check_equal(code(client, SUBTREE_MOVE, b"t.a.sub", 2, 1, 7), REFUSED, "a move suspends the quota")
+    check_equal(
+        code(client, SUBTREE_MOVE, b"t.a.sub", 2, 1, 7), REFUSED, "a move suspends the quota"
+    )
     client.group = 2
     check_equal([code(client, TRACK, b"t.a", stops) for stops in (0, 1)], [REFUSED, 0])
     guarded.ask(alice, "--group", "2", "put", "-p", "free.k", "1")

@@ -135,7 +135,8 @@ typedef enum {
        "`quota set --keys`. Without it, one key for every 32 of `--bytes`, and at least 32,768.", \
        "OVER_QUOTA.") \
     X (BYTES, "bytes", QUOTA, TREE, BYTES, 0, \
-       "Names, values, kept versions, pending timers, and copies of jobs.", \
+       "Names, values, kept versions, pending timers, and copies of jobs, " \
+       "but not the one value at the quota's own path.", \
        "`quota set --bytes`.", "OVER_QUOTA.") \
     X (DISK, "disk", QUOTA, TREE, BYTES, 0, \
        "The messages of topics.", "`quota set --disk`.", "OVER_QUOTA.") \
