@@ -122,7 +122,8 @@ typedef enum {
        "Requests of more than 4 KiB, by the length that they announce.", "64 to 128 MiB.", \
        "The request waits, and gets status 503 after 5 seconds.") \
     X (HTTP_WORK_BYTES, "http-work-bytes", PRINCIPAL, NODE, BYTES, 3, \
-       "Memory for parsing, and 12 MiB for a request that reads a subtree.", "160 to 416 MiB.", \
+       "Memory for parsing and for long answers, and 12 MiB for a request that reads a subtree.", \
+       "160 to 416 MiB.", \
        "The request waits, and gets status 503 after 20 seconds.") \
     X (HTTP_ANSWER_BYTES, "http-answer-bytes", PRINCIPAL, NODE, BYTES, 3, \
        "Answers and events that the client has not read.", "64 to 128 MiB.", \
