@@ -4,6 +4,7 @@
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.
 
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/topic/dtkv_topic_space.h"
 #include "raft/core/raft_types.h"
 
 // These decide results, so they are a part of the state machine.
@@ -28,6 +29,7 @@ static void s_renew_topics (dtkv_topics_t *topics, uint64_t rise)
             !dtkv_topic_is_unfinished (dtkv_topics_at (topics, i))) {
             dtkv_topic_t *topic = dtkv_topics_edit (topics, dtkv_topics_at (topics, i));
             dtkv_topics_end_waits (topics, topic);
+            dtkv_topic_charge (topic, topics->tree);
             topic->id += rise;
             dtkv_topics_keep (topics, topic);
         }
