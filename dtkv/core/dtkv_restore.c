@@ -515,6 +515,10 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
         return DT_ERR_CORRUPT;
     }
     if (!dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_RULES)) {
+        // A snapshot has no level. If a lower one is told afterwards, the rules are read again.
+        if (!self->store->command) { // An application's group never reads the narrow verbs.
+            self->store->usual.unknown_rights = 0;
+        }
         dtkv_store_renew_access (self->store);
         if (self->header.guarded != dtkv_store_is_guarded (self->store)) {
             return DT_ERR_CORRUPT;

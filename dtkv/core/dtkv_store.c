@@ -198,6 +198,16 @@ const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self)
     return &self->access;
 }
 
+void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy)
+{
+    dtkv_access_copy (copy, &self->access);
+    if (self->usual.unknown_rights != 0) {
+        dtkv_limits_t limits = self->usual;
+        limits.unknown_rights = 0;
+        dtkv_access_build (copy, &self->tree, &limits);
+    }
+}
+
 void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer)
 {
     self->newer = newer;
@@ -557,10 +567,19 @@ static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, co
 }
 
 // This ends the entry's work on topics too.
-static __attribute__ ((noinline)) void s_review (dtkv_store_t *self, const dt_entry_t *entry)
+static __attribute__ ((noinline)) void s_review (dtkv_store_t *self, const dt_entry_t *entry,
+                                                 bool is_thorough)
 {
     const dtkv_change_t change = {self->applied_index, entry->wall_ms, DTKV_ACCESS_LOCAL};
-    dtkv_review (&self->tree, &self->sessions, &change, self->cluster_time_ms);
+    dtkv_access_t before;
+    dtkv_access_copy (&before, &self->access);
+    dtkv_store_renew_access (self);
+    const dtkv_review_cause_t cause = {
+        .may_have_lost = is_thorough || dtkv_access_has_lost (&before, &self->access),
+        .first_index = before.is_partial ? before.copied_at : change.index,
+    };
+    dtkv_access_deinit (&before);
+    dtkv_review (&self->tree, &self->sessions, &change, self->cluster_time_ms, cause);
     dtkv_topics_settle (&self->topics, &self->tree,
                         (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
     if (self->tree.migration.is_used) {
@@ -622,12 +641,12 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
                            &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal});
     }
     // A CONFIG entry may raise the feature level, and a NOOP entry is the first one after a restore.
-    bool reviews = self->access.built_from != self->tree.access_changes ||
-                   entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP;
+    bool reviews = entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP;
+    const bool changes_rules = self->access.built_from != self->tree.access_changes;
     if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
         const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};
         dtkv_queues_commit (&self->topics, now);
-        if (!reviews || !self->tree.rules) {
+        if (!(reviews || changes_rules) || !self->tree.rules) {
             dtkv_topics_settle (&self->topics, &self->tree, now);
         }
     }
@@ -653,10 +672,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_temporaries_purge_earliest (&self->tree.temporaries);
     }
     self->who = NULL;
-    dtkv_store_renew_access (self);
-    if (__builtin_expect (reviews, 0) && self->tree.rules) {
-        s_review (self, entry);
+    if (__builtin_expect (reviews || changes_rules, 0) && self->tree.rules) {
+        s_review (self, entry, reviews);
     }
+    dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);
     if (self->history.bytes_max) {
         dtkv_recording_finish (&self->tree, self->applied_index);

@@ -137,6 +137,9 @@ uint32_t dtkv_store_quotas_near (const dtkv_store_t *self);
 // The rules that stand in the state itself, by which writes are judged.
 const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self);
 
+// The same rules for use outside the group, with the lines that its feature level makes it ignore.
+void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy);
+
 // Judge reads and watches by newer rules than those; borrowed, NULL: by its own. They are the
 // node's: the group's log may not have them yet.
 void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer);
@@ -154,8 +157,8 @@ uint64_t dtkv_store_log_index (const dtkv_store_t *self);
 // What editions of the access rules add to positions in the log, so that a revival's are the latest.
 uint64_t dtkv_store_rules_offset (const dtkv_store_t *self);
 
-// What a reply says about the tracked path with this id (dtkv_tracks.h).
-protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id);
+// What a reply to this client says about the tracked path with this id (dtkv_tracks.h).
+protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t who, uint64_t tracked_id);
 
 // The client id with which the next entries were sent, as dtkv_identity_t has it; 0 if this node did
 // not receive them from a client. It changes no result.

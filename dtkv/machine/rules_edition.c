@@ -94,8 +94,14 @@ rules_edition_t *rules_edition_new (const rules_version_t *version, const dtkv_a
 rules_edition_t *rules_edition_of_store (uint32_t group_id, const dtkv_store_t *store)
 {
     const rules_version_t version = rules_version_of_store (group_id, store);
-    const bool is_sound = version.group != 0 && (version.index != 0 || !version.in_force);
-    return is_sound ? rules_edition_new (&version, dtkv_store_own_access (store)) : NULL;
+    if (version.group == 0 || (version.index == 0 && version.in_force)) {
+        return NULL;
+    }
+    dtkv_access_t access;
+    dtkv_store_copy_access (store, &access);
+    rules_edition_t *self = rules_edition_new (&version, &access);
+    dtkv_access_deinit (&access);
+    return self;
 }
 
 rules_edition_t *rules_edition_of_none (uint32_t group_id, uint64_t index)

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
@@ -249,6 +250,77 @@ START_TEST (locks_and_owned_keys_last_no_longer_than_a_short_lease)
 }
 END_TEST
 
+START_TEST (a_further_permission_leaves_the_waiting_takes)
+{
+    DO (TAKE, SUCCESS, "['app.t.q' 1 9000]");
+    ALICE_MAY ("admin app\nwatch secret\nread more");
+    ck_assert_uint_eq (s_topic ()->queues[0]->take_count, 1);
+}
+END_TEST
+
+// One entry of a copy of group 9's rules, with the rule of one principal.
+static void s_copy_page (const char *name, const char *text, int number, bool is_last)
+{
+    permit_ask_as (DTKV_ACCESS_LOCAL);
+    char body[256];
+    snprintf (body, sizeof body, "[9 %d [['@access.who.%s' '%s' %d]] %s '']",
+              (int) dtkv_store_applied_index (permit_kv.store), name, text, number,
+              is_last ? "0" : "nil");
+    ck_assert_int_eq (kv_apply_text (&permit_kv, DTKV_RULES_COPY, body), DTKV_SUCCESS);
+}
+
+START_TEST (a_partial_copy_stops_no_timer_and_hides_no_new_key)
+{
+    permit_ask_as (DTKV_ACCESS_LOCAL);
+    DO (REMOVE, SUCCESS, "['@access' %d]", PROTOCOL_FLAG_RECURSIVE);
+    s_copy_page ("alice", KEY ("aa") "\nall app", 1001, true);
+    s_copy_page ("bob", KEY ("bb") "\nall app", 1002, true);
+    permit_ask_as (ALICE);
+    DO (TIMER_SET, SUCCESS, "['app.t' 'a' [['first']] 100]");
+    permit_ask_as (BOB);
+    DO (TAKE, SUCCESS, "['app.t.q' 1 9000]");
+    s_copy_page ("bob", KEY ("cc") "\nall app", 1002, false);
+    s_copy_page ("alice", KEY ("aa"), 1001, false);
+    s_pass (200);
+    s_restart ();
+    ck_assert_uint_eq (s_topic ()->end, 0);
+    ck_assert_uint_eq (s_topic ()->queues[0]->take_count, 1);
+    ck_assert_uint_le (dtkv_store_due_ms (permit_kv.store),
+                       dtkv_store_cluster_time_ms (permit_kv.store) + 1000);
+    DO (TIMER_LIST, SUCCESS, "['app.t']");
+    ck_assert_ptr_null (strstr (kv_reply (&permit_kv), " 0 9]]"));
+    s_copy_page ("alice", KEY ("aa") "\nall app", 1001, true);
+    ck_assert_uint_eq (s_topic ()->queues[0]->take_count, 0);
+    s_pass (1000);
+    ck_assert (s_topic_has ("first"));
+}
+END_TEST
+
+START_TEST (a_tracked_path_is_told_only_to_those_with_a_permission_there)
+{
+    const uint64_t id = protocol_changed_id ("app.b", 5);
+    DO (TRACK, SUCCESS, "['app.b']");
+    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
+    ALICE_MAY ("read app.b.c");
+    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
+    ALICE_MAY ("admin app.c\noperate");
+    ck_assert_uint_eq (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
+    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, DTKV_ACCESS_LOCAL, id).index, 0);
+}
+END_TEST
+
+START_TEST (a_writer_is_named_only_to_those_who_may_list_the_principals)
+{
+    const int bob = (int) dtkv_access_who (dtkv_store_own_access (permit_kv.store), BOB)->number;
+    DO (GET, SUCCESS, "['@access.writer.%d']", bob);
+    ck_assert_ptr_null (strstr (kv_reply (&permit_kv), "bob"));
+    ALICE_MAY ("list @access.who");
+    permit_ask_as (ALICE);
+    DO (GET, SUCCESS, "['@access.writer.%d']", bob);
+    ck_assert_ptr_nonnull (strstr (kv_reply (&permit_kv), "bob"));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_revoked");
@@ -265,6 +337,10 @@ int main (void)
                          2);
     tcase_add_test (tests, a_new_key_keeps_the_jobs_but_not_the_waiting_takes);
     tcase_add_test (tests, locks_and_owned_keys_last_no_longer_than_a_short_lease);
+    tcase_add_test (tests, a_further_permission_leaves_the_waiting_takes);
+    tcase_add_test (tests, a_partial_copy_stops_no_timer_and_hides_no_new_key);
+    tcase_add_test (tests, a_tracked_path_is_told_only_to_those_with_a_permission_there);
+    tcase_add_test (tests, a_writer_is_named_only_to_those_who_may_list_the_principals);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -315,6 +315,17 @@ START_TEST (large_rules_come_back_from_the_disk)
 }
 END_TEST
 
+START_TEST (a_copy_below_their_level_gives_its_node_the_narrow_permissions)
+{
+    s_set (7, "publish t");
+    s_bring_all ();
+    rules_board_note (s_other, COPY, s_copy.store);
+    dt_buffer_t why = {0};
+    ck_assert_int_eq (rules_board_judge (s_other, FIRST_KEY + 7, 0, &why), 0);
+    dt_buffer_deinit (&why);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("rules_transfer");
@@ -328,6 +339,7 @@ int main (void)
                     a_new_node_becomes_sure_with_the_last_page_although_the_rules_keep_changing);
     tcase_add_test (tcase, a_node_that_misses_a_change_notices_and_asks);
     tcase_add_loop_test (tcase, large_rules_come_back_from_the_disk, 0, 2);
+    tcase_add_test (tcase, a_copy_below_their_level_gives_its_node_the_narrow_permissions);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

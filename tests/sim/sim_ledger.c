@@ -313,4 +313,5 @@ void sim_ledger_deinit (sim_ledger_t *self)
 {
     dt_buffer_deinit (&self->records);
     dt_buffer_deinit (&self->revoked.watched);
+    dtkv_access_deinit (&self->revoked.rules);
 }

@@ -10,6 +10,7 @@ typedef struct {
     const dtkv_store_t *store;
     const dtkv_tree_t *tree;
     bool has_new_rules;
+    bool has_lost; // They take something away.
 } s_scene_t;
 
 // A stopped feed and the end of its topic, or the number of a topic's timers that must not fire.
@@ -81,7 +82,8 @@ static bool s_may_work (const s_scene_t *self, uint64_t holder, const dtkv_node_
     const dtkv_session_t *session =
         dtkv_sessions_find (dtkv_store_session_table (self->store), holder, 0);
     const uint64_t principal = session ? session->principal : holder % DTKV_HOLDER_PRINCIPAL;
-    return holder == 0 || !s_is_judged (self, principal) ||
+    // The local administrator's jobs in such a session stay until the rules take something away.
+    return holder == 0 || (principal == DTKV_ACCESS_NOBODY && !self->has_lost) ||
            (s_may (self, principal, PROTOCOL_TAKE, queue) &&
             s_may (self, principal, PROTOCOL_TOPIC_READ, &queue->parent->node));
 }
@@ -183,12 +185,16 @@ const char *sim_revoked_see_entry (sim_revoked_t *self, const dtkv_store_t *stor
                                    const dt_entry_t *entry, bool is_applied)
 {
     const dtkv_tree_t *tree = dtkv_store_tree (store);
-    const s_scene_t scene = {store, tree, tree->access_changes != self->rule_changes};
+    const dtkv_access_t *rules = dtkv_store_own_access (store);
+    const s_scene_t scene = {store, tree, tree->access_changes != self->rule_changes,
+                             is_applied && dtkv_access_has_lost (&self->rules, rules)};
     if (!is_applied) {
         dt_buffer_clear (&self->watched);
         self->rule_changes = tree->access_changes;
+        dtkv_access_deinit (&self->rules);
+        dtkv_access_copy (&self->rules, rules);
     }
-    if (!dtkv_store_own_access (store)->in_force || !tree->rules || tree->rules->is_partial) {
+    if (!rules->in_force || !tree->rules || tree->rules->is_partial) {
         return NULL;
     }
     const char *wrong = NULL;

@@ -7,10 +7,11 @@
 
 #include "dtkv/core/dtkv_store.h"
 
-// Start with all zero, and free `watched` in the end.
+// Start with all zero, and free `watched` and `rules` in the end.
 typedef struct {
     dt_buffer_t watched;   // The feeds and timers that lacked a permission before the entry.
     uint64_t rule_changes; // Of the store, before the entry.
+    dtkv_access_t rules;   // The same.
 } sim_revoked_t;
 
 // Call this before and after an entry. Returns what is wrong, or NULL.

@@ -41,12 +41,13 @@ static void s_record_writer (dtctl_t *self, uint64_t number)
         return;
     }
     if (!self->writers) {
-        self->writers = access_writers (self->client, dtctl_call_options (self, 0));
+        self->writers = json_object ();
     }
     char digits[24];
     snprintf (digits, sizeof digits, "%" PRIu64, number);
+    access_find_writer (self->writers, digits, self->client, dtctl_call_options (self, 0));
     const json_t *name = json_object_get (self->writers, digits);
-    if (name) {
+    if (json_is_string (name)) {
         dtctl_output_bytes (self->out, "writer_name", json_string_value (name),
                             json_string_length (name));
     } else {

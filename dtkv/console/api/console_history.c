@@ -96,8 +96,11 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
 static void s_answer (console_call_t *call, const s_history_t *self)
 {
     json_t *newest_first = json_array ();
-    json_t *names = access_writers (call->client, (dt_call_options_t){0});
+    json_t *names = json_object ();
     for (size_t i = json_array_size (self->items); i-- > 0;) {
+        const json_t *writer = json_object_get (json_array_get (self->items, i), "writer");
+        access_find_writer (names, json_string_value (writer), call->client,
+                            (dt_call_options_t){0});
         console_json_name_writer (json_array_get (self->items, i), names);
         json_array_append (newest_first, json_array_get (self->items, i));
     }

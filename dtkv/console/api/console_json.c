@@ -146,7 +146,8 @@ void console_json_name_writer (json_t *node, const json_t *names)
     if (writer) {
         const json_t *name = json_object_get (names, writer);
         const dt_bytes_t text = dt_bytes (json_string_value (name), json_string_length (name));
-        json_object_set_new (node, "writer_name", name ? console_json_text (text) : json_null ());
+        json_object_set_new (node, "writer_name",
+                             text.data ? console_json_text (text) : json_null ());
     }
 }
 

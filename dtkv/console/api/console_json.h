@@ -32,7 +32,7 @@ json_t *console_json_key (dt_bytes_t path, bool directory);
 json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_value,
                            uint64_t left_ms);
 
-// Add "writer_name", a text or null, to such a node. `names` is from access_writers, or NULL.
+// Add "writer_name", a text or null, to such a node. `names` is from access_find_writer, or NULL.
 void console_json_name_writer (json_t *node, const json_t *names);
 
 // Why something was not done. detail: what the node added; may be empty. reason: may be 0.

@@ -71,10 +71,11 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
     if (meta) {
         json_t *shown = console_json_node (console_call_path (self), &node, true,
                                            past ? UINT64_MAX : dt_result_left_ms (result));
-        // Looking up the names needs a quorum.
-        json_t *names = console_call_is_stale (self)
-                            ? NULL
-                            : access_writers (self->client, (dt_call_options_t){0});
+        json_t *names = json_object ();
+        if (!console_call_is_stale (self)) { // Looking up the name needs a quorum.
+            access_find_writer (names, json_string_value (json_object_get (shown, "writer")),
+                                self->client, (dt_call_options_t){0});
+        }
         console_json_name_writer (shown, names);
         json_decref (names);
         console_answer_json (self, 200, shown);

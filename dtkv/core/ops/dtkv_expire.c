@@ -139,7 +139,7 @@ static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
         if (!node) {
             return;
         }
-        if (dtkv_hidden_has (&tree->hidden, node)) {
+        if (dtkv_hidden_has (&tree->hidden, node) || dtkv_timer_awaits_rules (tree->rules, node)) {
             s_postpone (tree, node, change, now_ms);
         } else if (dtkv_timer_lacks (tree->rules, node) &&
                    !dt_planted (DT_PLANTED_TIMER_OUTLIVES_RIGHT)) {

@@ -1,5 +1,6 @@
 #include "dtkv/core/ops/dtkv_own.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_ops.h"
@@ -42,15 +43,34 @@ bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path)
             s_names_role (permit, name));
 }
 
+// It has no name if there is no such principal, or if the client may not list the principals.
+static const dtkv_principal_t *s_writer (const dtkv_permit_t *permit, msgpack_slice_t name)
+{
+    static const dtkv_principal_t unknown = {.name = (const uint8_t *) ""};
+    char digits[24] = "";
+    memcpy (digits, name.data, name.bytes < sizeof digits ? name.bytes : 0);
+    const uint64_t number = strtoull (digits, NULL, 10);
+    const dtkv_principal_t *who = number ? dtkv_access_numbered (permit->access, number) : NULL;
+    return who && dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_LIST,
+                                   (const uint8_t *) DTKV_ACCESS_PATH_WHO,
+                                   strlen (DTKV_ACCESS_PATH_WHO))
+               ? who
+               : &unknown;
+}
+
 bool dtkv_own_name (const dtkv_permit_t *permit, uint16_t operation, const dtkv_request_t *request,
                     dt_buffer_t *reply)
 {
-    static const char path[] = DTKV_OWN_PATH;
-    if (operation != PROTOCOL_GET || request->path.bytes != strlen (path) ||
-        memcmp (request->path.data, path, strlen (path)) != 0) {
+    if (operation != PROTOCOL_GET) {
         return false;
     }
     const dtkv_principal_t *who = permit->who;
+    msgpack_slice_t name = {request->path.data, request->path.bytes};
+    if (dtkv_access_name_below (&request->path, DTKV_ACCESS_PATH_WRITER, &name)) {
+        who = s_writer (permit, name);
+    } else if (!s_equal (name, DTKV_OWN_PATH, strlen (DTKV_OWN_PATH))) {
+        return false;
+    }
     dtkv_node_t *node = dtkv_node_new_value ("self", strlen ("self"), who->name, who->name_bytes);
     dtkv_reply_node (reply, node, request->flags);
     dtkv_node_destroy (&node);

@@ -21,7 +21,8 @@
 // Is this his rule, there or not?
 bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path);
 
-// Answer a get of `@access.self`. False, and nothing is appended: the request is another one.
+// Answer a get of `@access.self` or `@access.writer.NUMBER`. False, and nothing is appended: the
+// request is another one.
 bool dtkv_own_name (const dtkv_permit_t *permit, uint16_t operation, const dtkv_request_t *request,
                     dt_buffer_t *reply);
 

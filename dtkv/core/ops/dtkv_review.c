@@ -14,6 +14,7 @@ typedef struct {
     const dtkv_sessions_t *sessions;
     const dtkv_change_t *change;
     uint64_t now_ms;
+    dtkv_review_cause_t cause;
     dt_buffer_t path; // Scratch.
     dt_buffer_t due;  // The nodes that are to expire now.
 } s_review_t;
@@ -134,7 +135,7 @@ static bool s_is_changed (s_review_t *self, const dtkv_principal_t *who)
     dt_buffer_printf (&self->path, DTKV_ACCESS_PATH_WHO ".");
     dt_buffer_append (&self->path, who->name, who->name_bytes);
     const dtkv_node_t *rule = dtkv_tree_find (self->tree, self->path.data, self->path.bytes);
-    return rule && rule->modify_index == self->change->index;
+    return rule && rule->modify_index >= self->cause.first_index;
 }
 
 static const s_verdict_t *s_judge (s_verdict_t *self, uint64_t holder)
@@ -227,18 +228,19 @@ static void s_review_queues (s_review_t *self)
 // --- the whole -----------------------------------------------------------------------------------
 
 void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv_change_t *change,
-                  uint64_t now_ms)
+                  uint64_t now_ms, dtkv_review_cause_t cause)
 {
     dt_assert (tree->rules);
     if (tree->rules->is_partial) { // The last page of the copy brings another review.
         return;
     }
-    s_review_t self = {.tree = tree, .sessions = sessions, .change = change, .now_ms = now_ms};
+    s_review_t self = {
+        .tree = tree, .sessions = sessions, .change = change, .now_ms = now_ms, .cause = cause};
     s_review_feeds (&self);
     if (!tree->topics->has_no_held_timer) {
         s_find_released_timers (&self);
     }
-    if (tree->rules->in_force) {
+    if (tree->rules->in_force && cause.may_have_lost) {
         for (const dtkv_session_t *session = dtkv_sessions_behind (sessions, 0); session;
              session = dtkv_sessions_next (session)) {
             s_find_lost_nodes (&self, session);

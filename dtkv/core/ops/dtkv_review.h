@@ -17,9 +17,14 @@
 // A lock or an owned key that expires so soon keeps its deadline, because its client counts on that.
 enum { DTKV_REVIEW_GRACE_MS = 60000 };
 
+typedef struct {
+    bool may_have_lost;   // False: permissions were only added, so only feeds and timers matter.
+    uint64_t first_index; // The change of the rules began with this entry. A copy may take several.
+} dtkv_review_cause_t;
+
 // tree->rules is set and up to date. The caller then settles the topics.
 void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv_change_t *change,
-                  uint64_t now_ms);
+                  uint64_t now_ms, dtkv_review_cause_t cause);
 
 // Whether the tree has anything that a review might change. Replicas may answer differently.
 bool dtkv_review_is_useful (const dtkv_tree_t *tree);

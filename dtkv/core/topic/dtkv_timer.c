@@ -9,7 +9,7 @@
 
 enum { MESSAGES_PER_KEY = 16, BYTES_PER_KEY = 8192 };
 
-uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
+static uint32_t s_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
 {
     const dtkv_principal_t *who =
         rules && rules->in_force ? dtkv_behalf_of (rules, timer->writer) : NULL;
@@ -19,6 +19,16 @@ uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
     }
     return PROTOCOL_REVOKED_TOPIC |
            (who->number == DTKV_ACCESS_NOBODY ? PROTOCOL_REVOKED_UNKNOWN : 0);
+}
+
+uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
+{
+    return rules && rules->is_partial ? 0 : s_lacks (rules, timer);
+}
+
+bool dtkv_timer_awaits_rules (const dtkv_access_t *rules, const dtkv_node_t *timer)
+{
+    return rules && rules->is_partial && s_lacks (rules, timer);
 }
 
 uint32_t dtkv_timer_messages (const dtkv_node_t *timer, msgpack_cursor_t *cursor)

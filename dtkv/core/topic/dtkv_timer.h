@@ -28,6 +28,10 @@ static inline bool dtkv_timer_is_held (const dtkv_lifetime_t *lifetime, uint64_t
 // The permission that its principal lacks, as bits of protocol_revoked.h. `rules` may be NULL.
 uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer);
 
+// A partial copy of the rules never says that a timer lacks a permission. This is true if it does not
+// show the permission either, so that the timer has to wait for the last page.
+bool dtkv_timer_awaits_rules (const dtkv_access_t *rules, const dtkv_node_t *timer);
+
 // Returns the number of its messages, and puts the cursor at the first.
 uint32_t dtkv_timer_messages (const dtkv_node_t *timer, msgpack_cursor_t *cursor);
 

@@ -279,6 +279,7 @@ static dtkv_access_t s_read_head (const dtkv_tree_t *tree)
         head.source = (uint32_t) strtoul (text, &rest, 10);
         head.source_index = strtoull (rest, &rest, 10);
         head.is_partial = strcmp (rest, " partial") == 0;
+        head.copied_at = node->modify_index;
     }
     return head;
 }
@@ -387,6 +388,7 @@ void dtkv_access_renew (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv
     self->source = head.source;
     self->source_index = head.source_index;
     self->is_partial = head.is_partial;
+    self->copied_at = head.copied_at;
     self->built_from = head.built_from;
     s_follow (self, tree, limits, 0);
 }

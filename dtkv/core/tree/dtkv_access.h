@@ -34,6 +34,7 @@ struct dtkv_tree;
 #define DTKV_ACCESS_ANYONE     "anyone"       // the principal that are all who prove no key
 
 #define DTKV_ACCESS_PATH_LIMITS "@access.limits" // See dtkv_access_limits.h.
+#define DTKV_ACCESS_PATH_WRITER "@access.writer" // With a principal's number, it reads as its name.
 
 enum {
     // Of one rule. Below feature level 11 also of all names and values, and limits may have a quarter.
@@ -50,6 +51,7 @@ typedef struct {
     bool has_anyone;       // there is a principal of that name
     uint32_t source;       // group of whose rules these are a copy; 0: its own
     uint64_t source_index; // up to which entry there
+    uint64_t copied_at;    // The entry that completed this copy, or that made it partial.
     uint64_t built_from;   // changes of the tree's rules that it knows
     dtkv_access_map_t *rules;   // All, by dtkv_rule_hash.
     dtkv_access_map_t *keys;    // Principals, by the numbers of their keys,

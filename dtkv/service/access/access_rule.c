@@ -6,7 +6,10 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { TRIES = 10 }; // If others change the same value.
+enum {
+    TRIES = 10,               // If others change the same value.
+    SINGLE_WRITERS_MAX = 200, // For more names, it is faster to list them all.
+};
 
 access_rule_t access_rule (service_caller_t *caller, const char *directory, dt_bytes_t name)
 {
@@ -196,10 +199,8 @@ static void s_add_writer (json_t *names, uint64_t number, dt_bytes_t name)
 }
 
 // A principal's number is the index at which its rule was created.
-json_t *access_writers (dt_client_t *client, dt_call_options_t options)
+static void s_add_all_writers (json_t *names, dt_client_t *client, dt_call_options_t options)
 {
-    json_t *names = json_object ();
-    s_add_writer (names, DTKV_ACCESS_LOCAL, dt_text ("the local administrator"));
     options.flags = DT_META;
     dt_list_t *list = dt_list_open (client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
     for (dt_list_item_t item; dt_list_next (list, &item) == DT_SUCCESS;) {
@@ -208,5 +209,29 @@ json_t *access_writers (dt_client_t *client, dt_call_options_t options)
         }
     }
     dt_list_close (&list);
-    return names;
+    json_object_set_new (names, "has all", json_null ());
+}
+
+void access_find_writer (json_t *names, const char *digits, dt_client_t *client,
+                         dt_call_options_t options)
+{
+    s_add_writer (names, DTKV_ACCESS_LOCAL, dt_text ("the local administrator"));
+    if (!digits || json_object_get (names, digits) || json_object_get (names, "has all")) {
+        return;
+    }
+    char path[64];
+    (void) snprintf (path, sizeof path, DTKV_ACCESS_PATH_WRITER ".%s", digits);
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    if (json_object_size (names) <= SINGLE_WRITERS_MAX &&
+        dt_client_get (client, dt_text (path), &options, &result) == DT_SUCCESS &&
+        dt_result_node (result, &node)) {
+        const dt_bytes_t name = node.value;
+        json_object_set_new (names, digits,
+                             name.bytes ? json_stringn_nocheck (name.data, name.bytes)
+                                        : json_null ());
+    } else { // Nodes up to 0.3.0 do not know that path.
+        s_add_all_writers (names, client, options);
+    }
+    dt_result_free (&result);
 }

@@ -59,8 +59,9 @@ int access_each (service_caller_t *caller, const char *action, const char *direc
 int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t path,
                    uint32_t *rights);
 
-// An object with the names of writers, by the digits of their numbers. The caller owns it. It lacks
-// the names that this client may not read. Names need not be UTF-8.
-json_t *access_writers (dt_client_t *client, dt_call_options_t options);
+// Add a writer's name to an object, under the digits of its number, which may be NULL. The object gets
+// no string if there is no name that this client may read. Names need not be UTF-8.
+void access_find_writer (json_t *names, const char *digits, dt_client_t *client,
+                         dt_call_options_t options);
 
 #endif // ACCESS_RULE_H
