@@ -157,8 +157,8 @@ uint64_t dtkv_store_log_index (const dtkv_store_t *self);
 // What editions of the access rules add to positions in the log, so that a revival's are the latest.
 uint64_t dtkv_store_rules_offset (const dtkv_store_t *self);
 
-// What a reply to this client says about the tracked path with this id (dtkv_tracks.h).
-protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t who, uint64_t tracked_id);
+// What a reply says about the tracked path with this id (dtkv_tracks.h).
+protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id);
 
 // The client id with which the next entries were sent, as dtkv_identity_t has it; 0 if this node did
 // not receive them from a client. It changes no result.

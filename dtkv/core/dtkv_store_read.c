@@ -71,31 +71,11 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
     return is_present && operation == PROTOCOL_GET_AT ? PROTOCOL_GET : operation;
 }
 
-typedef struct {
-    msgpack_slice_t path;
-    bool is_found; // A grant is at, above or below the path.
-} s_overlap_t;
-
-static void s_find_overlap (void *context, const dtkv_grant_t *grant)
-{
-    s_overlap_t *self = context;
-    const msgpack_slice_t path = self->path;
-    self->is_found |= grant->rights != PROTOCOL_RIGHT_OPERATE &&
-                      (dtkv_path_is_below (path.data, path.bytes, grant->path, grant->path_bytes) ||
-                       dtkv_path_is_below (grant->path, grant->path_bytes, path.data, path.bytes));
-}
-
 // Below the level nothing is told, so that no client raises the level just by sending `track`.
-protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t who, uint64_t tracked_id)
+protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id)
 {
     _Static_assert(DT_LEVEL_TRACKS == DT_LEVEL_LARGE_REMOVALS, "one flag stands for both");
     protocol_changed_t changed = dtkv_tracks_find (self->tree.tracks, tracked_id);
-    const dtkv_access_t *access = dtkv_store_access (self);
-    if (changed.index > 0 && access->in_force && who != DTKV_ACCESS_LOCAL) {
-        s_overlap_t overlap = {.path = dtkv_tracks_path (self->tree.tracks, tracked_id)};
-        dtkv_access_each_grant (access, dtkv_access_who (access, who), s_find_overlap, &overlap);
-        changed = overlap.is_found ? changed : (protocol_changed_t){0};
-    }
     changed.is_told = self->agreed.large_removals || changed.index > 0;
     return changed;
 }

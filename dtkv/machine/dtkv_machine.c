@@ -553,9 +553,8 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
 
 protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id)
 {
-    return dtkv_machine_is (self)
-               ? dtkv_store_changed (s_of_const (self)->store, s_of_const (self)->who, tracked_id)
-               : (protocol_changed_t){0};
+    return dtkv_machine_is (self) ? dtkv_store_changed (s_of_const (self)->store, tracked_id)
+                                  : (protocol_changed_t){0};
 }
 
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max)

@@ -296,19 +296,6 @@ START_TEST (a_partial_copy_stops_no_timer_and_hides_no_new_key)
 }
 END_TEST
 
-START_TEST (a_tracked_path_is_told_only_to_those_with_a_permission_there)
-{
-    const uint64_t id = protocol_changed_id ("app.b", 5);
-    DO (TRACK, SUCCESS, "['app.b']");
-    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
-    ALICE_MAY ("read app.b.c");
-    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
-    ALICE_MAY ("admin app.c\noperate");
-    ck_assert_uint_eq (dtkv_store_changed (permit_kv.store, ALICE, id).index, 0);
-    ck_assert_uint_gt (dtkv_store_changed (permit_kv.store, DTKV_ACCESS_LOCAL, id).index, 0);
-}
-END_TEST
-
 START_TEST (a_writer_is_named_only_to_those_who_may_list_the_principals)
 {
     const int bob = (int) dtkv_access_who (dtkv_store_own_access (permit_kv.store), BOB)->number;
@@ -339,7 +326,6 @@ int main (void)
     tcase_add_test (tests, locks_and_owned_keys_last_no_longer_than_a_short_lease);
     tcase_add_test (tests, a_further_permission_leaves_the_waiting_takes);
     tcase_add_test (tests, a_partial_copy_stops_no_timer_and_hides_no_new_key);
-    tcase_add_test (tests, a_tracked_path_is_told_only_to_those_with_a_permission_there);
     tcase_add_test (tests, a_writer_is_named_only_to_those_who_may_list_the_principals);
     suite_add_tcase (suite, tests);
     return run_suite (suite);

@@ -41,8 +41,7 @@ static int s_track (kv_fixture_t *kv, const char *path, int stop)
 
 static protocol_changed_t s_changed (const kv_fixture_t *kv, const char *path)
 {
-    return dtkv_store_changed (kv->store, DTKV_ACCESS_NOBODY,
-                               protocol_changed_id (path, strlen (path)));
+    return dtkv_store_changed (kv->store, protocol_changed_id (path, strlen (path)));
 }
 
 static void s_restart (kv_fixture_t *kv)

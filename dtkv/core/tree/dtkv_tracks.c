@@ -166,12 +166,6 @@ protocol_changed_t dtkv_tracks_find (const dtkv_tracks_t *self, uint64_t id)
     return track ? track->changed : (protocol_changed_t){0};
 }
 
-msgpack_slice_t dtkv_tracks_path (const dtkv_tracks_t *self, uint64_t id)
-{
-    const s_track_t *track = s_find (self, id);
-    return track ? (msgpack_slice_t){track->path.data, track->path.bytes} : (msgpack_slice_t){0};
-}
-
 uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path)
 {
     uint32_t count = 0;

@@ -47,9 +47,6 @@ void dtkv_tracks_settle (const dtkv_tree_t *tree, uint64_t index, uint64_t oldes
 // The indexes of the path with this protocol_changed_id. All 0 if there is none.
 protocol_changed_t dtkv_tracks_find (const dtkv_tracks_t *self, uint64_t id);
 
-// The path with this id. It is empty if there is none.
-msgpack_slice_t dtkv_tracks_path (const dtkv_tracks_t *self, uint64_t id);
-
 // How many tracked paths are at or below a path.
 uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path);
 
