@@ -37,19 +37,6 @@ static uint64_t s_read_index (const raft_machine_host_t *self)
 
 // --- replies -------------------------------------------------------------------------------------
 
-static void s_tell_who (raft_machine_host_t *self, const net_request_t *request)
-{
-    if (self->talk.tell_who) {
-        self->talk.tell_who (self->machine, request->proven ? request->principal : 0);
-    }
-}
-
-protocol_changed_t raft_machine_changed (raft_machine_host_t *self, const net_request_t *request)
-{
-    s_tell_who (self, request);
-    return self->talk.changed (self->machine, request->tracked_id);
-}
-
 static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                      int code, uint64_t index)
 {
@@ -72,7 +59,7 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
         answer.digest = self->machine->ops->digest (self->machine);
     }
     if (__builtin_expect (request->tracked_id != 0, 0) && self->talk.changed) {
-        answer.changed = raft_machine_changed (self, request);
+        answer.changed = self->talk.changed (self->machine, request->tracked_id);
     }
     if (request->want_stages && self->passed) {
         answer.passed = self->passed;
@@ -178,6 +165,13 @@ static void s_bound_replies (raft_machine_host_t *self)
 }
 
 // --- queries that wait ---------------------------------------------------------------------------
+
+static void s_tell_who (raft_machine_host_t *self, const net_request_t *request)
+{
+    if (self->talk.tell_who) {
+        self->talk.tell_who (self->machine, request->proven ? request->principal : 0);
+    }
+}
 
 // False: it is to be answered now, with what there is.
 static bool s_let_wait (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at)

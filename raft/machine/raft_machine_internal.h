@@ -155,9 +155,6 @@ bool raft_machine_stream_status (raft_machine_host_t *self, machine_status_t *st
 // Send what streams have to say, and note when they want their next turn.
 void raft_machine_push (raft_machine_host_t *self);
 
-// What the machine tells this request's client about its tracked path. talk.changed is set.
-protocol_changed_t raft_machine_changed (raft_machine_host_t *self, const net_request_t *request);
-
 // Tell streams whether this node hears a leader.
 void raft_machine_tell_led (raft_machine_host_t *self, bool led);
 

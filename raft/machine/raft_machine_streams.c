@@ -84,7 +84,8 @@ bool raft_machine_stream_status (raft_machine_host_t *self, machine_status_t *st
         message->answer.digest = self->machine->ops->digest (self->machine);
     }
     if (status->requests->items->tracked_id != 0 && self->talk.changed) {
-        message->answer.changed = raft_machine_changed (self, status->requests->items);
+        message->answer.changed =
+            self->talk.changed (self->machine, status->requests->items->tracked_id);
     }
     status->requests = NULL;
     status->pairs = (dt_buffer_t){0};
