@@ -139,6 +139,9 @@ START_TEST (a_slow_reader_gets_every_byte_and_delays_nobody_else)
 {
     s_pair_t pair = s_greet ("NULL", true);
     int from = _i ? pair.client : pair.server, to = _i ? pair.server : pair.client;
+    static const uint8_t opening[] = {4, 0, 2, [7] = 0x7f, [10] = 0}; // The rest is one long frame.
+    s_send (from, opening, sizeof opening);
+    s_expect (to, opening, sizeof opening);
     static uint8_t chunk[251 * 256];
     for (size_t i = 0; i < sizeof chunk; i++) {
         chunk[i] = (uint8_t) (i % 251);
@@ -174,6 +177,27 @@ START_TEST (oversized_handshakes_are_closed)
 }
 END_TEST
 
+START_TEST (an_endless_plain_message_is_closed)
+{
+    // An envelope and a long body; then a part, and a command, which does not end the message.
+    static const uint8_t whole[] = {1, 1, 'e', 1, 0, 2, [13] = 2, 1, 1}, part[] = {1, 0, 4, 0};
+    s_pair_t pair = s_greet ("NULL", true);
+    for (int i = 0; i < 300; i++) {
+        s_send (pair.client, whole, 1 + i % (sizeof whole - 1));
+        s_expect (pair.server, whole, 1 + i % (sizeof whole - 1));
+        const uint8_t *rest = whole + 1 + i % (sizeof whole - 1);
+        s_send (pair.client, rest, (size_t) (whole + sizeof whole - rest));
+        s_expect (pair.server, rest, (size_t) (whole + sizeof whole - rest));
+    }
+    uint8_t parts[300][sizeof part];
+    for (int i = 0; i < 300; i++) {
+        memcpy (parts[i], part, sizeof part);
+    }
+    s_send (pair.client, parts, sizeof parts);
+    s_expect_end (pair.client);
+}
+END_TEST
+
 START_TEST (connections_over_the_limit_wait_for_a_free_place)
 {
     s_pair_t first = s_greet ("NULL", true);
@@ -198,6 +222,7 @@ int main (void)
     tcase_add_test (tests, forbidding_closes_plain_connections_and_keeps_encrypted_ones);
     tcase_add_loop_test (tests, a_slow_reader_gets_every_byte_and_delays_nobody_else, 0, 2);
     tcase_add_test (tests, oversized_handshakes_are_closed);
+    tcase_add_test (tests, an_endless_plain_message_is_closed);
     tcase_add_test (tests, connections_over_the_limit_wait_for_a_free_place);
     suite_add_tcase (suite, tests);
     return run_suite (suite);

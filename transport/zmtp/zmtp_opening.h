@@ -1,5 +1,6 @@
 // zmtp_opening - follows the first bytes that a client sends, to learn its security mechanism and to
-// limit its handshake [ZeroMQ RFC 23]. It does not validate the handshake. Pure.
+// limit its handshake [ZeroMQ RFC 23]. It does not validate the handshake. It also follows the frames of a
+// plain connection, because libzmq keeps a multipart message until its last frame arrives. Pure.
 
 #ifndef ZMTP_OPENING_H
 #define ZMTP_OPENING_H
@@ -22,6 +23,9 @@ extern const uint8_t zmtp_opening_prompt[ZMTP_OPENING_PROMPT_BYTES];
 typedef struct {
     uint8_t head[ZMTP_OPENING_HEAD_BYTES]; // The first bytes from the client.
     uint64_t received;                     // All bytes from the client, also those after `head`.
+    uint64_t frame_at;    // Where the next frame begins, counted from the end of the greeting.
+    uint8_t header[9];    // What has arrived of that frame's header.
+    uint64_t parts_bytes; // libzmq's memory for the frames of a message that more will follow.
 } zmtp_opening_t;
 
 // Take the next bytes from the client.
@@ -31,8 +35,8 @@ void zmtp_opening_add (zmtp_opening_t *self, const uint8_t *data, size_t bytes);
 // ZMTP_OPENING_MECHANISM_BYTES have arrived.
 bool zmtp_opening_is_plain (const zmtp_opening_t *self);
 
-// Whether the client's handshake is larger than PENDING_HANDSHAKE_BYTES_MAX. `written` is the number
-// of bytes that the server has sent to it.
+// Whether the client's handshake, or what precedes the last frame of a plain message, is larger than
+// PENDING_HANDSHAKE_BYTES_MAX. `written` is the number of bytes that the server has sent to it.
 bool zmtp_opening_is_oversized (const zmtp_opening_t *self, uint64_t written);
 
 #endif // ZMTP_OPENING_H
