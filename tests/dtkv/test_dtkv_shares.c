@@ -20,7 +20,7 @@ enum { CAROL = 0xdd, SESSIONS_MAX = 30 };
 static __attribute__ ((format (printf, 2, 3))) int s_do (uint16_t operation, const char *format,
                                                          ...)
 {
-    char body[256];
+    char body[1024];
     va_list arguments;
     va_start (arguments, format);
     vsnprintf (body, sizeof body, format, arguments);
@@ -182,6 +182,19 @@ START_TEST (a_quota_on_bytes_limits_the_memory_of_topics_and_keys)
     ck_assert_ptr_nonnull (strstr (permit_why (), "allows 32768 keys"));
     permit_rules ("@quota.t/a", "bytes 500000\nkeys 40000");
     DO (PUT, SUCCESS, "['t.a.more' '']");
+}
+END_TEST
+
+START_TEST (a_quota_on_bytes_limits_the_whole_paths_of_mount_points)
+{
+    permit_rules ("@quota.t/a", "bytes 500000");
+    int count = 0;
+    while (s_do (PROTOCOL_MOUNT, "['t.a.%0800d.%05d' 2 1]", 0, count) == 0) {
+        count++;
+    }
+    ck_assert_int_eq (count, (8 << 20) / 810);
+    ck_assert_ptr_nonnull (strstr (permit_why (), "paths of mount points"));
+    DO (MOUNT, SUCCESS, "['t.a.short' 2]");
 }
 END_TEST
 
@@ -397,6 +410,7 @@ int main (void)
     tcase_add_test (tcase, a_team_at_its_share_can_still_change_its_entries);
     tcase_add_test (tcase, a_watcher_cannot_keep_a_team_from_having_a_feed);
     tcase_add_test (tcase, a_quota_on_bytes_limits_the_memory_of_topics_and_keys);
+    tcase_add_test (tcase, a_quota_on_bytes_limits_the_whole_paths_of_mount_points);
     tcase_add_test (tcase, jobs_stay_within_the_quota_and_the_share_of_their_directory);
     tcase_add_test (tcase, copies_count_for_quotas_and_leave_space_for_results);
     tcase_add_test (tcase, one_directory_leaves_space_for_the_copies_of_others);

@@ -194,6 +194,33 @@ START_TEST (one_write_reads_a_bounded_amount_of_types)
 }
 END_TEST
 
+// The names take far more memory than their text. A part has 90,000 of them.
+START_TEST (one_write_keeps_a_bounded_number_of_names)
+{
+    dt_buffer_t text = {0};
+    char path[32];
+    for (int part = 0; part < 3; part++) {
+        dt_buffer_clear (&text);
+        dt_buffer_printf (&text, "{\"number\":[\"k%.0d\"", part);
+        for (int i = 0; i < 90000; i++) {
+            dt_buffer_printf (&text, ",\"%d\"", part * 90000 + i);
+        }
+        dt_buffer_printf (&text, "]}%c", 0);
+        for (int directory = 0; directory < 2; directory++) {
+            snprintf (path, sizeof path, "d%d.%%types%.0d", directory, part ? part + 1 : 0);
+            s_put (path, (const char *) text.data);
+        }
+    }
+    dt_buffer_deinit (&text);
+    s_put ("d0.k", "1");
+    s_put ("d1.k", "1");
+    const uint64_t written = s_find ("d0.%types")->modify_index;
+    ck_assert_int_eq (kv_batch_remove (&s_kv, "d0.k d1.k a.x", 0), DTKV_SUCCESS);
+    ck_assert (!s_find ("d0.k") && !s_find ("d1.k") && s_find ("a.x"));
+    ck_assert_uint_eq (s_find ("d0.%types")->modify_index, written);
+}
+END_TEST
+
 enum { NAMES = 60, ABSENT = -1 };
 
 static void s_check_directory (int directory, const int model[NAMES])
@@ -352,6 +379,7 @@ int main (void)
     tcase_add_loop_test (tcase, only_a_step_of_a_large_restore_leaves_types_alone, 0,
                          sizeof s_steps / sizeof *s_steps);
     tcase_add_test (tcase, one_write_reads_a_bounded_amount_of_types);
+    tcase_add_test (tcase, one_write_keeps_a_bounded_number_of_names);
     tcase_add_loop_test (tcase, random_transactions_agree_with_a_model, 0, 3);
     Suite *suite = suite_create ("dtkv_types");
     suite_add_tcase (suite, tcase);

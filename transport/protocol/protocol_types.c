@@ -326,7 +326,7 @@ static protocol_types_item_t *s_item (protocol_types_t *self, const void *name, 
 {
     if (2 * self->count == self->slots_count) {
         free (self->slots);
-        self->slots_count = self->count ? 4 * self->slots_count : 16;
+        self->slots_count = self->count ? 2 * self->slots_count : 16;
         self->slots = dt_zalloc (self->slots_count, sizeof *self->slots);
         self->items = dt_realloc (self->items, self->slots_count / 2 * sizeof *self->items);
         dt_buffer_reserve (&self->names, 0);
@@ -351,6 +351,10 @@ static void s_add (void *user, protocol_type_t type, const void *name, size_t by
     if (type == PROTOCOL_TYPE_OTHER) {
         dt_buffer_append (&self->others, ",", 1);
         dt_buffer_append (&self->others, name, bytes);
+        return;
+    }
+    if (self->count_max > 0 && self->count == self->count_max) {
+        self->is_irregular = true;
         return;
     }
     protocol_types_item_t *item = s_item (self, name, bytes);

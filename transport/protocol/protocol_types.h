@@ -69,7 +69,8 @@ typedef struct {
     dt_buffer_t parts;  // One byte for each part that was read: whether it must be written again.
     size_t read_bytes;  // Of those parts.
     size_t longest;     // The most bytes in a name.
-    bool is_irregular;  // A part is malformed, or a name is listed twice.
+    size_t count_max;   // The user may set how many names are read at most; 0: all.
+    bool is_irregular;  // A part is malformed, or a name is listed twice or was not read.
     bool has_changed;   // protocol_types_set has changed a type.
 } protocol_types_t;
 

@@ -212,15 +212,35 @@ static int s_refuse_implied (const dtkv_context_t *self, const dtkv_quota_t *quo
     return protocol_why_end (self->why, PROTOCOL_REASON_KEY_QUOTA);
 }
 
-static int s_judge_memory (const dtkv_context_t *self, const dtkv_path_t *path, uint64_t cost)
+// What a subtree takes of its quota's allowance with one more entry; 0 if that entry is not counted. A table
+// keeps the whole path of each mount point. The limit on keys is enough for short ones.
+static uint64_t s_memory_with (const dtkv_tree_t *tree, msgpack_slice_t top, protocol_pool_t pool,
+                               const dtkv_path_t *path)
+{
+    if (pool == PROTOCOL_POOL_MOUNTS && path->bytes > DTKV_MOUNT_SHORT_BYTES) {
+        const dt_figures_t mounts = dtkv_by_path_below (&tree->mounts.items, top.data, top.bytes);
+        return (s_count (tree, pool, top) + 1) *
+               dtkv_most (mounts.of[DTKV_MOUNT_LONGEST], path->bytes);
+    }
+    const uint64_t cost = pool == PROTOCOL_POOL_TOPICS   ? DTKV_TOPIC_MEMORY + path->bytes
+                          : pool == PROTOCOL_POOL_QUEUES ? DTKV_QUEUE_MEMORY
+                                                         : 0;
+    return cost > 0 ? s_topic_use (tree, top).memory + cost : 0;
+}
+
+static int s_judge_memory (const dtkv_context_t *self, protocol_pool_t pool,
+                           const dtkv_path_t *path)
 {
     const dtkv_quota_t *quota = dtkv_quotas_above (&self->tree->quotas, path->data, path->bytes);
     for (; quota; quota = quota->above) {
         const msgpack_slice_t top = {quota->path, quota->path_bytes};
-        if (s_topic_use (self->tree, top).memory + cost > dtkv_topic_memory_max (quota)) {
+        if (s_memory_with (self->tree, top, pool, path) > dtkv_topic_memory_max (quota)) {
             return s_refuse_implied (self, quota, dtkv_topic_memory_max (quota),
-                                     "bytes of memory for topics, queues and jobs; remove some, "
-                                     "or raise the quota's --bytes");
+                                     pool == PROTOCOL_POOL_MOUNTS
+                                         ? "bytes for the paths of mount points; use a shorter "
+                                           "path, or raise the quota's --bytes"
+                                         : "bytes of memory for topics, queues and jobs; remove "
+                                           "some, or raise the quota's --bytes");
         }
     }
     return 0;
@@ -251,10 +271,7 @@ int dtkv_share_judge (const dtkv_context_t *self, protocol_pool_t pool, const dt
     if (!dtkv_share_applies (self)) {
         return 0;
     }
-    const int code = pool == PROTOCOL_POOL_TOPICS
-                         ? s_judge_memory (self, path, DTKV_TOPIC_MEMORY + path->bytes)
-                     : pool == PROTOCOL_POOL_QUEUES ? s_judge_memory (self, path, DTKV_QUEUE_MEMORY)
-                                                    : 0;
+    const int code = s_judge_memory (self, pool, path);
     const s_share_t whole = s_whole_table (self->tree, self->limits, pool);
     // Nobody is over a share while all entries together would fit into one.
     if (code || whole.used < protocol_ledger_share (pool, whole.limit, 0, 0)) {

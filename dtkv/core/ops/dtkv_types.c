@@ -9,10 +9,13 @@
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "transport/protocol/protocol_types.h"
 
-// The first three decide results, so they are a part of the state machine.
+// All but the last decide results, so they are a part of the state machine. The work also bounds the
+// memory of an entry's tables.
 enum {
     WORK_MAX = 32 << 20,
-    DIRECTORY_WORK = 128,                     // Beside the bytes of its types.
+    DIRECTORY_WORK = 128, // Beside the bytes of its types.
+    NAME_WORK = 64,       // The most that a name takes in a table, beside its bytes.
+    NAMES_MAX = 250000,   // Of one directory.
     SEGMENT_BYTES = sizeof "%types00000" - 1, // No part gets a longer name.
     NS_PER_BYTE = 4,
 };
@@ -74,6 +77,7 @@ static protocol_types_t *s_table (const dtkv_row_t *row)
 
 static void s_keep (dtkv_types_t *self, const dt_buffer_t *key, protocol_types_t *table)
 {
+    self->work += key->bytes;
     dtkv_rows_put (&self->open, (msgpack_slice_t){key->data, key->bytes},
                    (dtkv_row_value_t){.data = {(uint8_t *) &table, sizeof (protocol_types_t *)}});
 }
@@ -90,6 +94,7 @@ static protocol_types_t *s_read (dtkv_types_t *self, const dtkv_directory_t *dir
 {
     protocol_types_t *table = dt_zalloc (1, sizeof *table);
     const dtkv_node_t *part;
+    table->count_max = NAMES_MAX;
     s_charge (self, DIRECTORY_WORK);
     while (!table->is_irregular && !protocol_types_is_too_large (table) &&
            (part = s_part (directory, table->parts.bytes))) {
@@ -97,6 +102,7 @@ static protocol_types_t *s_read (dtkv_types_t *self, const dtkv_directory_t *dir
         (void) protocol_types_add_part (table, dtkv_node_value (part), part->value_bytes);
         s_charge (self, part->value_bytes);
     }
+    self->work += table->count * NAME_WORK;
     return table;
 }
 

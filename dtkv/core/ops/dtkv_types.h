@@ -17,7 +17,7 @@ typedef struct dtkv_types {
     dtkv_tree_t *tree;
     const dtkv_limits_t *limits;
     dtkv_rows_t open; // The types that the entry has read, by the path of their first part.
-    uint64_t work;    // About how many bytes of them it has gone through.
+    uint64_t work;    // About how many bytes of them it has gone through, or keeps.
 } dtkv_types_t;
 
 // Whether the entry has read so many types that it must not move or remove anything more.

@@ -33,6 +33,7 @@ enum {
     DTKV_MOUNT_DISK,
     DTKV_MOUNT_LEADS,                       // 1 unless its group is 0.
     DTKV_MOUNT_UNRECORDED = DT_RANKED_SUMS, // 1 if it leads to a group and has no record.
+    DTKV_MOUNT_LONGEST,                     // The bytes of its path.
 };
 
 typedef struct {

@@ -442,7 +442,8 @@ static dt_figures_t s_mount_figures (const dtkv_tree_t *tree, const dtkv_mount_t
                            [DTKV_MOUNT_BYTES] = used.bytes,
                            [DTKV_MOUNT_DISK] = used.disk,
                            [DTKV_MOUNT_LEADS] = mount->group != 0,
-                           [DTKV_MOUNT_UNRECORDED] = mount->group != 0 && !records}};
+                           [DTKV_MOUNT_UNRECORDED] = mount->group != 0 && !records,
+                           [DTKV_MOUNT_LONGEST] = mount->path_bytes}};
 }
 
 void dtkv_quotas_note_mount (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
