@@ -14,6 +14,8 @@
 
 #include "transport/protocol/protocol_usage.h"
 
+enum { CLIENT_EXCESS_PART = 8 }; // Some replies may exceed a share by this part of reply-bytes.
+
 typedef struct client_accounts client_accounts_t;
 
 typedef struct client_account {

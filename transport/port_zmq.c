@@ -95,13 +95,11 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
 {
     s_port_t *self = s_self (base);
     void *socket = self->doors[route->door].socket;
-    port_zmq_account_t *account = NULL;
-    size_t bytes = body->bytes;
-    if (bytes >= ZMQ_EDGE_COUNTED_BYTES_MIN) {
-        account = port_zmq_ledger_admit (self->ledger, route, bytes);
-        if (!account) {
-            return s_refuse_send (self, EAGAIN);
-        }
+    const size_t bytes = body->bytes;
+    port_zmq_account_t *account =
+        port_zmq_ledger_admit_reply (self->ledger, route, bytes, self->options.accounts, base->who);
+    if (!account) {
+        return s_refuse_send (self, EAGAIN);
     }
     if (zmq_edge_send_route (socket, route) < 0) {
         return s_refuse_send (self, errno);
@@ -109,19 +107,9 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
     if (delimiter && zmq_edge_send (socket, "", 0, ZMQ_SNDMORE) < 0) {
         return zmq_edge_error (errno);
     }
-    if (account) {
-        if (bytes > TRANSPORT_CHARGED_BYTES) {
-            port_zmq_ledger_charge (account, self->options.accounts, base->payer);
-        }
-        int rc = zmq_edge_send_counted (socket, account, body);
-        if (rc != 0) {
-            return rc;
-        }
-    } else {
-        if (zmq_edge_send (socket, body->data, bytes, 0) < 0) {
-            return zmq_edge_error (errno);
-        }
-        dt_buffer_clear (body);
+    const int rc = zmq_edge_send_counted (socket, account, body);
+    if (rc != 0) {
+        return rc;
     }
     self->counters.sent++;
     self->counters.sent_bytes += bytes;

@@ -7,12 +7,11 @@
 // - receiving: receive_messages_max unread messages of at most frame_bytes_max each; libzmq then
 //   stops reading that connection. libzmq cannot count bytes; the owner drains the port all the
 //   time and refuses work itself, so that little is ever unread.
-// - sending: send_messages_max messages, and client_bytes_max bytes in bodies of 256 bytes and more
-//   (one body over the limit is let through when nothing is waiting); over all clients
-//   total_bytes_max. Beyond them send refuses with DT_ERR_BUSY. A client that never reads so costs
-//   at most send_messages_max * 376 bytes + client_bytes_max, about 16 MiB by default, or one body
-//   over the limit; twice that with the largest envelopes. libzmq learns late what was read, so a client that reads is sure of
-//   send_messages_max / 2 only: keep that above the requests one client may have in flight.
+// - sending: send_messages_max messages, client_bytes_max in long bodies (one body over the limit is let
+//   through when no other is waiting), and as much in short ones; over all clients total_bytes_max. See
+//   port_zmq_ledger.h. Beyond them send refuses with DT_ERR_BUSY. libzmq learns late what was read, so a
+//   client that reads is sure of send_messages_max / 2 only: keep that above the requests one client may
+//   have in flight.
 // - a message of too many frames is drained frame by frame and none is kept.
 // - with a census, connections and unfinished messages over TCP: see zmq_census.h. At a unix socket
 //   neither is bounded: libzmq keeps a multipart message whose last frame never comes.
@@ -49,7 +48,7 @@ typedef struct {
     size_t frame_bytes_max;   // largest frame taken; PROTOCOL_FRAME_BYTES_MAX
     int receive_messages_max; // unread, per client; 1000
     int send_messages_max;    // unsent, per client; 20 000
-    size_t client_bytes_max;  // unsent in bodies of 256 bytes and more, per client; 8 MiB
+    size_t client_bytes_max;  // unsent, per client; 8 MiB
     size_t total_bytes_max;   // the same over all clients; 256 MiB
     int backlog;              // connections not accepted yet; 1024
     zap_server_t *judge;      // told of connections that end early; NULL: nobody is

@@ -9,10 +9,19 @@
 
 #define BUCKETS_MIN 64
 
-// Where else a body counts.
+enum {
+    SHORT_BYTES = 4096,   // The longest frame of joined replies.
+    ASSURED_BYTES = 4096, // A connection that has less in short replies gets another.
+    QUEUED_BYTES = 256,   // libzmq's memory and ours for a body and its delimiter.
+    ENVELOPE_FACTOR = 32, // A frame takes 64 bytes in the queue, and at least 2 in a route.
+};
+
+// How a body counts.
 typedef struct {
-    client_accounts_t *accounts; // NULL: nowhere.
-    client_account_t *payer;
+    client_accounts_t *accounts; // NULL: only in this ledger.
+    client_account_t *payer;     // May be NULL.
+    uint32_t more_bytes;         // Beside its own; not 0 exactly if it is a short reply.
+    bool is_assured;             // It counts only for its connection.
 } s_charge_t;
 
 // The sum over all clients. Outlives the ledger while bodies are inside libzmq.
@@ -23,6 +32,7 @@ typedef struct {
 
 struct port_zmq_account {
     atomic_size_t bytes;      // waiting for this client
+    atomic_size_t short_bytes; // The same for short replies, which `bytes` leaves out.
     atomic_uint references;   // the ledger's and one per body inside libzmq
     s_total_t *total;         //
     s_charge_t charge;        // For the next body; used on the port's thread only.
@@ -118,7 +128,7 @@ static void s_sweep (port_zmq_ledger_t *self, size_t count)
         port_zmq_account_t *next;
         for (port_zmq_account_t *account = self->buckets[i]; account; account = next) {
             next = account->next;
-            if (atomic_load (&account->bytes) == 0) {
+            if (atomic_load (&account->references) == 1) {
                 self->accounts--;
                 s_account_unref (account);
                 continue;
@@ -157,13 +167,8 @@ static port_zmq_account_t *s_open (port_zmq_ledger_t *self, const transport_rout
     return account;
 }
 
-port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transport_route_t *route,
-                                           size_t bytes)
+static port_zmq_account_t *s_account (port_zmq_ledger_t *self, const transport_route_t *route)
 {
-    size_t total = atomic_load (&self->total->bytes);
-    if (total != 0 && total + bytes > self->total_bytes_max) {
-        return NULL;
-    }
     const size_t route_bytes = transport_route_connection_bytes (route);
     uint64_t hash = dt_hash64 (route->data, route_bytes, self->seed);
     port_zmq_account_t *account = self->buckets[hash & (self->bucket_count - 1)];
@@ -172,25 +177,80 @@ port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transp
                        memcmp (account->route, route->data, route_bytes) != 0)) {
         account = account->next;
     }
-    if (!account) {
-        return s_open (self, route, hash);
+    return account ? account : s_open (self, route, hash);
+}
+
+port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transport_route_t *route,
+                                           size_t bytes)
+{
+    size_t total = atomic_load (&self->total->bytes);
+    if (total != 0 && total + bytes > self->total_bytes_max) {
+        return NULL;
     }
+    port_zmq_account_t *account = s_account (self, route);
     size_t waiting = atomic_load (&account->bytes);
     const bool fits =
         waiting + bytes <= self->client_bytes_max && total + bytes <= self->backlog_bytes_max;
     return waiting == 0 || fits ? account : NULL;
 }
 
-void port_zmq_ledger_charge (port_zmq_account_t *account, client_accounts_t *accounts,
-                             client_account_t *payer)
+// Only a principal that is within its share gets the last eighth of the total.
+static bool s_has_space_for_short (const port_zmq_ledger_t *self, const s_charge_t *charge,
+                                   size_t cost)
 {
-    account->charge = (s_charge_t){accounts, payer};
+    const size_t most = self->total_bytes_max - self->total_bytes_max / CLIENT_EXCESS_PART;
+    const bool has_space = atomic_load (&self->total->bytes) + cost <= most;
+    if (!charge->payer) {
+        return has_space;
+    }
+    const protocol_usage_t usage =
+        client_accounts_usage (charge->accounts, charge->payer, PROTOCOL_POOL_REPLY_BYTES);
+    const uint64_t excess =
+        client_accounts_size (charge->accounts, usage.pool) / CLIENT_EXCESS_PART;
+    const uint64_t wanted = usage.used + cost;
+    return wanted <= usage.limit || (has_space && wanted - usage.limit <= excess);
 }
 
-static void s_charge (const s_charge_t *charge, int64_t bytes)
+port_zmq_account_t *port_zmq_ledger_admit_reply (port_zmq_ledger_t *self,
+                                                 const transport_route_t *route, size_t bytes,
+                                                 client_accounts_t *accounts, uint64_t who)
 {
+    const bool is_short = bytes <= SHORT_BYTES;
+    port_zmq_account_t *account =
+        is_short ? s_account (self, route) : port_zmq_ledger_admit (self, route, bytes);
+    if (!account) {
+        return NULL;
+    }
+    const size_t waiting = atomic_load (&account->short_bytes);
+    s_charge_t *charge = &account->charge;
+    *charge = (s_charge_t){
+        .more_bytes = is_short ? QUEUED_BYTES + ENVELOPE_FACTOR * route->envelope_bytes : 0,
+        .is_assured = is_short && waiting < ASSURED_BYTES,
+    };
+    if (charge->is_assured) {
+        return account;
+    }
+    charge->accounts = accounts;
+    charge->payer = accounts ? client_accounts_find (accounts, who) : NULL;
+    const size_t cost = bytes + charge->more_bytes;
+    return !is_short || (waiting + cost <= self->client_bytes_max &&
+                         s_has_space_for_short (self, charge, cost))
+               ? account
+               : NULL;
+}
+
+// Add a body to its sums (sign 1), or take it out (-1).
+static void s_count (const s_body_t *body, size_t bytes, int64_t sign)
+{
+    const s_charge_t *charge = &body->charge;
+    port_zmq_account_t *account = body->account;
+    const int64_t cost = sign * (int64_t) (bytes + charge->more_bytes);
+    if (!charge->is_assured) {
+        atomic_fetch_add (&account->total->bytes, (size_t) cost);
+    }
+    atomic_fetch_add (charge->more_bytes ? &account->short_bytes : &account->bytes, (size_t) cost);
     if (charge->accounts) {
-        client_accounts_add (charge->accounts, charge->payer, PROTOCOL_POOL_REPLY_BYTES, bytes);
+        client_accounts_add (charge->accounts, charge->payer, PROTOCOL_POOL_REPLY_BYTES, cost);
     }
 }
 
@@ -200,11 +260,8 @@ void *port_zmq_ledger_enter (port_zmq_account_t *account, size_t bytes)
     body->account = account;
     body->keep = false;
     body->charge = account->charge;
-    account->charge.accounts = NULL;
-    s_charge (&body->charge, (int64_t) bytes);
     atomic_fetch_add (&account->references, 1);
-    atomic_fetch_add (&account->bytes, bytes);
-    atomic_fetch_add (&account->total->bytes, bytes);
+    s_count (body, bytes, 1);
     atomic_store_explicit (&body->bytes, bytes, memory_order_release);
     return body;
 }
@@ -218,11 +275,8 @@ void port_zmq_ledger_return (void *data, void *hint)
 {
     s_body_t *body = hint;
     size_t bytes = atomic_load_explicit (&body->bytes, memory_order_acquire);
-    port_zmq_account_t *account = body->account;
-    atomic_fetch_sub (&account->total->bytes, bytes);
-    atomic_fetch_sub (&account->bytes, bytes);
-    s_charge (&body->charge, -(int64_t) bytes);
-    s_account_unref (account);
+    s_count (body, bytes, -1);
+    s_account_unref (body->account);
     if (!body->keep) {
         free (data);
     }

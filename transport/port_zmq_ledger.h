@@ -34,10 +34,13 @@ void port_zmq_ledger_destroy (port_zmq_ledger_t **self_p);
 port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transport_route_t *route,
                                            size_t bytes);
 
-// Have the next body that is entered count in `accounts` (may be NULL) too, for `payer` (may be NULL).
-// `accounts` must outlive the body.
-void port_zmq_ledger_charge (port_zmq_account_t *account, client_accounts_t *accounts,
-                             client_account_t *payer);
+// The same for a reply to `who`, which then counts in `accounts` too. These may be NULL, and must outlive
+// the body. A long reply is admitted as above. A short one also counts what libzmq needs to queue it, and
+// must fit into its principal's share and the excess. A connection's first few short replies are always
+// admitted, and count in no pool: the cost of a connection includes them.
+port_zmq_account_t *port_zmq_ledger_admit_reply (port_zmq_ledger_t *self,
+                                                 const transport_route_t *route, size_t bytes,
+                                                 client_accounts_t *accounts, uint64_t who);
 
 // Enter a body into the account admitted last. Its memory, allocated with malloc, then goes to
 // libzmq with port_zmq_ledger_return as its zmq_free_fn and what this returned as the hint.

@@ -22,7 +22,6 @@
 enum {
     TRANSPORT_ROUTE_BYTES_MAX = 255,
     TRANSPORT_SHARE_BYTES = 8 * 1024, // a frame this long is shared, shorter ones are copied
-    TRANSPORT_CHARGED_BYTES = 2048,   // A longer body needs its transport_port_t.payer.
     TRANSPORT_DOORS_MAX = 4,          // sockets of a port
 };
 
@@ -182,9 +181,9 @@ struct transport_port {
     // Messages received before stay valid until released.
     void (*close) (transport_port_t **self_p);
 
-    // The user of the port sets this during a send: the account that the body counts for while it
-    // waits. A port that knows the account of each connection ignores it.
-    struct client_account *payer;
+    // The user of the port sets this before a send: the client's transport_message_t.who, for whose
+    // principal the body counts while it waits. A port that knows it for each connection ignores it.
+    uint64_t who;
 };
 
 #endif // TRANSPORT_PORT_H

@@ -119,7 +119,7 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
     self->memory.ceiling_bytes = node_memory_ceiling (options.found_bytes, options.history_bytes);
     dt_log_info (self->env, s_part,
                  "memory limit for data: %llu MiB (memory-max); with full buffers, the node needs "
-                 "%llu MiB",
+                 "%llu MiB, and up to about 100 MiB more for each further busy group",
                  (unsigned long long) plan.states_bytes >> 20,
                  (unsigned long long) plan.total_bytes >> 20);
     const bool is_short = options.found_bytes > 0 && plan.total_bytes > options.found_bytes;

@@ -79,6 +79,51 @@ START_TEST (ledger_keeps_busy_accounts_over_thousands_of_others)
 }
 END_TEST
 
+static client_principal_t s_principal (const void *names, uint64_t who)
+{
+    return (client_principal_t){.name = {(const uint8_t *) names + who, 1}};
+}
+
+// Queue tiny replies on a connection until one is refused, and return their number.
+static size_t s_queue (port_zmq_ledger_t *ledger, client_accounts_t *accounts, uint64_t who,
+                       uint8_t connection, dt_buffer_t *hints)
+{
+    const transport_route_t route = {.bytes = 1, .data = {connection}};
+    size_t count = 0;
+    for (port_zmq_account_t *account;
+         (account = port_zmq_ledger_admit_reply (ledger, &route, 4, accounts, who)); count++) {
+        void *hint = port_zmq_ledger_enter (account, 4);
+        dt_buffer_append (hints, &hint, sizeof hint);
+    }
+    return count;
+}
+
+START_TEST (tiny_replies_count_for_their_principal_with_their_place_in_the_queue)
+{
+    enum { POOL = 1 << 20, COST = 260, ASSURED = 16, GREEDY = 10, MODEST = 11 };
+    const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS] = {[PROTOCOL_POOL_REPLY_BYTES] = POOL};
+    client_accounts_t *accounts = client_accounts_new (sizes);
+    client_accounts_set (accounts, s_principal, "abcdefghijkl");
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (POOL, POOL, 1);
+    dt_buffer_t hints = {0};
+    ck_assert_uint_eq (s_queue (ledger, accounts, GREEDY, 0, &hints),
+                       ASSURED + POOL / 8 * 7 / COST);
+    for (uint8_t connection = 1; connection < 200; connection++) {
+        ck_assert_uint_eq (s_queue (ledger, accounts, GREEDY, connection, &hints), ASSURED);
+    }
+    ck_assert_uint_ge (s_queue (ledger, accounts, MODEST, 200, &hints), POOL / 32 * 3 / COST);
+    ck_assert_uint_le (client_accounts_total (accounts, PROTOCOL_POOL_REPLY_BYTES), POOL);
+    for (size_t i = 0; i < hints.bytes / sizeof (void *); i++) {
+        port_zmq_ledger_return (NULL, ((void **) hints.data)[i]);
+    }
+    ck_assert_uint_eq (client_accounts_total (accounts, PROTOCOL_POOL_REPLY_BYTES), 0);
+    ck_assert_uint_eq (port_zmq_ledger_bytes (ledger), 0);
+    dt_buffer_deinit (&hints);
+    port_zmq_ledger_destroy (&ledger);
+    client_accounts_destroy (&accounts);
+}
+END_TEST
+
 START_TEST (a_port_is_served_by_the_threads_it_was_given)
 {
     void *context = transport_zmq_context_new (&port_fixture_env, 1, 4);
@@ -127,6 +172,7 @@ int main (void)
     tcase_add_test (tests, ledger_settles_accounts_when_bodies_come_back);
     tcase_add_test (tests, ledger_keeps_a_reserve_for_clients_that_read);
     tcase_add_test (tests, ledger_keeps_busy_accounts_over_thousands_of_others);
+    tcase_add_test (tests, tiny_replies_count_for_their_principal_with_their_place_in_the_queue);
     tcase_add_test (tests, a_port_is_served_by_the_threads_it_was_given);
     tcase_add_test (tests, context_says_when_files_are_too_few);
     tcase_add_test (tests, environment_loses_zsys_and_nothing_else);

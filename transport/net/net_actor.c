@@ -407,6 +407,7 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
     transport_port_t *port = self->options.port;
     frame->client.route.door -= self->options.number * TRANSPORT_DOORS_MAX;
+    port->who = frame->client.who;
     int rc = port->send (port, &frame->client.route, frame->client.delimiter, &frame->frame);
     if (rc != 0) {
         net_count (&self->counters.replies_lost, 1);
@@ -418,20 +419,17 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
 }
 
-// A long frame counts towards its principal's share while it waits. The port limits each connection
-// and the whole pool.
+// A long frame must fit into its principal's share. The port limits short frames, each connection and
+// the whole pool.
 static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame_t *frame)
 {
     client_accounts_t *accounts = self->common->pools.accounts;
     client_account_t *account = accounts && frame->client.route.door != NET_DOOR_OF_CALLS
                                     ? client_accounts_find (accounts, frame->client.who)
                                     : NULL;
-    if (account && !net_admit_replies (self, account, frame)) {
-        return;
+    if (!account || net_admit_replies (self, account, frame)) {
+        s_send (self, frame);
     }
-    self->options.port->payer = account;
-    s_send (self, frame);
-    self->options.port->payer = NULL;
 }
 
 // Before the replies leave, so that a client never knows of an act that the witness does not.

@@ -6,7 +6,6 @@
 
 enum {
     RESERVED_PART = 16, // This part of in-flight-max is kept for clients that have little waiting.
-    EXCESS_PART = 8,    // Some frames may exceed a share by this part of reply-bytes.
 };
 
 static void s_refuse_busy (net_t *self, const net_client_t *client, uint64_t id, const char *why)
@@ -113,7 +112,7 @@ bool net_admit_replies (net_t *self, const client_account_t *account, net_reply_
         return true;
     }
     const bool is_near =
-        wanted - usage.limit <= client_accounts_size (accounts, usage.pool) / EXCESS_PART;
+        wanted - usage.limit <= client_accounts_size (accounts, usage.pool) / CLIENT_EXCESS_PART;
     if (is_near && frame->has_jobs) {
         return true;
     }
