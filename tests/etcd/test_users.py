@@ -693,5 +693,53 @@ def test_leases_belong_to_no_principal(workspace: Workspace) -> None:
     check("kvs" not in anybody.do("kv/range", key=b64("a")), "the key is gone")
 
 
+def test_each_of_several_users_gets_a_share_of_leases_and_watches(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, sessions_max=100)
+    guarded.admin("mkdir", "etcd")
+    own = guarded.add("gateway", "all etcd", "all etcd-auth")
+    (gateway,) = gateways(workspace, guarded.cluster.endpoints, 1, "--key", own)
+    root = Client(gateway).enable()
+    root.add("ann", "app")
+    ann = root.log_in("ann")
+
+    def grant_all(user: Client, first: int) -> int:
+        lease = first
+        while not (error := user.error("lease/grant", ID=lease, TTL=600)):
+            lease += 1
+        check("too many leases" in error, error)
+        return lease - first
+
+    check_equal(grant_all(ann, 1), 100)
+    for lease in range(1, 101):
+        ann.do("lease/revoke", ID=lease)
+    root.add("bob", "app")
+    bob = root.log_in("bob")
+    check_equal(grant_all(ann, 1), 75)
+    root.do("lease/revoke", ID=75)
+    check_equal([grant_all(ann, 75), grant_all(bob, 101)], [1, 19])
+
+    def watch(user: Client, count: int, name: str) -> Any:
+        """Watch long keys, and return the response, which is then read line by line."""
+        keys = (b64(f"app/{name}{i:07996}") for i in range(count))
+        body = "".join(json.dumps({"create_request": {"key": key}}) for key in keys)
+        request = urllib.request.Request(
+            f"{gateway.url}/v3/watch", body.encode(), {"authorization": user.token}
+        )
+        return urllib.request.urlopen(request, timeout=30)
+
+    # A share has 7,500 watches of 5,000 bytes, so 2,884 of these.
+    streams = [watch(ann, 100, f"{chr(65 + i)}") for i in range(28)]
+    for stream in streams:
+        check(all(b"created" in stream.readline() for _ in range(100)), "all are created")
+    with watch(ann, 100, "a") as last:
+        check(any(b"its share" in line for line in last), "ann is refused")
+        with watch(bob, 1, "b") as other:
+            check(b"created" in other.readline(), "bob's watch is created")
+            bob.do("kv/put", key=b64(f"app/b{0:07996}"))
+            check(b"events" in other.readline(), "bob gets his event")
+    for stream in streams:
+        stream.close()
+
+
 if __name__ == "__main__":
     lib.main(globals())

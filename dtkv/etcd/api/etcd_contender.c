@@ -259,6 +259,7 @@ void etcd_contender_begin (etcd_call_t *call, const V3electionpb__CampaignReques
     }
     s_contender_t *self = dt_zalloc (1, sizeof *self);
     self->reader.calls = &s_calls;
+    self->reader.owner = etcd_call_owner (call);
     self->unary = (etcd_unary_t){call, store};
     self->reply = reply;
     self->lease = request->lease;
@@ -268,6 +269,6 @@ void etcd_contender_begin (etcd_call_t *call, const V3electionpb__CampaignReques
     if (self->lease) {
         s_enter (self);
     } else {
-        etcd_lease_open (store, 0, S_TTL, s_on_lease, self);
+        etcd_lease_open (store, etcd_call_owner (call), 0, S_TTL, s_on_lease, self);
     }
 }

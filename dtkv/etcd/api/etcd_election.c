@@ -227,6 +227,7 @@ static void s_leader (etcd_call_t *call, const ProtobufCMessage *message)
     }
     s_listener_t *self = dt_zalloc (1, sizeof *self);
     self->reader.calls = &s_calls;
+    self->reader.owner = etcd_call_owner (call);
     self->call = call;
     self->store = store;
     self->observes = etcd_call_method (call)->streams;

@@ -3,6 +3,7 @@
 
 #include "dtkv/etcd/api/etcd_feed.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
@@ -12,12 +13,15 @@
 #include "dtkv/etcd/api/etcd_revision.h"
 #include "dtkv/etcd/rpc/etcd_list.h"
 #include "dtkv/etcd/rpc/etcd_message.h"
+#include "dtkv/etcd/rpc/etcd_shares.h"
 #include "dtkv/etcd/store/etcd_range.h"
 
 enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
     S_BUCKETS = 4096,
-    S_STUCK_MS = 10000, // for so long the same changes may be lost on their way from a node
+    S_STREAM_BYTES = 5000, // About what a node needs for a feed, beside its keys.
+    S_STREAMS = 10000,     // A group serves so many for the gateway.
+    S_STUCK_MS = 10000,    // for so long the same changes may be lost on their way from a node
 };
 
 // One event of the client library: first in the queue, then perhaps in the backlog.
@@ -39,9 +43,11 @@ struct etcd_feed {
     etcd_reader_t *readers;
     etcd_reader_t *coming; // the next to be called
     dt_watch_t *watch;
-    bool has_begun; // a node has served the watch
-    bool busy;      // readers are being called
-    bool dead;      // to be freed
+    etcd_account_t *owner; // A reference, if it is charged to a user.
+    bool is_refused;       // Its first reader's owner was over its share.
+    bool has_begun;        // a node has served the watch
+    bool busy;             // readers are being called
+    bool dead;             // to be freed
     bool late; // it is in the table under its first revision, because the shared feed is past that
 
     // Revisions that were handed out, from the first that a held reader waits for.
@@ -190,7 +196,9 @@ static void s_begin (etcd_feed_t *self)
     };
     self->heard = self->position;
     dt_client_t *client = etcd_store_client (self->store);
-    int rc = client ? s_watch (self, client, &options) : DT_CLOSED;
+    int rc = self->is_refused ? DT_TOO_MANY_WATCHES
+             : client         ? s_watch (self, client, &options)
+                              : DT_CLOSED;
     if (rc) {
         s_on_event (self, NULL, &(dt_watch_event_t){.kind = DT_WATCH_ENDED, .code = rc});
     }
@@ -245,9 +253,37 @@ static void s_free (etcd_feed_t *self)
     free (self);
 }
 
+static uint64_t s_cost (const etcd_feed_t *self)
+{
+    return S_STREAM_BYTES + self->range.key.len + self->range.range_end.len;
+}
+
+// Charge a new feed to a user. False: it is beyond that user's share.
+static bool s_charge (etcd_feed_t *self, etcd_account_t *owner)
+{
+    etcd_shares_t *shares = etcd_store_shares (self->store);
+    if (!etcd_shares_is_team (shares, owner)) {
+        return true;
+    }
+    if (owner->watch_bytes + s_cost (self) >
+        protocol_ledger_share (PROTOCOL_POOL_WATCH_BYTES, (uint64_t) S_STREAMS * S_STREAM_BYTES,
+                               shares->watch_bytes, owner->watch_bytes)) {
+        return false;
+    }
+    etcd_account_assign (&self->owner, owner);
+    owner->watch_bytes += s_cost (self);
+    shares->watch_bytes += s_cost (self);
+    return true;
+}
+
 // The last reader has left.
 static void s_end (etcd_feed_t *self)
 {
+    if (self->owner) {
+        self->owner->watch_bytes -= s_cost (self);
+        etcd_store_shares (self->store)->watch_bytes -= s_cost (self);
+        etcd_account_assign (&self->owner, NULL);
+    }
     s_exit (self);
     dt_watch_destroy (&self->watch);
     self->dead = true;
@@ -257,7 +293,7 @@ static void s_end (etcd_feed_t *self)
 }
 
 static etcd_feed_t *s_new (etcd_store_t *store, const etcd_feed_range_t *range, uint64_t hash,
-                           int64_t position)
+                           int64_t position, etcd_account_t *owner)
 {
     etcd_feed_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
@@ -268,6 +304,7 @@ static etcd_feed_t *s_new (etcd_store_t *store, const etcd_feed_range_t *range, 
     self->position = position;
     self->end = &self->first;
     self->backlog_end = &self->backlog;
+    self->is_refused = !s_charge (self, owner);
     s_begin (self);
     return self;
 }
@@ -389,6 +426,8 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
     char limit[DT_WATCH_MESSAGE_BYTES] = "";
     if (event->code == DT_TOO_MANY_WATCHES && self->watch) {
         dt_watch_message (self->watch, limit, sizeof limit);
+    } else if (self->is_refused) {
+        snprintf (limit, sizeof limit, "this user has reached its share of the gateway's watches");
     }
     s_exit (self); // nobody joins any more
     self->coming = self->readers;
@@ -500,9 +539,11 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
         dt_assert (!feed || feed->position == revision - 1);
     }
     if (!feed) {
-        feed = s_new (store, range, hash, revision - 1);
+        feed = s_new (store, range, hash, revision - 1, reader->owner);
         feed->late = late;
-        s_enter (feed, filed);
+        if (!feed->is_refused) {
+            s_enter (feed, filed);
+        }
     }
     reader->first = revision;
     s_link (feed, reader);

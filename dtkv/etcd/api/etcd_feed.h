@@ -13,6 +13,9 @@
 // A reader that cannot take a revision yet is held. The feed keeps that revision and the following ones in
 // its backlog, once for all held readers, so that no node has to send them again.
 //
+// Each feed takes a watch stream of a node. A reader whose owner has its share of those (etcd_shares_is_team)
+// can join a feed, but is lost if it needs a new one.
+//
 // Loop's thread only. A reader may join and leave within the functions it is called by.
 
 #ifndef ETCD_FEED_H
@@ -42,6 +45,7 @@ typedef struct {
 // Embedded in what reads. Zeroed: it reads nothing.
 struct etcd_reader {
     const etcd_reader_calls_t *calls;
+    struct etcd_account *owner;  // Borrowed. It is charged for the feeds that the reader opens.
     etcd_feed_t *feed;           // NULL: none
     etcd_reader_t *next, **at;   // of the feed
     int64_t first;               // the revision from which it has asked to read

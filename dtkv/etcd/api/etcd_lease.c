@@ -8,6 +8,7 @@
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/store/etcd_lease_shares.h"
 #include "dtkv/etcd/store/etcd_leases.h"
 
 #define S_TTL_MAX       INT64_C (9000000000) // seconds; etcd refuses more
@@ -18,6 +19,7 @@ enum { S_TTL_MIN = 2 }; // what etcd makes of less
 // --- grant ---------------------------------------------------------------------------------------
 
 typedef struct {
+    etcd_lease_claim_t claim; // first
     etcd_store_t *store;
     int64_t id;
     uint64_t ttl_ms;
@@ -53,6 +55,7 @@ static void s_on_opened (void *user, const dt_result_t *result)
         s_ask_open (self);
         return;
     }
+    etcd_lease_settle (self->store, &self->claim, self->id, result);
     self->done (self->user, result, self->id);
     free (self);
 }
@@ -66,18 +69,33 @@ static void s_ask_open (s_opening_t *self)
         (uint64_t) self->id, self->ttl_ms, NULL);
 }
 
-void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_opened_t *done,
-                      void *user)
+static void s_on_decided (etcd_lease_claim_t *claim, bool is_allowed)
+{
+    s_opening_t *self = (s_opening_t *) claim;
+    if (is_allowed) {
+        s_ask_open (self);
+        return;
+    }
+    const dt_result_t refusal = {.code = DT_TOO_MANY_SESSIONS,
+                                 .outcome = DT_OUTCOME_NOT_DONE,
+                                 .message =
+                                     dt_text ("an etcd user has reached its share of leases")};
+    etcd_store_answered (etcd_store_ask (self->store, s_on_opened, self), &refusal);
+}
+
+void etcd_lease_open (etcd_store_t *store, struct etcd_account *owner, int64_t id, int64_t ttl,
+                      etcd_lease_opened_t *done, void *user)
 {
     s_opening_t *self = dt_malloc (sizeof *self);
     ttl = ttl < S_STORE_TTL_MAX ? ttl : S_STORE_TTL_MAX;
-    *self = (s_opening_t){.store = store,
+    *self = (s_opening_t){.claim.decided = s_on_decided,
+                          .store = store,
                           .id = id,
                           .ttl_ms = (uint64_t) ttl * 1000,
                           .drawn = id == 0,
                           .done = done,
                           .user = user};
-    s_ask_open (self);
+    etcd_lease_claim (store, &self->claim, owner);
 }
 
 typedef struct {
@@ -114,7 +132,8 @@ static void s_grant (etcd_call_t *call, const ProtobufCMessage *message)
         free (self);
     } else {
         self->ttl = request->ttl > S_TTL_MIN ? request->ttl : S_TTL_MIN;
-        etcd_lease_open (self->unary.store, request->id, self->ttl, s_on_granted, self);
+        etcd_lease_open (self->unary.store, etcd_call_owner (call), request->id, self->ttl,
+                         s_on_granted, self);
     }
 }
 

@@ -15,9 +15,9 @@ static inline uint64_t etcd_lease_session (int64_t lease)
     return DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
 }
 
-// Open a lease; id 0: one that nobody has. `done` gets the store's answer and the id.
+// Open a lease within its owner's share; id 0: one that nobody has. `done` gets the store's answer and the id.
 typedef void (etcd_lease_opened_t) (void *user, const dt_result_t *result, int64_t id);
-void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_opened_t *done,
-                      void *user);
+void etcd_lease_open (etcd_store_t *store, struct etcd_account *owner, int64_t id, int64_t ttl,
+                      etcd_lease_opened_t *done, void *user);
 
 #endif // ETCD_LEASE_H

@@ -330,6 +330,7 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
                              (int64_t) etcd_head_same_until (etcd_store_head (self->store), after));
     s_reader_t *reader = dt_zalloc (1, sizeof *reader);
     reader->reader.calls = &s_calls;
+    reader->reader.owner = etcd_call_owner (self->call);
     reader->stream = self;
     reader->watch = watch;
     reader->range.filters = s_filters (request);

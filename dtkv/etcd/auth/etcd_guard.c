@@ -221,7 +221,7 @@ static bool s_identify (etcd_gate_t *gate, const etcd_call_t *call, dt_buffer_t 
     if (key) {
         dt_buffer_printf (name, "key %" PRIx64 "%c", key, 0);
     } else if (user) {
-        dt_buffer_printf (name, "user %s%c", user, 0);
+        dt_buffer_printf (name, ETCD_ACCOUNT_USER "%s%c", user, 0);
     }
     return name->bytes > 0 || etcd_guard_is_off (self);
 }
@@ -302,7 +302,9 @@ static void s_on_users_changed (void *user)
     etcd_shares_t *shares = etcd_store_shares (self->store);
     shares->generation++;
     shares->needs_login = !etcd_guard_is_off (self);
-    if (etcd_users_are_enabled (etcd_users_cache_table (self->cache))) {
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    shares->has_teams = etcd_users_are_enabled (users) && users->n_users > 2;
+    if (etcd_users_are_enabled (users)) {
         etcd_call_group_each (&self->lasting, s_check_again);
     }
 }

@@ -115,6 +115,9 @@ bool etcd_call_is_full (const etcd_call_t *call);
 // gets no more while it holds too much.
 void etcd_call_charge (etcd_call_t *call, ptrdiff_t bytes);
 
+// The account of the call's client (etcd_shares.h). It is valid while the call is.
+struct etcd_account *etcd_call_owner (const etcd_call_t *call);
+
 // Within on_message: the memory that a copy of the message takes. If the method takes only one request,
 // that is charged already.
 size_t etcd_call_message_bytes (const etcd_call_t *call);

@@ -46,6 +46,11 @@ void etcd_call_set_payer (etcd_call_t *self, etcd_account_t *account, bool finis
     etcd_call_account (self);
 }
 
+etcd_account_t *etcd_call_owner (const etcd_call_t *call)
+{
+    return call->payer.account;
+}
+
 bool etcd_call_is_stranger (const etcd_call_t *self)
 {
     return self->payer.account == &s_shares (self)->strangers;

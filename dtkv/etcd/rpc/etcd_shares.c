@@ -53,6 +53,13 @@ void etcd_account_assign (etcd_account_t **reference, etcd_account_t *account)
     }
 }
 
+bool etcd_shares_is_team (const etcd_shares_t *self, const etcd_account_t *account)
+{
+    return self->has_teams && account && account->name &&
+           strncmp (account->name, ETCD_ACCOUNT_USER, strlen (ETCD_ACCOUNT_USER)) == 0 &&
+           strcmp (account->name, ETCD_ACCOUNT_USER "root") != 0;
+}
+
 static uint64_t s_counted (const etcd_shares_t *self, protocol_pool_t pool, uint64_t used)
 {
     const uint64_t most = protocol_ledger_share (pool, self->size[pool - ETCD_POOL_FIRST], 0, 0);

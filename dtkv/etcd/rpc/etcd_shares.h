@@ -23,6 +23,8 @@ typedef struct etcd_account {
     size_t references;
     uint64_t used[ETCD_POOLS];
     uint64_t finishing_bytes; // The part of all its bytes that is for renewals and releases.
+    uint64_t watch_bytes;     // What its feeds take of a node (etcd_feed.h).
+    uint64_t leases;          // See etcd_lease_shares.h.
 } etcd_account_t;
 
 // Who is charged for something.
@@ -46,6 +48,8 @@ typedef struct etcd_shares {
     size_t request_bytes;
     uint64_t generation; // It rises when the users change.
     bool needs_login;
+    bool has_teams;       // A login is required, and there are several users besides root.
+    uint64_t watch_bytes; // Of all accounts.
 } etcd_shares_t;
 
 void etcd_shares_init (etcd_shares_t *self);
@@ -62,6 +66,12 @@ void etcd_shares_charge (etcd_shares_t *self, etcd_payer_t payer, protocol_pool_
 // Whether the payer has used up its share, and `slack` beyond it.
 bool etcd_shares_is_over (const etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
                           uint64_t slack);
+
+#define ETCD_ACCOUNT_USER "user " // The account of an etcd user has this before the user's name.
+
+// Whether an account, which may be NULL, gets only a share of the leases and watches that the nodes allow
+// the gateway. The nodes cannot tell etcd's users apart.
+bool etcd_shares_is_team (const etcd_shares_t *self, const etcd_account_t *account);
 
 // Whether the payer renews or releases something, and may do so in spite of all limits.
 static inline bool etcd_payer_is_spared (etcd_payer_t payer)

@@ -10,6 +10,7 @@
 #include "dtkv/client/calls/client_track.h"
 #include "dtkv/client/dt_client_poll.h"
 #include "dtkv/client/open/client_open.h"
+#include "dtkv/etcd/store/etcd_lease_shares.h"
 #include "dtkv/etcd/store/etcd_login.h"
 #include "dtkv/etcd/store/etcd_monitor.h"
 #include "dtkv/etcd/store/etcd_store_internal.h"
@@ -255,6 +256,7 @@ void etcd_store_close (etcd_store_t **self_p)
     etcd_store_close (&self->own_home);
     etcd_store_disconnect (self);
     etcd_monitor_destroy (&monitor);
+    etcd_lease_shares_forget (self);
     self->is_closed = true;
     free (self->refusals);
     dt_buffer_deinit (&self->path);

@@ -45,8 +45,9 @@ struct etcd_store {
     etcd_monitor_t *monitor; // In the main store, which owns it, and in its home. Otherwise NULL.
     bool owns_monitor;
     etcd_feeds_t *feeds;
-    const dt_env_t *env;                // borrowed
-    int64_t log_ms[ETCD_REFUSED_KINDS]; // No warning of each kind is logged before this time.
+    struct etcd_lease_shares *lease_shares; // Owned; NULL until a lease is counted.
+    const dt_env_t *env;                    // borrowed
+    int64_t log_ms[ETCD_REFUSED_KINDS];     // No warning of each kind is logged before this time.
 };
 
 // The loop's callback for the client's descriptor.
