@@ -12,6 +12,7 @@
 enum {
     SHORT_BYTES = 4096,   // The longest frame of joined replies.
     ASSURED_BYTES = 4096, // A connection that has less in short replies gets another.
+    REFUSALS_PART = 16,   // Short replies may exceed the total by this part of it.
     QUEUED_BYTES = 256,   // libzmq's memory and ours for a body and its delimiter.
     ENVELOPE_FACTOR = 32, // A frame takes 64 bytes in the queue, and at least 2 in a route.
 };
@@ -27,6 +28,7 @@ typedef struct {
 // The sum over all clients. Outlives the ledger while bodies are inside libzmq.
 typedef struct {
     atomic_size_t bytes;
+    atomic_size_t short_bytes; // The part of that in short replies.
     atomic_uint references; // the ledger's and one per account
 } s_total_t;
 
@@ -194,21 +196,28 @@ port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transp
     return waiting == 0 || fits ? account : NULL;
 }
 
-// Only a principal that is within its share gets the last eighth of the total.
+// An owner that is far beyond its share leaves the last eighth of the total to others. Long replies can
+// fill the share or the total, and the refusals of further ones must still get through.
 static bool s_has_space_for_short (const port_zmq_ledger_t *self, const s_charge_t *charge,
                                    size_t cost)
 {
-    const size_t most = self->total_bytes_max - self->total_bytes_max / CLIENT_EXCESS_PART;
-    const bool has_space = atomic_load (&self->total->bytes) + cost <= most;
+    const size_t size = self->total_bytes_max, reserve = size / REFUSALS_PART;
+    const size_t total = atomic_load (&self->total->bytes) + cost;
+    const bool has_space = total <= size - size / CLIENT_EXCESS_PART;
+    const bool has_reserve = atomic_load (&self->total->short_bytes) + cost <= reserve;
     if (!charge->payer) {
-        return has_space;
+        return has_space || has_reserve;
     }
     const protocol_usage_t usage =
         client_accounts_usage (charge->accounts, charge->payer, PROTOCOL_POOL_REPLY_BYTES);
-    const uint64_t excess =
-        client_accounts_size (charge->accounts, usage.pool) / CLIENT_EXCESS_PART;
     const uint64_t wanted = usage.used + cost;
-    return wanted <= usage.limit || (has_space && wanted - usage.limit <= excess);
+    if (wanted <= usage.limit) {
+        return true;
+    }
+    const uint64_t excess = wanted - usage.limit;
+    return has_reserve || (excess <= reserve / 4 && total <= size + reserve) ||
+           (has_space &&
+            excess <= client_accounts_size (charge->accounts, usage.pool) / CLIENT_EXCESS_PART);
 }
 
 port_zmq_account_t *port_zmq_ledger_admit_reply (port_zmq_ledger_t *self,
@@ -247,6 +256,7 @@ static void s_count (const s_body_t *body, size_t bytes, int64_t sign)
     const int64_t cost = sign * (int64_t) (bytes + charge->more_bytes);
     if (!charge->is_assured) {
         atomic_fetch_add (&account->total->bytes, (size_t) cost);
+        atomic_fetch_add (&account->total->short_bytes, charge->more_bytes ? (size_t) cost : 0);
     }
     atomic_fetch_add (charge->more_bytes ? &account->short_bytes : &account->bytes, (size_t) cost);
     if (charge->accounts) {

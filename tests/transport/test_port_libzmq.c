@@ -98,6 +98,14 @@ static size_t s_queue (port_zmq_ledger_t *ledger, client_accounts_t *accounts, u
     return count;
 }
 
+static void s_return (dt_buffer_t *hints)
+{
+    for (size_t i = 0; i < hints->bytes / sizeof (void *); i++) {
+        port_zmq_ledger_return (NULL, ((void **) hints->data)[i]);
+    }
+    dt_buffer_deinit (hints);
+}
+
 START_TEST (tiny_replies_count_for_their_principal_with_their_place_in_the_queue)
 {
     enum { POOL = 1 << 20, COST = 260, ASSURED = 16, GREEDY = 10, MODEST = 11 };
@@ -113,14 +121,25 @@ START_TEST (tiny_replies_count_for_their_principal_with_their_place_in_the_queue
     }
     ck_assert_uint_ge (s_queue (ledger, accounts, MODEST, 200, &hints), POOL / 32 * 3 / COST);
     ck_assert_uint_le (client_accounts_total (accounts, PROTOCOL_POOL_REPLY_BYTES), POOL);
-    for (size_t i = 0; i < hints.bytes / sizeof (void *); i++) {
-        port_zmq_ledger_return (NULL, ((void **) hints.data)[i]);
-    }
+    s_return (&hints);
     ck_assert_uint_eq (client_accounts_total (accounts, PROTOCOL_POOL_REPLY_BYTES), 0);
     ck_assert_uint_eq (port_zmq_ledger_bytes (ledger), 0);
-    dt_buffer_deinit (&hints);
     port_zmq_ledger_destroy (&ledger);
     client_accounts_destroy (&accounts);
+}
+END_TEST
+
+START_TEST (refusals_get_through_when_long_replies_have_filled_the_total)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (1 << 20, 1 << 20, 1);
+    const transport_route_t route = {.bytes = 1};
+    void *hint = port_zmq_ledger_enter (
+        port_zmq_ledger_admit_reply (ledger, &route, 1 << 20, NULL, 0), 1 << 20);
+    dt_buffer_t hints = {0};
+    dt_buffer_append (&hints, &hint, sizeof hint);
+    ck_assert_uint_eq (s_queue (ledger, NULL, 0, 0, &hints), 16 + (1 << 16) / 260);
+    s_return (&hints);
+    port_zmq_ledger_destroy (&ledger);
 }
 END_TEST
 
@@ -173,6 +192,7 @@ int main (void)
     tcase_add_test (tests, ledger_keeps_a_reserve_for_clients_that_read);
     tcase_add_test (tests, ledger_keeps_busy_accounts_over_thousands_of_others);
     tcase_add_test (tests, tiny_replies_count_for_their_principal_with_their_place_in_the_queue);
+    tcase_add_test (tests, refusals_get_through_when_long_replies_have_filled_the_total);
     tcase_add_test (tests, a_port_is_served_by_the_threads_it_was_given);
     tcase_add_test (tests, context_says_when_files_are_too_few);
     tcase_add_test (tests, environment_loses_zsys_and_nothing_else);
