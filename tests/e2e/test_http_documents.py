@@ -242,6 +242,21 @@ def test_the_log_is_paged_and_cuts_large_writes(workspace: Workspace) -> None:
     api.holds("s", {"a": "2"})
 
 
+def test_an_undo_reads_a_bounded_amount_of_types(workspace: Workspace) -> None:
+    node = workspace.node(console=PORT)
+    api = Documents(node)
+    node.ctl("versions", "s", "--count", "9")
+    api.put("s", {"a": 1})
+    for part in range(2, 6):
+        check_equal(
+            api.http.ask("PUT", f"/v1/keys/s/%25types{part}", b"{}".ljust(10**6)).status, 201
+        )
+    node.ctl("put", "s.%types", '{"number":["a","b"]}')
+    index = api(200, "GET log/s?limit=1")["items"][0]["index"]
+    node.ctl("put", "s.%types", '{"number":["a","b","c"]}')
+    api.back("undo", index, 413)
+
+
 def test_undo_and_revert_keep_types_across_a_restart(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     api = Documents(node)

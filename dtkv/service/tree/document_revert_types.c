@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/config/config_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 #define NOW  UINT64_MAX
@@ -126,6 +128,20 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     return code == DT_PARENT_NOT_DIR ? DT_NOT_FOUND : code;
 }
 
+// A caller that counts memory is charged for the tables, and reads a bounded amount into them.
+static int s_reserve (const s_merge_t *self, size_t more)
+{
+    enum { BYTES_MAX = 8 << 20 };
+    const document_revert_t *revert = self->revert;
+    const size_t bytes =
+        self->now.read_bytes + self->before.read_bytes + self->after.read_bytes + more;
+    if (revert->caller->reserve && bytes > BYTES_MAX) {
+        return DT_TOO_BIG;
+    }
+    const size_t cost = document_entries_cost (revert->seen, revert->seen_bytes);
+    return service_reserve (revert->caller, cost + bytes * CONFIG_COST_TYPES_BYTE) ? DT_BUSY : 0;
+}
+
 static int s_read (s_merge_t *self, uint64_t index, protocol_types_t *types)
 {
     for (size_t part = 0;; part++) {
@@ -134,6 +150,10 @@ static int s_read (s_merge_t *self, uint64_t index, protocol_types_t *types)
         const int code = s_get (self, path, index, &node);
         if (code != DT_SUCCESS) {
             return code == DT_NOT_FOUND ? DT_SUCCESS : code;
+        }
+        const int refusal = s_reserve (self, node.value.bytes);
+        if (refusal) {
+            return refusal;
         }
         self->is_malformed |= !protocol_types_add_part (types, node.value.data, node.value.bytes);
         if (index == NOW) {
