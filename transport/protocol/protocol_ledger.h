@@ -60,7 +60,7 @@ typedef enum {
        "Replies and watch events that the client has not read.", "A quarter of `memory-max`, and at most 256 MiB.", \
        "A long reply is replaced by BUSY, or by OUTCOME_UNKNOWN if it answers a write. Watch events, short replies and " \
        "the messages of taken jobs may exceed the share by an eighth of the pool. Beyond that, events and short " \
-       "replies are dropped if their frame is longer than 2 KiB.") \
+       "replies may be dropped, unless little waits on their connection.") \
     X (WATCH_BYTES, "watch-bytes", PRINCIPAL, NODE, BYTES, 3, \
        "About 4.5 KiB for a stream, and 330 bytes plus its path for a watch.", \
        "Half of what the data leaves of `memory-max`, and at least 1/32 of `memory-max`. A client's first 64 KiB can " \
