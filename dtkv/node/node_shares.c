@@ -120,6 +120,7 @@ typedef struct {
     net_common_t *net;
     dt_buffer_t rows;
     uint32_t count;
+    bool has_unused; // An account also gets rows for the pools that it does not use.
 } s_report_t;
 
 // Fill in a row for each pool: what an account, or (NULL) all clients, use and may use.
@@ -148,7 +149,7 @@ static void s_usage (const s_report_t *report, const client_account_t *account,
     watches->limit = watch_memory_share (self->watches, client);
 }
 
-// An account gets a row only for the pools that it uses or has its own limit for.
+// As a rule, an account gets a row only for the pools that it uses or has its own limit for.
 static void s_report (void *argument, const client_account_t *account)
 {
     s_report_t *report = argument;
@@ -162,7 +163,8 @@ static void s_report (void *argument, const client_account_t *account)
         if (account) {
             row->principal = (msgpack_slice_t){account->name, account->name_bytes};
         }
-        if (own > 0 || (row->used != PROTOCOL_USAGE_NONE && (row->used > 0 || !account))) {
+        if (own > 0 || (row->used != PROTOCOL_USAGE_NONE &&
+                        (row->used > 0 || !account || report->has_unused))) {
             protocol_usage_write (&report->rows, row);
             report->count++;
         }
@@ -172,7 +174,7 @@ static void s_report (void *argument, const client_account_t *account)
 void node_shares_write_usage (void *self, net_common_t *net, const client_account_t *only,
                               dt_buffer_t *body)
 {
-    s_report_t report = {.shares = self, .net = net};
+    s_report_t report = {.shares = self, .net = net, .has_unused = only != NULL};
     s_report (&report, only);
     if (!only) {
         client_accounts_each (report.shares->accounts, s_report, &report);

@@ -1,4 +1,4 @@
-// transaction-work-max refuses the same transactions on every replica, by the figures in docs/QUOTAS.md.
+// transaction-work-max refuses the same transactions on every replica, by the figures in ACCOUNTING.md.
 
 #include <check.h>
 #include <stdio.h>

@@ -119,8 +119,9 @@ static const char *s_allowing_verbs (uint16_t operation)
 {
     switch (operation) {
     case PROTOCOL_QUOTA_LIST:
-    case PROTOCOL_VERSIONS_LIST:
         return "list read watch all admin";
+    case PROTOCOL_VERSIONS_LIST:
+        return "create list read watch all admin";
     case PROTOCOL_LOCK:
     case PROTOCOL_UNLOCK:
     case PROTOCOL_LOCK_RENEW:
@@ -157,6 +158,7 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_MKDIR:
         return "create write all admin";
     case PROTOCOL_TOPIC_GET:
+    case PROTOCOL_TOPIC_LIST:
         return "create read watch all admin";
     case PROTOCOL_VERSIONS_SET:
     case PROTOCOL_TOPIC_SET:

@@ -62,6 +62,13 @@ static const struct {
     {"create m.teams.a", PROTOCOL_TOPIC_SET, "['m.teams.a.t' 1 [] 1]", DTKV_MOVED},
     {"all m.teams.a", PROTOCOL_PUT, "['m.teams.a.k' 'v' 1]", DTKV_MOVED},
     {"create app", PROTOCOL_GET, "['app.a']", DTKV_DENIED},
+    {"create app", PROTOCOL_TOPIC_LIST, "['app']", DTKV_SUCCESS},
+    {"create app.t", PROTOCOL_TOPIC_LIST, "['app']", DTKV_DENIED},
+    {"create app", PROTOCOL_VERSIONS_LIST, "['app']", DTKV_SUCCESS},
+    {"create app", PROTOCOL_VERSIONS_LIST, "['secret']", DTKV_DENIED},
+    {"create app", PROTOCOL_LIST, "['app']", DTKV_DENIED},
+    {"publish app", PROTOCOL_GET, "['@access.limits.alice']", DTKV_NOT_FOUND},
+    {"publish app", PROTOCOL_GET, "['@access.limits.bob']", DTKV_DENIED},
     {"create app", PROTOCOL_GET, "['app.t.@timers.partitions']", DTKV_DENIED},
     {"create .", PROTOCOL_TOPIC_SOURCE, "['app.t' 'secret']", DTKV_DENIED},
     {"create app\nwatch secret", PROTOCOL_TOPIC_SOURCE, "['app.f' 'secret']", DTKV_SUCCESS},
@@ -99,8 +106,11 @@ START_TEST (a_refusal_names_the_narrow_permission_and_each_difference)
 {
     s_become (WORKER);
     ck_assert_int_eq (permit_do (PROTOCOL_PUBLISH, "['app.t' [['v']]]"), DTKV_DENIED);
-    ck_assert_str_eq (permit_why (), "alice may not write app.t; needs write on it or above, or "
-                                     "only publish (dtctl access show alice)");
+    ck_assert_str_eq (permit_why (), "alice may not write app.t; needs publish on it or above, or "
+                                     "write (dtctl access show alice)");
+    ck_assert_int_eq (permit_do (PROTOCOL_TOPIC_SET, "['app.t' 0 [1000]]"), DTKV_DENIED);
+    ck_assert_str_eq (permit_why (), "alice may not manage app.t; needs create on it or above, or "
+                                     "admin (dtctl access show alice)");
     ck_assert_int_eq (permit_do (PROTOCOL_QUEUE_SET, "['app.t.q' 4 [30000 9 7]]"),
                       DTKV_VALUE_EXISTS);
     ck_assert_ptr_nonnull (

@@ -201,7 +201,7 @@ def many_connections(capped: Capped) -> None:
 
 
 def half_sent_frames(capped: Capped) -> None:
-    """The frames lack one byte, because libzmq's reservations are not counted (docs/QUOTAS.md)."""
+    """The frames lack one byte, because libzmq's reservations are not counted (ACCOUNTING.md)."""
     frame = struct.pack(">BQ", LONG, FRAME_BYTES) + bytes(FRAME_BYTES - 1)
     for _ in range(capped.cap // FRAME_BYTES):
         push(capped.greet(), frame, lib.WAIT_S if capped.uses_libzmq else 0.005)

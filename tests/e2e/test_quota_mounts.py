@@ -272,8 +272,8 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
     world.do("node", "add", "4", "--empty")
     world.do("group", "add", "103", "--voters", "2,3,4")
     world.do("group", "add", "104", "--voters", "4")
-    world.do("mount", "-p", "app.s", "103")
-    world.do("mount", "-p", "app.s.deep", "104")
+    world.do("mount", "-p", "app.s", "103", node=4)
+    world.do("mount", "-p", "app.s.deep", "104", node=4)
     world.do("quota", "set", "app", "--keys", "12")
     world.do("quota", "set", "app.s.deep", "--keys", "100")
     both = [("app", 1), ("app.s.deep", 104)]
@@ -294,6 +294,8 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
         answer = console.ask("GET", "/v1/quotas/" + path, None, headers)
         check_equal(answer.status, 200, f"{path}: {answer.body}")
         check_equal([(item["path"], item["group"]) for item in answer.json()["items"]], expected)
+
+    world.do("topic", "add", "events", "--partitions=1", "--groups=103", node=4)
 
     world.cluster.nodes[4].kill()
     for path in (".", "app.s.deep"):

@@ -30,7 +30,7 @@ def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspa
     check_equal(guarded.admin("ls", "m").text, "")
     check_equal(_results(guarded.admin(*first)), ["set"] * 4)
     check_equal(_results(guarded.admin(*add)), ["unchanged"] * 4)
-    quota = guarded.admin(*add, "--disk=2GiB").lines[1]
+    quota = guarded.admin("team", "add", "shop", "--disk=2GiB").lines[1]  # in the same directory
     check("keys 50, bytes 268435456, disk 2147483648" in quota, quota)
     check_equal(guarded.admin("quota", "show", "m", "-o", "json").record()["group"], 2)
     check("connections\t100" in guarded.admin("limit", "show", "shop").text, "the limit is set")
@@ -46,6 +46,36 @@ def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspa
         guarded.ask(key, *line.replace("@", "m.teams.shop").split())
     for line in ("quota rm @", "mount @.x 3", "limit rm shop", "put m.teams.x 1"):
         guarded.ask(key, *line.replace("@", "m.teams.shop").split(), code=DENIED)
+    _check_that_shop_sees_only_itself(guarded, key)
+    for line in (  # as in dtctl team --help
+        "access rm shop",
+        "topic rm -y @.feed",
+        "versions --off -y @.config",
+        "rm -r -y @",
+        "quota rm @",
+    ):
+        guarded.admin(*line.replace("@", "m.teams.shop").split())
+    for command in "team show", "usage", "quota show", "limit show":
+        said = guarded.admin(*command.split()).text
+        check("rival" in said and "shop" not in said, said)
+
+
+def _check_that_shop_sees_only_itself(guarded: Guarded, key: str) -> None:
+    rival = _new_key(guarded, "rival")
+    guarded.admin("team", "add", "rival", rival, "--dir=m.teams.rival", "--limit=writes=900")
+    guarded.ask(rival, "topic", "add", "m.teams.rival.t")
+    for command, code, expected in (
+        ("quota show", 0, "m.teams.shop\tok"),
+        ("limit show", 0, "shop\tconnections\t100"),
+        ("topic list", 0, "m.teams.shop.feed"),
+        ("usage --own", 0, "shop\ttopics\tgroup 2\t1 of"),
+        ("usage shop", 0, "shop\trequest-bytes\tnode 1"),
+        ("usage", DENIED, "quota on m.teams.shop\tkeys"),
+    ):
+        said = guarded.ask(key, *command.split(), code=code).text
+        check(expected in said and "rival" not in said and "all clients" not in said, said)
+    for command in "usage rival", "limit show rival", "team show":
+        check_equal(guarded.ask(key, *command.split(), code=DENIED).text, "")
 
 
 def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None:
@@ -53,6 +83,7 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
     taken, key = guarded.add("boss", "admin teams"), _new_key(guarded, "shop")
     clerk = guarded.add("clerk", "admin @access", "all .")
     guarded.admin("put", "value", "1")
+    guarded.admin("team", "add", "old", _new_key(guarded, "old"), "--dir=app.old")
     before = guarded.admin("ls", "-R").text
     for arguments, code, says in (
         (("shop", taken), 4, "boss already has this client key"),
@@ -60,8 +91,13 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
         (("shop", key, "--dir=value.x", "-n"), 4, "not a permanent directory"),
         (("shop", key, "--dir=@quota"), 2, "begin with @"),
         (("anyone", key), 2, "cannot be named anyone"),
-        (("shop", key, "--limit=friends=1"), 2, "--limit friends=1"),
-        (("shop", "--key", key), 2, "--key is for your own key"),
+        (("shop", key, "--limit=friends=1"), 2, "--limit friends=1: there is no such limit"),
+        (("shop",), 3, "--key is for your own key"),
+        (("shop", guarded.cluster_key), 2, "is the cluster key"),
+        (("shop", key, "--dir=app"), 4, "the directory of the team old"),
+        (("shop", key, "--dir=app.old"), 4, "the directory of the team old"),
+        (("shop", key, "--dir=app.old.x", "-n"), 0, "the team old can read"),
+        (("old", "--dir=app.new", "-n"), 0, "also keeps its directory app.old"),
         (("shop", key, "--key", clerk), DENIED, "admin on teams.shop"),
     ):
         said = guarded.admin("team", "add", *arguments, code=code).err
@@ -79,6 +115,8 @@ def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace)
         "topic add m.a.t",
         "topic add m.a.e --partitions 2",
         "queue add m.a.e q --from end",
+        "topic list m.a",
+        "versions m.a.c --count 2",
     ):
         guarded.ask(maker, *line.split())
     for topic in "m.a.t", "m.a.e":
@@ -92,7 +130,7 @@ def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace)
     work = ("work", "m.a.t", "--consumer=q", "--count=1", "--lease=1m")
     guarded.ask(worker, *work, "--max-attempts=9", "true")
     said = guarded.ask(worker, *work, "--max-attempts=3", "true", code=4).err
-    check("max-attempts is 9, not 3" in said, said)
+    check("max-attempts is 9, not 3" in said and "remove the key" not in said, said)
     for status, attempts in (201, 2), (204, 2), (409, 3):
         Api(node, worker)(status, "PUT queues/m/a/t/r?declare", {"max_attempts": attempts})
     guarded.admin("access", "check", "worker", "publish", "m.a.t.q")

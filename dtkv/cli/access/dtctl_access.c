@@ -256,7 +256,7 @@ static int s_init (dtctl_t *self, const char *file)
     }
     if (rc == 0) {
         s_note_older_keys (self, line);
-        dtctl_revoked_note (self, NULL);
+        dtctl_revoked_note (self, NULL, dt_text ("all ."));
     }
     return rc;
 }
@@ -434,16 +434,22 @@ static int s_remove (dtctl_t *self, const char *name, bool is_role)
 {
     char path[PATH_BYTES];
     (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *before;
+    dt_node_t rule;
+    const bool is_read =
+        dt_client_get (self->client, dt_text (path), &options, &before) == DT_SUCCESS &&
+        dt_result_node (before, &rule);
     const int rc = s_write (self, "access rm", dt_client_remove, path, 0);
     if (rc == 0) {
-        dtctl_revoked_note (self, path);
+        dtctl_revoked_note (self, path, is_read ? rule.value : dt_text ("all ."));
     }
+    dt_result_free (&before);
     if (rc != 0 || is_role) {
         return rc;
     }
     // A later principal with this name must not inherit the limits. An administrator who has just
     // removed itself is no longer allowed to look.
-    const dt_call_options_t options = dtctl_call_options (self, 0);
     (void) snprintf (path, sizeof path, DTKV_ACCESS_PATH_LIMITS ".%s", name);
     if (dt_client_get (self->client, dt_text (path), &options, NULL) == DT_SUCCESS &&
         !dt_code_is_success (dt_client_remove (self->client, dt_text (path), &options, NULL))) {
@@ -562,7 +568,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     if (rc == 0 && takes) {
         char path[PATH_BYTES];
         (void) snprintf (path, sizeof path, "%s.%s", s_directory (is_role), name);
-        dtctl_revoked_note (self, path);
+        dtctl_revoked_note (self, path, dt_text (line));
     }
     rc = rc ? rc : s_show_changed (self, name, is_role);
     const char *why;

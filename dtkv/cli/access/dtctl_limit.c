@@ -1,10 +1,11 @@
-// dtctl_limit - the command limit: the limits of one principal (docs/QUOTAS.md).
+// dtctl_limit - the command limit: the limits of one principal (docs/operate/QUOTAS.md).
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
@@ -142,6 +143,31 @@ static int s_take_change (dtctl_t *self, bool sets, protocol_own_limits_t *chang
     return rc;
 }
 
+// Whether the client may read only its own limits, and `name` is its own or NULL.
+static bool s_is_own (dtctl_t *self, const char *name, char own[ACCESS_NAME_BYTES])
+{
+    const dt_call_options_t probe = {.group = self->group, .read_mode = DT_READ_STALE};
+    return dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH_LIMITS), &probe, NULL) ==
+               DT_DENIED &&
+           dtctl_own_name (self, own) && (!name || strcmp (name, own) == 0);
+}
+
+static int s_run_own (dtctl_t *self, const char *name, bool shows)
+{
+    if (!shows) {
+        dtctl_complain ("limit: %s may not change limits; that needs admin on .", name);
+        return DTCTL_EXIT_DENIED;
+    }
+    access_rule_t rule = access_rule (DTCTL_CALLER (self), DTKV_ACCESS_PATH_LIMITS, dt_text (name));
+    if (access_rule_read (&rule)) {
+        s_show (self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
+    }
+    if (rule.rc == 0 && !rule.exists) {
+        dtctl_complain ("note: no limits are set for %s; dtctl usage --own shows its shares", name);
+    }
+    return access_rule_end (&rule);
+}
+
 static int dtctl_limit (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
@@ -158,6 +184,10 @@ static int dtctl_limit (dtctl_t *self)
     int rc = name ? dtctl_check_principal (self, name) : 0;
     rc = rc || shows ? rc : s_take_change (self, sets, &limits);
     rc = rc ? rc : dtctl_connect (self);
+    char own[ACCESS_NAME_BYTES];
+    if (rc == 0 && s_is_own (self, name, own)) {
+        return s_run_own (self, own, shows);
+    }
     rc = rc || !shows ? rc : s_note_copy (self);
     if (rc != 0 || !name) {
         return rc ? rc
@@ -180,7 +210,8 @@ const dtctl_command_t dtctl_command_limit = {
     "limit", DTCTL_SECTION_SECURITY, "set|show|rm [NAME] [LIMIT VALUE]...",
     "limit the connections, memory and request rate of one principal",
     "set NAME LIMIT VALUE...  set limits, and keep the principal's other limits\n"
-    "show [NAME]              print the limits of all principals, or those of NAME\n"
+    "show [NAME]              print the limits of all principals, or those of NAME. Without permission\n"
+    "                         to see all access rules, you see only your own limits\n"
     "rm NAME [LIMIT]...       lift these limits, or all limits of NAME\n"
     "\n"
     "The limits are stored with the access rules, and apply on each node of the cluster:\n"

@@ -2,12 +2,14 @@
 
 #include <inttypes.h>
 
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_named.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/service/access/access_rule.h"
 #include "dtkv/service/service_retry.h"
+#include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revoked.h"
 
 enum {
@@ -19,6 +21,7 @@ enum {
 typedef struct {
     dtctl_t *dtctl;
     const char *rule;
+    access_paths_t lost;
     service_retry_t retry;
     uint32_t current_group; // The last one that was found to have the rule.
     uint64_t timers;        // How many have been looked at.
@@ -134,9 +137,23 @@ static void s_note_timers (s_survey_t *self, dt_bytes_t path)
     }
 }
 
+static bool s_is_concerned (const s_survey_t *self, dt_bytes_t path)
+{
+    size_t at = 0;
+    while (at < self->lost.count && !access_is_within (path, self->lost.items[at]) &&
+           !access_is_within (self->lost.items[at], path)) {
+        at++;
+    }
+    return at < self->lost.count;
+}
+
 static bool s_visit (void *user, dt_bytes_t path, const dt_topic_t *topic)
 {
     s_survey_t *self = user;
+    if (!s_is_concerned (self, path) &&
+        !(topic->source.data && s_is_concerned (self, topic->source))) {
+        return true;
+    }
     dt_buffer_clear (&self->name);
     dtctl_text_escape (&self->name, path.data, path.bytes);
     dt_buffer_append (&self->name, "", 1);
@@ -160,12 +177,18 @@ static void s_left_out (void *user, dt_bytes_t path, uint32_t group, int code)
 }
 
 // A client that may not list the topics is not told of them, and neither is that of an older node.
-void dtctl_revoked_note (dtctl_t *self, const char *rule)
+void dtctl_revoked_note (dtctl_t *self, const char *rule, dt_bytes_t lost)
 {
-    s_survey_t survey = {
-        .dtctl = self, .rule = rule, .retry = service_retry (WAIT_MS, PAUSE_MS, NULL)};
+    s_survey_t survey = {.dtctl = self,
+                         .rule = rule,
+                         .lost.rights = ~(uint32_t) PROTOCOL_RIGHT_OPERATE,
+                         .retry = service_retry (WAIT_MS, PAUSE_MS, NULL)};
     const dt_call_options_t options = dtctl_call_options (self, 0);
-    (void) client_topic_walk (self->client, dt_text (""), s_visit, s_left_out, &survey, &options,
-                              NULL);
+    (void) access_paths_find (&survey.lost, DTCTL_CALLER (self), lost);
+    if (survey.lost.count > 0) {
+        (void) client_topic_walk (self->client, dt_text (""), s_visit, s_left_out, &survey,
+                                  &options, NULL);
+    }
+    access_paths_deinit (&survey.lost);
     dt_buffer_deinit (&survey.name);
 }

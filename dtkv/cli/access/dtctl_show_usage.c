@@ -3,13 +3,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/access/dtctl_own.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_usage_quotas.h"
-#include "dtkv/service/cluster/admin_work.h"
+#include "transport/protocol/protocol_operation.h"
 
 static void s_append_amount (dt_buffer_t *text, protocol_pool_t pool, uint64_t amount)
 {
@@ -115,38 +116,26 @@ static int s_show_pools (dtctl_t *self)
     return 0;
 }
 
-static int s_show_own (dtctl_t *self)
+static int s_show_quotas (dtctl_t *self, dt_bytes_t path)
 {
-    static const uint8_t own[] = {0x91, 1};
-    dt_result_t *result = NULL;
-    int code =
-        dt_client_admin (self->client, DT_ADMIN_USAGE, dt_bytes (own, sizeof own), NULL, &result);
-    if (code == DT_SUCCESS) {
-        msgpack_cursor_t cursor;
-        msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
-        for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
-            admin_usage_row_t row = {.node = result->node_id};
-            protocol_usage_read (&cursor, &row.usage);
-            if (cursor.rc == 0 && row.usage.pool != PROTOCOL_POOLS) {
-                s_show (self, &row, NULL);
-            }
-        }
-        code = cursor.rc == 0 ? DT_SUCCESS : DT_MALFORMED;
+    if (!admin_usage_each_quota_at (self->client, path, dtctl_group_id (self), 0, s_show_quota,
+                                    self)) {
+        dtctl_complain ("note: some quotas may be missing; dtctl quota show says why");
     }
-    dt_result_free (&result);
-    return code == DT_SUCCESS ? 0 : dtctl_fail_right ("usage", dt_bytes (NULL, 0), code, "operate");
+    return 0;
 }
 
-static int s_show_cluster (dtctl_t *self, const char *name)
+// Returns DENIED without complaining, if other principals were asked for.
+static int s_show_cluster (dtctl_t *self, const char *name, bool is_own)
 {
-    admin_work_t work = {.caller = DTCTL_CALLER (self), .group = self->group};
     int rc = 0;
     const admin_cluster_source_t source = dtctl_view_source (self, 0);
-    admin_usage_t usage = {0};
+    admin_usage_t usage = {.is_own = is_own};
     const int code = admin_usage_collect (&usage, &source);
     if (code != DT_SUCCESS) {
         admin_usage_deinit (&usage);
-        return dtctl_fail_right ("usage", dt_bytes (NULL, 0), code, "operate");
+        return code == DT_DENIED && !is_own ? DTCTL_EXIT_DENIED
+                                            : dtctl_fail ("usage", dt_bytes (NULL, 0), code, NULL);
     }
     size_t shown = 0;
     for (size_t i = 0; i < usage.count; i++) {
@@ -157,9 +146,9 @@ static int s_show_cluster (dtctl_t *self, const char *name)
             shown++;
         }
     }
-    if (!name && !admin_usage_each_quota (self->client, admin_work_group_id (&work), 0,
-                                          s_show_quota, self)) {
-        dtctl_complain ("note: some quotas may be missing; dtctl quota show says why");
+    const bool lacks_groups = usage.gaps_count > 0 && !usage.gaps->node && !usage.gaps->group;
+    if (!name && !(is_own && lacks_groups)) {
+        (void) dtctl_own_each_path (self, PROTOCOL_RIGHT_LIST, s_show_quotas);
     }
     if (name && shown == 0) {
         dtctl_complain ("note: no principal named %s uses anything or has a limit; dtctl access "
@@ -171,7 +160,7 @@ static int s_show_cluster (dtctl_t *self, const char *name)
         admin_usage_describe_gap (&usage.gaps[i], &text);
         dtctl_complain ("usage: %s", (const char *) text.data);
         dt_buffer_deinit (&text);
-        rc = DTCTL_EXIT_UNAVAILABLE;
+        rc = is_own ? 0 : DTCTL_EXIT_UNAVAILABLE;
     }
     admin_usage_deinit (&usage);
     return rc;
@@ -188,13 +177,24 @@ static int dtctl_show_usage (dtctl_t *self)
     if (lists_pools) {
         return s_show_pools (self);
     }
-    const int rc = dtctl_connect (self);
-    return rc ? rc : is_own ? s_show_own (self) : s_show_cluster (self, name);
+    int rc = dtctl_connect (self);
+    if (rc != 0 || (rc = s_show_cluster (self, name, is_own)) != DTCTL_EXIT_DENIED || is_own) {
+        return rc;
+    }
+    char own[ACCESS_NAME_BYTES];
+    if (dtctl_own_name (self, own) && (!name || strcmp (name, own) == 0)) {
+        rc = s_show_cluster (self, NULL, true);
+        if (name) {
+            return rc;
+        }
+        dtctl_complain ("note: only your own usage is shown, as with dtctl usage --own");
+    }
+    return dtctl_fail_right ("usage", dt_bytes (NULL, 0), DT_DENIED, "operate");
 }
 
 // clang-format off
 static const dtctl_flag_t s_flags[] = {
-    {"own", 0, NULL, "show only what you use of the node that answers; this needs no permission", false},
+    {"own", 0, NULL, "show only your own usage, shares, limits and quotas; any principal may do that", false},
     {"pools", 0, NULL, "describe the pools, without asking a node", false},
     {0},
 };
@@ -206,8 +206,8 @@ const dtctl_command_t dtctl_command_usage = {
     "limit (see dtctl limit) if that is lower. A principal appears only in the pools that it uses or\n"
     "has a limit for. The limits of all quotas follow. With NAME, only that principal is shown.\n"
     "\n"
-    "It needs the permission `operate`. If a node or group cannot be asked, the command names it,\n"
-    "prints the rest, and exits with code 6.\n"
+    "To see other principals, you need the permission `operate`. If a node or group cannot be asked,\n"
+    "the command names it, prints the rest, and exits with code 6. With --own, the code is then 0.\n"
     "\n"
     "  dtctl usage\n"
     "  dtctl usage alice -o json\n",

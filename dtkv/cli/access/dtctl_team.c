@@ -1,4 +1,4 @@
-// dtctl_team - the command team: sets up a team in one step.
+// dtctl_team - the command team: sets up a team in one step, and shows it.
 
 #include <stdio.h>
 
@@ -6,11 +6,15 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/service/access/access_team.h"
+#include "transport/security/key_file_posix.h"
 
-static void s_report (void *user, const char *part, dt_bytes_t lines, bool is_changed)
+static void s_report (const access_team_t *team, const char *part, dt_bytes_t lines,
+                      bool is_changed)
 {
-    dtctl_t *self = user;
+    dtctl_t *self = team->user;
+    const bool adds = strcmp (self->args.arguments[0], "add") == 0;
     const char *result = !is_changed                               ? "unchanged"
                          : dtctl_args_has (&self->args, "dry-run") ? "would be set"
                                                                    : "set";
@@ -20,13 +24,20 @@ static void s_report (void *user, const char *part, dt_bytes_t lines, bool is_ch
                           (const char *) line.data);
     }
     dt_buffer_printf (&text, "%s", text.bytes ? "" : "none");
-    dtctl_output_simple (self->out, "%s\t%s\t", part, result);
+    if (adds) {
+        dtctl_output_simple (self->out, "%s\t%s\t", part, result);
+    } else {
+        dtctl_output_simple_shown (self->out, team->name, strlen (team->name));
+        dtctl_output_simple (self->out, "\t%s\t", part);
+    }
     dtctl_output_simple_shown (self->out, text.data, text.bytes);
     dtctl_output_simple (self->out, "\n");
     dtctl_output_begin (self->out);
-    dtctl_output_text (self->out, "team", self->args.arguments[1]);
+    dtctl_output_text (self->out, "team", team->name);
     dtctl_output_text (self->out, "part", part);
-    dtctl_output_text (self->out, "result", result);
+    if (adds) {
+        dtctl_output_text (self->out, "result", result);
+    }
     dtctl_output_bytes (self->out, "setting", text.data, text.bytes);
     dtctl_output_end (self->out);
     dt_buffer_deinit (&text);
@@ -49,7 +60,9 @@ static int s_take_limits (dtctl_t *self, protocol_own_limits_t *limits)
         const char *equals = strchr (at, '=');
         const char *why = "give LIMIT=VALUE, such as connections=100 or watch-bytes=16MiB";
         uint64_t value;
-        if (equals && dt_quantity_size (equals + 1, &value) == 0) {
+        if (equals && protocol_pool_find (at, (size_t) (equals - at)) >= PROTOCOL_POOLS_LIMITED) {
+            why = "there is no such limit; use " PROTOCOL_POOLS_LIMITED_TEXT;
+        } else if (equals && dt_quantity_size (equals + 1, &value) == 0) {
             dt_buffer_printf (&text, "%.*s %llu\n", (int) (equals - at), at,
                               (unsigned long long) value);
             why = dtkv_access_limits_read (limits, (msgpack_slice_t){text.data, text.bytes},
@@ -61,49 +74,92 @@ static int s_take_limits (dtctl_t *self, protocol_own_limits_t *limits)
     return rc;
 }
 
-static int dtctl_team (dtctl_t *self)
+// A cluster key is known by the kind of its file, or because our own key file trusts it.
+static int s_check_key (dtctl_t *self, const char *given, const char *key_line)
 {
-    if (strcmp (self->args.arguments[0], "add") != 0 || self->args.arguments_count != 3) {
-        return dtctl_usage (self, "give add, the team's NAME, and its public key or key file; "
-                                  "the flag --key is for your own key");
+    key_file_t file = {0};
+    bool is_of_cluster =
+        dtctl_key_file_is_meant (given) &&
+        key_file_load (&file, given, KEY_FILE_UNKNOWN, &(key_file_complaint_t){0}) == 0 &&
+        file.kind == KEY_FILE_CLUSTER;
+    key_file_wipe (&file);
+    for (size_t i = 0; i < self->secret.file.cluster_key_count; i++) {
+        char digits[CURVE_KEY_TEXT_BYTES];
+        is_of_cluster |=
+            strstr (key_line, curve_key_text (&self->secret.file.cluster_keys[i], digits)) != NULL;
     }
-    if (self->group || self->guard_count || self->owner_session) {
-        return dtctl_usage (self, "team add cannot be used with --group, --guard or --session, "
-                                  "which belong to one group");
-    }
-    char key_line[100], usual[ACCESS_NAME_BYTES + 8];
-    access_team_t team = {.name = self->args.arguments[1],
-                          .key_line = key_line,
-                          .quota = {.keys_max = PROTOCOL_QUOTA_NONE,
-                                    .bytes_max = PROTOCOL_QUOTA_NONE,
-                                    .disk_max = PROTOCOL_QUOTA_NONE},
-                          .is_dry_run = dtctl_args_has (&self->args, "dry-run"),
-                          .report = s_report,
-                          .user = self};
-    (void) snprintf (usual, sizeof usual, "teams.%s", team.name);
+    return is_of_cluster ? dtctl_usage (self,
+                                        "%s is the cluster key, but a team needs a client key; "
+                                        "create one with dtctl key new",
+                                        given)
+                         : 0;
+}
+
+static int s_add (dtctl_t *self, access_team_t team)
+{
+    char key_line[100];
+    const char *key = self->args.arguments_count > 2 ? self->args.arguments[2] : NULL;
     const char *directory = dtctl_args_value (&self->args, "dir");
     if (directory && strchr (directory, '\n')) { // The rest would be another line of the rule.
         return dtctl_usage (self, "--dir must not contain a line break");
     }
-    int rc = dtctl_check_principal (self, team.name);
-    rc = rc ? rc : dtctl_key_line (self->args.arguments[2], key_line, sizeof key_line);
+    int rc = key ? dtctl_key_line (key, key_line, sizeof key_line) : 0;
     rc = rc ? rc : dtctl_take_number (self, "keys", INT64_MAX, &team.quota.keys_max);
     rc = rc ? rc : s_take_size (self, "bytes", &team.quota.bytes_max);
     rc = rc ? rc : s_take_size (self, "disk", &team.quota.disk_max);
     rc = rc ? rc : s_take_limits (self, &team.limits);
     rc = rc ? rc : dtctl_connect (self);
-    rc = rc ? rc : dtctl_take_path (self, directory ? directory : usual, false, &team.directory);
+    rc = rc || !key ? rc : s_check_key (self, key, key_line);
+    rc = rc || !directory ? rc : dtctl_take_path (self, directory, false, &team.directory);
     if (rc) {
         return rc;
     }
-    dtctl_note_slashes (team.directory);
+    if (directory) {
+        dtctl_note_slashes (team.directory);
+    }
+    team.key_line = key ? key_line : NULL;
+    team.is_dry_run = dtctl_args_has (&self->args, "dry-run");
     team.group = dtctl_group_id (self);
     return access_team_add (&team, DTCTL_CALLER (self));
 }
 
+static int dtctl_team (dtctl_t *self)
+{
+    const char *verb = self->args.arguments[0];
+    const size_t count = self->args.arguments_count;
+    const bool adds = strcmp (verb, "add") == 0;
+    if (adds ? count < 2 : strcmp (verb, "show") != 0 || count > 2) {
+        return dtctl_usage (self,
+                            "use team add NAME [KEY|FILE] or team show [NAME]; the help lists "
+                            "the steps that remove a team");
+    }
+    if (self->group || self->guard_count || self->owner_session) {
+        return dtctl_usage (self, "team cannot be used with --group, --guard or --session, "
+                                  "which belong to one group");
+    }
+    for (const dtctl_flag_t *flag = self->command->flags; !adds && flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name)) {
+            return dtctl_usage (self, "--%s is only for team add", flag->name);
+        }
+    }
+    access_team_t team = {.name = count > 1 ? self->args.arguments[1] : NULL,
+                          .quota = {.keys_max = PROTOCOL_QUOTA_NONE,
+                                    .bytes_max = PROTOCOL_QUOTA_NONE,
+                                    .disk_max = PROTOCOL_QUOTA_NONE},
+                          .report = s_report,
+                          .user = self};
+    int rc = team.name ? dtctl_check_principal (self, team.name) : 0;
+    if (rc == 0 && adds) {
+        return s_add (self, team);
+    }
+    rc = rc ? rc : dtctl_connect (self);
+    team.group = rc ? 0 : dtctl_group_id (self);
+    return rc ? rc : access_team_show (&team, DTCTL_CALLER (self));
+}
+
 // clang-format off
 static const dtctl_flag_t s_team_flags[] = {
-    {"dir", 0, "PATH", "the team's directory (default: teams.NAME)", false},
+    {"dir", 0, "PATH", "the team's directory (default: the one that it has, or teams.NAME)", false},
     {"keys", 0, "NUMBER", "maximum number of keys and directories (default: 100000)", false},
     {"bytes", 0, "SIZE", "maximum total size of names and values (default: 256MiB)", false},
     {"disk", 0, "SIZE", "maximum size of the messages of all topics (default: 1GiB)", false},
@@ -113,18 +169,28 @@ static const dtctl_flag_t s_team_flags[] = {
 };
 
 const dtctl_command_t dtctl_command_team = {
-    "team", DTCTL_SECTION_SECURITY, "add NAME KEY|FILE",
+    "team", DTCTL_SECTION_SECURITY, "add NAME [KEY|FILE] | show [NAME]",
     "set up a team with its directory, quota, limits and permissions",
-    "Creates the directory with a quota, and the principal NAME with the public key KEY, or the one in\n"
-    "FILE. The principal gets the permissions `all` and `create` on the directory, so it can use keys,\n"
-    "locks, topics, queues and versions there. It cannot change its quota or mount groups.\n"
+    "add     create the directory with a quota, and the principal NAME with the public key KEY, or the\n"
+    "        one in FILE. The principal gets the permissions `all` and `create` on the directory, so it\n"
+    "        can use keys, locks, topics, queues and versions there. It cannot set quotas or mount\n"
+    "        groups. The directory must not be or contain that of another team\n"
+    "show    print the directory, quota, limits and permissions of all teams, or of NAME\n"
     "\n"
-    "You can run the command again, to complete the setup or to change it. Amounts and limits that you\n"
-    "leave out then stay as they are, and so do other keys and permissions.\n"
+    "Run add again to complete the setup or to change it. What you leave out stays as it is.\n"
     "\n"
-    "To see or remove the parts, use dtctl access, dtctl quota and dtctl limit.\n"
+    "  dtctl team add shop shop.key --bytes 1GiB --disk 10GiB --limit connections=100\n"
+    "  dtctl team add shop --bytes 2GiB\n"
+    "  dtctl team add billing billing.key --dir app.billing\n"
     "\n"
-    "  dtctl team add billing billing.key\n"
-    "  dtctl team add shop shop.key --dir app.shop --bytes 1GiB --disk 10GiB --limit connections=100\n",
+    "The first step below removes a team with its limits, sessions and locks. The others delete its\n"
+    "data, which counts towards the pools of its group until then.\n"
+    "\n"
+    "  dtctl access rm shop\n"
+    "  dtctl topic rm -y TOPIC            for each one in dtctl topic list teams.shop\n"
+    "  dtctl versions --off -y PATH       for each one in dtctl versions teams.shop\n"
+    "  dtctl unmount --remove PATH        for each of its mount points in dtctl mounts\n"
+    "  dtctl rm -r -y teams.shop\n"
+    "  dtctl quota rm PATH                for each one in dtctl quota show teams.shop\n",
     s_team_flags, 1, 3, dtctl_team};
 // clang-format on

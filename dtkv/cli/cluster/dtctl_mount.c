@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -15,6 +16,14 @@ static int s_take (dtctl_t *self, dt_bytes_t *path)
 {
     int rc = dtctl_connect (self);
     return rc ? rc : dtctl_take_path (self, self->args.arguments[0], false, path);
+}
+
+// The library would ask the nearest node for the id of the first group, which it may not host.
+static dt_call_options_t s_options (dtctl_t *self, uint32_t flags)
+{
+    dt_call_options_t options = dtctl_call_options (self, flags);
+    options.group = dtctl_group_id (self);
+    return options;
 }
 
 static void s_show (dtctl_t *self, dt_bytes_t path, const char *what, uint32_t group)
@@ -100,7 +109,7 @@ static int dtctl_mount (dtctl_t *self)
     }
     uint32_t flags = (dtctl_args_has (&self->args, "parents") ? DT_PARENTS : 0u) |
                      (dtctl_args_has (&self->args, "replace") ? DT_RECURSIVE : 0u);
-    dt_call_options_t options = dtctl_call_options (self, flags);
+    const dt_call_options_t options = s_options (self, flags);
     dt_result_t *result;
     dt_bytes_t mount;
     uint32_t there;
@@ -148,7 +157,7 @@ static int dtctl_unmount (dtctl_t *self)
     }
     uint32_t flags = (dtctl_args_has (&self->args, "remove") ? DT_RECURSIVE : 0u) |
                      (dtctl_args_has (&self->args, "force") ? DT_FORCE : 0u);
-    dt_call_options_t options = dtctl_call_options (self, flags);
+    const dt_call_options_t options = s_options (self, flags);
     dt_result_t *result;
     int code = dt_client_unmount (self->client, path, &options, &result);
     if (code == DT_BATCH_TOO_LARGE) {

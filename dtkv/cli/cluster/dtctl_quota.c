@@ -5,10 +5,12 @@
 #include <string.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/service/cluster/admin_quotas.h"
+#include "transport/protocol/protocol_operation.h"
 
 static void s_simple_use (dtctl_t *self, const char *name, uint64_t used, uint64_t most)
 {
@@ -108,6 +110,11 @@ static int s_run (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits
     return rc;
 }
 
+static int s_show_below (dtctl_t *self, dt_bytes_t path)
+{
+    return s_run (self, path, NULL);
+}
+
 // Read a flag that is a limit; what is not given is none.
 static int s_take_limits (dtctl_t *self, protocol_quota_t *limits)
 {
@@ -162,8 +169,8 @@ static int dtctl_quota (dtctl_t *self)
     int rc = set ? s_take_limits (self, &limits) : 0;
     rc = rc ? rc : dtctl_connect (self);
     rc = rc ? rc : dtctl_take_path (self, text ? text : ".", true, &path);
-    if (rc != 0) {
-        return rc;
+    if (rc != 0 || !text) {
+        return rc ? rc : dtctl_own_each_path (self, PROTOCOL_RIGHT_LIST, s_show_below);
     }
     return set || show ? s_run (self, path, set ? &limits : NULL)
                        : admin_quotas_remove (DTCTL_CALLER (self), path, text);
@@ -171,10 +178,10 @@ static int dtctl_quota (dtctl_t *self)
 
 // clang-format off
 static const dtctl_flag_t s_quota_flags[] = {
-    {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
+    {"keys", 0, "NUMBER", "set: maximum number of keys (default: no limit)", false},
     {"bytes", 0, "SIZE",
-     "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
-    {"disk", 0, "SIZE", "set: the maximum size of the messages of all topics", false},
+     "set: maximum total size, such as 64MiB (default: no limit)", false},
+    {"disk", 0, "SIZE", "set: maximum size of the messages of all topics (default: no limit)", false},
     {"warn", 0, "PERCENT",
      "set: mark the quota `near` (nearly full) at this percentage used (default: 80)", false},
     {"near", 0, NULL, "show: list only quotas that are full or nearly full", false},
@@ -182,13 +189,17 @@ static const dtctl_flag_t s_quota_flags[] = {
 };
 
 const dtctl_command_t dtctl_command_quota = {
-    "quota", DTCTL_SECTION_SECURITY, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
+    "quota", DTCTL_SECTION_SECURITY, "set|show|rm [PATH]", "limit the keys, bytes and messages in a subtree",
     "set     set or replace the quota on PATH. If you omit --keys, --bytes or --disk, that amount is not\n"
     "        limited. Use . as PATH for the whole tree\n"
     "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
     "        It follows mount points, and fails if it cannot ask one of the mounted groups. A\n"
-    "        quota above PATH that is near or full is noted on standard error\n"
+    "        quota above PATH that is near or full is noted on standard error. Without PATH,\n"
+    "        it prints the quotas of all subtrees that you may list\n"
     "rm      remove the quota on PATH. No keys are removed\n"
+    "\n"
+    "--keys counts keys, directories and locks. --bytes counts their names and values, kept versions,\n"
+    "pending timers and copies of jobs. Only --disk counts messages. set and rm need `admin` on PATH.\n"
     "\n"
     "Quotas can be nested, and all of them apply. A write that would exceed a quota fails with exit\n"
     "code 8. A write that does not increase the usage is always allowed.\n"

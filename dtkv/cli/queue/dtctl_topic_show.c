@@ -2,10 +2,12 @@
 
 #include <inttypes.h>
 
+#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/wire/client_topic_body.h"
+#include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revoked.h"
 
 // A number that is a field of the record, and a line of `show`. A table ends at a row without a field.
@@ -194,9 +196,22 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
     return !dtctl_output_is_unread (self->out);
 }
 
+// A path that is granted need not exist.
+static int s_list_granted (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    const int code =
+        dt_client_topic_list (self->client, path, s_list_topic, self, &options, &result);
+    return code ? dtctl_fail_free ("topic list", path, code, &result) : 0;
+}
+
 int dtctl_topic_list (dtctl_t *self, const dtctl_partitions_t *below)
 {
-    return s_list (self, "topic list", below->path, s_list_topic);
+    return self->args.arguments_count > 1
+               ? s_list (self, "topic list", below->path, s_list_topic)
+               : dtctl_own_each_path (self, PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_CREATE,
+                                      s_list_granted);
 }
 
 // A word, and its explanation.

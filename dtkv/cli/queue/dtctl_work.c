@@ -263,7 +263,13 @@ static int s_declare (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *us
     dt_result_t *result;
     const int code =
         dt_client_queue_declare (dtctl->client, &queue, &self->declared, NULL, &options, &result);
-    const int rc = dt_code_is_success (code) ? 0 : dtctl_queue_fail ("work", &queue, code, result);
+    int rc = DTCTL_EXIT_PRECONDITION;
+    if (code == DT_VALUE_EXISTS) { // The general advice is about keys.
+        dtctl_complain ("work %.*s: %.*s", (int) path.bytes, (const char *) path.data,
+                        (int) result->message.bytes, (const char *) result->message.data);
+    } else {
+        rc = dt_code_is_success (code) ? 0 : dtctl_queue_fail ("work", &queue, code, result);
+    }
     dt_result_free (&result);
     return rc;
 }

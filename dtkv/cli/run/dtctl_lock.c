@@ -188,6 +188,13 @@ static int s_acquire (s_run_t *self)
             self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
+    if (event.code == DT_OVER_QUOTA) {
+        dtctl_complain ("lock %s: over a quota or a share. A lock counts as one key, and so does each "
+                        "holder and waiter, which also needs a session; dtctl usage --own shows "
+                        "what is used up",
+                        self->ctl->args.arguments[0]);
+        return DTCTL_EXIT_LIMIT;
+    }
     if (event.code == DT_CLIENT_REQ_ERROR) {
         dtctl_complain ("lock %s: other clients use this lock in a different mode. Either all "
                         "clients must give the same --semaphore value, or all must omit the flag. "

@@ -416,8 +416,14 @@ static void s_remind (dt_worker_t *self, int code)
 {
     s_reported_t *reported = &self->reported[self->partition];
     if (client_now_ms () >= reported->remind_ms) {
-        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s; still trying",
-                  dt_code_text (code));
+        enum { WHY_BYTES = 130 }; // The notice must keep its last words.
+        const bool is_vague =
+            code == DT_TIMEOUT || code == DT_BUSY; // The message may name a limit.
+        const dt_bytes_t why = is_vague && self->reply ? self->reply->message : dt_text ("");
+        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s%s%.*s%s; still trying",
+                  dt_code_text (code), why.bytes ? " (" : "",
+                  (int) (why.bytes < WHY_BYTES ? why.bytes : WHY_BYTES),
+                  why.bytes ? (const char *) why.data : "", why.bytes ? ")" : "");
         reported->remind_ms = client_now_ms () + REMIND_MS;
     }
 }

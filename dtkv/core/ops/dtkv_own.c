@@ -36,7 +36,8 @@ bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path)
 {
     msgpack_slice_t name;
     const dtkv_principal_t *who = permit->who;
-    return (dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name) &&
+    return ((dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name) ||
+             dtkv_access_name_below (path, DTKV_ACCESS_PATH_LIMITS, &name)) &&
             s_equal (name, who->name, who->name_bytes)) ||
            (dtkv_access_name_below (path, DTKV_ACCESS_PATH_ROLES, &name) &&
             s_names_role (permit, name));

@@ -1,8 +1,8 @@
 // dtkv_own - what every principal may read of the rules: his own.
 //
-// These are his value below `@access.who` and those of the roles that it names. A refusal tells him
-// to look there. `@access.self`, which is no node of the tree, reads as his name: a client knows its
-// key only.
+// These are his values below `@access.who` and `@access.limits`, and those of his roles. A refusal
+// tells him to look there. `@access.self`, which is no node of the tree, reads as his name: a client
+// knows its key only.
 
 #ifndef DTKV_OWN_H
 #define DTKV_OWN_H
@@ -17,6 +17,9 @@
 // A get of this path is denied unless the principal may read or change something, anywhere. A get of
 // `@access.may.PATH` is denied unless it may change something at PATH. Neither path exists.
 #define DTKV_OWN_MAY_PATH DTKV_ACCESS_PATH ".may"
+
+// A group_usage that begins after this number asks for the client's own rows.
+#define DTKV_OWN_USAGE UINT64_MAX
 
 // Is this his rule, there or not?
 bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path);

@@ -55,7 +55,10 @@ static void s_say (dt_buffer_t *why, const uint8_t *data, size_t bytes)
 static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *path, size_t bytes)
 {
     const dtkv_principal_t *who = self->who;
-    const char *verb = dtkv_access_verb (right);
+    const uint32_t narrow = right & PROTOCOL_RIGHTS_NARROW;
+    const bool is_known = narrow && !(narrow & self->limits->unknown_rights);
+    const char *wide = dtkv_access_verb (right);
+    const char *verb = is_known ? dtkv_access_verb (narrow) : wide;
     dt_buffer_clear (self->why);
     s_say (self->why, who->name, who->name_bytes);
     if (!dtkv_access_may_anything (who)) {
@@ -65,7 +68,8 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
                                          : " has no permissions (see dtctl access grant)");
         return protocol_why_end (self->why, PROTOCOL_REASON_NO_PERMISSION);
     }
-    dt_buffer_printf (self->why, " may not %s", verb);
+    dt_buffer_printf (self->why, " may not %s",
+                      is_known && narrow == PROTOCOL_RIGHT_CREATE ? "manage" : wide);
     if (right == PROTOCOL_RIGHT_OPERATE) {
         dt_buffer_printf (self->why, " this cluster; needs %s", verb);
     } else if (bytes == 0) {
@@ -75,10 +79,10 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
         s_say (self->why, path, bytes);
         dt_buffer_printf (self->why, "; needs %s on it or above", verb);
     }
-    const uint32_t narrow = right & PROTOCOL_RIGHTS_NARROW;
-    if (narrow) {
-        dt_buffer_printf (self->why, ", or only %s%s", dtkv_access_verb (narrow),
-                          narrow & self->limits->unknown_rights ? " at feature level 11" : "");
+    if (is_known) {
+        dt_buffer_printf (self->why, ", or %s", wide);
+    } else if (narrow) {
+        dt_buffer_printf (self->why, ", or only %s at feature level 11", dtkv_access_verb (narrow));
     }
     dt_buffer_printf (self->why, " (dtctl access show ");
     s_say (self->why, who->name, who->name_bytes);
@@ -455,6 +459,10 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
     if (!judge->code && s_changes_below (place, DTKV_ACCESS_PATH, TOP_BYTES)) {
         judge->code = s_judge_rules (judge, place);
+    } else if (judge->code && s_changes_below (place, DTKV_ACCESS_PATH, TOP_BYTES)) {
+        if (!s_may (self, PROTOCOL_RIGHT_ADMIN, path, path->bytes)) { // Nothing less would help.
+            judge->code = s_deny (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
+        }
     }
 }
 
@@ -465,10 +473,27 @@ static bool s_may_list_mounts (const dtkv_permit_t *self, const dtkv_request_t *
            dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
 }
 
+// `create` lists what it manages. Topics are listed group by group, so that includes mount points.
+static bool s_may_list_created (const dtkv_permit_t *self, uint16_t operation,
+                                const dtkv_request_t *request)
+{
+    const bool lists =
+        operation == PROTOCOL_LIST
+            ? (request->flags & ~(uint32_t) PROTOCOL_FLAG_KEYS_ONLY) ==
+                  (PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_MOUNTS_ONLY)
+            : operation == PROTOCOL_TOPIC_LIST || operation == PROTOCOL_VERSIONS_LIST;
+    return lists && self->limits->unknown_rights == 0 &&
+           s_may (self, PROTOCOL_RIGHT_CREATE, &request->path, request->path.bytes);
+}
+
 int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    if (operation == PROTOCOL_LIST && s_may_list_mounts (self, request)) {
+    if ((operation == PROTOCOL_LIST && s_may_list_mounts (self, request)) ||
+        s_may_list_created (self, operation, request)) {
         return 0;
+    }
+    if (operation == PROTOCOL_GROUP_USAGE && request->session.first_principal == DTKV_OWN_USAGE) {
+        return dtkv_permit_anything (self);
     }
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);

@@ -10,6 +10,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
@@ -456,7 +457,13 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
     if (at == 0) {
         s_report_all (&report);
     }
-    const dtkv_principal_t *who;
+    const dtkv_principal_t *who =
+        at == DTKV_OWN_USAGE && view->permit
+            ? dtkv_access_numbered (tree->access, view->permit->who->number)
+            : NULL;
+    if (who) {
+        s_report_principal (&report, who);
+    }
     for (size_t count = 0;
          (who = dtkv_access_next (tree->access, &at)) && count++ < PAGE_PRINCIPALS &&
          report.rows.bytes <= view->limits->list_bytes_max;

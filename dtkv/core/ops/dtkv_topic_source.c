@@ -40,8 +40,8 @@ int dtkv_feed_judge_settings (const dtkv_tree_t *tree, const dtkv_path_t *path,
         if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE && (bytes_max == 0 || bytes_max > left)) {
             return dtkv_refuse (
                 why, PROTOCOL_REASON_FEED_LIMIT,
-                "a change feed under a disk quota needs a max-bytes, and the quota has %" PRIu64
-                " bytes left for feeds",
+                "a change feed under a disk quota must have a max-bytes of at most %" PRIu64
+                ", which is the quota minus the max-bytes of its other feeds",
                 left);
         }
     }

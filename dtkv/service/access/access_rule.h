@@ -59,6 +59,20 @@ int access_each (service_caller_t *caller, const char *action, const char *direc
 int access_rights (service_caller_t *caller, dt_bytes_t text, msgpack_slice_t path,
                    uint32_t *rights);
 
+// The subtrees in which some permission is granted. Only `rights` is set at first.
+typedef struct {
+    uint32_t rights;   // Any of these is enough.
+    dt_bytes_t *items; // Owned, with their bytes. They are ordered, and none is below another.
+    size_t count;
+} access_paths_t;
+
+// Add the subtrees of a rule's text, and those of its roles.
+int access_paths_find (access_paths_t *self, service_caller_t *caller, dt_bytes_t text);
+void access_paths_deinit (access_paths_t *self);
+
+// Whether a path is at or below `top`.
+bool access_is_within (dt_bytes_t path, dt_bytes_t top);
+
 // An object with the names of writers, by the digits of their numbers. The caller owns it. It lacks
 // the names that this client may not read. Names need not be UTF-8.
 json_t *access_writers (dt_client_t *client, dt_call_options_t options);

@@ -1,6 +1,7 @@
 #include "dtkv/service/access/access_team.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_own.h"
@@ -9,13 +10,16 @@
 #include "transport/protocol/protocol_operation.h"
 
 typedef struct {
-    const access_team_t *team;
+    access_team_t *team;
     service_caller_t *caller;
+    dt_buffer_t found; // The bytes of the team's directory, if none was given.
+    bool is_new;       // The team does not have the directory yet.
+    bool shows;        // The parts are reported as they are, without defaults.
     uint32_t home;     // The group that holds the directory.
     bool writes;       // Otherwise the parts only read.
     bool is_changed;   // Of the current part.
     dt_buffer_t lines; // The same.
-    int rc;            // Of the search for the key's owner.
+    int rc;            // Of a visit of all principals.
 } s_setup_t;
 
 // --- checks --------------------------------------------------------------------------------------
@@ -71,18 +75,97 @@ static int s_check_level (service_caller_t *caller, uint32_t group)
                                  DT_LEVEL_NARROW_RIGHTS, group, level);
 }
 
-static void s_check_key (void *user, dt_bytes_t name, dt_bytes_t text)
+// Find the next directory of a team in `rest`, which is a part of `rule`. A principal is a team
+// wherever it has both of the lines that s_principal writes.
+static bool s_next_directory (dt_bytes_t rule, dt_bytes_t *rest, dt_bytes_t *directory)
+{
+    enum { CREATE = sizeof "create " - 1, ALL = sizeof "all " - 1 };
+    for (dt_bytes_t line, other; access_next_line (rest, &line);) {
+        if (line.bytes <= CREATE || memcmp (line.data, "create ", CREATE) != 0) {
+            continue;
+        }
+        *directory = dt_bytes ((const char *) line.data + CREATE, line.bytes - CREATE);
+        for (dt_bytes_t left = rule; access_next_line (&left, &other);) {
+            if (other.bytes == ALL + directory->bytes && memcmp (other.data, "all ", ALL) == 0 &&
+                memcmp ((const char *) other.data + ALL, directory->data, directory->bytes) == 0 &&
+                *(const char *) directory->data != '.') {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+// Without a directory, a team keeps the one that it has, and a new team gets teams.NAME.
+static int s_choose_directory (s_setup_t *self)
+{
+    access_team_t *team = self->team;
+    access_rule_t rule = access_rule (self->caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
+    if (access_rule_read (&rule) && !rule.exists && !team->key_line) {
+        rule.rc = service_refuse (self->caller, SERVICE_NOT_FOUND,
+                                  "there is no team %s; to create it, also give its public key or "
+                                  "key file (the flag --key is for your own key)",
+                                  team->name);
+    }
+    const dt_bytes_t text = dt_bytes (rule.text.data, rule.text.bytes), given = team->directory;
+    size_t count = 0;
+    self->is_new = true;
+    for (dt_bytes_t rest = text, path; s_next_directory (text, &rest, &path); count++) {
+        dt_buffer_clear (&self->found);
+        dt_buffer_append (&self->found, path.data, path.bytes);
+        self->is_new &=
+            given.data && (given.bytes != path.bytes || !access_is_within (given, path));
+    }
+    if (rule.rc == 0 && count > 1 && !given.data) {
+        rule.rc = service_refuse (self->caller, SERVICE_BAD_RANGE,
+                                  "%s has several directories; choose one with --dir", team->name);
+    } else if (count > 0 && self->is_new) {
+        service_warn (self->caller, "note: %s also keeps its directory %.*s, and no data is moved",
+                      team->name, (int) self->found.bytes, (const char *) self->found.data);
+    } else if (count == 0) {
+        dt_buffer_printf (&self->found, "teams.%s", team->name);
+    }
+    team->directory = given.data ? given : dt_bytes (self->found.data, self->found.bytes);
+    return access_rule_end (&rule);
+}
+
+static void s_check_other (void *user, dt_bytes_t name, dt_bytes_t text)
 {
     s_setup_t *self = user;
     const access_team_t *team = self->team;
-    const bool is_team =
-        name.bytes == strlen (team->name) && memcmp (name.data, team->name, name.bytes) == 0;
-    if (self->rc == 0 && !is_team && text.bytes > 0 &&
-        memmem (text.data, text.bytes, team->key_line, strlen (team->key_line))) {
+    if (self->rc || text.bytes == 0 ||
+        (name.bytes == strlen (team->name) && memcmp (name.data, team->name, name.bytes) == 0)) {
+        return;
+    }
+    if (team->key_line && memmem (text.data, text.bytes, team->key_line, strlen (team->key_line))) {
         self->rc =
             service_refuse (self->caller, SERVICE_IN_THE_WAY, "%.*s already has this client key",
                             (int) name.bytes, (const char *) name.data);
     }
+    for (dt_bytes_t rest = text, path;
+         self->rc == 0 && self->is_new && s_next_directory (text, &rest, &path);) {
+        if (access_is_within (path, team->directory)) {
+            self->rc = service_refuse (
+                self->caller, SERVICE_IN_THE_WAY,
+                "%s would get %.*s, which is the directory of the team %.*s; choose another with "
+                "--dir, or share it with dtctl access grant",
+                team->name, (int) path.bytes, (const char *) path.data, (int) name.bytes,
+                (const char *) name.data);
+        } else if (access_is_within (team->directory, path)) {
+            service_warn (self->caller,
+                          "warning: the directory is inside %.*s, so the team %.*s can read and "
+                          "change it too, and that team's quota also counts it",
+                          (int) path.bytes, (const char *) path.data, (int) name.bytes,
+                          (const char *) name.data);
+        }
+    }
+}
+
+static void s_find_home (s_setup_t *self)
+{
+    const dt_call_options_t options = self->caller->options (self->caller, 0);
+    self->home = admin_mounts_group_of (self->caller->client, self->team->directory, &options);
+    self->home = self->home ? self->home : self->team->group;
 }
 
 static int s_check (s_setup_t *self)
@@ -95,9 +178,7 @@ static int s_check (s_setup_t *self)
                                "a team cannot be named anyone, and its directory cannot be the "
                                "root or begin with @");
     }
-    const dt_call_options_t options = caller->options (caller, 0);
-    self->home = admin_mounts_group_of (caller->client, team->directory, &options);
-    self->home = self->home ? self->home : team->group;
+    s_find_home (self);
     bool is_admin = false;
     int rc = s_check_caller (self);
     rc = rc ? rc : s_check_level (caller, team->group);
@@ -109,7 +190,7 @@ static int s_check (s_setup_t *self)
                                "its own quota; revoke that first (see dtctl access show %s)",
                                team->name, team->name);
     }
-    rc = rc ? rc : access_each (caller, "team add", DTKV_ACCESS_PATH_WHO, s_check_key, self);
+    rc = rc ? rc : access_each (caller, "team add", DTKV_ACCESS_PATH_WHO, s_check_other, self);
     return rc ? rc : self->rc;
 }
 
@@ -147,7 +228,7 @@ static int s_directory (s_setup_t *self)
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->team->directory;
     dt_buffer_append (&self->lines, path.data, path.bytes);
-    const int rc = s_find_directory (self);
+    const int rc = self->shows ? 0 : s_find_directory (self);
     if (rc || !self->is_changed || !self->writes) {
         return rc;
     }
@@ -193,7 +274,9 @@ static int s_quota (s_setup_t *self)
         .bytes_max = s_amount (given.bytes_max, old.bytes_max, usual.bytes_max),
         .disk_max = s_amount (given.disk_max, old.disk_max, usual.disk_max),
         .warn_percent = old.warn_percent};
-    protocol_quota_write (&quota, &self->lines);
+    if (exists || !self->shows) {
+        protocol_quota_write (self->shows ? &old : &quota, &self->lines);
+    }
     self->is_changed = !exists || quota.keys_max != old.keys_max ||
                        quota.bytes_max != old.bytes_max || quota.disk_max != old.disk_max;
     if (rc == 0 && self->is_changed && self->writes) {
@@ -234,7 +317,7 @@ static int s_principal (s_setup_t *self)
     access_rule_t rule = access_rule (self->caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
     dt_buffer_t line = {0};
     while (access_rule_change (&rule)) {
-        self->is_changed = access_rule_add (&rule, team->key_line);
+        self->is_changed = team->key_line && access_rule_add (&rule, team->key_line);
         for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
             dt_buffer_clear (&line);
             dt_buffer_printf (&line, "%s %.*s%c", verbs[i], (int) team->directory.bytes,
@@ -265,7 +348,7 @@ static int s_run_parts (s_setup_t *self, bool reports)
         dt_buffer_clear (&self->lines);
         rc = parts[i].run (self);
         if (rc == 0 && reports) {
-            self->team->report (self->team->user, parts[i].name,
+            self->team->report (self->team, parts[i].name,
                                 dt_bytes (self->lines.data, self->lines.bytes), self->is_changed);
         }
     }
@@ -274,8 +357,10 @@ static int s_run_parts (s_setup_t *self, bool reports)
 
 int access_team_add (const access_team_t *team, service_caller_t *caller)
 {
-    s_setup_t self = {.team = team, .caller = caller};
-    int rc = s_check (&self);
+    access_team_t chosen = *team;
+    s_setup_t self = {.team = &chosen, .caller = caller};
+    int rc = s_choose_directory (&self);
+    rc = rc ? rc : s_check (&self);
     rc = rc ? rc : s_run_parts (&self, team->is_dry_run);
     if (rc == 0 && !team->is_dry_run) {
         self.writes = true;
@@ -285,5 +370,41 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
         }
     }
     dt_buffer_deinit (&self.lines);
+    dt_buffer_deinit (&self.found);
     return rc;
+}
+
+static void s_show (void *user, dt_bytes_t name, dt_bytes_t text)
+{
+    s_setup_t *self = user;
+    char named[ACCESS_NAME_BYTES];
+    (void) snprintf (named, sizeof named, "%.*s", (int) name.bytes, (const char *) name.data);
+    self->team->name = named;
+    for (dt_bytes_t rest = text;
+         self->rc == 0 && s_next_directory (text, &rest, &self->team->directory);) {
+        s_find_home (self);
+        self->rc = s_run_parts (self, true);
+    }
+    self->team->name = NULL;
+}
+
+int access_team_show (const access_team_t *team, service_caller_t *caller)
+{
+    access_team_t each = *team;
+    s_setup_t self = {.team = &each, .caller = caller, .shows = true};
+    int rc = 0;
+    if (team->name) {
+        access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
+        if (access_rule_read (&rule)) {
+            s_show (&self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
+        }
+        rc = access_rule_end (&rule);
+        rc = rc || self.rc || self.lines.data
+                 ? rc
+                 : service_refuse (caller, SERVICE_NOT_FOUND, "there is no team %s", team->name);
+    } else {
+        rc = access_each (caller, "team show", DTKV_ACCESS_PATH_WHO, s_show, &self);
+    }
+    dt_buffer_deinit (&self.lines);
+    return rc ? rc : self.rc;
 }

@@ -18,20 +18,24 @@
                         .warn_percent = PROTOCOL_QUOTA_WARN})
 
 // Everything is borrowed.
-typedef struct {
+typedef struct access_team {
     const char *name;
-    const char *key_line; // "key " and the digits of a public key.
-    dt_bytes_t directory;
-    protocol_quota_t quota;       // PROTOCOL_QUOTA_NONE keeps an amount, or takes the default.
+    const char *key_line;   // "key " and the digits of a public key. NULL if the principal exists.
+    dt_bytes_t directory;   // Without data: the one that the team has, or else teams.NAME.
+    protocol_quota_t quota; // PROTOCOL_QUOTA_NONE keeps an amount, or takes the default.
     protocol_own_limits_t limits; // 0 keeps a limit as it is.
     uint32_t group;               // The caller's, which has the rules and the root of the tree.
     bool is_dry_run;
     // Called for each part, such as "quota", with the lines that it has now or would have.
-    void (*report) (void *user, const char *part, dt_bytes_t lines, bool is_changed);
+    void (*report) (const struct access_team *team, const char *part, dt_bytes_t lines,
+                    bool is_changed);
     void *user;
 } access_team_t;
 
 // Check everything, and then change what differs.
 int access_team_add (const access_team_t *team, service_caller_t *caller);
+
+// Report the parts of the team `name`, or of all teams if that is NULL. Nothing is changed.
+int access_team_show (const access_team_t *team, service_caller_t *caller);
 
 #endif // ACCESS_TEAM_H

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_page.h"
@@ -62,7 +63,9 @@ static int s_ask_node (admin_usage_t *self, admin_usage_t *kept, dt_client_t *cl
 {
     const dt_call_options_t options = {.timeout_ms = ASK_MS};
     dt_result_t *result = NULL;
-    int code = dt_client_admin (client, DT_ADMIN_USAGE, dt_bytes (NULL, 0), &options, &result);
+    static const uint8_t own[] = {0x91, 1};
+    int code = dt_client_admin (client, DT_ADMIN_USAGE,
+                                dt_bytes (own, self->is_own ? sizeof own : 0), &options, &result);
     if (code == DT_SUCCESS && result->node_id != id) {
         code = DT_TIMEOUT; // Another node has answered in its place.
     }
@@ -181,7 +184,7 @@ static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *c
     const dt_call_options_t options = {
         .group = group->id, .timeout_ms = ASK_MS, .read_mode = DT_READ_STALE};
     dt_buffer_t body = {0};
-    uint64_t after = 0;
+    uint64_t after = self->is_own ? DTKV_OWN_USAGE : 0;
     int code;
     do {
         dt_result_t *result = NULL;
@@ -200,7 +203,8 @@ static int s_ask_group (admin_usage_t *self, admin_usage_t *kept, dt_client_t *c
     } while (code == DT_SUCCESS && after > 0);
     dt_buffer_deinit (&body);
     if (code == DT_UNKNOWN_OPERATION) {
-        return group->is_tree ? s_ask_sessions (self, kept, client, group->id) : DT_SUCCESS;
+        return group->is_tree && !self->is_own ? s_ask_sessions (self, kept, client, group->id)
+                                               : DT_SUCCESS;
     }
     return code;
 }
@@ -250,7 +254,15 @@ int admin_usage_collect (admin_usage_t *self, const admin_cluster_source_t *sour
 {
     admin_cluster_t view = {0};
     int code = admin_cluster_view (&view, source);
-    code = code == DT_SUCCESS ? s_ask_all (self, source, &view.catalog) : code;
+    dt_limits_t limits;
+    if (code == DT_SUCCESS) {
+        code = s_ask_all (self, source, &view.catalog);
+    } else if (self->is_own && dt_client_limits (source->client, &limits) == DT_SUCCESS) {
+        // A client at its limits cannot make a survey, but its node still answers `usage`.
+        admin_usage_t kept = {0};
+        code = s_ask_node (self, &kept, source->client, limits.node_id);
+        admin_usage_deinit (&kept);
+    }
     if (code == DT_SUCCESS && !view.is_complete && self->gaps_count == 0) {
         s_add_gap (self, (admin_usage_gap_t){.code = DT_TIMEOUT});
     }

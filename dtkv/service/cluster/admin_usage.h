@@ -26,6 +26,7 @@ typedef struct {
     size_t count;
     admin_usage_gap_t *gaps; // Owned.
     size_t gaps_count;
+    bool is_own; // The caller sets this to get only its own rows, which needs no permission.
 } admin_usage_t;
 
 // Ask all nodes, and all groups for their kept replies. Blocks. Returns DT_SUCCESS even if there are

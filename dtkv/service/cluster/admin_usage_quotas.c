@@ -14,10 +14,17 @@ static int s_on_failure (void *is_complete, const admin_quotas_failure_t *failur
 bool admin_usage_each_quota (dt_client_t *client, uint32_t root_group, size_t quotas_max,
                              admin_usage_quota_fn *fn, void *context)
 {
+    return admin_usage_each_quota_at (client, dt_text (""), root_group, quotas_max, fn, context);
+}
+
+bool admin_usage_each_quota_at (dt_client_t *client, dt_bytes_t path, uint32_t root_group,
+                                size_t quotas_max, admin_usage_quota_fn *fn, void *context)
+{
     bool is_complete = true;
     const admin_quotas_query_t query = {
         .client = client,
         .options = {.timeout_ms = ASK_MS, .read_mode = DT_READ_STALE},
+        .path = path,
         .group = root_group,
         .rows_max = quotas_max,
         .on_failure = s_on_failure,

@@ -14,4 +14,8 @@ typedef void (admin_usage_quota_fn) (void *context, dt_bytes_t path, const admin
 bool admin_usage_each_quota (dt_client_t *client, uint32_t root_group, size_t quotas_max,
                              admin_usage_quota_fn *fn, void *context);
 
+// The same for the quotas at and below a path.
+bool admin_usage_each_quota_at (dt_client_t *client, dt_bytes_t path, uint32_t root_group,
+                                size_t quotas_max, admin_usage_quota_fn *fn, void *context);
+
 #endif // ADMIN_USAGE_QUOTAS_H

@@ -89,6 +89,7 @@ static int s_place (topic_layout_t *self, uint32_t number, dt_result_t **result_
         }
     } else if (self->group_count > 0 && group != self->home) {
         options = self->options;
+        options.group = self->home;
         code = dt_client_mount (self->client, path, group, &options, s_reply (result_p));
         options.group = group;
         code = code ? code
