@@ -39,6 +39,7 @@ def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspa
         "versions @.config --count 5",
         "topic add @.events --partitions 2",
         "topic add @.feed --source @.config --max-bytes 1MiB",
+        "topic add @.parts --partitions 1",
         "queue add @.events q",
         "queue redrive @.events.0 q --all",
         "topic rm @.events -y",
@@ -50,9 +51,10 @@ def test_a_team_works_within_its_directory_in_a_mounted_group(workspace: Workspa
     for line in (  # as in dtctl team --help
         "access rm shop",
         "topic rm -y @.feed",
+        "topic rm -y @.parts.0",
         "versions --off -y @.config",
-        "rm -r -y @",
         "quota rm @",
+        "rm -r -y @",
     ):
         guarded.admin(*line.replace("@", "m.teams.shop").split())
     for command in "team show", "usage", "quota show", "limit show":
@@ -68,7 +70,7 @@ def _check_that_shop_sees_only_itself(guarded: Guarded, key: str) -> None:
         ("quota show", 0, "m.teams.shop\tok"),
         ("limit show", 0, "shop\tconnections\t100"),
         ("topic list", 0, "m.teams.shop.feed"),
-        ("usage --own", 0, "shop\ttopics\tgroup 2\t1 of"),
+        ("usage --own", 0, "shop\ttopics\tgroup 2\t2 of"),
         ("usage shop", 0, "shop\trequest-bytes\tnode 1"),
         ("usage", DENIED, "quota on m.teams.shop\tkeys"),
     ):

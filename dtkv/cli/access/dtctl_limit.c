@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_own.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/service/access/access_rule.h"

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_own.h"
 #include "dtkv/cli/dtctl_reach.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_usage_quotas.h"

@@ -189,8 +189,8 @@ const dtctl_command_t dtctl_command_team = {
     "  dtctl access rm shop\n"
     "  dtctl topic rm -y TOPIC            for each one in dtctl topic list teams.shop\n"
     "  dtctl versions --off -y PATH       for each one in dtctl versions teams.shop\n"
+    "  dtctl quota rm PATH                for each one in dtctl quota show teams.shop\n"
     "  dtctl unmount --remove PATH        for each of its mount points in dtctl mounts\n"
-    "  dtctl rm -r -y teams.shop\n"
-    "  dtctl quota rm PATH                for each one in dtctl quota show teams.shop\n",
+    "  dtctl rm -r -y teams.shop\n",
     s_team_flags, 1, 3, dtctl_team};
 // clang-format on

@@ -5,10 +5,10 @@
 #include <string.h>
 
 #include "base/dt_quantity.h"
-#include "dtkv/cli/access/dtctl_own.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_own.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "dtkv/cli/access/dtctl_own.h"
+#include "dtkv/cli/dtctl_own.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"

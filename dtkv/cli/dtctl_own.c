@@ -1,4 +1,4 @@
-#include "dtkv/cli/access/dtctl_own.h"
+#include "dtkv/cli/dtctl_own.h"
 
 #include <stdio.h>
 
