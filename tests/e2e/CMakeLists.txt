@@ -28,7 +28,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               homes lineage rules_unknown large_rules
               revive
               seed shares usage move_topics
-              bystander
+              bystander greedy
               unloadable
               recovery
               spread
