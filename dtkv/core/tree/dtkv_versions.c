@@ -49,13 +49,18 @@ uint64_t dtkv_versions_memory (const dtkv_versions_t *self)
 
 uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes)
 {
-    uint64_t sum = 0;
     dtkv_scope_t scope;
-    for (bool has = dtkv_scope_first (self, path, bytes, &scope); has;
-         has = dtkv_scope_next (self, bytes, &scope)) {
-        sum += scope.path_bytes >= bytes ? scope.bytes : 0;
+    if (!dtkv_scope_first (self, path, bytes, &scope) || scope.path_bytes < bytes) {
+        return 0;
     }
-    return sum;
+    dtkv_versions_sum_t *known = (dtkv_versions_sum_t *) &self->sums[bytes % DTKV_VERSIONS_SUMS];
+    if (known->scope_id == 0 || known->scope_id != scope.id || known->path_bytes != bytes) {
+        *known = (dtkv_versions_sum_t){scope.id, bytes, scope.bytes};
+        while (dtkv_scope_next (self, bytes, &scope)) {
+            known->sum += scope.bytes;
+        }
+    }
+    return known->sum;
 }
 
 // The code that reads rows relies on nothing more than this.
@@ -89,6 +94,7 @@ static void s_note_rename (dtkv_versions_t *self, msgpack_slice_t key, msgpack_s
 int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes)
 {
     dtkv_rows_t *rows = &dtkv_versions_of (tree)->rows;
+    memset (tree->versions->sums, 0, sizeof tree->versions->sums);
     const int64_t taken = dtkv_rows_restore (rows, data, bytes);
     if (taken <= 0) {
         return taken;
@@ -164,6 +170,7 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
     const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
                               scope->oldest_index, scope->versions, scope->bytes};
     dtkv_quotas_note_usage (self->quotas, scope->path, scope->path_bytes);
+    memset (self->sums, 0, sizeof self->sums);
     if (dtkv_scope_is_on (scope) || scope->bytes > 0) {
         dtkv_rows_put (&self->rows, key,
                        (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});

@@ -84,10 +84,22 @@ typedef struct {
     uint8_t path[DTKV_SCOPE_PATH_BYTES_MAX];
 } dtkv_scope_t;
 
+// A result of dtkv_versions_bytes. Its path is the start of the path of a scope.
+typedef struct {
+    uint64_t scope_id; // Of the first scope below the path; 0 if there is no result.
+    size_t path_bytes;
+    uint64_t sum;
+} dtkv_versions_sum_t;
+
+enum { DTKV_VERSIONS_SUMS = 16 };
+
 typedef struct dtkv_versions {
     dtkv_rows_t rows;
     dtkv_quotas_t *quotas; // Borrowed from the tree.
     uint64_t due_ms;       // There is nothing to trim before this cluster time.
+
+    // Each key of a batch asks for the sums of the same quotas. They hold until a scope changes.
+    dtkv_versions_sum_t sums[DTKV_VERSIONS_SUMS];
 
     // Since the rows were loaded, they have had a rename that release 0.3.0 cannot load.
     bool had_long_rename;
