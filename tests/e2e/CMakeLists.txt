@@ -142,7 +142,7 @@ set_tests_properties (e2e_encrypt e2e_encrypt_variants PROPERTIES LABELS e2e TIM
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
 list (FILTER scripts EXCLUDE REGEX "[.~]")
-foreach (script IN LISTS scripts)
+foreach (script IN LISTS scripts ITEMS bench-greedy) # That one is tests/bench/greedy_bench.py.
     string (REPLACE - _ name ${script})
     add_test (NAME script_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_benchmarks.py ${CMAKE_BINARY_DIR} test_${name})
@@ -166,6 +166,6 @@ dt_schedule ("^e2e_page" LABEL browser)
 dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)
 dt_schedule ("^e2e_(backup_moves_lost_target|catalog_absences|hidden_group_damage|plans_slow_move)$" COST 60)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
-dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
+dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|greedy|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load

@@ -146,6 +146,13 @@ def test_bench_move(workspace):
     check_lines(text, r"^no write failed, and no increment was lost or applied twice$")
 
 
+def test_bench_greedy(workspace):
+    script = os.path.join(lib.ROOT, "tests/bench/greedy_bench.py")
+    command = [script, "--build", workspace.build, "--seconds", "0.1"]
+    text = lib.run(command, env={"TMPDIR": workspace.path}, wait_s=550).text
+    check_lines(text, r"^\| [a-z ]+ \| [1-9]\d* \| \d+ ms \| [\w ]+ \| (met|missed) \|", 5)
+
+
 def test_bench_scaling(workspace):
     short = ("--groups", "6", "--keys", "300", "--seconds", "1", "--warmup", "0")
     text = output_of(workspace, "bench-scaling", *short)

@@ -34,6 +34,7 @@ REFUSALS = {
     "VERSIONED": "share of versioned-subtrees",
     "WAIT": "share of waits",
     "WATCH": "share of memory-max",
+    "http-answer-bytes": "share of http-answer-bytes",
     "http-waits": "share of http-waits",
     "keys": "OVER_QUOTA the quota of",
     "leases": "share of leases",
@@ -73,8 +74,19 @@ def _check_routes(greedy: GreedyTeam) -> None:
 def _check_hoarding(greedy: GreedyTeam) -> None:
     charges = {each.charge for each in OPERATIONS.values() if port.is_allowed(each)} - {"PORT"}
     check_equal(charges - greedy.refusals.keys(), set(), "charges that the team does not hoard")
-    for what, said in greedy.refusals.items():
+    for what in REFUSALS.keys() | greedy.refusals.keys():
+        said = greedy.refusals.get(what, "no refusal")
         check(REFUSALS[what] in said, f"hoarding {what} ended with: {said}")
+
+
+def _await_full_pools(greedy: GreedyTeam) -> None:
+    for pool in "connections", "reply-bytes":
+
+        def is_half_used(pool: str = pool) -> bool:
+            used, share = greedy.usage().get(pool, (0, 1))
+            return 2 * used > share
+
+        lib.until(is_half_used, f"the flood takes half of its share of {pool}", period_s=0.1)
 
 
 def test_a_greedy_team_does_not_harm_a_modest_one(workspace: lib.Workspace) -> None:
@@ -86,6 +98,7 @@ def test_a_greedy_team_does_not_harm_a_modest_one(workspace: lib.Workspace) -> N
     with contextlib.closing(stage.greedy), contextlib.closing(phases):
         for phase in phases:
             if phase == "flood":
+                _await_full_pools(stage.greedy)
                 stage.back_up()
             served, peak = stage.modest_report()["requests"], stage.peak_mib()
             print(f"  {phase}: {served} modest requests, at most {peak} MiB", flush=True)

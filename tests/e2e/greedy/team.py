@@ -17,10 +17,22 @@ from dongting_client import PARENTS
 from https import next_event
 
 from greedy import port, web
-from greedy.scene import ACCEPTED, HOME, HOUR_MS, JOBS, MESSAGE, MIB, SHAPES
-from greedy.scene import FEED_SETTINGS, Connection, Scene, padded
+from greedy.scene import (
+    ACCEPTED,
+    FEED_SETTINGS,
+    HOME,
+    HOUR_MS,
+    JOBS,
+    MESSAGE,
+    MIB,
+    SHAPES,
+    Connection,
+    Scene,
+    padded,
+)
 from greedy.table import CODE_NAMES, OPERATIONS
 
+DEAF_CONNECTIONS = 12
 Outcomes = dict[tuple[str, str], str]  # By the request's name and its shape.
 
 
@@ -47,15 +59,22 @@ class GreedyTeam:
         self.contained: dict[str, Counter[str]] = defaultdict(Counter)
         self.over_http: Outcomes = {}
         self.refusals: dict[str, str] = {}  # What ended each kind of hoarding.
-        self.connections = 0
+        self._watchers: list[socket.socket] = []
+        self._frames: list[bytes] = []
+        self._calls: list[bytes] = []
+        self._large = f"{HOME}.large"
         stream = self.port.must("watch_open").body[1]  # The history is kept only for a watcher.
         self.port.must("watch_add", stream, [[0, f"{HOME}.quiet"]])
 
     def close(self) -> None:
         self.held.close()
 
-    def _connect(self) -> Connection:
-        connection = Connection(self.endpoint, timeout=2 * lib.WAIT_S)
+    def usage(self) -> dict[str, tuple[int, int]]:
+        """What the team uses of the node's pools, and its shares."""
+        return {row[1].decode(): (row[2], row[3]) for row in self.port.must("usage", 1).body}
+
+    def _connect(self, context: Any = None) -> Connection:
+        connection = Connection(self.endpoint, timeout=2 * lib.WAIT_S, context=context)
         self.held.callback(connection.close)
         return connection
 
@@ -68,7 +87,9 @@ class GreedyTeam:
         return contextlib.closing(Scene(self.port, self.limits, shape))
 
     def _ask(self, request: port.Request) -> str:
-        reply = self.port.wait(self.port.post(request.operation.name, request.body, request.session))
+        reply = self.port.wait(
+            self.port.post(request.operation.name, request.body, request.session)
+        )
         return f"{port.outcome(request.operation, reply)} {reply.extras.get(MESSAGE, '')}"
 
     def send_every_operation(self) -> None:
@@ -99,7 +120,6 @@ class GreedyTeam:
     def prepare_flood(self) -> None:
         """Make the requests now, because there is no space for their scenes after hoarding."""
         scenes = {shape: Scene(self.port, self.limits, shape) for shape in SHAPES}
-        self._frames, self._calls = [], []
         for name, operation in OPERATIONS.items():
             request = port.Request(operation, scenes[self.random.choice(SHAPES)])
             options = {2: request.session} if request.session else None
@@ -110,8 +130,7 @@ class GreedyTeam:
             if not title.startswith(("delete", "changeKey move", "commitTransaction delete")):
                 call = web.Call(title, scenes[self.random.choice(SHAPES)])
                 self._calls.append(self.web.encode(call))
-        self._reads = f"{HOME}.large"
-        self.port.must("put", self._reads, b"\1" * MIB)  # In JSON, it is six times as long.
+        self.port.must("put", self._large, b"\1" * MIB)  # In JSON, it is six times as long.
 
     def _until_refused(
         self, what: str, name: str, body: Callable[[int], Any], at_once: int, session: int = 0
@@ -166,7 +185,10 @@ class GreedyTeam:
 
         self._hoard_http(long("quiet"))
         stream = must("watch_open").body[1]
-        watches = lambda i: [[100 * i + n, long("w", 100 * i + n)] for n in range(100)]  # noqa: E731
+
+        def watches(batch: int) -> list[Any]:
+            return [[i, long("watched", i)] for i in range(100 * batch, 100 * batch + 100)]
+
         take("WATCH", "watch_add", lambda i: [stream, watches(i)], 2)
         self._hoard_waits(long("quiet"))
         self._hoard_connections()
@@ -177,7 +199,7 @@ class GreedyTeam:
 
     def _hoard_replies(self) -> None:
         """Transactions whose large replies are kept, because they are never acknowledged."""
-        body = [[], [[dongting.GET, [self._reads]], [dongting.PUT, [f"{HOME}.kept", b""]]]]
+        body = [[], [[dongting.GET, [self._large]], [dongting.PUT, [f"{HOME}.kept", b""]]]]
         for _ in range(400):
             session = dongting.Session(self.port, HOUR_MS)
             reply = session.send_once(OPERATIONS["transaction"].number, body, 1)
@@ -200,55 +222,55 @@ class GreedyTeam:
         context = zmq.Context()
         context.set(zmq.MAX_SOCKETS, 4096)
         self.held.callback(context.destroy)
-        rows = self.port.must("usage", 1).body
-        used, share = next(row[2:4] for row in rows if row[1] in ("connections", b"connections"))
-        for first in range(used, share - 40, 20):
-            made = [Connection(self.endpoint, 0, lib.WAIT_S, context) for _ in range(20)]
-            self.held.callback(lambda made=made: [each.close() for each in made])
-            for each in made:
-                each.must("hello", 1, 0)
-            self.connections = first + len(made)
+        used, share = self.usage()["connections"]
+        for _ in range(used, share - 2 * DEAF_CONNECTIONS - 4):
+            self._connect(context).ping()
 
     def _hoard_http(self, quiet: str) -> None:
         """Leaves some connections for the flood."""
         request = self.web.head("GET", f"/v1/watch/{quiet.replace('.', '/')}")
-        peers: list[socket.socket] = []
-        while len(peers) < 9000 and "http-waits" not in self.refusals:
-            peers += [self.held.enter_context(self.web.connect()) for _ in range(50)]
-            for peer in peers[-50:]:
-                peer.sendall(request)
-            for said in [hear(peer) for peer in peers[-50:]]:
-                if not said.startswith("200"):
-                    self.refusals["http-waits"] = said
-        self._watchers = peers
+        said = "200"
+        while said.startswith("200") and len(self._watchers) < 5000:
+            self._watchers.append(peer := self.held.enter_context(self.web.connect()))
+            peer.sendall(request)
+            said = hear(peer)
+        self.refusals["http-waits"] = said
+        for peer in self._watchers[-250:]:
+            peer.close()
 
     @contextlib.contextmanager
     def flood(self) -> Iterator[None]:
         """Send everything at once, on many connections, and read nothing."""
-        for peer in self._watchers[-250:]:
-            peer.close()
         with contextlib.ExitStack() as opened:
-            read = self.web.head("GET", f"/v1/keys/{self._reads.replace('.', '/')}?meta")
+            self._leave_answers_unread(opened)
             dense = b'{"then":[' + b"[]," * (web.BODY_BYTES // 3 - 10) + b"[]]}"
             dense = self.web.head("POST", "/v1/transaction", len(dense)) + dense
-            calls = [*self._calls, *[read] * 30, *[dense] * 8]
+            calls = [*self._calls, *[dense] * 8]
             self.random.shuffle(calls)
             unsent = {}
             for call in calls:
                 peer = opened.enter_context(self.web.connect(is_slow=True))
                 peer.setblocking(False)
                 unsent[peer] = memoryview(call)
-            dealers = [opened.enter_context(self._deaf()) for _ in range(12)]
-            reads = dongting.pack_request(1, dongting.GET, [self._reads], 0, 60000, None) * 16
+            dealers = [opened.enter_context(self._deaf()) for _ in range(DEAF_CONNECTIONS)]
+            reads = dongting.pack_request(1, dongting.GET, [self._large], 0, 60000, None) * 16
             frames = [*self._frames, *[reads] * 40]
             self.random.shuffle(frames)
             for frame in frames:
                 with contextlib.suppress(zmq.Again):
                     self.random.choice(dealers).send(frame, copy=False)
                 self._push(unsent)
-            self.port.wait(self.port.post("put", [f"{HOME}.kept", b""]))
-            self._push(unsent)
+            lib.until(lambda: self._push(unsent) or not unsent, "all is sent", 2 * lib.WAIT_S, 0.02)
             yield
+
+    def _leave_answers_unread(self, opened: contextlib.ExitStack) -> None:
+        """This comes first, because a client with too many unread replies gets no long ones."""
+        for _ in range(30):
+            peer = opened.enter_context(self.web.connect(is_slow=True))
+            peer.sendall(self.web.head("GET", f"/v1/keys/{self._large.replace('.', '/')}?meta"))
+            if b" 200 " not in peer.recv(16, socket.MSG_PEEK):
+                self.refusals.setdefault("http-answer-bytes", hear(peer))
+                return
 
     def _deaf(self) -> Any:
         dealer = zmq.Context.instance().socket(zmq.DEALER)
