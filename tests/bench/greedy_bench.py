@@ -48,7 +48,7 @@ def main():
         stage.modest_report()
         time.sleep(options.seconds)
         print_row(stage, "none")
-        with contextlib.closing(stage.greedy):
+        with contextlib.closing(stage):
             for phase in stage.play(options.floods):
                 print_row(stage, phase)
     finally:

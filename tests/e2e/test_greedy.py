@@ -95,7 +95,7 @@ def test_a_greedy_team_does_not_harm_a_modest_one(workspace: lib.Workspace) -> N
     print(f"  seed {seed}; the node announces {stage.announced_mib} MiB")
     check(stage.announced_mib <= CAP_MIB, "the node fits under the cap")
     phases = stage.play(int(os.environ.get("GREEDY_FLOODS", "1")))
-    with contextlib.closing(stage.greedy), contextlib.closing(phases):
+    with contextlib.closing(stage), contextlib.closing(phases):
         for phase in phases:
             if phase == "flood":
                 _await_full_pools(stage.greedy)

@@ -82,9 +82,14 @@ class Stage:
         lib.check(line, "a request of the modest team has failed")
         return json.loads(line)
 
-    def peak_mib(self, field: str = "VmHWM") -> int:
+    def close(self) -> None:
+        """End the modest team before the node, so that it reports no false failure."""
+        self.greedy.close()
+        self._modest.kill()
+
+    def peak_mib(self) -> int:
         status = Path(f"/proc/{self.node.process.pid}/status").read_text(encoding="ascii")
-        return int(re.findall(rf"{field}:\s+(\d+)", status)[0]) >> 10
+        return int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) >> 10
 
     def back_up(self) -> None:
         folder = os.path.join(self.workspace.path, "backup")
