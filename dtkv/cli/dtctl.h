@@ -81,7 +81,7 @@ struct dtctl {
     dt_guard_t guards[DTCTL_GUARDS_MAX]; // of writes; the paths belong to args
     size_t guard_count;
     bool names_writers;              // records have the names of writers
-    struct json_t *writers;          // owned: from access_writers; NULL until one is needed
+    struct json_t *writers;          // owned: from access_find_writer; NULL until one is needed
     bool hex;
     bool read_failed; // of a batch, whose writes were answered line by line
     bool offline;     // --version: no node is asked

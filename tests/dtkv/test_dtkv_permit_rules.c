@@ -159,7 +159,7 @@ START_TEST (all_rules_together_have_a_limit)
 {
     permit_ask_as (DTKV_ACCESS_LOCAL);
     char *much = malloc (600 * 1024 + 1);
-    memset (much, '\n', 600 * 1024);
+    memset (much, ' ', 600 * 1024);
     much[600 * 1024] = 0;
     ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much, PROTOCOL_FLAG_PARENTS),
                       DTKV_SUCCESS);
