@@ -159,8 +159,9 @@ START_TEST (all_rules_together_have_a_limit)
 {
     permit_ask_as (DTKV_ACCESS_LOCAL);
     char *much = malloc (600 * 1024 + 1);
-    memset (much, ' ', 600 * 1024);
-    much[600 * 1024] = 0;
+    for (int at = 0; at < 600 * 1024; at += 200) {
+        snprintf (much + at, 201, "read %0194d\n", at);
+    }
     ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much, PROTOCOL_FLAG_PARENTS),
                       DTKV_SUCCESS);
     ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.b", much, 0), DTKV_VALUE_TOO_LONG);
@@ -175,7 +176,8 @@ START_TEST (all_rules_together_have_a_limit)
     ck_assert_int_eq (code, DTKV_VALUE_TOO_LONG);
     ck_assert_int_eq (count, 64 * 1024 / 600);
     // A rule can be shortened even then.
-    ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much + 1, 0), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_int_eq (kv_put (&permit_kv, "@access.roles.a", much + 200, 0),
+                      DTKV_SUCCESS_OVERWRITE);
     free (much);
 }
 END_TEST
