@@ -112,7 +112,8 @@ static void s_destroy (raft_suspended_t *suspended)
     free (self);
 }
 
-int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, dt_buffer_t *reply)
+int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, uint64_t work_ms_max,
+                    dt_buffer_t *reply)
 {
     dtkv_context_t context = {
         .tree = (dtkv_tree_t *) &store->tree, // It is not written to.
@@ -120,6 +121,7 @@ int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, dt
         .body = reply,
         .why = store->why,
         .body_bytes_max = SIZE_MAX,
+        .work_ms_max = work_ms_max,
     };
     raft_pacer_t *pacer = store->tree.pacer;
     if (!pacer || !pacer->may_suspend || reply->bytes > 0) {

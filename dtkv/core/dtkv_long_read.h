@@ -11,6 +11,7 @@
 
 // Run a decoded transaction without writes that has been permitted and routed. Returns its code, or
 // RAFT_READ_SUSPENDED as raft_pacer.h describes.
-int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, dt_buffer_t *reply);
+int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, uint64_t work_ms_max,
+                    dt_buffer_t *reply);
 
 #endif // DTKV_LONG_READ_H

@@ -297,6 +297,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .parents_left = self->limits.batch_items_max,
         .removals_left = self->limits.batch_items_max,
         .ranged_left = self->limits.range_items_max,
+        .work_ms_max = dtkv_store_work_ms_max (self, self->who),
         .removes_any_number = self->agreed.large_removals,
         .has_wall_timers = self->agreed.wall_timers,
         .has_corrections = self->agreed.has_corrections,

@@ -150,6 +150,13 @@ static void s_find_closed_session (s_finding_t *self)
     }
 }
 
+static bool s_is_team (const dtkv_access_t *access, const dtkv_principal_t *who)
+{
+    const uint8_t *rules = (const uint8_t *) DTKV_ACCESS_PATH;
+    return access->in_force && !dtkv_access_may (access, who, PROTOCOL_RIGHT_OPERATE, rules, 0) &&
+           !dtkv_access_may (access, who, PROTOCOL_RIGHT_ADMIN, rules, strlen (DTKV_ACCESS_PATH));
+}
+
 static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t key, int code)
 {
     const dtkv_store_t *store = self->store;
@@ -167,6 +174,7 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
         .key = key,
         .details = {self->details.data, self->details.bytes},
         .code = (uint32_t) code,
+        .is_of_team = s_is_team (&store->access, who),
         .pacer = store->tree.pacer,
     };
     dt_assert (act.operation); // only writes get here, and each has a row

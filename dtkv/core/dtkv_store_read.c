@@ -18,13 +18,13 @@ int dtkv_store_expect_page (const dtkv_store_t *self, const dt_buffer_t *reply, 
     return code;
 }
 
-static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *request,
-                               dt_buffer_t *reply)
+static int s_read_transaction (const dtkv_store_t *self, const dtkv_principal_t *who,
+                               const dtkv_request_t *request, dt_buffer_t *reply)
 {
     if (request->transaction.writes) {
         return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     }
-    return dtkv_long_read (self, request, reply);
+    return dtkv_long_read (self, request, dtkv_store_work_ms_max (self, who), reply);
 }
 
 // Does a request about the past name an index that is still to come? Its answer would change.
@@ -122,7 +122,8 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         return elsewhere;
     }
     if (operation == PROTOCOL_TRANSACTION) {
-        return dtkv_store_expect_page (self, reply, s_read_transaction (self, &request, reply));
+        code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
+        return dtkv_store_expect_page (self, reply, code);
     }
     if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {

@@ -220,14 +220,17 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
-// If the group limits the work of a transaction, a write whose work depends on the data is assumed to
-// use all of it, however fast the client's earlier writes were.
-static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body, size_t bytes)
+// If the work of a transaction is limited, a write whose work depends on the data is assumed to
+// use all of it, however fast the client's earlier writes were. A principal's own limit does that only to
+// scans, so that a team's workers can have many takes and acknowledgements in the log.
+static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body,
+                             size_t bytes, uint64_t own_work_ms)
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
     uint64_t us = DTKV_COST_OPERATION_NS * (uint64_t) work.items / 1000;
     if (work.is_open_ended) {
-        us += 1 + 1000 * dtkv_machine_transaction_ms_max (machine);
+        us += 1 + 1000 * dtkv_work_limit (dtkv_machine_transaction_ms_max (machine),
+                                         work.scans ? own_work_ms : 0);
     }
     return (net_weight_t){.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX,
                           .is_open_ended = work.is_open_ended};

@@ -35,14 +35,11 @@ def main():
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--floods", type=int, default=1)
     parser.add_argument("--seconds", type=float, default=10, help="without the greedy team")
-    parser.add_argument("--transaction-work-max", default="20ms", help="0s means no limit")
     options = parser.parse_args()
     workspace = lib.Workspace(os.path.abspath(options.build))
     try:
         stage = Stage(workspace, options.seed)
-        limit = f"transaction-work-max={options.transaction_work_max}"
-        stage.guarded.admin("group", "set", "1", limit)
-        print(f"{limit}; the node announces {stage.announced_mib} MiB\n")
+        print(f"the node announces {stage.announced_mib} MiB\n")
         print(f"| greedy team | requests | longest wait | of | {GOAL_MS} ms | peak memory |")
         print("|---|---|---|---|---|---|")
         stage.modest_report()

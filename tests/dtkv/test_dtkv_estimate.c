@@ -1,10 +1,12 @@
-// transaction-work-max refuses the same transactions on every replica, by the figures in ACCOUNTING.md.
+// A limit on work refuses the same transactions on every replica, by the figures in ACCOUNTING.md.
 
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_work.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
@@ -115,6 +117,49 @@ START_TEST (a_transaction_that_only_reads_has_the_limit_too)
 }
 END_TEST
 
+static int s_set_own_limits (const char *text)
+{
+    s_kv.context.principal = DTKV_ACCESS_LOCAL;
+    s_kv.context.proven = true;
+    (void) kv_put (&s_kv, "@access.who.anyone", "all .", PROTOCOL_FLAG_PARENTS);
+    const int code = kv_put (&s_kv, "@access.limits.anyone", text, PROTOCOL_FLAG_PARENTS);
+    s_kv.context.principal = DTKV_ACCESS_NOBODY;
+    s_kv.context.proven = false;
+    return code == DTKV_SUCCESS_OVERWRITE ? 0 : code;
+}
+
+// `limit` is what must refuse a transaction of a little more than LIMIT_MS, or NULL if nothing must.
+static void s_check_refused_by (const char *limit)
+{
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION, s_transaction (2, 0)), 0);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_TRANSACTION, s_transaction (2, 1)),
+                      limit ? DTKV_BATCH_TOO_LARGE : 0);
+    ck_assert (!limit || strstr (dtkv_store_why (s_kv.store), limit));
+}
+
+START_TEST (the_lower_limit_applies_and_that_of_a_principal_needs_level_11)
+{
+    s_limit (0);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS - 1);
+    ck_assert_int_eq (s_set_own_limits ("writes 5"), 0);
+    ck_assert_int_eq (s_set_own_limits ("work-ms 2"), DTKV_CLIENT_REQ_ERROR);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    ck_assert_int_eq (s_set_own_limits ("work-ms 2\nwrites 5"), DTKV_CLIENT_REQ_ERROR);
+    ck_assert_int_eq (s_set_own_limits ("writes 5\nwork-ms 2\n"), 0);
+    s_check_refused_by ("`work-ms` of 2 ms");
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_CORRECTIONS - 1); // As with a copy of the rules.
+    s_check_refused_by (NULL);
+
+    s_limit (LIMIT_MS + 1);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    s_check_refused_by ("`work-ms` of 2 ms");
+    s_limit (LIMIT_MS);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL);
+    ck_assert_int_eq (s_set_own_limits ("work-ms 3"), 0);
+    s_check_refused_by ("transaction-work-max of 2 ms");
+}
+END_TEST
+
 // The estimate of the net actor, which sees only the request. A `~` stands for a zero byte.
 static dtkv_work_t s_work (uint16_t operation, const char *body)
 {
@@ -136,6 +181,11 @@ START_TEST (deep_paths_and_wide_ranges_count_before_the_log)
     ck_assert (s_work (PROTOCOL_RANGE_REMOVE, "['d' 'k' 'l~']").is_open_ended);
     ck_assert (s_work (PROTOCOL_RANGE_REMOVE, "['d' 'k' 'kk']").is_open_ended);
     ck_assert (s_work (PROTOCOL_RANGE_REMOVE, "['d' 'k' nil]").is_open_ended);
+    ck_assert (s_work (PROTOCOL_MOVE, "['a' 'b']").scans);
+    ck_assert (s_work (PROTOCOL_TRANSACTION, "[[[9 'd' [0 3 0 nil nil]]] []]").scans);
+    ck_assert (s_work (PROTOCOL_TRANSACTION, "[[] [[108 ['d' nil nil]]]]").scans);
+    ck_assert (!s_work (PROTOCOL_RANGE_REMOVE, "['d' 'k' nil]").scans);
+    ck_assert (!s_work (PROTOCOL_TAKE, "['t.q' 1]").scans);
 }
 END_TEST
 
@@ -146,6 +196,7 @@ int main (void)
     tcase_add_loop_test (tcase, the_limit_is_exact_and_the_same_after_a_restore, 0,
                          sizeof s_cases / sizeof *s_cases);
     tcase_add_test (tcase, a_transaction_that_only_reads_has_the_limit_too);
+    tcase_add_test (tcase, the_lower_limit_applies_and_that_of_a_principal_needs_level_11);
     tcase_add_test (tcase, deep_paths_and_wide_ranges_count_before_the_log);
     Suite *suite = suite_create ("dtkv_estimate");
     suite_add_tcase (suite, tcase);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 
 import lib
 from lib import Workspace, check, check_equal
@@ -78,6 +79,34 @@ def _check_that_shop_sees_only_itself(guarded: Guarded, key: str) -> None:
         check(expected in said and "rival" not in said and "all clients" not in said, said)
     for command in "usage rival", "limit show rival", "team show":
         check_equal(guarded.ask(key, *command.split(), code=DENIED).text, "")
+
+
+def test_a_team_can_neither_hold_up_a_group_nor_fill_the_log(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1,2")
+    guarded.admin("mount", "m", "2")
+    key = _new_key(guarded, "shop")
+    add = ("team", "add", "shop", key, "--dir=m.shop")
+    check("work-ms 20" in guarded.admin(*add).text, "a new team has the limit")
+    guarded.admin(*add, "--limit=work-ms=1", "--limit=connections=100")
+    for operation in "put m.shop.k v", "get m.shop.k":
+        large = ("txn", *[operation] * 501)
+        guarded.ask(key, *large[:-1])
+        said = guarded.ask(key, *large, code=8).err
+        check("limit `work-ms` of 1 ms" in said, said)
+        guarded.admin(*large)
+    guarded.admin("limit", "rm", "shop", "work-ms")
+    check("work-ms" not in guarded.admin(*add).text, "a limit that was lifted does not return")
+
+    guarded.ask(key, "topic", "add", "m.shop." + "x" * 5000)
+    guarded.ask(key, "topic", "add", "m.shop.t", "--partitions=70")
+    guarded.admin("topic", "add", "m.u", "--partitions=70")
+    node = guarded.cluster.nodes[1]
+    node.stop()
+    lines = re.findall(r"audit: shop \(key \w+\): (.*)", node.log())
+    check_equal(len(lines), 61)
+    check(lines[0].endswith("xxx...") and len(lines[0]) < 700, lines[0])
+    check(lines[-1].startswith("changes_left_out: done: 12 more changes"), lines[-1])
+    check_equal(len(re.findall(r"audit: admin .*: topic_set", node.log())), 70)
 
 
 def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None:

@@ -140,6 +140,21 @@ START_TEST (a_refused_request_is_explained)
 }
 END_TEST
 
+START_TEST (the_refusals_of_a_frame_are_explained_only_up_to_a_number_of_elements)
+{
+    const protocol_request_t request = {.operation = PROTOCOL_BATCH_GET,
+                                        .body = HEX ("\x91\x92\xa1p\x01")};
+    uint32_t elements = PROTOCOL_EXPLAINED_MAX - 5; // The request has three.
+    dt_buffer_t out = {0};
+    ck_assert (protocol_explain_refusal (&out, &request, true, &elements));
+    dt_buffer_clear (&out);
+    ck_assert (!protocol_explain_refusal (&out, &request, true, &elements));
+    ck_assert_uint_eq (out.bytes, 0);
+    ck_assert_uint_eq (elements, PROTOCOL_EXPLAINED_MAX);
+    dt_buffer_deinit (&out);
+}
+END_TEST
+
 static Suite *s_suite (void)
 {
     Suite *suite = suite_create ("protocol_explain");
@@ -148,6 +163,7 @@ static Suite *s_suite (void)
                          sizeof s_bodies / sizeof *s_bodies);
     tcase_add_loop_test (tests, a_refused_request_is_explained, 0,
                          sizeof s_frames / sizeof *s_frames);
+    tcase_add_test (tests, the_refusals_of_a_frame_are_explained_only_up_to_a_number_of_elements);
     suite_add_tcase (suite, tests);
     return suite;
 }

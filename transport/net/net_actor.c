@@ -169,13 +169,14 @@ static __attribute__ ((noinline)) void s_add_charged_read (net_t *self, net_serv
     }
 }
 
-static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t *request,
-                             bool is_charged)
+static net_weight_t s_weigh (const net_t *self, const net_served_t *group,
+                             const protocol_request_t *request, bool is_charged)
 {
     net_weight_t weight = {0};
     if (group->group.weigh) {
         weight = group->group.weigh (group->group.check_argument, (uint16_t) request->operation,
-                                     request->body.data, request->body.bytes);
+                                     request->body.data, request->body.bytes,
+                                     self->account ? self->account->limits[PROTOCOL_POOL_WORK_MS] : 0);
     }
     if (is_charged) {
         const size_t us = weight.us + WRITE_US + request->body.bytes / BYTES_PER_US;
@@ -191,7 +192,7 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
                                                       const protocol_request_t *request,
                                                       dt_blob_t *frame, bool is_charged)
 {
-    net_weight_t weight = s_weigh (group, request, is_charged);
+    net_weight_t weight = s_weigh (self, group, request, is_charged);
     if (weight.us == 0 && self->windows.held_bytes == 0) {
         s_add (self, group, NET_WRITE, client, request, frame);
         return;
@@ -332,6 +333,7 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     client.route.door += self->options.number * TRANSPORT_DOORS_MAX;
     net_count (&self->counters.frames, 1);
     self->told = 0;
+    self->explained = 0;
 
     dt_blob_t *shared = NULL;
     if (message->bytes >= TRANSPORT_SHARE_BYTES) {

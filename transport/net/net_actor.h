@@ -35,8 +35,9 @@ typedef int (net_check_fn) (void *argument, uint32_t operation, const uint8_t *b
 typedef void (net_limits_fn) (const void *argument, protocol_limits_t *limits);
 
 // Estimate a write that has passed the check. The net actor adds the work for its bytes. Any thread.
+// own_work_ms is the limit work-ms of the client's principal, or 0.
 typedef net_weight_t (net_weigh_fn) (const void *argument, uint16_t operation, const uint8_t *body,
-                                     size_t bytes);
+                                     size_t bytes, uint64_t own_work_ms);
 
 typedef struct {
     uint32_t group_id;

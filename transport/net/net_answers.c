@@ -48,8 +48,8 @@ void net_refuse_body (net_t *self, const net_client_t *client, const protocol_re
                       int code, const char *text)
 {
     dt_buffer_t why = {0};
-    bool explained = code != DT_ERR_UNKNOWN_OPERATION &&
-                     protocol_explain_body (&why, request->operation, request->body, self->strict);
+    bool explained = code != DT_ERR_UNKNOWN_OPERATION && self->told < TOLD_MAX &&
+                     protocol_explain_refusal (&why, request, self->strict, &self->explained);
     code = code == PROTOCOL_HAS_UNKNOWN ? CLIENT_REQ_ERROR : code;
     net_refuse (self, client, request->id, code, explained ? (const char *) why.data : text);
     dt_buffer_deinit (&why);
@@ -59,7 +59,9 @@ void net_refuse_request (net_t *self, const net_client_t *client, const protocol
                          uint64_t id)
 {
     dt_buffer_t why = {0};
-    protocol_explain_request (&why, frame);
+    if (self->told < TOLD_MAX) {
+        protocol_explain_request (&why, frame);
+    }
     net_count (&self->counters.malformed, 1);
     net_refuse (self, client, id, DT_ERR_MALFORMED, (const char *) why.data);
     dt_buffer_deinit (&why);

@@ -106,6 +106,7 @@ void net_on_call (net_t *self, const net_call_t *call)
     self->calls = call->from;
     self->call = call;
     self->told = 0;
+    self->explained = 0;
     self->strict = false;
     if (protocol_frame_next (&frame, &request) == 1) {
         self->request = &request;

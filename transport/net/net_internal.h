@@ -56,6 +56,7 @@ struct net {
     size_t uncharged_max;            // With so many requests in flight, short ones are charged too.
     net_replies_t *replies;          // replies to be sent in this round; NULL: none
     uint32_t told;                   // refusals of the frame that is being read
+    uint32_t explained;              // The elements that were looked at to explain them.
     bool strict;                     // that frame asks for strict checking
     const client_account_t *account; // Of that frame's sender; may be NULL.
     dt_buffer_t why;                 // The text of a refusal by a limit.

@@ -135,6 +135,8 @@ typedef struct {
     uint64_t last;      // number that was read last
     unsigned nested;    // bodies inside each other
     bool strict;        // unknown elements and keys are wrong
+    uint32_t *elements; // As in protocol_explain_refusal; NULL: there is no limit.
+    bool has_given_up;  // That limit was reached.
 } s_reader_t;
 
 // Refusals ----------------------------------------------------------------------------------------
@@ -190,7 +192,8 @@ static const s_term_t *s_term (const char *word)
 {
     const s_term_t *term = s_terms;
     size_t bytes = (size_t) s_word (word);
-    while (term->name && (strlen (term->name) != bytes || memcmp (term->name, word, bytes) != 0)) {
+    while (term->name &&
+           (*term->name != *word || strncmp (term->name, word, bytes) != 0 || term->name[bytes])) {
         term++;
     }
     return term;
@@ -409,6 +412,13 @@ static s_element_t s_next (const char **place)
 
 static bool s_element (s_reader_t *self, const s_element_t *element)
 {
+    if (self->elements) {
+        self->has_given_up = *self->elements == PROTOCOL_EXPLAINED_MAX;
+        if (self->has_given_up) {
+            return false;
+        }
+        ++*self->elements;
+    }
     if ((element->optional || element->nil) && msgpack_cursor_take_nil (&self->cursor)) {
         return true;
     }
@@ -474,25 +484,39 @@ static bool s_nothing (s_reader_t *self)
     return true;
 }
 
-bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body, bool strict)
+static bool s_explain (s_reader_t self, msgpack_slice_t body)
 {
     static const uint8_t nothing[] = {0x90};
-    const protocol_row_t *row = protocol_row (operation);
+    const protocol_row_t *row = protocol_row (self.operation);
     if (!row) {
         return false;
     }
-    s_reader_t self = {.out = out, .operation = operation, .nested = 1, .strict = strict};
+    self.nested = 1;
     msgpack_cursor_init (&self.cursor, body.data, body.bytes);
     if (msgpack_cursor_kind (&self.cursor) == MSGPACK_KIND_NIL) {
         msgpack_cursor_init (&self.cursor, nothing, sizeof nothing);
     }
     const char *form = strchr (row->form, '[');
-    if (form ? s_array (&self, "body", form) : s_nothing (&self)) {
+    if ((form ? s_array (&self, "body", form) : s_nothing (&self)) || self.has_given_up) {
         return false;
     }
-    dt_buffer_printf (out, "; %s", row->form);
-    s_end (out);
+    dt_buffer_printf (self.out, "; %s", row->form);
+    s_end (self.out);
     return true;
+}
+
+bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body, bool strict)
+{
+    return s_explain ((s_reader_t){.out = out, .operation = operation, .strict = strict}, body);
+}
+
+bool protocol_explain_refusal (dt_buffer_t *out, const protocol_request_t *request, bool strict,
+                               uint32_t *elements)
+{
+    return s_explain (
+        (s_reader_t){
+            .out = out, .operation = request->operation, .strict = strict, .elements = elements},
+        request->body);
 }
 
 void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)

@@ -14,11 +14,18 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_request.h"
 
+enum { PROTOCOL_EXPLAINED_MAX = 65536 }; // Enough for a transaction of 10,000 puts.
+
 // Append what is wrong with the body of an operation, ended by a 0 that does not count. False, and
 // nothing appended: the form is right, whatever is wrong with the content, or there is no such
 // operation. Unknown elements and keys count as wrong only if `strict`.
 bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body,
                             bool strict);
+
+// The same for a body that is refused in any case. This is slow, so *elements counts what it looks at,
+// over all requests of a frame. It returns false once that reaches PROTOCOL_EXPLAINED_MAX.
+bool protocol_explain_refusal (dt_buffer_t *out, const protocol_request_t *request, bool strict,
+                               uint32_t *elements);
 
 // The same of what protocol_frame_next refused last; says something in any case.
 void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame);

@@ -76,6 +76,12 @@ typedef enum {
     X (WRITES, "writes", PRINCIPAL, NODE, COUNT, 0, \
        "Writes per second, except those in `renewals` and `releases`. A batch or a transaction is one write.", \
        "`client-writes-max` for one client. By default there is no limit.", "BUSY.") \
+    X (WORK_MS, "work-ms", PRINCIPAL, GROUP, COUNT, 0, \
+       "The time that reads, writes and watch requests take. `dtctl usage` shows only a principal's own limit.", \
+       "Owners with waiting reads get equal time. An owner may have 16 ms of work in the group's log, and as much " \
+       "again for `renewals` and for `releases`. One transaction or patch may take `transaction-work-max`, or the " \
+       "principal's own limit if that is lower.", \
+       "The request waits for its owner's turn. A transaction or patch over the limit gets BATCH_TOO_LARGE.") \
     X (UNFINISHED_BYTES, "unfinished-bytes", PRINCIPAL, NODE, BYTES, 0, \
        "Frames of more than 8 KiB that have partly arrived.", "A quarter of `memory-max`, from 32 to 256 MiB.", \
        "When the pool is full, a plain connection waits its turn. Of the encrypted connections, the node closes " \
@@ -97,12 +103,7 @@ typedef enum {
        "transactions with a `settle` or `position_set`; these also count in `writes`, which they may overdraw by " \
        "10 seconds.", \
        "2,048; one short request always fits. Under a limit on `writes`, that rate plus 2,000 per second.", \
-       "The request counts as any other.") \
-    X (TIME, "time", PRINCIPAL, GROUP, COUNT, 0, \
-       "The time that reads, writes and watch requests take. `dtctl usage` does not show it.", \
-       "Owners with waiting reads get equal time. An owner may have 16 ms of work in the group's log, and as much " \
-       "again for `renewals` and for `releases`.", \
-       "The request waits for its owner's turn.")
+       "The request counts as any other.")
 
 // The HTTP port.
 #define PROTOCOL_HTTP_POOLS(X) \

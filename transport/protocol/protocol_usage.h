@@ -14,7 +14,8 @@
 #include "transport/protocol/protocol_ledger.h"
 
 #define PROTOCOL_POOLS_LIMITED_TEXT                                                                \
-    "connections, request-bytes, reply-bytes, watch-bytes, kept-bytes, in-flight or writes"
+    "connections, request-bytes, reply-bytes, watch-bytes, kept-bytes, in-flight, writes or "      \
+    "work-ms"
 
 #define PROTOCOL_USAGE_NONE UINT64_MAX // An amount that is not counted, or not limited.
 

@@ -223,10 +223,11 @@ const dtctl_command_t dtctl_command_limit = {
     "kept-bytes               unacknowledged replies that its sessions keep, in each group\n"
     "in-flight                number of unanswered requests\n"
     "writes                   writes per second\n"
+    "work-ms                  estimated work of one transaction or dtctl apply, in milliseconds\n"
     "\n"
     "Renewals, acknowledgements and reads that wait have pools of their own; see dtctl usage --pools.\n"
     "\n"
     "  dtctl limit set alice connections 100 watch-bytes 16MiB\n"
     "  dtctl limit rm alice connections\n",
-    NULL, 1, 16, dtctl_limit};
+    NULL, 1, 2 + 2 * PROTOCOL_POOLS_LIMITED, dtctl_limit};
 // clang-format on

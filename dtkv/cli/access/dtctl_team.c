@@ -51,26 +51,27 @@ static int s_take_size (dtctl_t *self, const char *flag, uint64_t *bytes)
                : dtctl_usage (self, "--%s %s: give a size such as 64MiB or 2GiB", flag, text);
 }
 
-// The flags become the text that a node would read, so that its parser checks them.
 static int s_take_limits (dtctl_t *self, protocol_own_limits_t *limits)
 {
-    dt_buffer_t text = {0};
     int rc = 0;
     for (const char *at = NULL; rc == 0 && (at = dtctl_args_next (&self->args, "limit", at));) {
         const char *equals = strchr (at, '=');
-        const char *why = "give LIMIT=VALUE, such as connections=100 or watch-bytes=16MiB";
-        uint64_t value;
-        if (equals && protocol_pool_find (at, (size_t) (equals - at)) >= PROTOCOL_POOLS_LIMITED) {
+        const protocol_pool_t pool = protocol_pool_find (at, equals ? (size_t) (equals - at) : 0);
+        uint64_t value = 0;
+        const char *why = NULL;
+        if (equals && pool >= PROTOCOL_POOLS_LIMITED) {
             why = "there is no such limit; use " PROTOCOL_POOLS_LIMITED_TEXT;
-        } else if (equals && dt_quantity_size (equals + 1, &value) == 0) {
-            dt_buffer_printf (&text, "%.*s %llu\n", (int) (equals - at), at,
-                              (unsigned long long) value);
-            why = dtkv_access_limits_read (limits, (msgpack_slice_t){text.data, text.bytes},
-                                           &(uint32_t){0});
+        } else if (!equals || dt_quantity_size (equals + 1, &value) != 0) {
+            why = "give LIMIT=VALUE, such as connections=100, watch-bytes=16MiB or work-ms=50";
+        } else if (value == 0 || value > DTKV_ACCESS_LIMIT_MAX) {
+            why = "a limit must be a whole number from 1 to 2^50";
+        } else if (limits->values[pool] != 0) {
+            why = "this limit is given twice";
+        } else {
+            limits->values[pool] = value;
         }
         rc = why ? dtctl_usage (self, "--limit %s: %s", at, why) : 0;
     }
-    dt_buffer_deinit (&text);
     return rc;
 }
 
@@ -163,7 +164,7 @@ static const dtctl_flag_t s_team_flags[] = {
     {"keys", 0, "NUMBER", "maximum number of keys and directories (default: 100000)", false},
     {"bytes", 0, "SIZE", "maximum total size of names and values (default: 256MiB)", false},
     {"disk", 0, "SIZE", "maximum size of the messages of all topics (default: 1GiB)", false},
-    {"limit", 0, "LIMIT=VALUE", "one of the limits of dtctl limit; repeat the flag for more", true},
+    {"limit", 0, "LIMIT=VALUE", "a limit of dtctl limit; repeat it for more (default: work-ms=20)", true},
     {"dry-run", 'n', NULL, "check everything and show the result, but change nothing", false},
     {0},
 };

@@ -35,6 +35,7 @@ typedef struct {
     uint64_t key;             // what the connection proved (dtkv_access_who)
     msgpack_slice_t details;  // any bytes
     uint32_t code;            // of the reply
+    bool is_of_team;          // Rules are in force, and who asked has no say in them or in nodes.
     struct raft_pacer *pacer; // Of the entry that is being applied, or NULL.
 } dtkv_act_t;
 

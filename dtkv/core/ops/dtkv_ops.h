@@ -30,6 +30,7 @@ typedef struct {
     uint64_t parents_left;  // missing directories the request may still create
     uint64_t removals_left; // nodes the request may still remove recursively
     uint64_t ranged_left;   // values of ranges it may still remove
+    uint64_t work_ms_max;   // Of a transaction or patch (dtkv_work_limit); 0: no limit.
     bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
     bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
     bool has_corrections;    // As in dtkv_agreed_t.

@@ -4,11 +4,10 @@
 
 #include "dtkv/core/ops/dtkv_patch.h"
 
-#include <inttypes.h>
-
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_transact.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -152,12 +151,8 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
 // 0, or why the patch is refused as a whole.
 static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
 {
-    const uint64_t limit_ms = self->limits->transaction_ms_max;
-    if (limit_ms > 0 && s_estimate (self, request) > limit_ms * 1000000) {
-        return dtkv_refuse (self->why, PROTOCOL_REASON_TOO_MUCH_WORK,
-                            "the estimated work exceeds the group's transaction-work-max "
-                            "of %" PRIu64 " ms; use a smaller subtree, or raise the setting",
-                            limit_ms);
+    if (self->work_ms_max > 0 && s_estimate (self, request) > self->work_ms_max * 1000000) {
+        return dtkv_transact_refuse_work (self, "the", "; use a smaller subtree");
     }
     if (!request->patch.is_conditional) {
         return 0;

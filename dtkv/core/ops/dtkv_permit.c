@@ -231,6 +231,10 @@ static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
     protocol_own_limits_t limits;
     uint32_t line;
     const char *why = dtkv_access_limits_read (&limits, *place->value, &line);
+    if (limits.values[PROTOCOL_POOL_WORK_MS] != 0 && self->limits->unknown_rights != 0) {
+        why = "the limit work-ms needs feature level 11; upgrade all nodes, and then run dtctl "
+              "level raise";
+    }
     return why ? dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR, "line %u: %s", line, why) : 0;
 }
 

@@ -244,4 +244,12 @@ static uint64_t s_estimate (const dtkv_context_t *context, const dtkv_request_t 
     return keys / DTKV_COST_COUNTED_PER_NS + listed * DTKV_COST_LISTED_NS;
 }
 
-DTKV_READ (range_list, 3, s_decode, .weigh = dtkv_work_of_range, .estimate = s_estimate);
+static void s_weigh (dtkv_work_t *work, msgpack_cursor_t arguments)
+{
+    dtkv_work_t own = {0};
+    dtkv_work_of_range (&own, arguments);
+    work->is_open_ended |= own.is_open_ended;
+    work->scans |= own.is_open_ended;
+}
+
+DTKV_READ (range_list, 3, s_decode, .weigh = s_weigh, .estimate = s_estimate);

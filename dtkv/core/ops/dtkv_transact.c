@@ -29,19 +29,26 @@ static dtkv_transact_level_t *s_push (dtkv_transact_t *self, msgpack_cursor_t cu
     return level;
 }
 
-// Count the work of the next step. 0, or DTKV_BATCH_TOO_LARGE if that exceeds the group's limit.
+int dtkv_transact_refuse_work (const dtkv_context_t *context, const char *whose, const char *advice)
+{
+    const bool is_own = context->work_ms_max != context->limits->transaction_ms_max;
+    return dtkv_refuse (context->why, PROTOCOL_REASON_TOO_MUCH_WORK,
+                        "%s estimated work exceeds %s of %" PRIu64 " ms%s, or %s", whose,
+                        is_own ? "this principal's limit `work-ms`"
+                               : "the group's transaction-work-max",
+                        context->work_ms_max, advice,
+                        is_own ? "raise the limit with dtctl limit set" : "raise the setting");
+}
+
+// Count the work of the next step. 0, or DTKV_BATCH_TOO_LARGE if that exceeds the limit.
 static int s_afford (dtkv_transact_t *self, const dtkv_context_t *context, uint64_t work_ns)
 {
-    const uint64_t limit_ms = context->limits->transaction_ms_max;
     self->work_ns = work_ns + (dt_planted (DT_PLANTED_WORK_NOT_SUMMED) ? 0 : self->work_ns);
-    if (self->work_ns <= limit_ms * 1000000) {
+    if (self->work_ns <= context->work_ms_max * 1000000) {
         return 0;
     }
-    return dtkv_refuse (
-        context->why, PROTOCOL_REASON_TOO_MUCH_WORK,
-        "the transaction's estimated work exceeds the group's transaction-work-max of %" PRIu64
-        " ms, so nothing was changed; split the transaction, or raise the setting",
-        limit_ms);
+    return dtkv_transact_refuse_work (context, "the transaction's",
+                                      ", so nothing was changed; split the transaction");
 }
 
 // --- conditions ----------------------------------------------------------------------------------
@@ -72,7 +79,7 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     const dtkv_compare_t condition = dtkv_compare_read (&cursor);
     self->reads_topics |= condition.kind == DTKV_IF_TOPIC_END;
     int code = 0;
-    if (context->limits->transaction_ms_max > 0 && level->holds && self->looks.left == 0) {
+    if (context->work_ms_max > 0 && level->holds && self->looks.left == 0) {
         code = s_afford (self, context, s_estimate_condition (tree, &condition));
     }
     if (code == 0 && level->holds) {
@@ -157,7 +164,7 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
     self->reads_topics |= (definition->traits & DTKV_READS_TOPIC) != 0;
     int code =
         dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
-    if (!code && context->limits->transaction_ms_max > 0) {
+    if (!code && context->work_ms_max > 0) {
         const uint64_t more_ns = definition->estimate
                                      ? definition->estimate (context, &request)
                                      : (uint64_t) request.item_count * DTKV_COST_OPERATION_NS;

@@ -27,7 +27,7 @@ typedef struct {
     dt_buffer_t hold;       // A byte for each transaction that is carried out, in their order.
     size_t turn;            // The place in `hold` of the next transaction to begin.
     dtkv_looks_t looks;     // Of the range conditions.
-    uint64_t work_ns;       // The estimate for its steps so far; 0 if the group has no limit.
+    uint64_t work_ns;       // The estimate for its steps so far; 0 if there is no limit.
     size_t reply_at;        // Where the reply begins in the context's body.
     uint32_t count;         // The operations in the chosen branch of the outermost transaction.
     uint32_t depth;         // How many levels are in use.
@@ -44,5 +44,9 @@ void dtkv_transact_deinit (dtkv_transact_t *self);
 // then call this again with the same context. If the transaction fails, the caller takes back what it
 // has written.
 int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context);
+
+// Refuse a transaction or patch whose work exceeds the context's limit, and name that limit.
+int dtkv_transact_refuse_work (const dtkv_context_t *context, const char *whose,
+                               const char *advice);
 
 #endif // DTKV_TRANSACT_H

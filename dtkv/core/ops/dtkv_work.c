@@ -66,7 +66,8 @@ static void s_add_transaction (dtkv_work_t *self, msgpack_cursor_t *cursor, uint
 {
     for (uint32_t left = msgpack_cursor_array (cursor); left > 0 && cursor->rc == 0; left--) {
         self->items++;
-        self->is_open_ended |= dtkv_compare_read (cursor).kind == DTKV_IF_ALL_COMPARE;
+        self->scans |= dtkv_compare_read (cursor).kind == DTKV_IF_ALL_COMPARE;
+        self->is_open_ended |= self->scans;
     }
     for (uint32_t branch = 1; branch < elements && branch <= 2; branch++) {
         uint32_t left = msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_array (cursor);
@@ -87,6 +88,8 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     self->is_open_ended |= (traits & DTKV_OPEN_ENDED) ||
                            ((traits & DTKV_RECURSES) &&
                             (dtkv_request_peek_flags (operation, body) & PROTOCOL_FLAG_RECURSIVE));
+    self->scans |=
+        operation == PROTOCOL_LIST || operation == PROTOCOL_MOVE || operation == PROTOCOL_PATCH;
     if (operation == PROTOCOL_TRANSACTION) {
         s_add_transaction (self, &cursor, elements);
     } else if (definition->weigh) {

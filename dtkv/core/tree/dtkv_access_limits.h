@@ -6,6 +6,9 @@
 // Each line has the name of a pool (protocol_usage.h), one space and a decimal number. The limits are
 // not lines of `@access.who.NAME`, because version 0.2.0 ignores all rules after a line that it does
 // not know, whereas it copies other directories below `@access` without reading them.
+//
+// Version 0.3.0 stops reading at `work-ms`. That line must be the last, so that all versions find the
+// same other limits.
 
 #ifndef DTKV_ACCESS_LIMITS_H
 #define DTKV_ACCESS_LIMITS_H

@@ -1,8 +1,8 @@
-// dtkv_cost - the one table of what the store's work costs in the ledger's pool `time`.
+// dtkv_cost - the one table of what the store's work costs in the ledger's pool `work-ms`.
 //
 // Three things read it. Operations charge the tree's pacer (raft_pacer.h), which decides when a node looks at
 // the clock; the simulator lets exactly this much time pass. A write is weighed before it enters the log
-// (dtkv_work.h). And a transaction's work is estimated for transaction-work-max. That estimate decides
+// (dtkv_work.h). And a transaction's work is estimated for dtkv_work_limit. That estimate decides
 // whether a log entry is refused, so changing a FROZEN figure needs a new feature level.
 
 #ifndef DTKV_COST_H

@@ -57,7 +57,8 @@
     X (UNKNOWN_COMPARISON, INVALID_ARGUMENT, "etcdserver: unknown comparison in txn request")      \
     X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions can be nested at most 3 levels deep") \
     X (TOO_MUCH_WORK, INVALID_ARGUMENT,                                                            \
-       "etcdserver: request is too large for the group's transaction-work-max")                    \
+       "etcdserver: request is too large for the group's transaction-work-max or the limit "       \
+       "work-ms")                                                                                  \
     X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
     X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
     X (TOO_MANY_WATCHES, RESOURCE_EXHAUSTED,                                                       \

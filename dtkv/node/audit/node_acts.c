@@ -26,14 +26,20 @@ typedef struct {
     uint32_t group_id;
 } s_download_t;
 
-// The refusals of one period. A zeroed one has seen none.
+// The kinds of acts whose lines are limited.
+typedef enum { S_REFUSALS, S_CHANGES, S_KINDS } s_kind_t;
+
 typedef struct {
-    int64_t from_ns; // when the period began: with its first refusal
+    uint64_t owner; // A client key for refusals, and a principal for changes.
+    uint64_t key;   // What the first connection proved.
+    uint64_t acts;  // With a line or without.
+} s_allowance_t;
+
+// The acts of one kind in one period. A zeroed one has seen none.
+typedef struct {
+    int64_t from_ns; // when the period began: with its first act
     uint32_t count;  // allowances in use; number NODE_ACTS_KEYS_MAX is the shared one
-    struct {
-        uint64_t key;     // what the connection proved; means nothing in the shared allowance
-        uint64_t refused; // requests, with a line or without
-    } allowances[NODE_ACTS_KEYS_MAX + 1];
+    s_allowance_t allowances[NODE_ACTS_KEYS_MAX + 1];
 } s_limit_t;
 
 struct node_acts {
@@ -42,7 +48,7 @@ struct node_acts {
     rules_board_t *rules; // borrowed
     uint64_t started_ms;  // wall clock
     pthread_mutex_t lock; // of what follows
-    s_limit_t limit;      // of refusals
+    s_limit_t limits[S_KINDS];
     s_download_t downloads[DOWNLOADS];
     uint32_t next_download; // the one to be replaced next
 };
@@ -80,7 +86,7 @@ static dt_log_level_t s_level (const node_acts_t *self, const dtkv_act_t *act)
     return sets && least > DT_LOG_INFO ? least : DT_LOG_INFO;
 }
 
-// Long details take several lines.
+// Long details take several lines, but those of a team are cut off after the first.
 static void s_log (const node_acts_t *self, const dtkv_act_t *act)
 {
     dt_buffer_t heading = {0};
@@ -98,18 +104,19 @@ static void s_log (const node_acts_t *self, const dtkv_act_t *act)
         while (bytes < details.bytes && (details.data[bytes] & 0xc0) == 0x80) {
             bytes--; // not in the middle of a character
         }
-        dt_log (self->env, s_level (self, act), "audit", "%.*s%s%.*s", (int) heading.bytes,
+        dt_log (self->env, s_level (self, act), "audit", "%.*s%s%.*s%s", (int) heading.bytes,
                 (const char *) heading.data,
                 !is_first   ? " (continued): "
                 : bytes > 0 ? ": "
                             : "",
-                (int) bytes, bytes > 0 ? (const char *) details.data : "");
+                (int) bytes, bytes > 0 ? (const char *) details.data : "",
+                act->is_of_team && bytes < details.bytes ? "..." : "");
         is_first = false;
         details.bytes -= bytes;
         if (details.bytes > 0) {
             memmove (details.data, details.data + bytes, details.bytes);
         }
-    } while (details.bytes > 0);
+    } while (details.bytes > 0 && !act->is_of_team);
     dt_buffer_deinit (&heading);
     dt_buffer_deinit (&details);
 }
@@ -144,22 +151,24 @@ static void s_record_by_key (const node_acts_t *self, dtkv_act_t *act)
     rules_edition_release (&edition);
 }
 
-// --- floods of refusals --------------------------------------------------------------------------
+// --- floods --------------------------------------------------------------------------------------
 
-static void s_record_left_out (const node_acts_t *self, const s_limit_t *limit)
+static void s_record_left_out (const node_acts_t *self, s_kind_t kind, const s_limit_t *limit)
 {
     for (uint32_t i = 0; i < limit->count; i++) {
-        const uint64_t refused = limit->allowances[i].refused;
-        if (refused <= NODE_ACTS_LINES_MAX) {
+        const uint64_t acts = limit->allowances[i].acts;
+        if (acts <= NODE_ACTS_LINES_MAX) {
             continue;
         }
         bool shared = i == NODE_ACTS_KEYS_MAX;
         dt_buffer_t details = {0};
-        dt_buffer_printf (&details,
-                          "%" PRIu64 " more refused requests%s were not recorded individually",
-                          refused - NODE_ACTS_LINES_MAX, shared ? " from various client keys" : "");
+        dt_buffer_printf (&details, "%" PRIu64 " more %s%s were not recorded individually%s",
+                          acts - NODE_ACTS_LINES_MAX,
+                          kind == S_REFUSALS ? "refused requests" : "changes",
+                          shared ? " from various client keys" : "",
+                          kind == S_REFUSALS ? "" : "; set audit-file to record them all");
         dtkv_act_t act = {
-            .operation = "refusals_left_out",
+            .operation = kind == S_REFUSALS ? "refusals_left_out" : "changes_left_out",
             .key = shared ? DTKV_ACCESS_NOBODY : limit->allowances[i].key,
             .details = {details.data, details.bytes},
         };
@@ -170,37 +179,41 @@ static void s_record_left_out (const node_acts_t *self, const s_limit_t *limit)
 
 void node_acts_watch (node_acts_t *self)
 {
-    s_limit_t ended;
-    pthread_mutex_lock (&self->lock);
-    const int64_t now_ns = self->env->now_ns (self->env);
-    bool is_over = self->limit.count > 0 && now_ns - self->limit.from_ns >= NODE_ACTS_PERIOD_NS;
-    if (is_over) {
-        ended = self->limit;
-        self->limit = (s_limit_t){0};
-    }
-    pthread_mutex_unlock (&self->lock);
-    if (is_over) {
-        s_record_left_out (self, &ended);
+    for (s_kind_t kind = 0; kind < S_KINDS; kind++) {
+        s_limit_t ended, *limit = &self->limits[kind];
+        pthread_mutex_lock (&self->lock);
+        const int64_t now_ns = self->env->now_ns (self->env);
+        bool is_over = limit->count > 0 && now_ns - limit->from_ns >= NODE_ACTS_PERIOD_NS;
+        if (is_over) {
+            ended = *limit;
+            *limit = (s_limit_t){0};
+        }
+        pthread_mutex_unlock (&self->lock);
+        if (is_over) {
+            s_record_left_out (self, kind, &ended);
+        }
     }
 }
 
-static bool s_is_within_limit (node_acts_t *self, uint64_t key, uint32_t code)
+static bool s_is_within_limit (node_acts_t *self, const dtkv_act_t *act)
 {
-    if (dtkv_act_is_done (code)) {
+    const bool is_done = dtkv_act_is_done (act->code);
+    if (is_done && !act->is_of_team) {
         return true;
     }
+    const uint64_t owner = is_done ? act->principal : act->key;
     node_acts_watch (self);
     pthread_mutex_lock (&self->lock);
-    s_limit_t *limit = &self->limit;
+    s_limit_t *limit = &self->limits[is_done ? S_CHANGES : S_REFUSALS];
     limit->from_ns = limit->count > 0 ? limit->from_ns : self->env->now_ns (self->env);
     uint32_t at = 0;
-    while (at < limit->count && at < NODE_ACTS_KEYS_MAX && limit->allowances[at].key != key) {
+    while (at < limit->count && at < NODE_ACTS_KEYS_MAX && limit->allowances[at].owner != owner) {
         at++;
     }
     if (at == limit->count) {
-        limit->allowances[limit->count++].key = key;
+        limit->allowances[limit->count++] = (s_allowance_t){.owner = owner, .key = act->key};
     }
-    const bool within = ++limit->allowances[at].refused <= NODE_ACTS_LINES_MAX;
+    const bool within = ++limit->allowances[at].acts <= NODE_ACTS_LINES_MAX;
     pthread_mutex_unlock (&self->lock);
     return within;
 }
@@ -293,7 +306,7 @@ void node_acts_take_request (void *argument, const net_act_t *request)
     bool was_entry = protocol_is (request->operation, PROTOCOL_KIND_WRITE) && request->index > 0;
     if (!s_is_act (request->operation, request->code) || was_entry || s_is_passed_check (request) ||
         s_continues_download (self, request) ||
-        !s_is_within_limit (self, request->who, request->code)) {
+        !s_is_within_limit (self, &(dtkv_act_t){.key = request->who, .code = request->code})) {
         return;
     }
     dt_buffer_t details = {0};
@@ -322,7 +335,7 @@ void node_acts_take_request (void *argument, const net_act_t *request)
 void node_acts_take_entry (void *argument, const dtkv_act_t *act)
 {
     node_acts_t *self = argument;
-    if (act->wall_ms >= self->started_ms && s_is_within_limit (self, act->key, act->code)) {
+    if (act->wall_ms >= self->started_ms && s_is_within_limit (self, act)) {
         s_log (self, act);
     }
 }
@@ -345,7 +358,9 @@ void node_acts_destroy (node_acts_t **self_p)
     node_acts_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        s_record_left_out (self, &self->limit);
+        for (s_kind_t kind = 0; kind < S_KINDS; kind++) {
+            s_record_left_out (self, kind, &self->limits[kind]);
+        }
         pthread_mutex_destroy (&self->lock);
         free (self);
     }

@@ -14,6 +14,7 @@ typedef struct {
     service_caller_t *caller;
     dt_buffer_t found; // The bytes of the team's directory, if none was given.
     bool is_new;       // The team does not have the directory yet.
+    bool is_first;     // Nor any other, so the principal is not a team yet.
     bool shows;        // The parts are reported as they are, without defaults.
     uint32_t home;     // The group that holds the directory.
     bool writes;       // Otherwise the parts only read.
@@ -123,6 +124,7 @@ static int s_choose_directory (s_setup_t *self)
         service_warn (self->caller, "note: %s also keeps its directory %.*s, and no data is moved",
                       team->name, (int) self->found.bytes, (const char *) self->found.data);
     } else if (count == 0) {
+        self->is_first = true;
         dt_buffer_printf (&self->found, "teams.%s", team->name);
     }
     team->directory = given.data ? given : dt_bytes (self->found.data, self->found.bytes);
@@ -294,7 +296,9 @@ static int s_limits (s_setup_t *self)
         protocol_own_limits_t limits;
         (void) dtkv_access_limits_read (&limits, (msgpack_slice_t){rule.text.data, rule.text.bytes},
                                         &(uint32_t){0});
-        self->is_changed = false;
+        uint64_t *work_ms = &limits.values[PROTOCOL_POOL_WORK_MS];
+        self->is_changed = self->is_first && *work_ms == 0;
+        *work_ms = self->is_changed ? ACCESS_TEAM_WORK_MS : *work_ms;
         for (size_t i = 0; i < sizeof limits.values / sizeof *limits.values; i++) {
             const uint64_t given = team->limits.values[i];
             self->is_changed |= given != 0 && given != limits.values[i];

@@ -17,6 +17,8 @@
                         .disk_max = 1 << 30,                                                       \
                         .warn_percent = PROTOCOL_QUOTA_WARN})
 
+enum { ACCESS_TEAM_WORK_MS = 20 }; // The limit work-ms of a new team, unless it has another.
+
 // Everything is borrowed.
 typedef struct access_team {
     const char *name;
