@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 
+import dongting_client as dongting
 import lib
 from lib import Workspace, check, check_equal
 from test_access import DENIED, Guarded
@@ -94,13 +96,17 @@ def test_a_team_can_neither_hold_up_a_group_nor_fill_the_log(workspace: Workspac
         said = guarded.ask(key, *large, code=8).err
         check("limit `work-ms` of 1 ms" in said, said)
         guarded.admin(*large)
+    node = guarded.cluster.nodes[1]
+    dongting.use_key(key)
+    with contextlib.closing(dongting.Client(node.endpoint, 2, lib.WAIT_S)) as client:
+        frame = [client.send(dongting.GET, ["m.shop.k"]) for _ in range(2501)]
+        check_equal([client.wait(number).code for number in frame], [0] * 2500 + [dongting.BUSY])
     guarded.admin("limit", "rm", "shop", "work-ms")
     check("work-ms" not in guarded.admin(*add).text, "a limit that was lifted does not return")
 
     guarded.ask(key, "topic", "add", "m.shop." + "x" * 5000)
     guarded.ask(key, "topic", "add", "m.shop.t", "--partitions=70")
     guarded.admin("topic", "add", "m.u", "--partitions=70")
-    node = guarded.cluster.nodes[1]
     node.stop()
     lines = re.findall(r"audit: shop \(key \w+\): (.*)", node.log())
     check_equal(len(lines), 61)

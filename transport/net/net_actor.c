@@ -27,6 +27,8 @@ enum {
     BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
     WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
+    REQUESTS_PER_WORK_MS = 2500, // In one frame.
+    SLOW_REQUEST_COUNTS = 10,
 };
 
 // --- batches -------------------------------------------------------------------------------------
@@ -169,14 +171,18 @@ static __attribute__ ((noinline)) void s_add_charged_read (net_t *self, net_serv
     }
 }
 
+static uint64_t s_own_work_ms (const net_t *self)
+{
+    return self->account ? self->account->limits[PROTOCOL_POOL_WORK_MS] : 0;
+}
+
 static net_weight_t s_weigh (const net_t *self, const net_served_t *group,
                              const protocol_request_t *request, bool is_charged)
 {
     net_weight_t weight = {0};
     if (group->group.weigh) {
         weight = group->group.weigh (group->group.check_argument, (uint16_t) request->operation,
-                                     request->body.data, request->body.bytes,
-                                     self->account ? self->account->limits[PROTOCOL_POOL_WORK_MS] : 0);
+                                     request->body.data, request->body.bytes, s_own_work_ms (self));
     }
     if (is_charged) {
         const size_t us = weight.us + WRITE_US + request->body.bytes / BYTES_PER_US;
@@ -319,6 +325,26 @@ static void s_on_request (net_t *self, net_client_t *client, const protocol_requ
     s_pass_on (self, group, kind, client, request, frame);
 }
 
+// A frame is read in one step, so a principal's limit work-ms also limits the requests in it. Those about
+// the node or its groups take longer. False: the request was refused without a look at its body.
+static __attribute__ ((noinline)) bool s_fits_frame (net_t *self, const net_client_t *client,
+                                                     const protocol_request_t *request,
+                                                     int64_t *left)
+{
+    const bool is_slow = protocol_is (request->operation, PROTOCOL_KIND_PORT) ||
+                         net_is_administrative (request->operation);
+    *left -= is_slow ? SLOW_REQUEST_COUNTS : 1;
+    if (*left < 0) {
+        self->request = NULL;
+        net_count (&self->counters.requests, 1);
+        net_count (&self->counters.busy, 1);
+        net_refuse (self, client, request->id, DT_ERR_BUSY,
+                    "the frame has too many requests for this principal's limit `work-ms`; "
+                    "try again");
+    }
+    return *left >= 0;
+}
+
 static void s_on_frame (net_t *self, transport_message_t *message)
 {
     net_client_t client;
@@ -343,11 +369,15 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     protocol_request_t request;
     protocol_frame_init (&frame, message->data, message->bytes);
     self->strict = frame.strict;
+    int64_t left = (int64_t) s_own_work_ms (self) * REQUESTS_PER_WORK_MS;
+    const bool is_limited = left > 0;
     int rc;
     while ((rc = protocol_frame_next (&frame, &request)) != 0) {
         if (__builtin_expect (rc == 1, 1)) {
             self->request = &request;
-            s_on_request (self, &client, &request, shared);
+            if (!is_limited || s_fits_frame (self, &client, &request, &left)) {
+                s_on_request (self, &client, &request, shared);
+            }
         } else {
             self->request = NULL;
             net_refuse_request (self, &client, &frame, request.id);
