@@ -14,7 +14,7 @@ import re
 
 import lib
 from greedy import port, web
-from greedy.scene import SHAPES
+from greedy.scene import COUNT, SHAPES
 from greedy.stage import CAP_MIB, Stage
 from greedy.table import OPERATIONS
 from greedy.team import GreedyTeam, Outcomes
@@ -68,7 +68,10 @@ def _check_routes(greedy: GreedyTeam) -> None:
     expected = {title: "403" if web.FORBIDDEN.fullmatch(title) else "2" for title in web.titles()}
     called = {(title.split()[0], shape) for title, shape in greedy.over_http}
     check_equal(len(called), len(web.DESCRIPTION.operations) * len(SHAPES), "routes and shapes")
-    _check_all(greedy.over_http, expected, "over HTTP")
+    documents = {title: "409 .*`work-ms`" for title in expected if "applyDocument" in title}
+    for shape in SHAPES:  # The parsers take more keys than a team may change at once.
+        outcomes = {call: said for call, said in greedy.over_http.items() if call[1] == shape}
+        _check_all(outcomes, expected | (documents if shape == COUNT else {}), "over HTTP")
 
 
 def _check_hoarding(greedy: GreedyTeam) -> None:

@@ -17,6 +17,8 @@ from lib import check
 from greedy.scene import COUNT, HEADERS, HOUR_MS, JOBS, NAME, SIZE, Scene
 from greedy.table import CODE_NAMES, OPERATIONS, Array, Operation
 
+PATCH_ITEMS = 10000  # What a team's limit work-ms allows.
+
 # These differ from the right in their row (PERMISSIONS.md).
 ALSO_ALLOWED = re.compile(
     "usage|versions_set|topic_(set|remove|trim|source)|partitions_set|queue_.*|dead_settle"
@@ -145,7 +147,7 @@ class Request:
         if not is_allowed(self.operation):
             most = 1
         elif name == "patch":
-            most = min(200000, 2**25 // len(f"{self.scene.empty}.000000"))
+            most = min(PATCH_ITEMS, 2**25 // len(f"{self.scene.empty}.000000"))
         elif name == "transaction":  # It has three lists.
             most, space = most // 3 + most % 3 * (element == "condition"), space // 3
         elif name == "timer_set":
