@@ -577,6 +577,9 @@ static __attribute__ ((noinline)) void s_review (dtkv_store_t *self, const dt_en
     const dtkv_review_cause_t cause = {
         .may_have_lost = is_thorough || dtkv_access_has_lost (&before, &self->access),
         .first_index = before.is_partial ? before.copied_at : change.index,
+        .on_act = self->on_act,
+        .act_argument = self->act_argument,
+        .group_id = self->group_id,
     };
     dtkv_access_deinit (&before);
     dtkv_review (&self->tree, &self->sessions, &change, self->cluster_time_ms, cause);

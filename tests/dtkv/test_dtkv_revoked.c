@@ -96,13 +96,16 @@ static const struct {
     const char *description;
 } s_losses[] = {
     {KEY ("aa") "\nadmin app\nread secret", "\"secret\" 5]"},
-    {KEY ("aa") "\nall app\nwatch secret", "\"secret\" 9]"},
+    {KEY ("aa") "\nwatch app\nwatch secret", "\"secret\" 9]"},
     {NULL, "\"secret\" 7]"},
 };
 
 START_TEST (a_feed_stops_with_its_permission_until_somebody_sets_its_source)
 {
     DO (TOPIC_SOURCE, SUCCESS, "['app.t' 'secret']");
+    ALICE_MAY ("write app\nwatch secret"); // Each of these is enough for a running feed.
+    ALICE_MAY ("publish app\nwatch secret");
+    ALICE_MAY ("create app\nwatch secret");
     s_change_secret ("before");
     permit_rules ("@access.who.alice", s_losses[_i].rule);
     s_change_secret ("hidden-1");

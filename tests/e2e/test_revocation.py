@@ -274,6 +274,8 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     guarded.ask(alice, "topic", "add", "far.own.copy", "--source", "far.secret")
     said = guarded.admin("access", "revoke", "alice", "watch", "far.secret").err
     check("the change feed far.own.copy is stopped" in said, said)
+    logged = "feed_stopped, group 2: done: far.own.copy: the principal"
+    until(lambda: logged in guarded.cluster.nodes[1].log(), "the node logs it")
     guarded.admin("access", "grant", "alice", "read", "elsewhere")
     check_equal(guarded.admin("access", "revoke", "alice", "read", "elsewhere").err, "")
     check("may no longer watch" in guarded.ask(alice, "topic", "show", "far.own.copy").text, "why")

@@ -108,6 +108,84 @@ def test_a_team_is_checked_before_anything_changes(workspace: Workspace) -> None
     guarded.ask_locally(1, "team", "add", "shop", key)
 
 
+def test_changing_an_amount_changes_nothing_else(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+
+    def admin(line: str, code: int = 0) -> lib.Ran:
+        return guarded.admin(*line.split(), code=code)
+
+    key = _new_key(guarded, "spy")
+    admin(f"team add spy {key}")
+    guarded.ask(key, "rm", "teams.spy")
+    guarded.ask(key, "put", "teams.spy", "a key in place of the directory")
+    for number, permission in enumerate(("create", "all"), 1):
+        admin(f"access revoke spy {permission} teams.spy")
+        for again in "", key:
+            ran = admin(f"team add spy {again} --bytes={number}MiB")
+            check_equal(_results(ran)[3], "unchanged")
+            check("permissions stay as they are" in ran.err, ran)
+        check_equal("spy\tstate\tsuspended" in admin("team show").lines, permission == "all")
+    check_equal(_results(admin("team add spy")), ["unchanged"] * 4)
+    guarded.ask(key, "get", "teams.spy", code=DENIED)
+
+    guarded.add("old", "all teams.old")
+    check_equal(admin("team add old --limit=writes=9").lines[1], "quota\tunchanged\tnone")
+    admin("quota set teams.old --bytes=1000")
+    ran = admin("team add old")
+    check_equal(ran.lines[1], "quota\tunchanged\tbytes 1000, warn 80")
+    check("create teams.old" in ran.lines[3], ran)
+
+    admin(f"team add far {_new_key(guarded, 'far')} --dir=app.far")
+    admin("access revoke far all app.far")
+    check("--dir" in admin("team add far --keys=5", 3).err, "it gets no other directory")
+    ran = admin("team add far --keys=5 --dir=app.far")
+    check_equal(_results(ran), ["unchanged", "set", "unchanged", "unchanged"])
+
+
+def test_a_team_in_nested_groups_is_counted_and_removed(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-3")
+
+    def admin(line: str, code: int = 0) -> lib.Ran:
+        return guarded.admin(*line.replace("@", "teams.shop").split(), code=code)
+
+    for line in (
+        "mount -p @ 2",
+        f"team add shop {_new_key(guarded, 'shop')}",
+        "mount @.deep 3",
+        "topic add @.key",
+        "move-subtree @.key --to 3",
+        "versions @.deep --count 3",
+        "topic add @.t",
+        "publish @.t job",
+    ):
+        admin(line)
+    guarded.admin(
+        "work", "teams.shop.t", "--consumer=q", "-n1", "--", "sh", "-c", "exit 65", code=None
+    )
+    said = admin("usage shop").text
+    for pool in "jobs\tgroup 2\t1 of 187", "job-copies\tgroup 2", "topic-memory\tgroup 2":
+        check(f"shop\t{pool}" in said, said)
+    check("KiB of 256.0 MiB" in said and "quota on teams.shop\tdisk" in said, said)
+
+    admin("topic rm -y @.key")
+    admin("put @.key value")
+    check("--remove" in admin("unmount @.key", 4).err, "the advice works")
+    admin("access rm shop")
+    admin("topic rm -y @.t")
+    check_equal([line.split()[0] for line in admin("versions @").lines], ["teams.shop.deep"])
+    check("turned off" in admin("versions --off -y @.deep").err, "it says what it did")
+    admin("quota rm @")
+    check("those first" in admin("unmount --remove @", 4).err, "it names the order")
+    mounts = [line.split() for line in admin("mounts").lines]
+    for path, _ in reversed(mounts):
+        admin(f"unmount --remove {path}")
+    check("nothing was changed" in admin("unmount --remove @").text, "an ordinary directory")
+    admin("rm -r -y @")
+    for path, group in mounts:
+        admin(f"-g {group} unmount {path}")
+    check("mount-points" not in admin("usage").text, "no mount point is left")
+
+
 def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace) -> None:
     guarded = Guarded(workspace, groups="1,2", console=PORT)
     guarded.admin("mount", "m", "2")

@@ -55,6 +55,7 @@ static bool s_may_feed (const s_scene_t *self, const dtkv_node_t *key)
     return dtkv_access_may (dtkv_store_own_access (self->store), who, PROTOCOL_RIGHT_WATCH,
                             dtkv_node_value (key), key->value_bytes) &&
            (who->number == DTKV_ACCESS_NOBODY ||
+            s_may (self, key->writer, PROTOCOL_TIMER_SET, &key->parent->node) ||
             s_may (self, key->writer, PROTOCOL_TOPIC_SOURCE, &key->parent->node));
 }
 

@@ -26,7 +26,7 @@ static inline const char *protocol_revoked_text (uint64_t bits)
         return "the principal that set its source may no longer watch the source";
     }
     return bits & PROTOCOL_REVOKED_TOPIC
-               ? "the principal that set its source may no longer manage the topic"
+               ? "the principal that set its source may no longer publish to the topic"
                : "the principal that set its source had lost a permission";
 }
 

@@ -125,6 +125,28 @@ static int s_show_quotas (dtctl_t *self, dt_bytes_t path)
     return 0;
 }
 
+// The quotas in the subtrees that a principal may write. The client may not be allowed to read its rule.
+static void s_show_quotas_of (dtctl_t *self, const char *name)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    access_paths_t paths = {.rights = PROTOCOL_RIGHT_WRITE};
+    dt_buffer_t path = {0};
+    dt_buffer_printf (&path, DTKV_ACCESS_PATH_WHO ".%s", name);
+    dt_result_t *result;
+    dt_node_t rule;
+    if (dt_client_get (self->client, dt_bytes (path.data, path.bytes), &options, &result) ==
+            DT_SUCCESS &&
+        dt_result_node (result, &rule)) {
+        (void) access_paths_find (&paths, DTCTL_CALLER (self), rule.value);
+    }
+    for (size_t i = 0; i < paths.count && paths.items[i].bytes > 0; i++) {
+        (void) s_show_quotas (self, paths.items[i]);
+    }
+    dt_result_free (&result);
+    dt_buffer_deinit (&path);
+    access_paths_deinit (&paths);
+}
+
 // Returns DENIED without complaining, if other principals were asked for.
 static int s_show_cluster (dtctl_t *self, const char *name, bool is_own)
 {
@@ -134,8 +156,12 @@ static int s_show_cluster (dtctl_t *self, const char *name, bool is_own)
     const int code = admin_usage_collect (&usage, &source);
     if (code != DT_SUCCESS) {
         admin_usage_deinit (&usage);
-        return code == DT_DENIED && !is_own ? DTCTL_EXIT_DENIED
-                                            : dtctl_fail ("usage", dt_bytes (NULL, 0), code, NULL);
+        if (code == DT_DENIED && is_own) {
+            dtctl_complain ("note: nodes of version 0.3.0 cannot show a principal its own usage");
+        }
+        return code == DT_DENIED && !is_own
+                   ? DTCTL_EXIT_DENIED
+                   : dtctl_fail_right ("usage", dt_bytes (NULL, 0), code, "operate");
     }
     size_t shown = 0;
     for (size_t i = 0; i < usage.count; i++) {
@@ -147,7 +173,9 @@ static int s_show_cluster (dtctl_t *self, const char *name, bool is_own)
         }
     }
     const bool lacks_groups = usage.gaps_count > 0 && !usage.gaps->node && !usage.gaps->group;
-    if (!name && !(is_own && lacks_groups)) {
+    if (name) {
+        s_show_quotas_of (self, name);
+    } else if (!(is_own && lacks_groups)) {
         (void) dtctl_own_each_path (self, PROTOCOL_RIGHT_LIST, s_show_quotas);
     }
     if (name && shown == 0) {
@@ -204,7 +232,8 @@ const dtctl_command_t dtctl_command_usage = {
     "Asks every node and group. Prints one line for each principal, pool and node or group: the\n"
     "amount in use, and the limit. The limit is the principal's share at this moment, or its own\n"
     "limit (see dtctl limit) if that is lower. A principal appears only in the pools that it uses or\n"
-    "has a limit for. The limits of all quotas follow. With NAME, only that principal is shown.\n"
+    "has a limit for. The limits of all quotas follow. With NAME, only that principal is shown,\n"
+    "with the quotas in the subtrees that it may write.\n"
     "\n"
     "To see other principals, you need the permission `operate`. If a node or group cannot be asked,\n"
     "the command names it, prints the rest, and exits with code 6. With --own, the code is then 0.\n"

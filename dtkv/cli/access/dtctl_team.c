@@ -177,7 +177,9 @@ const dtctl_command_t dtctl_command_team = {
     "        groups. The directory must not be or contain that of another team\n"
     "show    print the directory, quota, limits and permissions of all teams, or of NAME\n"
     "\n"
-    "Run add again to complete the setup or to change it. What you leave out stays as it is.\n"
+    "Run add again to complete the setup or to change it. What you leave out stays as it is: the\n"
+    "defaults are only for a new team. To suspend a team, revoke its permissions. It then stays\n"
+    "suspended until you grant them again, and show lists it if teams.NAME has a quota.\n"
     "\n"
     "  dtctl team add shop shop.key --bytes 1GiB --disk 10GiB --limit connections=100\n"
     "  dtctl team add shop --bytes 2GiB\n"
@@ -190,7 +192,10 @@ const dtctl_command_t dtctl_command_team = {
     "  dtctl topic rm -y TOPIC            for each one in dtctl topic list teams.shop\n"
     "  dtctl versions --off -y PATH       for each one in dtctl versions teams.shop\n"
     "  dtctl quota rm PATH                for each one in dtctl quota show teams.shop\n"
-    "  dtctl unmount --remove PATH        for each of its mount points in dtctl mounts\n"
-    "  dtctl rm -r -y teams.shop\n",
+    "  dtctl unmount --remove PATH        for each of its mount points in dtctl mounts, from last to first\n"
+    "  dtctl rm -r -y teams.shop\n"
+    "\n"
+    "A group that a subtree has left keeps a mount point that redirects clients, and dtctl usage\n"
+    "counts it. Once no client uses the path any more, remove it with dtctl -g GROUP unmount PATH.\n",
     s_team_flags, 1, 3, dtctl_team};
 // clang-format on

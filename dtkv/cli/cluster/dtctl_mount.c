@@ -176,6 +176,15 @@ static int dtctl_unmount (dtctl_t *self)
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;
     }
+    if (code == DT_VALUE_EXISTS || code == DT_IS_TEMP_NODE ||
+        (code == DT_MOUNT_POINT && result && result->message.bytes == 0)) {
+        dtctl_complain ("unmount %s: %s", self->args.arguments[0],
+                        code == DT_MOUNT_POINT
+                            ? "the subtree contains other mount points; unmount those first (see dtctl mounts)"
+                            : "a key or a temporary directory is at this path; give --remove to remove it");
+        dt_result_free (&result);
+        return DTCTL_EXIT_PRECONDITION;
+    }
     if (code == DT_IS_TOPIC) {
         dtctl_complain ("unmount %s: the subtree has a topic, or the source of a change feed. To keep "
                         "the messages, run dtctl move-subtree %s --to parent; otherwise remove each "
@@ -198,7 +207,8 @@ static int dtctl_unmount (dtctl_t *self)
         return dtctl_fail_free ("unmount", path, code, &result);
     }
     s_warn (self, result);
-    s_show (self, path, "no mount point any more", 0);
+    const bool was_plain = result->operation == DT_OPERATION_GET;
+    s_show (self, path, was_plain ? "not a mount point; nothing was changed" : "no mount point any more", 0);
     dt_result_free (&result);
     return DTCTL_EXIT_OK;
 }

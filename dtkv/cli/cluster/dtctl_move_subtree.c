@@ -185,9 +185,10 @@ static int dtctl_move_subtree (dtctl_t *ctl)
 const dtctl_command_t dtctl_command_move_subtree = {
     "move-subtree", DTCTL_SECTION_GROUPS, "PATH", "move a subtree to another raft group while it is in use",
     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
-    "group there. Values, versions, times to live, owned keys, locks and quotas arrive. Afterwards, one\n"
-    "request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
+    "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
+    "Afterwards, one request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
+    "A move is refused if versions are kept at, above or below PATH (see dtctl versions).\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

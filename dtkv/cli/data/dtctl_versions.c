@@ -5,6 +5,7 @@
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_versions.h"
 
@@ -40,8 +41,13 @@ static void s_print (dtctl_t *self, const dt_versions_info_t *info)
     dtctl_output_end (self->out);
 }
 
-// Print the settings, or only get those of the path itself if `own` is given.
-static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own)
+typedef struct {
+    size_t count;
+    bool has_mounts;
+} s_shown_t;
+
+// Print the settings in the path's group, or only get those of the path itself if `own` is given.
+static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own, s_shown_t *shown)
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
@@ -50,22 +56,43 @@ static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own)
         return dtctl_fail_free ("versions", path, code, &result);
     }
     dt_iterator_t items;
-    bool has_mounts;
-    const bool is_readable = dt_result_versions (result, &items, &has_mounts);
-    if (is_readable && !own && has_mounts) {
-        dtctl_complain ("versions: other groups are not shown; ask for each path of dtctl mounts");
-    } else if (is_readable && !own && items.left == 0) {
-        dtctl_complain ("versions: none are kept at this path");
-    }
+    const bool is_readable = dt_result_versions (result, &items, &shown->has_mounts);
     for (dt_versions_info_t info; is_readable && dt_versions_info_next (&items, &info);) {
         if (!own) {
             s_print (self, &info);
+            shown->count++;
         } else if (info.path.bytes == path.bytes) {
             *own = info.limits;
         }
     }
     dt_result_free (&result);
     return is_readable && !items.malformed ? 0 : dtctl_fail_answer ("versions");
+}
+
+static int s_show (dtctl_t *self, dt_bytes_t path)
+{
+    s_shown_t shown = {0};
+    const int rc = s_list (self, path, NULL, &shown);
+    bool is_complete = !shown.has_mounts;
+    if (rc == 0 && shown.has_mounts && self->group == 0) {
+        client_walk_t walk =
+            client_walk (self->client, path, dtctl_call_options (self, DT_KEYS_ONLY), 0);
+        is_complete = true;
+        while (client_walk_next (&walk) || walk.code) {
+            if (walk.code == DT_SUCCESS && s_list (self, walk.path, NULL, &shown) == 0) {
+                client_walk_enter (&walk, walk.group);
+            } else {
+                is_complete = false;
+            }
+        }
+        (void) client_walk_end (&walk);
+    }
+    if (rc == 0 && !is_complete) {
+        dtctl_complain ("versions: other groups are not shown; ask for each path of dtctl mounts");
+    } else if (rc == 0 && shown.count == 0) {
+        dtctl_complain ("versions: none are kept at this path");
+    }
+    return rc;
 }
 
 static int s_set (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t limits)
@@ -77,13 +104,16 @@ static int s_set (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t limits)
         return dtctl_fail_free ("versions", path, code, &result);
     }
     dt_result_free (&result);
-    return s_list (self, path, NULL);
+    if (limits.count == 0 && limits.keep_ms == 0) {
+        dtctl_complain ("versions: turned off, and the kept versions are deleted");
+    }
+    return s_list (self, path, NULL, &(s_shown_t){0});
 }
 
 static int s_change (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t given)
 {
     dt_versions_limits_t limits = {0};
-    const int rc = s_list (self, path, &limits);
+    const int rc = s_list (self, path, &limits, &(s_shown_t){0});
     if (rc != 0) {
         return rc;
     }
@@ -127,7 +157,7 @@ static int dtctl_versions (dtctl_t *self)
         return rc;
     }
     if (!is_off) {
-        return changes ? s_change (self, path, given) : s_list (self, path, NULL);
+        return changes ? s_change (self, path, given) : s_show (self, path);
     }
     if (!dtctl_args_has (&self->args, "yes") &&
         !dtctl_confirm ("Delete all kept versions of this path?")) {
@@ -203,6 +233,6 @@ const dtctl_command_t dtctl_command_versions = {
     "it exceeds either limit. A limit that you do not give stays as it is.\n"
     "\n"
     "  dtctl versions app --count 20 --age 30d\n"
-    "  dtctl versions .                   show the subtrees of this group that keep versions\n",
+    "  dtctl versions .                   show all subtrees that keep versions\n",
     s_versions_flags, 1, 1, dtctl_versions};
 // clang-format on

@@ -359,6 +359,9 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                                   self->options.path, self->watch, event->code, "watch");
             return self->has_begun ? 0 : rc;
         }
+        if (event->code == DT_DENIED) { // It ends as soon as the other nodes have refused it too.
+            return 0;
+        }
         dtctl_complain (
             "the watch was disconnected from its node: %s; looking for another node. "
             "The watch will resume where it stopped if the changes since then are still "

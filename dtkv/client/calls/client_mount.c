@@ -372,6 +372,12 @@ static int s_unmount (s_mount_t *self)
                                    .flags = DT_PARENTS | (self->options.flags & DT_RECURSIVE),
                                    .has_group = true};
         int code = s_ask (self, group, &leave);
+        // A mount point replaces only a permanent directory.
+        if ((code == DT_VALUE_EXISTS || code == DT_IS_TEMP_NODE) && (leave.flags & DT_RECURSIVE)) {
+            const s_request_t remove = {.operation = DT_OPERATION_REMOVE, .flags = DT_RECURSIVE};
+            code = s_ask (self, group, &remove);
+            code = code ? code : s_ask (self, group, &leave);
+        }
         if (code) {
             return code;
         }

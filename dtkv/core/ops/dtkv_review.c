@@ -8,6 +8,7 @@
 #include "dtkv/core/tree/dtkv_behalf.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_revoked.h"
 
 typedef struct {
     dtkv_tree_t *tree;
@@ -41,6 +42,19 @@ static bool s_is_moving (s_review_t *self, const dtkv_node_t *node)
     return dtkv_hidden_has (&self->tree->hidden, node);
 }
 
+static void s_tell_stop (s_review_t *self, const dtkv_feed_t *feed, uint32_t lacks)
+{
+    dt_buffer_clear (&self->path);
+    dt_buffer_append (&self->path, feed->topic.data, feed->topic.bytes);
+    dtkv_act_shorten (&self->path);
+    dt_buffer_printf (&self->path, ": %s", protocol_revoked_text (lacks));
+    self->cause.on_act (self->cause.act_argument,
+                        &(dtkv_act_t){.wall_ms = self->change->wall_ms,
+                                      .operation = "feed_stopped",
+                                      .group_id = self->cause.group_id,
+                                      .details = {self->path.data, self->path.bytes}});
+}
+
 static void s_review_feeds (s_review_t *self)
 {
     dtkv_tree_t *tree = self->tree;
@@ -50,10 +64,13 @@ static void s_review_feeds (s_review_t *self)
             dtkv_topics_find (tree->topics, feed->topic.data, feed->topic.bytes);
         dtkv_node_t *key =
             dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY);
-        const bool stops =
-            dtkv_feed_lacks (tree->rules, key) != 0 && !dt_planted (DT_PLANTED_FEED_OUTLIVES_RIGHT);
+        const uint32_t lacks = dtkv_feed_lacks (tree->rules, key);
+        const bool stops = lacks != 0 && !dt_planted (DT_PLANTED_FEED_OUTLIVES_RIGHT);
         if (stops == feed->is_stopped || s_is_moving (self, key)) {
             continue;
+        }
+        if (stops && self->cause.on_act) {
+            s_tell_stop (self, feed, lacks);
         }
         const dtkv_path_t path = s_path (self, key);
         const dtkv_change_t change = {self->change->index, self->change->wall_ms, key->writer};

@@ -11,6 +11,7 @@
 #ifndef DTKV_REVIEW_H
 #define DTKV_REVIEW_H
 
+#include "dtkv/core/ops/dtkv_act.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
@@ -20,6 +21,9 @@ enum { DTKV_REVIEW_GRACE_MS = 60000 };
 typedef struct {
     bool may_have_lost;   // False: permissions were only added, so only feeds and timers matter.
     uint64_t first_index; // The change of the rules began with this entry. A copy may take several.
+    dtkv_act_fn *on_act;  // Is told of each feed that stops. May be NULL.
+    void *act_argument;
+    uint32_t group_id;
 } dtkv_review_cause_t;
 
 // tree->rules is set and up to date. The caller then settles the topics.

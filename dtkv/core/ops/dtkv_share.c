@@ -146,15 +146,28 @@ static s_share_t s_share_of_table (const dtkv_tree_t *tree, const dtkv_principal
     if (count > 0) {
         qsort (paths, count, sizeof *paths, s_compare_paths);
     }
+    const bool is_table = protocol_ledger[pool].owner == PROTOCOL_OWNER_GRANTS;
     uint64_t used = 0;
+    uint64_t left = UINT64_MAX; // In a pool of quotas: the least that one of the subtrees has left.
     for (size_t i = 0, top = 0; i < count; i++) {
-        if (i == 0 || !s_is_below (paths[i].data, paths[i].bytes, paths[top])) {
-            top = i;
-            used += s_count (tree, pool, paths[i]);
+        if (i > 0 && s_is_below (paths[i].data, paths[i].bytes, paths[top])) {
+            continue;
+        }
+        top = i;
+        used += is_table ? s_count (tree, pool, paths[i]) : 0;
+        const dtkv_directory_t *directory =
+            is_table ? NULL : dtkv_find_directory (tree, paths[i].data, paths[i].bytes);
+        if (directory && dtkv_topic_space_used (directory, pool) > 0) {
+            raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
+            used += dtkv_topic_space_used (directory, pool);
+            left = dtkv_least (
+                left, dtkv_topic_space_left (tree, directory, paths[i], pool, whole.limit));
         }
     }
     dt_buffer_deinit (&collected);
-    return (s_share_t){used, protocol_ledger_share (pool, whole.limit, whole.used, used)};
+    return (s_share_t){used, is_table ? protocol_ledger_share (pool, whole.limit, whole.used, used)
+                             : left == UINT64_MAX ? whole.limit
+                                                  : used + left};
 }
 
 static s_share_t s_whole_table (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
@@ -434,7 +447,7 @@ int dtkv_share_judge_lease (const dtkv_tree_t *tree, const dtkv_sessions_t *sess
 
 typedef struct {
     const dtkv_view_t *view;
-    s_share_t tables[PROTOCOL_POOLS]; // Of those whose owner is GRANTS.
+    s_share_t tables[PROTOCOL_POOLS]; // Of the pools that count what is stored at a path.
     s_payer_t *payers;                // Owned.
     dt_buffer_t rows;
     uint32_t count;
@@ -459,8 +472,6 @@ static void s_report_all (s_report_t *self)
 {
     const dtkv_sessions_t *sessions = self->view->sessions;
     const dtkv_limits_t *limits = self->view->limits;
-    const dtkv_topic_sums_t *sums = &self->view->tree->topics->sums;
-    const uint64_t copied_max = self->view->tree->topics->copied_bytes_max;
     s_report (self, NULL, PROTOCOL_POOL_KEPT_BYTES,
               (s_share_t){sessions->bytes, limits->session_all_bytes_max});
     s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
@@ -469,11 +480,6 @@ static void s_report_all (s_report_t *self)
               (s_share_t){sessions->shared, self->view->tree->has_shares
                                                 ? s_leases_size (sessions, TEAM_UNKNOWN)
                                                 : limits->sessions_max});
-    s_report (self, NULL, PROTOCOL_POOL_JOBS,
-              (s_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX});
-    s_report (self, NULL, PROTOCOL_POOL_COPIES,
-              (s_share_t){sums->copied_bytes, dtkv_least (copied_max ? copied_max : UINT64_MAX,
-                                                          DTKV_GROUP_COPIED_BYTES_MAX)});
     for (protocol_pool_t pool = 0; pool < PROTOCOL_POOLS; pool++) {
         s_report (self, NULL, pool, self->tables[pool]);
     }
@@ -519,6 +525,14 @@ static int dtkv_group_usage (const dtkv_view_t *view, const dtkv_request_t *requ
             report.tables[pool] = s_whole_table (tree, view->limits, pool);
         }
     }
+    const dtkv_topic_sums_t *sums = &tree->topics->sums;
+    const uint64_t copied_max = tree->topics->copied_bytes_max;
+    report.tables[PROTOCOL_POOL_JOBS] = (s_share_t){sums->jobs_and_takes, PROTOCOL_GROUP_JOBS_MAX};
+    report.tables[PROTOCOL_POOL_COPIES] =
+        (s_share_t){sums->copied_bytes,
+                    dtkv_least (copied_max ? copied_max : UINT64_MAX, DTKV_GROUP_COPIED_BYTES_MAX)};
+    report.tables[PROTOCOL_POOL_TOPIC_MEMORY] =
+        (s_share_t){tree->root->topic_use.memory, PROTOCOL_USAGE_NONE};
     uint64_t at = request->session.first_principal;
     if (at == 0) {
         s_report_all (&report);

@@ -69,8 +69,9 @@ uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key)
     if (who->number == DTKV_ACCESS_NOBODY) {
         return may_watch ? 0 : PROTOCOL_REVOKED_UNKNOWN | PROTOCOL_REVOKED_SOURCE;
     }
-    const bool may_manage = dtkv_behalf_may (rules, who, PROTOCOL_TOPIC_SOURCE, &key->parent->node);
-    return (may_watch ? 0 : PROTOCOL_REVOKED_SOURCE) | (may_manage ? 0 : PROTOCOL_REVOKED_TOPIC);
+    const bool may_fill = dtkv_behalf_may (rules, who, PROTOCOL_TIMER_SET, &key->parent->node) ||
+                          dtkv_behalf_may (rules, who, PROTOCOL_TOPIC_SOURCE, &key->parent->node);
+    return (may_watch ? 0 : PROTOCOL_REVOKED_SOURCE) | (may_fill ? 0 : PROTOCOL_REVOKED_TOPIC);
 }
 
 static bool s_is_inside (const dt_buffer_t *inner, const dtkv_path_t *path)

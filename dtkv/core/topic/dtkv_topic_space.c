@@ -1,7 +1,6 @@
 #include "dtkv/core/topic/dtkv_topic_space.h"
 
 #include "base/dt_planted.h"
-#include "transport/protocol/protocol_ledger.h"
 
 enum { NESTED_SHARES_MAX = 3 }; // Only the outermost directories on a path have a share.
 
@@ -47,10 +46,11 @@ void dtkv_topic_refund (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
     s_record (topic, tree, 0, (dtkv_topic_use_t){0});
 }
 
-static uint64_t s_used (const dtkv_directory_t *directory, protocol_pool_t pool)
+uint64_t dtkv_topic_space_used (const dtkv_directory_t *directory, protocol_pool_t pool)
 {
-    return pool == PROTOCOL_POOL_JOBS ? directory->topic_use.jobs
-                                      : directory->topic_use.copied_bytes;
+    return pool == PROTOCOL_POOL_JOBS     ? directory->topic_use.jobs
+           : pool == PROTOCOL_POOL_COPIES ? directory->topic_use.copied_bytes
+                                          : directory->topic_use.memory;
 }
 
 // `directory` is the one that has the quota.
@@ -60,46 +60,51 @@ static uint64_t s_left_in_quota (const dtkv_tree_t *tree, const dtkv_quota_t *qu
     if (quota->limits.bytes_max == PROTOCOL_QUOTA_NONE) {
         return UINT64_MAX;
     }
-    if (pool == PROTOCOL_POOL_JOBS) {
+    if (pool != PROTOCOL_POOL_COPIES) {
         return dtkv_left (dtkv_topic_memory_max (quota), directory->topic_use.memory) /
-               DTKV_JOB_MEMORY;
+               (pool == PROTOCOL_POOL_JOBS ? DTKV_JOB_MEMORY : 1);
     }
-    const uint64_t copied = s_used (directory, pool);
+    const uint64_t copied = dtkv_topic_space_used (directory, pool);
     const uint64_t size = dtkv_least (quota->limits.bytes_max, DTKV_USED_MAX);
     return dtkv_left (
         protocol_ledger_share (pool, size, dtkv_quota_used (quota, tree).bytes, copied), copied);
 }
 
-static uint64_t s_left (const dtkv_topic_t *topic, const dtkv_tree_t *tree, protocol_pool_t pool,
-                        uint64_t size)
+uint64_t dtkv_topic_space_left (const dtkv_tree_t *tree, const dtkv_directory_t *directory,
+                                msgpack_slice_t path, protocol_pool_t pool, uint64_t size)
 {
     uint64_t left = UINT64_MAX;
     uint64_t nested[NESTED_SHARES_MAX] = {
         0}; // What the subtrees with a share use, outermost first.
     size_t count = 0;
-    const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, topic->path, topic->path_bytes);
-    size_t bytes = topic->path_bytes;
-    for (const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree); directory;
-         directory = directory->node.parent) {
+    const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, path.data, path.bytes);
+    for (size_t bytes = path.bytes; directory; directory = directory->node.parent) {
         bool has_share = directory->node.parent == tree->root;
         for (; quota && quota->path_bytes == bytes; quota = quota->above) {
             left = dtkv_least (left, s_left_in_quota (tree, quota, directory, pool));
             has_share = bytes > 0;
         }
-        if (has_share && tree->access->in_force) {
+        if (has_share && pool != PROTOCOL_POOL_TOPIC_MEMORY && tree->access->in_force) {
             memmove (nested + 1, nested, sizeof nested - sizeof *nested);
-            nested[0] = s_used (directory, pool);
+            nested[0] = dtkv_topic_space_used (directory, pool);
             count += count < NESTED_SHARES_MAX;
         }
         bytes = dtkv_left (bytes, directory->node.name_bytes + 1U);
     }
-    uint64_t total = s_used (tree->root, pool);
+    uint64_t total = dtkv_topic_space_used (tree->root, pool);
     for (size_t i = 0; i < count; i++) {
         size = protocol_ledger_share (pool, size, total, nested[i]);
         total = nested[i];
         left = dtkv_least (left, dtkv_left (size, total));
     }
     return left;
+}
+
+static uint64_t s_left (const dtkv_topic_t *topic, const dtkv_tree_t *tree, protocol_pool_t pool,
+                        uint64_t size)
+{
+    return dtkv_topic_space_left (tree, dtkv_topic_directory (topic, tree),
+                                  (msgpack_slice_t){topic->path, topic->path_bytes}, pool, size);
 }
 
 uint64_t dtkv_topic_jobs_left (const dtkv_topic_t *topic, const dtkv_tree_t *tree,

@@ -11,6 +11,7 @@
 #define DTKV_TOPIC_SPACE_H
 
 #include "dtkv/core/topic/dtkv_topic_nodes.h"
+#include "transport/protocol/protocol_ledger.h"
 
 // The costs in the pool `topic-memory`. They decide results, so changing one needs a new feature level.
 enum {
@@ -29,6 +30,13 @@ static inline uint64_t dtkv_topic_memory_max (const dtkv_quota_t *quota)
 {
     return dtkv_most (quota->limits.bytes_max, DTKV_TOPIC_MEMORY_ASSURED);
 }
+
+// What a subtree uses of the pool `jobs`, `job-copies` or `topic-memory`.
+uint64_t dtkv_topic_space_used (const dtkv_directory_t *directory, protocol_pool_t pool);
+
+// How much more its shares and quotas allow, if the group's pool has `size`. UINT64_MAX: none applies.
+uint64_t dtkv_topic_space_left (const dtkv_tree_t *tree, const dtkv_directory_t *directory,
+                                msgpack_slice_t path, protocol_pool_t pool, uint64_t size);
 
 // How many more jobs fit into a topic's shares and quotas, if the group has `group_jobs`.
 uint64_t dtkv_topic_jobs_left (const dtkv_topic_t *topic, const dtkv_tree_t *tree,

@@ -12,27 +12,31 @@
 typedef struct {
     access_team_t *team;
     service_caller_t *caller;
-    dt_buffer_t found; // The bytes of the team's directory, if none was given.
-    bool is_new;       // The team does not have the directory yet.
-    bool shows;        // The parts are reported as they are, without defaults.
-    uint32_t home;     // The group that holds the directory.
-    bool writes;       // Otherwise the parts only read.
-    bool is_changed;   // Of the current part.
-    dt_buffer_t lines; // The same.
-    int rc;            // Of a visit of all principals.
+    dt_buffer_t found;     // The bytes of the team's directory, if none was given.
+    bool is_new;           // The team does not have the directory yet.
+    bool shows;            // The parts are reported as they are, without defaults.
+    uint32_t home;         // The group that holds the directory.
+    bool writes;           // Otherwise the parts only read.
+    bool is_changed;       // Of the current part.
+    dt_buffer_t lines;     // The same.
+    int rc;                // Of a visit of all principals.
+    bool has_rule;         // The principal exists.
+    bool is_explicit;      // A key or a directory was given.
+    bool may_write;        // The principal can already write in the directory.
+    bool grants;           // It gets the permissions of a team.
+    admin_quotas_t quotas; // For showing: those below `teams`.
 } s_setup_t;
 
 // --- checks --------------------------------------------------------------------------------------
 
-static int s_is_admin (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path, bool *is_admin)
+static int s_rights (service_caller_t *caller, dt_bytes_t name, dt_bytes_t path, uint32_t *rights)
 {
-    uint32_t rights = 0;
+    *rights = 0;
     access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, name);
     if (access_rule_read (&rule)) {
         rule.rc = access_rights (caller, dt_bytes (rule.text.data, rule.text.bytes),
-                                 (msgpack_slice_t){path.data, path.bytes}, &rights);
+                                 (msgpack_slice_t){path.data, path.bytes}, rights);
     }
-    *is_admin = rights & PROTOCOL_RIGHT_ADMIN;
     return access_rule_end (&rule);
 }
 
@@ -48,9 +52,9 @@ static int s_check_caller (const s_setup_t *self)
     const dt_bytes_t paths[] = {dt_text (DTKV_ACCESS_PATH), self->team->directory};
     // Only the local administrator, who has no rule, has a space in its name.
     for (size_t i = 0; i < 2 && own.rc == 0 && !memchr (name.data, ' ', name.bytes); i++) {
-        bool is_admin;
-        own.rc = s_is_admin (caller, name, paths[i], &is_admin);
-        if (own.rc == 0 && !is_admin) {
+        uint32_t rights;
+        own.rc = s_rights (caller, name, paths[i], &rights);
+        if (own.rc == 0 && !(rights & PROTOCOL_RIGHT_ADMIN)) {
             own.rc = service_refuse (caller, SERVICE_DENIED,
                                      "you need the permission admin on %.*s to set up a team",
                                      (int) paths[i].bytes, (const char *) paths[i].data);
@@ -109,6 +113,8 @@ static int s_choose_directory (s_setup_t *self)
     }
     const dt_bytes_t text = dt_bytes (rule.text.data, rule.text.bytes), given = team->directory;
     size_t count = 0;
+    self->has_rule = rule.exists;
+    self->is_explicit = given.data || team->key_line;
     self->is_new = true;
     for (dt_bytes_t rest = text, path; s_next_directory (text, &rest, &path); count++) {
         dt_buffer_clear (&self->found);
@@ -179,12 +185,13 @@ static int s_check (s_setup_t *self)
                                "root or begin with @");
     }
     s_find_home (self);
-    bool is_admin = false;
+    uint32_t rights = 0;
     int rc = s_check_caller (self);
     rc = rc ? rc : s_check_level (caller, team->group);
     rc = rc || self->home == team->group ? rc : s_check_level (caller, self->home);
-    rc = rc ? rc : s_is_admin (caller, dt_text (team->name), team->directory, &is_admin);
-    if (rc == 0 && is_admin) {
+    rc = rc ? rc : s_rights (caller, dt_text (team->name), team->directory, &rights);
+    self->may_write = rights & PROTOCOL_RIGHT_WRITE;
+    if (rc == 0 && rights & PROTOCOL_RIGHT_ADMIN) {
         return service_refuse (caller, SERVICE_IN_THE_WAY,
                                "%s has the permission admin on the directory, and could remove "
                                "its own quota; revoke that first (see dtctl access show %s)",
@@ -196,7 +203,8 @@ static int s_check (s_setup_t *self)
 
 // --- the parts -----------------------------------------------------------------------------------
 
-// The directory, or else the nearest path above it that exists, must be able to hold topics.
+// A new directory, or else the nearest path above it that exists, must be able to hold topics. A team
+// may have replaced its own directory by anything.
 static int s_find_directory (s_setup_t *self)
 {
     service_caller_t *caller = self->caller;
@@ -208,8 +216,8 @@ static int s_find_directory (s_setup_t *self)
         if (code && code != DT_NOT_FOUND && !(code == DT_DENIED && self->is_changed)) {
             return service_fail_free (caller, path, code, &result);
         }
-        const bool is_plain =
-            code || (dt_result_node (result, &node) && node.flags == DT_NODE_DIRECTORY);
+        const bool is_plain = code || (!self->is_changed && (self->may_write || !self->grants)) ||
+                              (dt_result_node (result, &node) && node.flags == DT_NODE_DIRECTORY);
         dt_result_free (&result);
         if (code != DT_NOT_FOUND) {
             return is_plain ? 0
@@ -248,41 +256,89 @@ static int s_fail_quota (void *caller, const admin_quotas_failure_t *failure)
     return service_fail_as (caller, "quota", failure->path, failure->code, failure->result);
 }
 
-static uint64_t s_amount (uint64_t given, uint64_t present, uint64_t usual)
+static admin_quotas_query_t s_query (const s_setup_t *self)
 {
-    return given != PROTOCOL_QUOTA_NONE ? given : present != PROTOCOL_QUOTA_NONE ? present : usual;
+    return (admin_quotas_query_t){.client = self->caller->client,
+                                  .options = self->caller->options (self->caller, 0),
+                                  .path = self->team->directory,
+                                  .group = self->home,
+                                  .rows_max = 1,
+                                  .skips_mounted = true,
+                                  .on_failure = s_fail_quota,
+                                  .context = self->caller};
+}
+
+// `limits` stays as it is if the directory has no quota.
+static int s_read_quota (const s_setup_t *self, protocol_quota_t *limits, bool *exists)
+{
+    const admin_quotas_query_t query = s_query (self);
+    admin_quotas_t found = {0};
+    const int rc = admin_quotas_collect (&found, &query);
+    *exists = found.count > 0 && found.rows->quota.path.bytes == query.path.bytes;
+    *limits = *exists ? found.rows->quota.limits : *limits;
+    admin_quotas_deinit (&found);
+    return rc;
+}
+
+// The rules do not record what was revoked. So a principal that exists gets a directory only if that is
+// asked for and it has no quota yet, and gets the rest of a team's permissions only if no amount is given.
+static int s_choose_grants (s_setup_t *self)
+{
+    const access_team_t *team = self->team;
+    bool has_quota;
+    const int rc = s_read_quota (self, &(protocol_quota_t){0}, &has_quota);
+    if (rc || !self->is_new) {
+        return rc;
+    }
+    if (self->has_rule && !self->may_write && !has_quota && !self->is_explicit) {
+        return service_refuse (
+            self->caller, SERVICE_NOT_FOUND,
+            "%s is not a team, or it is suspended; name its directory with --dir", team->name);
+    }
+    const bool has_amounts =
+        team->quota.keys_max != PROTOCOL_QUOTA_NONE ||
+        team->quota.bytes_max != PROTOCOL_QUOTA_NONE ||
+        team->quota.disk_max != PROTOCOL_QUOTA_NONE ||
+        memcmp (&team->limits, &(protocol_own_limits_t){0}, sizeof team->limits) != 0;
+    self->grants = !self->has_rule || (self->may_write ? !has_amounts : !has_quota);
+    if (!self->grants) {
+        service_warn (self->caller,
+                      "note: %s %s, and its permissions stay as they are; to change that, grant it "
+                      "`all` and `create` on %.*s with dtctl access grant",
+                      team->name, self->may_write ? "lacks a permission of a team" : "is suspended",
+                      (int) team->directory.bytes, (const char *) team->directory.data);
+    }
+    return 0;
+}
+
+static uint64_t s_amount (uint64_t given, uint64_t otherwise)
+{
+    return given != PROTOCOL_QUOTA_NONE ? given : otherwise;
 }
 
 static int s_quota (s_setup_t *self)
 {
-    service_caller_t *caller = self->caller;
-    const admin_quotas_query_t query = {.client = caller->client,
-                                        .options = caller->options (caller, 0),
-                                        .path = self->team->directory,
-                                        .group = self->home,
-                                        .rows_max = 1,
-                                        .skips_mounted = true,
-                                        .on_failure = s_fail_quota,
-                                        .context = caller};
-    admin_quotas_t found = {0};
-    int rc = admin_quotas_collect (&found, &query);
-    const bool exists = found.count > 0 && found.rows->quota.path.bytes == query.path.bytes;
-    const protocol_quota_t usual = ACCESS_TEAM_QUOTA, given = self->team->quota;
-    const protocol_quota_t old = exists ? found.rows->quota.limits : usual;
-    const protocol_quota_t quota = {
-        .keys_max = s_amount (given.keys_max, old.keys_max, usual.keys_max),
-        .bytes_max = s_amount (given.bytes_max, old.bytes_max, usual.bytes_max),
-        .disk_max = s_amount (given.disk_max, old.disk_max, usual.disk_max),
-        .warn_percent = old.warn_percent};
-    if (exists || !self->shows) {
-        protocol_quota_write (self->shows ? &old : &quota, &self->lines);
+    protocol_quota_t old = {.keys_max = PROTOCOL_QUOTA_NONE,
+                            .bytes_max = PROTOCOL_QUOTA_NONE,
+                            .disk_max = PROTOCOL_QUOTA_NONE,
+                            .warn_percent = PROTOCOL_QUOTA_WARN};
+    bool exists;
+    int rc = s_read_quota (self, &old, &exists);
+    const protocol_quota_t given = self->team->quota;
+    protocol_quota_t quota = !exists && self->grants && !self->may_write ? ACCESS_TEAM_QUOTA : old;
+    quota.keys_max = s_amount (given.keys_max, quota.keys_max);
+    quota.bytes_max = s_amount (given.bytes_max, quota.bytes_max);
+    quota.disk_max = s_amount (given.disk_max, quota.disk_max);
+    self->is_changed = quota.keys_max != old.keys_max || quota.bytes_max != old.bytes_max ||
+                       quota.disk_max != old.disk_max;
+    if (exists || self->is_changed) {
+        protocol_quota_write (&quota, &self->lines);
     }
-    self->is_changed = !exists || quota.keys_max != old.keys_max ||
-                       quota.bytes_max != old.bytes_max || quota.disk_max != old.disk_max;
     if (rc == 0 && self->is_changed && self->writes) {
-        rc = admin_quotas_set (&found, caller, query, &quota);
+        admin_quotas_t found = {0};
+        rc = admin_quotas_set (&found, self->caller, s_query (self), &quota);
+        admin_quotas_deinit (&found);
     }
-    admin_quotas_deinit (&found);
     return rc;
 }
 
@@ -318,7 +374,7 @@ static int s_principal (s_setup_t *self)
     dt_buffer_t line = {0};
     while (access_rule_change (&rule)) {
         self->is_changed = team->key_line && access_rule_add (&rule, team->key_line);
-        for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
+        for (size_t i = 0; self->grants && i < sizeof verbs / sizeof *verbs; i++) {
             dt_buffer_clear (&line);
             dt_buffer_printf (&line, "%s %.*s%c", verbs[i], (int) team->directory.bytes,
                               (const char *) team->directory.data, 0);
@@ -361,6 +417,7 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
     s_setup_t self = {.team = &chosen, .caller = caller};
     int rc = s_choose_directory (&self);
     rc = rc ? rc : s_check (&self);
+    rc = rc ? rc : s_choose_grants (&self);
     rc = rc ? rc : s_run_parts (&self, team->is_dry_run);
     if (rc == 0 && !team->is_dry_run) {
         self.writes = true;
@@ -374,12 +431,39 @@ int access_team_add (const access_team_t *team, service_caller_t *caller)
     return rc;
 }
 
+// A principal that lacks the permissions of a team is still known as one by a quota on teams.NAME.
+static int s_show_by_quota (s_setup_t *self)
+{
+    access_team_t *team = self->team;
+    dt_buffer_clear (&self->found);
+    dt_buffer_printf (&self->found, "teams.%s", team->name);
+    team->directory = dt_bytes (self->found.data, self->found.bytes);
+    for (size_t i = 0; i < self->quotas.count; i++) {
+        const dt_bytes_t path = self->quotas.rows[i].quota.path;
+        if (path.bytes == team->directory.bytes && access_is_within (path, team->directory)) {
+            uint32_t rights;
+            s_find_home (self);
+            int rc = s_rights (self->caller, dt_text (team->name), path, &rights);
+            rc = rc ? rc : s_run_parts (self, true);
+            if (rc == 0 && !(rights & PROTOCOL_RIGHT_WRITE)) {
+                team->report (team, "state", dt_text ("suspended"), false);
+            }
+            return rc;
+        }
+    }
+    return 0;
+}
+
 static void s_show (void *user, dt_bytes_t name, dt_bytes_t text)
 {
     s_setup_t *self = user;
     char named[ACCESS_NAME_BYTES];
     (void) snprintf (named, sizeof named, "%.*s", (int) name.bytes, (const char *) name.data);
     self->team->name = named;
+    if (self->rc == 0 &&
+        !s_next_directory (text, &(dt_bytes_t){text.data, text.bytes}, &self->team->directory)) {
+        self->rc = s_show_by_quota (self);
+    }
     for (dt_bytes_t rest = text;
          self->rc == 0 && s_next_directory (text, &rest, &self->team->directory);) {
         s_find_home (self);
@@ -392,10 +476,15 @@ int access_team_show (const access_team_t *team, service_caller_t *caller)
 {
     access_team_t each = *team;
     s_setup_t self = {.team = &each, .caller = caller, .shows = true};
+    (void) admin_quotas_collect (&self.quotas,
+                                 &(admin_quotas_query_t){.client = caller->client,
+                                                         .options = caller->options (caller, 0),
+                                                         .path = dt_text ("teams"),
+                                                         .group = team->group});
     int rc = 0;
     if (team->name) {
         access_rule_t rule = access_rule (caller, DTKV_ACCESS_PATH_WHO, dt_text (team->name));
-        if (access_rule_read (&rule)) {
+        if (access_rule_read (&rule) && rule.exists) {
             s_show (&self, rule.name, dt_bytes (rule.text.data, rule.text.bytes));
         }
         rc = access_rule_end (&rule);
@@ -405,6 +494,8 @@ int access_team_show (const access_team_t *team, service_caller_t *caller)
     } else {
         rc = access_each (caller, "team show", DTKV_ACCESS_PATH_WHO, s_show, &self);
     }
+    admin_quotas_deinit (&self.quotas);
+    dt_buffer_deinit (&self.found);
     dt_buffer_deinit (&self.lines);
     return rc ? rc : self.rc;
 }

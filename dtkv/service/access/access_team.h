@@ -1,7 +1,8 @@
 // access_team - sets up a team: its directory, quota, limits and principal.
 //
 // The principal comes last, with its key and permissions in one write, so an interrupted setup never
-// leaves a team without its quota. Repeating the call completes the setup.
+// leaves a team without its quota. Repeating the call completes the setup, but never gives back a
+// directory whose permissions were revoked.
 
 #ifndef ACCESS_TEAM_H
 #define ACCESS_TEAM_H
