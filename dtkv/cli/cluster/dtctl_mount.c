@@ -207,8 +207,10 @@ static int dtctl_unmount (dtctl_t *self)
         return dtctl_fail_free ("unmount", path, code, &result);
     }
     s_warn (self, result);
-    const bool was_plain = result->operation == DT_OPERATION_GET;
-    s_show (self, path, was_plain ? "not a mount point; nothing was changed" : "no mount point any more", 0);
+    if (result->operation == DT_OPERATION_GET) {
+        dtctl_complain ("note: this is not a mount point, so nothing was changed");
+    }
+    s_show (self, path, "no mount point any more", 0);
     dt_result_free (&result);
     return DTCTL_EXIT_OK;
 }
