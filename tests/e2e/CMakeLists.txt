@@ -6,7 +6,7 @@ foreach (name access alarms audit backup cluster completion console debian debug
               apply founders backup_cluster backup_replace
               dtctl_programs front_ends
               backup_schedule overview
-              any_name take_over team
+              any_name take_over
               dtctl_careful dtctl_limits dtctl_publishing dtctl_queues dtctl_topics dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -28,7 +28,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               homes lineage rules_unknown large_rules
               revive
               seed shares usage move_topics
-              bystander greedy
+              bystander greedy team
               unloadable
               recovery
               spread
