@@ -17,7 +17,11 @@ async function openUsage(keyFile) {
 
 const page = await openUsage(operatorKey);
 const row = (principal, pool) =>
-  page.getByRole('row').filter({ hasText: principal }).filter({ hasText: pool }).innerText();
+  page
+    .getByRole('row')
+    .filter({ hasText: principal })
+    .filter({ has: page.getByRole('cell', { name: pool, exact: true }) })
+    .innerText();
 assert.match(await row('alice', 'connections'), /node 1\s.*\d of 7\s.*own limit/s);
 assert.match(await row('alice', 'watch-bytes'), / of 16(\.0)? MiB\s.*own limit/s);
 assert.match(await row('all clients', 'reply-bytes'), /whole pool/);

@@ -195,10 +195,12 @@ def test_a_team_in_nested_groups_is_counted_and_removed(workspace: Workspace) ->
     ):
         admin(line)
     guarded.admin(
-        "work", "teams.shop.t", "--consumer=q", "-n1", "--", "sh", "-c", "exit 65", code=None
+        "work", "teams.shop.t", "--consumer=q", "-n1", "--", "sh", "-c", "exit 65", code=1
     )
+    lib.until(lambda: "shop\tjob-copies" in admin("usage shop").text, "the dead letter's copy")
     said = admin("usage shop").text
-    for pool in "jobs\tgroup 2\t1 of 187", "job-copies\tgroup 2", "topic-memory\tgroup 2":
+    # Its share of the jobs is three quarters of the three quarters that `teams` has.
+    for pool in "jobs\tgroup 2\t1 of 140625", "job-copies\tgroup 2", "topic-memory\tgroup 2":
         check(f"shop\t{pool}" in said, said)
     check("KiB of 256.0 MiB" in said and "quota on teams.shop\tdisk" in said, said)
 
@@ -214,7 +216,7 @@ def test_a_team_in_nested_groups_is_counted_and_removed(workspace: Workspace) ->
     mounts = [line.split() for line in admin("mounts").lines]
     for path, _ in reversed(mounts):
         admin(f"unmount --remove {path}")
-    check("nothing was changed" in admin("unmount --remove @").text, "an ordinary directory")
+    check("nothing was changed" in admin("unmount --remove @").err, "an ordinary directory")
     admin("rm -r -y @")
     for path, group in mounts:
         admin(f"-g {group} unmount {path}")

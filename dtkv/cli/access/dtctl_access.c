@@ -7,10 +7,10 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/access/dtctl_admin_socket.h"
-#include "dtkv/cli/access/dtctl_revoked.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
+#include "dtkv/cli/dtctl_revoked.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/cli/access/dtctl_revoked.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/cli/dtctl_revoked.h"
 #include "dtkv/cluster/cluster_health.h"
 #include "dtkv/service/cluster/admin_level.h"
 

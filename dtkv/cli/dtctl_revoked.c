@@ -1,4 +1,4 @@
-#include "dtkv/cli/access/dtctl_revoked.h"
+#include "dtkv/cli/dtctl_revoked.h"
 
 #include <inttypes.h>
 
