@@ -9,6 +9,7 @@
 #include "dtkv/core/ops/dtkv_topic_admin.h"
 #include "dtkv/core/topic/dtkv_producer.h"
 #include "dtkv/core/topic/dtkv_timer.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_fill.h"
 
@@ -264,16 +265,29 @@ static void s_add_producer (s_pager_t *self, const dtkv_node_t *node)
     s_add (self);
 }
 
+// A principal goes by its name, because its number differs in a new cluster, or once it is added again.
+void backup_topic_write_owner (const dtkv_store_t *store, const dtkv_node_t *key, dt_buffer_t *out)
+{
+    const dtkv_access_t *rules = dtkv_store_own_access (store);
+    const dtkv_principal_t *who = rules->in_force ? dtkv_behalf_of (rules, key->writer) : NULL;
+    if (who && who->number != DTKV_ACCESS_NOBODY && who->number != DTKV_ACCESS_LOCAL) {
+        msgpack_write_bin (out, who->name, who->name_bytes);
+    } else {
+        msgpack_write_uint (out, who ? who->number : key->writer);
+    }
+}
+
 static void s_add_timer (s_pager_t *self, const dtkv_node_t *node)
 {
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
     const uint64_t due_ms =
         dtkv_timer_is_held (&lifetime, self->then_ms) ? self->then_ms + 1 : lifetime.deadline_ms;
-    s_begin_item (self, node, 3);
+    s_begin_item (self, node, 4);
     msgpack_write_uint (&self->item, due_ms >= PROTOCOL_FILL_TIME_OF_DAY
                                          ? due_ms
                                          : s_clamp (due_ms - self->then_ms, 1, DTKV_TTL_MS_MAX));
     msgpack_write_bin (&self->item, dtkv_node_value (node), node->value_bytes);
+    backup_topic_write_owner (self->source->store, node, &self->item);
     s_add (self);
 }
 

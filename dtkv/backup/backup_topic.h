@@ -29,6 +29,9 @@ int backup_topic_send (const backup_topic_t *self);
 // file begins with deleted messages, that file is read. `send` is not used. Errors are as above.
 int backup_topic_measure (const backup_topic_t *self, dtkv_used_t *used);
 
+// Append whom the key of a saved feed or timer works for, as topic_fill and topic_finish take it.
+void backup_topic_write_owner (const dtkv_store_t *store, const dtkv_node_t *key, dt_buffer_t *out);
+
 // Log a warning for each topic of a saved group that cannot be restored from it. Returns the number of
 // those that no team has left, and appends the file_index of each of them to `ids`, which may be NULL.
 size_t backup_topic_warn_unfinished (const dtkv_topics_t *topics, uint32_t group,

@@ -284,6 +284,48 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     check_equal(words, ["stop", "reload", "shown"])
 
 
+def test_a_restore_undoes_no_revocation(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-2")
+    admin = guarded.admin
+    admin("mount", "far", "2")
+    admin("put", "-p", "far.secret", "old")
+    alice = guarded.add("alice", "admin far.own", "watch far.secret")
+    bob = guarded.add("bob", "admin far", "read .", "operate")
+    guarded.ask(alice, "topic", "add", "far.own.feed", "--source", "far.secret")
+    guarded.ask(alice, "topic", "add", "far.own.jobs")
+    guarded.ask(alice, "timer", "set", "far.own.jobs", "t", "--delay", "1h", "reminder")
+    folder = os.path.join(workspace.path, "backup")
+    admin("backup", "save", folder)
+    restore = ("backup", "restore", folder, "far.own", "--yes")
+
+    def is_fed(word: str, topic: str = "far.own.feed") -> bool:
+        admin("put", "far.secret", word)
+        return word in admin("read", topic, "--from", "first", "-o", "json").text
+
+    check("is stopped" not in admin(*restore).err and is_fed("allowed"), "the feed runs")
+    admin("access", "revoke", "alice", "watch", "far.secret")
+    check(not is_fed("hidden"), "a later revocation stops it")
+    admin("topic", "rm", "far.own.feed", "--yes")
+    check("far.own.feed is stopped" in admin(*restore).err, "the restore says so")
+    check(not is_fed("hidden"), "an earlier one stops it too")
+    admin("backup", "restore", folder, "far.own.feed", "--to", "far.own.copy")
+    check(not is_fed("hidden", "far.own.copy"), "also at another path")
+
+    said = admin("access", "rm", "alice").err
+    check("1 timers of far.own.jobs are held" in said, said)
+    check("is stopped" in admin(*restore).err and not is_fed("hidden"), "its principal is gone")
+    check("held" in admin("timer", "list", "far.own.jobs").text, "the timer is held")
+
+    admin("access", "add", "alice", alice)
+    admin("access", "grant", "alice", "admin", "far.own")
+    admin("access", "grant", "alice", "watch", "far.secret")
+    said = guarded.ask(bob, *restore).err
+    check("is stopped" in said and not is_fed("hidden"), "bob may not act for alice")
+    admin(*restore)
+    check(is_fed("again"), "the principal is found by its name")
+    check("held" not in admin("timer", "list", "far.own.jobs").text, "the timer runs")
+
+
 def test_a_removed_principal_ends_alike_after_a_move(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, 3)
     guarded.admin("topic", "add", "far.jobs")

@@ -26,4 +26,8 @@ int dtkv_topic_judge_restore (const dtkv_context_t *self, const dtkv_request_t *
 int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, uint64_t restore_id,
                                 dtkv_topic_t **topic);
 
+// Read whom a restored feed or timer worked for, and return the writer for its key. That is nobody if
+// there is no such principal, or if the client may not act in its name (dtkv_topic_restore.c).
+uint64_t dtkv_topic_read_owner (const dtkv_context_t *self, msgpack_cursor_t *cursor);
+
 #endif // DTKV_TOPIC_ADMIN_H

@@ -428,10 +428,13 @@ static dtkv_lifetime_t s_read_due (const dtkv_context_t *context, msgpack_cursor
 static int s_add_timer (s_page_t *self)
 {
     msgpack_cursor_t *items = &self->items;
-    dtkv_require_array (items, 3);
+    const uint32_t elements = msgpack_cursor_array (items);
+    dtkv_require (items, elements == 3 || elements == 4);
     const msgpack_slice_t name = msgpack_cursor_bytes (items);
     const dtkv_lifetime_t lifetime = s_read_due (self->context, items);
     const msgpack_slice_t stored = s_bytes_or_nil (items, DTKV_VALUE_BYTES_CEILING);
+    const uint64_t writer = self->context->change.writer;
+    const uint64_t owner = elements == 4 ? dtkv_topic_read_owner (self->context, items) : writer;
     if (items->rc != 0 || stored.bytes == 0) {
         return s_refuse (self, "a timer");
     }
@@ -440,8 +443,11 @@ static int s_add_timer (s_page_t *self)
         return DTKV_VALUE_TOO_LONG;
     }
     const dt_buffer_t value = {.data = (uint8_t *) stored.data, .bytes = stored.bytes};
-    const int code = s_judge_timer (self, &value, &lifetime);
-    return code ? code : s_add_member (self, PROTOCOL_TOPIC_TIMERS, name, &value, &lifetime);
+    int code = s_judge_timer (self, &value, &lifetime);
+    self->context->change.writer = owner;
+    code = code ? code : s_add_member (self, PROTOCOL_TOPIC_TIMERS, name, &value, &lifetime);
+    self->context->change.writer = writer;
+    return code;
 }
 
 // Add a key for each item, or none.

@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/ops/dtkv_topic_admin.h"
+#include "dtkv/core/tree/dtkv_behalf.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_fill.h"
 
@@ -77,12 +78,68 @@ int dtkv_topic_open_unfinished (dtkv_context_t *self, const dtkv_path_t *path, u
     return 0;
 }
 
+// Either a principal's name, or the number of a client key. The local administrator's stands for the client.
+static uint64_t s_read_owner (msgpack_cursor_t *cursor, msgpack_slice_t *name)
+{
+    msgpack_cursor_t number = *cursor;
+    (void) msgpack_cursor_uint (&number);
+    *name = number.rc == 0 ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
+    return number.rc == 0 ? msgpack_cursor_uint (cursor) : DTKV_ACCESS_NOBODY;
+}
+
+uint64_t dtkv_topic_read_owner (const dtkv_context_t *self, msgpack_cursor_t *cursor)
+{
+    dtkv_rule_t named = {.kind = DTKV_RULE_PRINCIPAL};
+    const uint64_t key = s_read_owner (cursor, &named.name);
+    const dtkv_access_t *rules = dtkv_behalf_rules (self->tree);
+    if (key == DTKV_ACCESS_LOCAL || !rules) {
+        return key == DTKV_ACCESS_LOCAL ? self->change.writer : key;
+    }
+    const dtkv_access_rule_t *rule = named.name.bytes ? dtkv_access_find (rules, &named) : NULL;
+    const uint64_t owner = (rule ? &rule->who : dtkv_access_who (rules, key))->number;
+    // Whoever may change the principals could give itself the key of any of them.
+    const bool may =
+        !self->who || self->who->number == owner ||
+        dtkv_access_may (rules, self->who, PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_ADMIN,
+                         (const uint8_t *) DTKV_ACCESS_PATH_WHO, strlen (DTKV_ACCESS_PATH_WHO));
+    return may ? owner : DTKV_ACCESS_NOBODY;
+}
+
 static void s_decode_finish (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     request->topic.restore_id = msgpack_cursor_uint (&decoder->cursor);
     request->topic.settings = decoder->cursor;
     dtkv_require (&decoder->cursor, !dtkv_topic_read_settings (&decoder->cursor, settings));
+    request->items = (msgpack_cursor_t){0};
+    if (dtkv_decoder_more (decoder)) {
+        request->items = decoder->cursor;
+        (void) s_read_owner (&decoder->cursor, &(msgpack_slice_t){0});
+    }
+}
+
+// A feed whose principal lacks a permission is stopped at once, because a reload would show the source.
+static int s_start_feed (dtkv_context_t *self, const dtkv_request_t *request,
+                         const dtkv_topic_t *topic)
+{
+    const uint64_t writer = self->change.writer;
+    msgpack_cursor_t owner = request->items;
+    self->change.writer = owner.place ? dtkv_topic_read_owner (self, &owner) : writer;
+    const int code = dtkv_topic_source (self, request);
+    dtkv_tree_t *tree = self->tree;
+    dtkv_node_t *key =
+        dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY);
+    if (code == 0 && tree->rules && dtkv_feed_lacks (tree->rules, key)) {
+        dt_buffer_t text = {0};
+        dtkv_node_path (key, &text);
+        const dtkv_path_t path = {.data = text.data, .bytes = (uint32_t) text.bytes};
+        dtkv_tree_overwrite (tree, &self->change, key, &path, request->topic.source.data,
+                             request->topic.source.bytes);
+        dtkv_feeds_update (tree, request->path.data, request->path.bytes);
+        dt_buffer_deinit (&text);
+    }
+    self->change.writer = writer;
+    return code;
 }
 
 int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
@@ -101,7 +158,7 @@ int dtkv_topic_finish (dtkv_context_t *self, const dtkv_request_t *request)
         msgpack_write_uint (self->body, topic->end);
         return DTKV_SUCCESS;
     }
-    code = dtkv_topic_source (self, request);
+    code = s_start_feed (self, request, topic);
     if (code) {
         topic->id = 0;
         memset (topic->settings, 0, sizeof topic->settings);

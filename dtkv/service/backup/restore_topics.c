@@ -6,7 +6,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/client/dt_client_partition.h"
-#include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "dtkv/service/backup/restore_internal.h"
@@ -23,6 +22,7 @@ void restore_topic_deinit (restore_topic_t *item)
     dt_buffer_deinit (&item->from);
     dt_buffer_deinit (&item->to);
     dt_buffer_deinit (&item->source);
+    dt_buffer_deinit (&item->owner);
 }
 
 // Takes what the item owns.
@@ -91,6 +91,7 @@ static void s_note_saved (const restore_t *self, restore_topic_t *item,
     if (!key) {
         return;
     }
+    backup_topic_write_owner (piece->store, key, &item->owner);
     const dt_bytes_t source = dt_bytes (dtkv_node_value (key), key->value_bytes);
     if (dtkv_path_is_below (source.data, source.bytes, self->from.data, self->from.bytes)) {
         s_relocate (&item->source, source, self->from, self->to);
@@ -138,27 +139,6 @@ restore_old_messages_t restore_topics_old (const restore_topic_t *items, size_t 
     return sum;
 }
 
-// A restored feed and restored timers work for whoever restores them. That must not undo a revocation
-// unnoticed. `is_revoked`: the topic that is being replaced is a feed that lacks a permission.
-static void s_note_principal (const restore_t *self, restore_topic_t *item,
-                              const dtkv_store_t *store, const dtkv_topic_t *topic, bool is_revoked)
-{
-    const dtkv_access_t *rules = dtkv_store_own_access (store);
-    const dtkv_node_t *key = dtkv_topic_child (
-        dtkv_topic_directory (topic, dtkv_store_tree (store)), PROTOCOL_TOPIC_SOURCE_KEY);
-    if (key && (is_revoked || dtkv_feed_lacks (rules, key))) {
-        service_note (self->caller,
-                      "note: the change feed %.*s has lost its permissions, so it is restored "
-                      "without its source",
-                      (int) item->to.bytes, (const char *) item->to.data);
-        dt_buffer_deinit (&item->source);
-    } else if (rules->in_force && (key || topic->timers > 0)) {
-        service_note (self->caller, "note: the %s of %.*s will work with your permissions",
-                      key ? "change feed" : "timers", (int) item->to.bytes,
-                      (const char *) item->to.data);
-    }
-}
-
 static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_piece_t *piece)
 {
     const dt_bytes_t to = restore_bytes (&item->to);
@@ -185,7 +165,6 @@ static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_p
         return service_fail_free (self->caller, to, code, &result);
     }
     const bool exists = code == DT_SUCCESS && dt_result_topic (result, &old);
-    const bool is_revoked = exists && client_result_revoked (result) != 0;
     dt_result_free (&result);
     if (exists && self->keeps_new) {
         service_note (self->caller,
@@ -193,7 +172,12 @@ static int s_plan_topic (restore_t *self, restore_topic_t *item, const restore_p
                       (int) to.bytes, (const char *) to.data);
         return 0;
     }
-    s_note_principal (self, item, piece->store, topic, is_revoked);
+    if (topic->timers > 0 && dtkv_store_own_access (piece->store)->in_force) {
+        service_note (self->caller,
+                      "note: the timers of %.*s keep their principals. Those that may not publish "
+                      "are held; to take them over, run dtctl timer resume",
+                      (int) to.bytes, (const char *) to.data);
+    }
     if (exists && old.id != 0) {
         item->old_id = old.id;
         item->old_first = old.first;

@@ -8,6 +8,7 @@
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_partition.h"
+#include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/service/backup/restore_internal.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "transport/protocol/protocol_fill.h"
@@ -259,6 +260,23 @@ static int s_fill_all (s_run_t *self)
 
 // --- finishing -----------------------------------------------------------------------------------
 
+static void s_note_stopped (const s_run_t *self)
+{
+    const dt_call_options_t options = restore_read_options (self->plan, self->item->group, 0);
+    const dt_bytes_t path = s_path (self), source = restore_bytes (&self->item->source);
+    dt_result_t *result = NULL;
+    if (dt_client_topic_get (self->caller->client, path, &options, &result) == DT_SUCCESS &&
+        client_result_revoked (result) != 0) {
+        service_note (self->caller,
+                      "note: the change feed %.*s is stopped, because its principal is gone or "
+                      "lacks a permission, or you may not act for it. To run it with your own "
+                      "permissions, use dtctl topic set %.*s --source %.*s",
+                      (int) path.bytes, (const char *) path.data, (int) path.bytes,
+                      (const char *) path.data, (int) source.bytes, (const char *) source.data);
+    }
+    dt_result_free (&result);
+}
+
 static int s_send_finish (s_run_t *self)
 {
     restore_topic_t *item = self->item;
@@ -272,8 +290,13 @@ static int s_send_finish (s_run_t *self)
     for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         msgpack_write_uint (&self->body, item->settings[i]);
     }
-    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, 3, item->group));
+    dt_buffer_append (&self->body, item->owner.data, item->owner.bytes);
+    const uint32_t elements = item->owner.bytes > 0 ? 4 : 3;
+    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, elements, item->group));
     item->id = rc ? item->id : 0;
+    if (rc == 0 && item->source.bytes > 0) {
+        s_note_stopped (self);
+    }
     return rc;
 }
 
