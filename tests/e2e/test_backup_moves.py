@@ -15,7 +15,7 @@ import lib
 from dongting_client import KEYS_ONLY, RECURSIVE
 from lib import WAIT_S, Node, Workspace, check, check_equal, until
 
-SUBTREE_MOVE, SUBTREE_STATUS = 141, 129
+SUBTREE_MOVE, SUBTREE_STATUS, MOUNT = 141, 129, 101
 COPYING, DONE, FAILED = 1, 4, 5
 GROUPS = "1,2,3"
 KEYS = [f"shop.orders.k{number:02}" for number in range(20)]
@@ -249,6 +249,40 @@ def test_a_group_with_an_index_offset_is_saved_and_restored(workspace: Workspace
         _check_home(restored, home, "1,2")
         check(_put_index(restored, 2) > index + 10**11, f"indexes rise after {backup.name}")
         restored.stop()
+
+
+def test_a_removed_or_replaced_top_harms_no_other_subtree(workspace: Workspace) -> None:
+    first = workspace.node(groups=GROUPS)
+    first.ctl("put", "-p", "teams.z.k", "saved")
+    for path, group in (("teams.shop", "2"), ("top", "3")):
+        first.ctl("put", "-p", f"{path}.k", "saved")
+        first.ctl("move-subtree", path, "--to", group)
+    whole, odd = (os.path.join(workspace.path, name) for name in ("whole", "odd"))
+    first.ctl("backup", "save", whole)
+    node = _restored(workspace, Path(whole))
+    _call(node, 1, MOUNT, ["teams.lost", 2, 0])
+    check("disagree about teams.lost" in node.ctl("mounts", code=6).err, "this one never arrived")
+    node.ctl("unmount", "--force", "teams.lost")
+    node.ctl("--group", "2", "rm", "-r", "--yes", "teams.shop")
+    node.ctl("--group", "3", "rm", "-r", "--yes", "top")
+    node.ctl("backup", "save", odd)
+    check("disagree" not in node.ctl("mounts").err, "a removal is no dispute")
+
+    node.ctl("put", "teams.shop", "a key")
+    node.ctl("backup", "save", odd)
+    tree = node.ctl("tree", ".")
+    check("teams.shop leads to a key" in tree.err and "z" in tree.text, tree.err)
+    folder = os.path.join(workspace.path, "export")
+    check("skipped shop" in node.ctl("export", "teams", folder, code=1).err, "export names it")
+    check_equal(Path(folder, "z", "k").read_text(), "saved")
+    node.ctl("put", "teams.z.k", "damaged")
+    said = node.ctl("backup", "restore", odd, ".", "--yes", code=1).err
+    check("teams.shop is left out" in said, said)
+    check_equal(node.ctl("get", "teams.z.k").text, "saved")
+    node.ctl("backup", "restore", odd, "teams.shop", "--to", "copy")
+    check_equal(node.ctl("get", "copy").text, "a key")
+    node.ctl("backup", "restore", whole, ".", "--yes")
+    check_equal(node.ctl("get", "teams.shop.k").text, "saved")
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/service/access/access_rule.h"
 
@@ -272,6 +273,14 @@ static int s_count (dtctl_t *self, dt_bytes_t path, uint32_t flags, const dtctl_
 static int s_list_end (dt_list_t *list, const char *action, dt_bytes_t path, int code)
 {
     dtctl_note_parts (action, dt_list_parts (list));
+    dt_bytes_t name;
+    for (size_t at = 0; (name = client_list_next_key_mount (list, &at)).bytes;) {
+        dt_buffer_t shown = {0};
+        dtctl_text_escape (&shown, name.data, name.bytes);
+        dtctl_complain ("note: the mount point %.*s leads to a key; read it with dtctl get",
+                        (int) shown.bytes, (const char *) shown.data);
+        dt_buffer_deinit (&shown);
+    }
     if (dt_list_done (list)) {
         return DTCTL_EXIT_OK;
     }

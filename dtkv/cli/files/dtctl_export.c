@@ -23,6 +23,7 @@
 #include "dtkv/cli/files/dtctl_name.h"
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/tree/document_types.h"
 
 #define S_TOPIC "a topic; save its messages with dtctl read -o json"
@@ -414,6 +415,10 @@ static int s_run (s_export_t *self, dt_bytes_t path)
         dtctl_progress_show (&self->progress, self->written, self->bytes);
     }
     dtctl_progress_clear (&self->progress);
+    dt_bytes_t name;
+    for (size_t at = 0; (name = client_list_next_key_mount (list, &at)).bytes;) {
+        s_skip (self, name, "a mount point that leads to a key; read it with dtctl get");
+    }
     if (self->disk_error) {
         dtctl_complain ("export: stopped: %s", strerror (self->disk_error));
         rc = DTCTL_EXIT_ERROR;

@@ -5,6 +5,8 @@
 // keys, so the mount points are read again, and the listing continues behind the new one. If it comes
 // back, the next page repeats its keys, so those below the mount point entered last are dropped.
 
+#include "dtkv/client/calls/client_list.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -37,6 +39,7 @@ struct dt_list {
     size_t mount_bytes;     // of that, the mount point's
     dt_list_t *below;       // what is behind it; NULL: none is entered
     dt_buffer_t groups;     // read from, each once, 4 bytes
+    dt_buffer_t key_mounts; // The names of mount points that lead to a key, each after its length.
 };
 
 dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_items_max,
@@ -243,10 +246,34 @@ static int s_fetch (dt_list_t *self)
     return DT_SUCCESS;
 }
 
+dt_bytes_t client_list_next_key_mount (const dt_list_t *self, size_t *at)
+{
+    size_t bytes = 0;
+    if (*at == self->key_mounts.bytes) {
+        return dt_bytes (NULL, 0);
+    }
+    memcpy (&bytes, self->key_mounts.data + *at, sizeof bytes);
+    *at += sizeof bytes + bytes;
+    return dt_bytes (self->key_mounts.data + *at - bytes, bytes);
+}
+
+// `name` is below the mount point entered. Without bytes it is that mount point.
+static void s_note_key_mount (dt_list_t *self, dt_bytes_t name)
+{
+    const size_t bytes = self->mount_bytes + name.bytes - (name.bytes == 0);
+    dt_buffer_append (&self->key_mounts, &bytes, sizeof bytes);
+    dt_buffer_append (&self->key_mounts, self->name.data, bytes - name.bytes);
+    dt_buffer_append (&self->key_mounts, name.data, name.bytes);
+}
+
 // The next item behind the mount point entered. DT_NOT_FOUND: there is none.
 static int s_next_below (dt_list_t *self, dt_list_item_t *item)
 {
     int code = dt_list_next (self->below, item);
+    if (code == DT_PARENT_NOT_DIR) {
+        s_note_key_mount (self, dt_bytes (NULL, 0));
+        code = DT_NOT_FOUND;
+    }
     if (code == DT_SUCCESS) {
         self->name.bytes = self->mount_bytes;
         dt_buffer_append (&self->name, item->name.data, item->name.bytes);
@@ -254,6 +281,10 @@ static int s_next_below (dt_list_t *self, dt_list_item_t *item)
     } else if (code == DT_NOT_FOUND) { // the end, or somebody removed its directory there
         for (size_t i = 0; i < self->below->groups.bytes; i += sizeof (uint32_t)) {
             s_note_group (self, self->below->groups.data + i);
+        }
+        dt_bytes_t name;
+        for (size_t at = 0; (name = client_list_next_key_mount (self->below, &at)).bytes;) {
+            s_note_key_mount (self, name);
         }
         dt_list_close (&self->below);
     }
@@ -335,6 +366,7 @@ void dt_list_close (dt_list_t **self_p)
         dt_buffer_deinit (&self->start);
         dt_buffer_deinit (&self->name);
         dt_buffer_deinit (&self->groups);
+        dt_buffer_deinit (&self->key_mounts);
         dt_buffer_deinit (&self->bounds);
         free (self);
         *self_p = NULL;

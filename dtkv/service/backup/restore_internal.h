@@ -13,6 +13,7 @@ typedef struct {
     uint32_t group;              // The group that holds it now.
     bool is_mounted;             // The cluster has a mount point at `to`.
     bool was_mounted;            // Only the backup has one there.
+    bool is_saved_mount;         // The backup has one there, whether or not the cluster has.
     bool is_separate;            // It is in the own tree of a group that is not mounted.
 
     // These are borrowed while the piece is planned.

@@ -160,7 +160,7 @@ static int s_find_saved_group (const s_job_t *self, restore_piece_t *piece)
         if (rc != 0) {
             return rc;
         }
-        piece->was_mounted = mount->path_bytes == piece->from.bytes;
+        piece->is_saved_mount = mount->path_bytes == piece->from.bytes;
         piece->saved = backup_manifest_group (self->manifest, mount->group);
     }
     return 0;
@@ -331,6 +331,15 @@ static int s_plan_keys (s_job_t *self, const restore_piece_t *piece)
         return restore_refuse (restore, SERVICE_NOT_FOUND, from, "is not in the backup");
     }
     if (piece->top && piece->is_mounted && !dtkv_node_is_directory (piece->top)) {
+        // Whoever may write a mounted subtree can put a key in its place. That must not stop the rest.
+        if (piece->is_saved_mount && piece != self->pieces) {
+            service_note (self->caller,
+                          "%.*s is left out: its mount point led to a key; restore that key to "
+                          "another path with --to",
+                          (int) from.bytes, (const char *) from.data);
+            restore->is_incomplete = true;
+            return 0;
+        }
         return restore_refuse (restore, SERVICE_IN_THE_WAY, to,
                                "is a key in the backup, but a mount point now; unmount it first");
     }
@@ -387,7 +396,7 @@ static int s_locate (s_job_t *self, restore_piece_t *piece)
     if (rc == 0) {
         const dtkv_tree_t *tree = dtkv_store_tree (self->store);
         piece->group = owner.group;
-        piece->was_mounted = piece->was_mounted && !owner.is_mount_point;
+        piece->was_mounted = piece->is_saved_mount && !owner.is_mount_point;
         piece->store = self->store;
         piece->top = piece->from.bytes ? dtkv_tree_find (tree, piece->from.data, piece->from.bytes)
                                        : &tree->root->node;
