@@ -179,24 +179,6 @@ static const backup_outline_t *s_holder (s_search_t *self, const dt_buffer_t *pa
     return best;
 }
 
-static bool s_may_be_removed (const s_search_t *self, const backup_outline_t *group,
-                              dt_buffer_t path)
-{
-    const size_t at = (size_t) (group - self->all->groups);
-    if ((self->all->before && group->is_revived) ||
-        dtkv_mounts_above (&group->mounts, path.data, path.bytes)) {
-        return false;
-    }
-    while (path.bytes > 0) {
-        while (--path.bytes > 0 && path.data[path.bytes] != '.') {
-        }
-        if (self->reader->has_removed (self->reader->context, at, &path)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void s_check_mount (s_search_t *self, const dtkv_mount_t *mount)
 {
     const dt_buffer_t path = {.data = mount->path, .bytes = mount->path_bytes};
@@ -207,9 +189,6 @@ static void s_check_mount (s_search_t *self, const dtkv_mount_t *mount)
         return;
     }
     const backup_outline_t *holder = s_holder (self, &path);
-    if (!holder && s_may_be_removed (self, route.group, path)) {
-        return;
-    }
     const char *shown = s_begin (self, &path);
     dt_buffer_printf (self->lines,
                       "its mount point leads to group %" PRIu32 ", which does not hold it. ",

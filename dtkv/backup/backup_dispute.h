@@ -8,9 +8,6 @@
 // It counts only if another group has the very same directory, if a mount point is known to have led
 // to it, or if its group has received a subtree and is mounted nowhere.
 //
-// Whoever may write a mounted subtree may also remove its top. So a subtree that no group has counts
-// only if its group has removed nothing on the way to it, or is just being revived.
-//
 // The search skips all that a group serves, so where groups agree it reads only the directories on the
 // way to mount points. It does no I/O of its own.
 
@@ -28,8 +25,7 @@ typedef struct {
     dt_buffer_t path;
     uint64_t create_index;
     uint64_t create_ms;
-    bool has_content;  // It has had children, or is a topic.
-    uint64_t removals; // For a reader that keeps it: not 0 if a child has ever been removed.
+    bool has_content; // It has had children, or is a topic.
 } backup_directory_t;
 
 // What is known of a group before its tree is searched.
@@ -82,15 +78,13 @@ static inline backup_directory_t *backup_directory_at (const dt_buffer_t *self, 
 }
 
 // Reads the trees. `group` is a position in `groups`, and no path is at or below one of its mount
-// points. The first two add to an array of directories, and return false if they cannot tell.
+// points. Both functions add to an array of directories, and return false if they cannot tell.
 typedef struct {
     // Add the directory at the path, if there is one.
     bool (*find) (void *context, size_t group, const dt_buffer_t *path, dt_buffer_t *found);
     // Add a page of the directories in `parent`. *cursor is empty at first, and after the last page.
     bool (*list) (void *context, size_t group, const dt_buffer_t *parent, dt_buffer_t *cursor,
                   dt_buffer_t *found);
-    // Whether a child has ever been removed from the directory. False if that is not known.
-    bool (*has_removed) (void *context, size_t group, const dt_buffer_t *path);
     void *context;
     size_t reads; // Shared among the groups. Each gets a few more, and what its mount points need.
 } backup_tree_reader_t;

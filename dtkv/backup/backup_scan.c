@@ -110,11 +110,11 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
     self->depth = record->depth;
     self->ends[self->depth] = (uint32_t) self->path.bytes;
     self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;
-    if (self->consumer.on_node) {
-        self->consumer.on_node (self->consumer.context, &self->path, record);
-    }
     uint32_t group = 0;
     if (self->mount_depth == 0) {
+        if (self->consumer.on_directory && record->flags & DTKV_NODE_DIRECTORY) {
+            self->consumer.on_directory (self->consumer.context, &self->path, record);
+        }
         parser->skipped = record->value_bytes;
     } else if (!dtkv_mount_read (parser->part.data + record->name_bytes, record->value_bytes,
                                  &group) ||
@@ -140,9 +140,6 @@ static int s_on_record (backup_scan_t *self, s_parser_t *parser)
         self->depth = record->depth;
         parser->skipped = (size_t) record->name_bytes + record->value_bytes;
         return s_next_record (self, parser);
-    }
-    if (record->depth == 0 && self->consumer.on_node) {
-        self->consumer.on_node (self->consumer.context, &(dt_buffer_t){0}, record);
     }
     // The root comes first, and the header does not count it.
     return record->depth == 0 ? s_next_record (self, parser)

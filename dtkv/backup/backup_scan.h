@@ -20,8 +20,8 @@ typedef struct {
     void *context;
     int (*on_header) (void *context, const snapshot_header_t *header);
     backup_bytes_fn *on_state; // The state machine's own stream.
-    // Each node that is not hidden, in the order of paths. The first is the root.
-    void (*on_node) (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record);
+    // Each directory or topic that is not hidden, in the order of paths.
+    void (*on_directory) (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record);
     // Also require that the store's own reader accepts the state, if it is a tree.
     bool checks_state;
 } backup_consumer_t;

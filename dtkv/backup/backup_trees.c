@@ -23,33 +23,6 @@ void backup_trees_deinit (backup_trees_t *self)
     backup_outlines_deinit (&self->all);
 }
 
-// The position of the first directory that is not before the path.
-static size_t s_seek (const dt_buffer_t *directories, const dt_buffer_t *path)
-{
-    const backup_directory_t *items = (const backup_directory_t *) directories->data;
-    size_t low = 0, high = directories->bytes / sizeof *items;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        const dt_buffer_t *other = &items[middle].path;
-        if (dtkv_path_compare (other->data, other->bytes, path->data, path->bytes) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
-}
-
-// NULL if there is none at the path, or it was not kept.
-static backup_directory_t *s_directory (const dt_buffer_t *directories, const dt_buffer_t *path)
-{
-    backup_directory_t *item = backup_directory_at (directories, s_seek (directories, path));
-    return item && dtkv_path_compare (item->path.data, item->path.bytes, path->data, path->bytes) ==
-                       0
-               ? item
-               : NULL;
-}
-
 // Add a group. The caller fills in its outline, and then adds its directories.
 static backup_outline_t *s_add_group (backup_trees_t *self, uint32_t id,
                                       const dtkv_mounts_t *mounts)
@@ -110,27 +83,13 @@ bool backup_trees_may_disagree (const backup_manifest_t *manifest)
     return false;
 }
 
-static void s_on_node (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record)
+static void s_on_directory (void *self, const dt_buffer_t *path, const dtkv_node_record_t *record)
 {
-    backup_trees_t *self = context;
-    if (record->depth > 0) {
-        const dt_buffer_t above = {.data = path->data,
-                                   .bytes = path->bytes - record->name_bytes - (record->depth > 1)};
-        backup_directory_t *parent =
-            s_directory (&self->all.groups[self->all.count - 1].directories, &above);
-        if (parent && parent->removals > 0) {
-            parent->removals--; // Its child version has counted this creation too.
-        }
-    }
-    if ((record->flags & (DTKV_NODE_DIRECTORY | DTKV_NODE_MOUNT)) != DTKV_NODE_DIRECTORY) {
-        return;
-    }
     const backup_directory_t directory = {
         .path = *path,
         .create_index = record->create_index,
         .create_ms = record->create_ms,
         .has_content = record->child_version > 0 || record->flags & DTKV_NODE_TOPIC,
-        .removals = record->child_version,
     };
     (void) s_add_directory (self, &directory); // The search notices what is missing.
 }
@@ -138,7 +97,7 @@ static void s_on_node (void *context, const dt_buffer_t *path, const dtkv_node_r
 int backup_trees_load (backup_trees_t *self, const backup_manifest_t *manifest,
                        backup_trees_scan_fn *scan, void *context)
 {
-    const backup_consumer_t consumer = {.context = self, .on_node = s_on_node};
+    const backup_consumer_t consumer = {.context = self, .on_directory = s_on_directory};
     int first_rc = 0;
     self->all.first_group = manifest->first_group ? manifest->first_group : 1;
     for (size_t i = 0; first_rc != DT_ERR_INTERRUPTED && i < manifest->groups_count; i++) {
@@ -162,22 +121,36 @@ int backup_trees_load (backup_trees_t *self, const backup_manifest_t *manifest,
 
 // --- the search ----------------------------------------------------------------------------------
 
+// The position of the first directory that is not before the path.
+static size_t s_seek (const dt_buffer_t *directories, const dt_buffer_t *path)
+{
+    const backup_directory_t *items = (const backup_directory_t *) directories->data;
+    size_t low = 0, high = directories->bytes / sizeof *items;
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        const dt_buffer_t *other = &items[middle].path;
+        if (dtkv_path_compare (other->data, other->bytes, path->data, path->bytes) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
 static bool s_find (void *context, size_t group, const dt_buffer_t *path, dt_buffer_t *found)
 {
     const backup_trees_t *self = context;
     const dt_buffer_t *directories = &self->all.groups[group].directories;
-    const backup_directory_t *item = s_directory (directories, path);
-    if (item) {
+    const size_t at = s_seek (directories, path);
+    const backup_directory_t *item = backup_directory_at (directories, at);
+    if (!item) {
+        return at < s_most (self);
+    }
+    if (dtkv_path_compare (item->path.data, item->path.bytes, path->data, path->bytes) == 0) {
         backup_directories_add (found, item);
     }
-    return item || s_seek (directories, path) < s_most (self);
-}
-
-static bool s_has_removed (void *context, size_t group, const dt_buffer_t *path)
-{
-    const backup_trees_t *self = context;
-    const backup_directory_t *item = s_directory (&self->all.groups[group].directories, path);
-    return item && item->removals > 0;
+    return true;
 }
 
 static bool s_list (void *context, size_t group, const dt_buffer_t *parent, dt_buffer_t *cursor,
@@ -202,7 +175,7 @@ static bool s_list (void *context, size_t group, const dt_buffer_t *parent, dt_b
 
 size_t backup_trees_tell (backup_trees_t *self, const dt_env_t *env, const char *part)
 {
-    const backup_tree_reader_t reader = {s_find, s_list, s_has_removed, self, SIZE_MAX / 2};
+    const backup_tree_reader_t reader = {s_find, s_list, self, SIZE_MAX / 2};
     dt_buffer_t lines = {0};
     const size_t count = backup_dispute_find (&self->all, &reader, &lines);
     for (size_t i = 0; i < self->all.count; i++) {

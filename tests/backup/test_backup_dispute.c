@@ -44,20 +44,9 @@ static bool s_list (void *context, size_t group, const dt_buffer_t *parent, dt_b
     return s_read (group, parent, true, found);
 }
 
-static const char *s_emptied; // The directory that has lost a child, or NULL.
-
-static bool s_has_removed (void *context, size_t group, const dt_buffer_t *path)
-{
-    (void) context;
-    (void) group;
-    return s_emptied && path->bytes == strlen (s_emptied) &&
-           memcmp (path->data, s_emptied, path->bytes) == 0;
-}
-
 static void s_setup (void)
 {
     s_all.first_group = 1;
-    s_emptied = NULL;
     for (uint32_t id = 1; id <= GROUPS; id++) {
         backup_outlines_add (&s_all, id)->is_known = true;
     }
@@ -98,7 +87,7 @@ static void s_expect (const char *words)
     dt_buffer_clear (&s_lines);
     dt_buffer_clear (&s_all.copies);
     s_reads = 0;
-    const backup_tree_reader_t reader = {s_find, s_list, s_has_removed, NULL, 0};
+    const backup_tree_reader_t reader = {s_find, s_list, NULL, 0};
     ck_assert_uint_eq (backup_dispute_find (&s_all, &reader, &s_lines), words != NULL);
     ck_assert_msg (!words || strstr ((const char *) s_lines.data, words), "%s", s_lines.data);
 }
@@ -170,25 +159,6 @@ START_TEST (a_mount_point_leads_to_a_group_that_lacks_the_subtree)
 }
 END_TEST
 
-START_TEST (a_subtree_that_may_have_been_removed_counts_only_at_a_revival)
-{
-    s_mount (1, "a.b.c", 2);
-    s_emptied = "other";
-    s_expect ("No group that could be read does");
-    s_emptied = "a";
-    s_expect (NULL);
-    s_emptied = "";
-    s_group (2)->is_revived = true;
-    s_expect (NULL);
-    const cluster_catalog_t before = {0};
-    s_all.before = &before;
-    s_expect ("No group that could be read does");
-    s_all.before = NULL;
-    s_directory (3, "a.b.c", MOVED);
-    s_expect ("`dtctl mount a.b.c 3`");
-}
-END_TEST
-
 START_TEST (a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is)
 {
     s_directory (2, "db", MOVED);
@@ -245,7 +215,6 @@ int main (void)
     tcase_add_test (tcase, a_mounted_source_that_missed_the_move_keeps_an_older_copy);
     tcase_add_test (tcase, the_parents_of_a_mounted_subtree_are_no_copies);
     tcase_add_test (tcase, a_mount_point_leads_to_a_group_that_lacks_the_subtree);
-    tcase_add_test (tcase, a_subtree_that_may_have_been_removed_counts_only_at_a_revival);
     tcase_add_test (tcase, a_tree_of_its_own_is_no_dispute_but_a_forgotten_subtree_is);
     tcase_add_test (tcase, served_directories_are_not_read_and_others_within_a_limit);
     Suite *suite = suite_create ("backup_dispute");

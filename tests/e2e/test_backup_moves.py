@@ -15,7 +15,7 @@ import lib
 from dongting_client import KEYS_ONLY, RECURSIVE
 from lib import WAIT_S, Node, Workspace, check, check_equal, until
 
-SUBTREE_MOVE, SUBTREE_STATUS, MOUNT = 141, 129, 101
+SUBTREE_MOVE, SUBTREE_STATUS = 141, 129
 COPYING, DONE, FAILED = 1, 4, 5
 GROUPS = "1,2,3"
 KEYS = [f"shop.orders.k{number:02}" for number in range(20)]
@@ -251,23 +251,14 @@ def test_a_group_with_an_index_offset_is_saved_and_restored(workspace: Workspace
         restored.stop()
 
 
-def test_a_removed_or_replaced_top_harms_no_other_subtree(workspace: Workspace) -> None:
-    first = workspace.node(groups=GROUPS)
-    first.ctl("put", "-p", "teams.z.k", "saved")
-    for path, group in (("teams.shop", "2"), ("top", "3")):
-        first.ctl("put", "-p", f"{path}.k", "saved")
-        first.ctl("move-subtree", path, "--to", group)
+def test_a_key_at_a_mount_point_harms_no_other_subtree(workspace: Workspace) -> None:
+    node = workspace.node(groups=GROUPS)
+    node.ctl("put", "-p", "teams.z.k", "saved")
+    node.ctl("put", "-p", "teams.shop.k", "saved")
+    node.ctl("move-subtree", "teams.shop", "--to", "2")
     whole, odd = (os.path.join(workspace.path, name) for name in ("whole", "odd"))
-    first.ctl("backup", "save", whole)
-    node = _restored(workspace, Path(whole))
-    _call(node, 1, MOUNT, ["teams.lost", 2, 0])
-    check("disagree about teams.lost" in node.ctl("mounts", code=6).err, "this one never arrived")
-    node.ctl("unmount", "--force", "teams.lost")
+    node.ctl("backup", "save", whole)
     node.ctl("--group", "2", "rm", "-r", "--yes", "teams.shop")
-    node.ctl("--group", "3", "rm", "-r", "--yes", "top")
-    node.ctl("backup", "save", odd)
-    check("disagree" not in node.ctl("mounts").err, "a removal is no dispute")
-
     node.ctl("put", "teams.shop", "a key")
     node.ctl("backup", "save", odd)
     tree = node.ctl("tree", ".")

@@ -159,31 +159,6 @@ static bool s_list_directories (void *readers, size_t group, const dt_buffer_t *
     return s_goes_on (reader, code);
 }
 
-// The child version counts creations and removals. It is read last, because it only rises.
-static bool s_has_removed (void *readers, size_t group, const dt_buffer_t *directory)
-{
-    s_reader_t *reader = (s_reader_t *) readers + group;
-    if (!reader->client) {
-        return false;
-    }
-    const dt_bytes_t path = dt_bytes (directory->data, directory->bytes);
-    dt_call_options_t options = reader->options;
-    options.flags = DT_COUNT_ONLY;
-    dt_result_t *result = NULL;
-    dt_iterator_t items;
-    uint64_t children = 0;
-    dt_node_t node = {0};
-    int code = dt_client_list (reader->client, path, NULL, &options, &result);
-    if (code == DT_SUCCESS && dt_result_list (result, &items, NULL, &children)) {
-        dt_result_free (&result);
-        options.flags = DT_META;
-        code = dt_client_get (reader->client, path, &options, &result);
-        code = code == DT_SUCCESS && !dt_result_node (result, &node) ? DT_MALFORMED : code;
-    }
-    dt_result_free (&result);
-    return s_goes_on (reader, code) && node.meta.child_version > children;
-}
-
 static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)
 {
     protocol_subtree_status_t status = {0};
@@ -213,8 +188,7 @@ static service_ids_t s_find (s_check_t *self, bool is_stale)
             s_read_outline (reader, outline);
         }
     }
-    const backup_tree_reader_t trees = {s_find_directory, s_list_directories, s_has_removed,
-                                        readers,
+    const backup_tree_reader_t trees = {s_find_directory, s_list_directories, readers,
                                         self->is_thorough ? S_REVIVAL_READS : S_ROUTINE_READS};
     (void) backup_dispute_find (&all, &trees, &self->lines);
     service_ids_t unread = {0};
