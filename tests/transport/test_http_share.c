@@ -23,8 +23,8 @@ static void s_set_up (void)
 {
     dt_env_posix_init (&s_env, STDERR_FILENO, DT_LOG_ERROR);
     s_loop = http_loop_new (&s_env);
-    s_accounts = client_accounts_new (
-        (const uint64_t[PROTOCOL_POOLS_OF_PORTS]){[PROTOCOL_POOL_HTTP_WORK_BYTES] = 160});
+    s_accounts = client_accounts_new ((const uint64_t[PROTOCOL_POOLS_OF_PORTS]){
+        [PROTOCOL_POOL_HTTP_WORK_BYTES] = 160, [PROTOCOL_POOL_HTTP_ANSWER_BYTES] = 160});
     for (int i = 0; i < TEAMS; i++) {
         s_teams[i] = dt_zalloc (1, sizeof (client_account_t));
     }
@@ -85,6 +85,41 @@ START_TEST (claims_that_wait_for_each_other_proceed_one_at_a_time)
     ck_assert_uint_eq (one.held + other.held, 210);
     http_line_keep (&s_line, &one, 0);
     ck_assert_uint_eq (other.held, 140);
+}
+END_TEST
+
+START_TEST (only_one_claim_grows_beyond_the_share_and_no_other_principal_waits_for_it)
+{
+    http_claim_t many[4] = {0}, modest = {0};
+    for (int i = 0; i < 4; i++) {
+        s_ask (&many[i], 0, 30);
+    }
+    for (int i = 0; i < 4; i++) {
+        s_ask (&many[i], 0, 30);
+    }
+    s_ask (&many[0], 0, 60);
+    ck_assert_uint_eq (many[0].held, 120);
+    ck_assert_uint_eq (many[1].held + many[2].held + many[3].held, 90);
+    s_ask (&modest, 1, 13);
+    s_ask (&modest, 1, 13);
+    ck_assert_uint_eq (modest.held, 26);
+    http_line_keep (&s_line, &modest, 0);
+    for (int i = 0; i < 4; i++) {
+        ck_assert_ptr_null (many[i].line);
+        http_line_keep (&s_line, &many[i], 0);
+    }
+    ck_assert_ptr_null (s_line.overdraft);
+}
+END_TEST
+
+START_TEST (a_principal_with_few_answers_is_served_by_an_overdrawn_pool)
+{
+    const protocol_pool_t pool = PROTOCOL_POOL_HTTP_ANSWER_BYTES;
+    const http_owner_t greedy = {s_accounts, s_teams[0]}, modest = {s_accounts, s_teams[1]};
+    http_share_add (greedy, pool, 170);
+    ck_assert (!http_share_fits (greedy, pool, 1));
+    ck_assert (http_share_fits (modest, pool, 5));
+    ck_assert (!http_share_fits (modest, pool, 6));
 }
 END_TEST
 
@@ -166,6 +201,9 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     tcase_add_test (tcase, a_large_claim_is_not_starved_by_another_principal);
     tcase_add_test (tcase, claims_that_wait_for_each_other_proceed_one_at_a_time);
+    tcase_add_test (tcase,
+                    only_one_claim_grows_beyond_the_share_and_no_other_principal_waits_for_it);
+    tcase_add_test (tcase, a_principal_with_few_answers_is_served_by_an_overdrawn_pool);
     tcase_add_test (tcase, similar_claims_take_one_place_in_the_line_and_keep_their_order);
     tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
     suite_add_tcase (suite, tcase);

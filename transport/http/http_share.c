@@ -2,7 +2,7 @@
 
 #include "base/dt_assert.h"
 
-enum { STRETCH_PART = 16 };
+enum { STRETCH_PART = 16, MODEST_PART = 32 };
 
 uint64_t http_share_used (http_owner_t owner, protocol_pool_t pool)
 {
@@ -23,44 +23,43 @@ void http_share_set (http_owner_t owner, protocol_pool_t pool, uint64_t *counted
     }
 }
 
-static uint64_t s_share (http_owner_t owner, protocol_pool_t pool)
+static uint64_t s_share (http_owner_t owner, protocol_pool_t pool, uint64_t total)
 {
     const uint64_t size = client_accounts_size (owner.accounts, pool);
-    const uint64_t total = client_accounts_total (owner.accounts, pool);
     return owner.account ? protocol_ledger_share (pool, size, total, http_share_used (owner, pool))
                          : size;
 }
 
-// What is held by requests that wait for more themselves. Waiting for it would be a deadlock.
-typedef struct {
-    uint64_t own, all;
-} s_stuck_t;
-
+// `ignored` is a part of the pool's total that is not held against this owner.
 static bool s_fits (http_owner_t owner, protocol_pool_t pool, uint64_t amount, bool stretches,
-                    s_stuck_t stuck)
+                    uint64_t ignored)
 {
     const uint64_t size = client_accounts_size (owner.accounts, pool);
-    const uint64_t total = client_accounts_total (owner.accounts, pool);
+    const uint64_t total = client_accounts_total (owner.accounts, pool) - ignored;
     const uint64_t used = http_share_used (owner, pool);
     const uint64_t extra = stretches ? size / STRETCH_PART : 0;
-    return total == stuck.all ||
+    if (pool == PROTOCOL_POOL_HTTP_ANSWER_BYTES && used + amount <= size / MODEST_PART) {
+        return total + amount <= 2 * size;
+    }
+    return total + ignored == 0 ||
            (total + amount <= size + extra &&
-            (used == stuck.own || used + amount <= s_share (owner, pool) + extra));
+            (used == 0 || used + amount <= s_share (owner, pool, total) + extra));
 }
 
 bool http_share_fits (http_owner_t owner, protocol_pool_t pool, uint64_t amount)
 {
-    return s_fits (owner, pool, amount, false, (s_stuck_t){0});
+    return s_fits (owner, pool, amount, false, 0);
 }
 
 bool http_share_stretches (http_owner_t owner, protocol_pool_t pool, uint64_t amount)
 {
-    return s_fits (owner, pool, amount, true, (s_stuck_t){0});
+    return s_fits (owner, pool, amount, true, 0);
 }
 
 const char *http_share_refuse (http_owner_t owner, protocol_pool_t pool, dt_buffer_t *why)
 {
-    protocol_ledger_refuse (why, pool, s_share (owner, pool), false);
+    const uint64_t total = client_accounts_total (owner.accounts, pool);
+    protocol_ledger_refuse (why, pool, s_share (owner, pool, total), false);
     return (const char *) why->data;
 }
 
@@ -115,15 +114,32 @@ static http_claim_t *s_leave (http_line_t *self, http_claim_t *claim)
     return next;
 }
 
-static s_stuck_t s_stuck (const http_line_t *self, const http_claim_t *claim)
+// Whether all that a claim's owner holds is held by claims that wait for more, so that none would end.
+static bool s_is_stuck (const http_line_t *self, const http_claim_t *claim)
 {
-    s_stuck_t stuck = {0};
+    uint64_t held = 0;
     const http_claim_t *other = claim->held > 0 ? TAILQ_FIRST (&self->waiting) : NULL;
     for (; other; other = TAILQ_NEXT (other, link)) {
-        stuck.all += other->held;
-        stuck.own += other->owner.account == claim->owner.account ? other->held : 0;
+        held += other->owner.account == claim->owner.account ? other->held : 0;
     }
-    return stuck;
+    return held > 0 && held == http_share_used (claim->owner, self->pool);
+}
+
+// Whether a claim gets what it wants now. That may make it the overdraft.
+static bool s_admit (http_line_t *self, http_claim_t *claim)
+{
+    const http_owner_t owner = claim->owner;
+    const http_claim_t *over = self->overdraft;
+    if (over) {
+        return over == claim || s_fits (owner, self->pool, claim->wanted, claim->stretches,
+                                        over->owner.account == owner.account ? 0 : over->held);
+    }
+    const bool fits = s_fits (owner, self->pool, claim->wanted, claim->stretches, 0);
+    const uint64_t total = client_accounts_total (owner.accounts, self->pool);
+    if (fits ? claim->wanted > s_share (owner, self->pool, total) : s_is_stuck (self, claim)) {
+        self->overdraft = claim;
+    }
+    return fits || self->overdraft;
 }
 
 // Grant what fits, in order of arrival. The claims of `last` are looked at only if `takes_last`.
@@ -138,9 +154,7 @@ static void s_serve_some (http_line_t *self, const client_account_t *last, bool 
         next = TAILQ_NEXT (claim, link);
         const bool gives_way = has_needy && claim->held == 0 && !claim->stretches &&
                                http_share_used (claim->owner, self->pool) > 0;
-        if (!gives_way && (takes_last || claim->owner.account != last) &&
-            s_fits (claim->owner, self->pool, claim->wanted, claim->stretches,
-                    s_stuck (self, claim))) {
+        if (!gives_way && (takes_last || claim->owner.account != last) && s_admit (self, claim)) {
             next = s_leave (self, claim);
             http_share_set (claim->owner, self->pool, &claim->held, claim->held + claim->wanted);
             claim->on_end (claim->argument, true);
@@ -183,5 +197,8 @@ void http_line_keep (http_line_t *self, http_claim_t *claim, uint64_t amount)
     }
     http_share_set (claim->owner, self->pool, &claim->held,
                     amount < claim->held ? amount : claim->held);
+    if (self->overdraft == claim && claim->held == 0) {
+        self->overdraft = NULL;
+    }
     s_serve (self, claim->owner.account);
 }

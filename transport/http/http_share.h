@@ -23,7 +23,8 @@ void http_share_add (http_owner_t owner, protocol_pool_t pool, int64_t amount);
 void http_share_set (http_owner_t owner, protocol_pool_t pool, uint64_t *counted, uint64_t amount);
 
 // Whether the owner may have `amount` more. So that a single large item can pass, an owner that has
-// nothing needs only space in the pool, and an empty pool takes anything.
+// nothing needs only space in the pool, and an empty pool takes anything. An owner with very few unread
+// answers is served until that pool is at twice its size.
 bool http_share_fits (http_owner_t owner, protocol_pool_t pool, uint64_t amount);
 
 // The same for what should not be refused: the share and the pool are larger by a sixteenth of the pool.
@@ -54,11 +55,15 @@ typedef struct http_claim {
 
 // Principals take turns: one that holds memory gets no more while one that holds none is waiting.
 // A principal's claims of about one size wait behind each other, so their number costs no time.
+//
+// Claims that hold memory and wait for more would wait for each other. So one claim at a time, the
+// overdraft, may exceed its share. It gets what it wants until it ends, and does not count against others.
 struct http_line {
     tcp_loop_t *loop;
     protocol_pool_t pool;
     int64_t wait_ms; // Then a claim is refused.
     TAILQ_HEAD (, http_claim) waiting;
+    const http_claim_t *overdraft; // NULL: there is none.
 };
 
 void http_line_init (http_line_t *self, tcp_loop_t *loop, protocol_pool_t pool, int64_t wait_ms);

@@ -306,12 +306,14 @@ static void s_pass_on (void *argument)
 }
 
 // One reply can hold an event for each of 10,000 streams, and other requests must not wait for them all.
+// A long event is postponed too, so that s_weigh can drop it before any of it has been sent.
 static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     s_stream_t *self = argument;
     http_loop_t *loop = self->call->port->loop;
     self->event = *event;
-    self->is_postponed = event->count > 0 && http_loop_is_late (loop);
+    self->is_postponed =
+        event->count > 0 && (http_loop_is_late (loop) || !s_are_short (event->changes));
     if (self->is_postponed) {
         client_watch_pause (watch, true);
         http_loop_postpone (loop, &self->task, s_pass_on, self);
@@ -320,7 +322,17 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     }
 }
 
-// Backlogs leave a quarter of the pool to the text that the sockets have not taken.
+// Take back a job that waits for a thread. False: a thread is reading the event.
+static bool s_interrupt (s_stream_t *self)
+{
+    console_call_t *call = self->call;
+    self->is_encoding =
+        self->is_encoding && !http_threads_cancel (call->port->threads, &call->run.job);
+    return !self->is_encoding;
+}
+
+// Backlogs leave a third of the share to the text that the sockets have not taken. A stream that is within
+// an event cannot drop its watch, so it may use the whole share, and ends beyond that.
 static void s_weigh (void *argument, size_t bytes)
 {
     const protocol_pool_t pool = PROTOCOL_POOL_HTTP_ANSWER_BYTES;
@@ -328,12 +340,20 @@ static void s_weigh (void *argument, size_t bytes)
     const http_owner_t owner = self->call->request->owner;
     const uint64_t size = client_accounts_size (owner.accounts, pool);
     const uint64_t backlog = bytes > HTTP_FREE_BYTES ? bytes : 0;
-    const bool is_alone = http_share_used (owner, pool) == self->backlog;
-    const bool may_stay = backlog <= self->backlog || self->is_encoding || self->changes.left > 0;
-    if (may_stay ||
-        (is_alone ? backlog <= size - size / 4
-                  : http_share_fits (owner, pool, backlog - self->backlog + size / 4))) {
+    const uint64_t used = http_share_used (owner, pool);
+    const bool is_alone = used == self->backlog;
+    const bool is_in_event = self->is_encoding || self->changes.left > 0;
+    const bool fits =
+        backlog <= self->backlog ||
+        (is_alone ? is_in_event || backlog <= size - size / 4
+                  : http_share_fits (owner, pool,
+                                     backlog - self->backlog + (is_in_event ? 0 : used / 2)));
+    if (fits || !s_interrupt (self)) {
         http_share_set (owner, pool, &self->backlog, backlog);
+        return;
+    }
+    if (is_in_event) {
+        s_end (self);
         return;
     }
     if (is_alone) { // This write will never fit.
@@ -386,7 +406,8 @@ static void s_continue (console_call_t *call)
 static void s_on_news (console_call_t *call)
 {
     s_stream_t *self = call->state;
-    if (self->is_encoding || self->is_postponed) {
+    if (self->is_postponed ||
+        (self->is_encoding && !(console_wait_is_over (call) && s_interrupt (self)))) {
         return;
     }
     self->is_blocked = !http_request_write (call->request, &(dt_buffer_t){0});
