@@ -186,7 +186,7 @@ void dtctl_revoked_note (dtctl_t *self, const char *rule, dt_bytes_t lost)
     const dt_call_options_t options = dtctl_call_options (self, 0);
     (void) access_paths_find (&survey.lost, DTCTL_CALLER (self), lost);
     if (survey.lost.count > 0) {
-        (void) client_topic_walk (self->client, dt_text (""), s_visit, s_left_out, &survey,
+        (void) client_topic_walk (self->client, dt_text (""), s_visit, s_left_out, NULL, &survey,
                                   &options, NULL);
     }
     access_paths_deinit (&survey.lost);

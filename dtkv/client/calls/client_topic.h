@@ -3,6 +3,7 @@
 #ifndef CLIENT_TOPIC_H
 #define CLIENT_TOPIC_H
 
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_queue.h"
 
 // Publish `count` messages that client_put_messages has encoded.
@@ -15,10 +16,10 @@ typedef void (client_left_out_t) (void *user, dt_bytes_t path, uint32_t group, i
 // dt_client_topic_list, which is this call without `left_out`. With it, a group that is down does not
 // hide the others: each group is asked by its id, beginning with options->group, and a mounted group
 // has 3 seconds to answer. `visit` then ends only the listing of one subtree, and the path must be a
-// directory.
+// directory. `filter` may be NULL.
 int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit,
-                       client_left_out_t *left_out, void *user, const dt_call_options_t *options,
-                       dt_result_t **result_p);
+                       client_left_out_t *left_out, client_walk_filter_t *filter, void *user,
+                       const dt_call_options_t *options, dt_result_t **result_p);
 
 // Send a body that consists of the path and `count` encoded elements.
 int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,

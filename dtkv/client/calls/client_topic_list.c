@@ -20,6 +20,7 @@ typedef struct {
     dt_client_t *client;
     dt_call_options_t options;
     dt_topic_visit_t *visit;
+    client_walk_filter_t *filter;
     void *user;
     bool is_stopped;     // `visit` has asked for that, or a reply was malformed.
     dt_buffer_t outages; // An s_outage_t for each group that is down.
@@ -77,6 +78,8 @@ static int s_list_below (s_listing_t *self, dt_bytes_t path, client_left_out_t *
     options.flags = left_out ? 0 : DT_KEYS_ONLY;
     client_walk_t walk =
         client_walk (self->client, path, options, left_out ? CLIENT_WALK_DIRECTORY : 0);
+    walk.filter = self->filter;
+    walk.user = self->user;
     int code = DT_SUCCESS;
     while (!code && (left_out || !self->is_stopped) && (client_walk_next (&walk) || walk.code)) {
         dt_result_free (&self->result);
@@ -97,10 +100,10 @@ static int s_list_below (s_listing_t *self, dt_bytes_t path, client_left_out_t *
 }
 
 int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit,
-                       client_left_out_t *left_out, void *user, const dt_call_options_t *options,
-                       dt_result_t **result_p)
+                       client_left_out_t *left_out, client_walk_filter_t *filter, void *user,
+                       const dt_call_options_t *options, dt_result_t **result_p)
 {
-    s_listing_t listing = {.client = self, .visit = visit, .user = user};
+    s_listing_t listing = {.client = self, .visit = visit, .filter = filter, .user = user};
     if (options) {
         listing.options = *options;
     }
@@ -116,5 +119,5 @@ int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *vis
 int dt_client_topic_list (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *visit, void *user,
                           const dt_call_options_t *options, dt_result_t **result_p)
 {
-    return client_topic_walk (self, path, visit, NULL, user, options, result_p);
+    return client_topic_walk (self, path, visit, NULL, NULL, user, options, result_p);
 }

@@ -2,6 +2,8 @@
 
 #include "dtkv/client/dt_client_mount.h"
 
+enum { ENOUGH = -1 }; // No code has this number.
+
 typedef struct {
     size_t path_bytes;
     uint32_t group;
@@ -56,7 +58,8 @@ static bool s_open_next (client_walk_t *self)
     return true;
 }
 
-// Returns DT_NOT_FOUND after the last mount point of the present subtree.
+// Returns DT_NOT_FOUND after the last mount point of the present subtree, and ENOUGH if the filter
+// wants no more of them.
 static int s_next_of_subtree (client_walk_t *self)
 {
     dt_list_item_t item;
@@ -69,7 +72,10 @@ static int s_next_of_subtree (client_walk_t *self)
         if (!item.has_node || self->group != 0 || self->how & CLIENT_WALK_DEPARTED) {
             self->meta = item.has_node ? item.node.meta : (dt_node_meta_t){0};
             s_point_at (self, item.name);
-            break;
+            const int order = self->filter ? self->filter (self->user, self->path) : 0;
+            if (order >= 0) {
+                return order == 0 ? DT_SUCCESS : ENOUGH;
+            }
         }
     }
     return code;
@@ -87,7 +93,7 @@ bool client_walk_next (client_walk_t *self)
         }
         const bool is_empty = (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR) &&
                               self->subtree_bytes > 0 && !(self->how & CLIENT_WALK_DIRECTORY);
-        if (!dt_list_done (self->list) && !is_empty) {
+        if (!dt_list_done (self->list) && !is_empty && code != ENOUGH) {
             const dt_result_t *result = dt_list_result (self->list); // It may be an earlier page.
             self->result = result && result->code == code ? result : NULL;
             self->code = code;

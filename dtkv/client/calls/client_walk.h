@@ -22,15 +22,21 @@ enum {
     CLIENT_WALK_DIRECTORY = 2, // Report a subtree that is not a directory. Otherwise it is empty.
 };
 
+// Returns 0 to visit a mount point, less to pass over it, and more to also pass over those that follow it
+// in the same subtree. They come in the order of their paths.
+typedef int (client_walk_filter_t) (void *user, dt_bytes_t path);
+
 typedef struct {
     // The mount point that was found, or the subtree that was left out. Valid until the next step.
     dt_bytes_t path;
     dt_bytes_t name; // The part of `path` below the top of the walk.
     uint32_t group;  // The one that is mounted (0 with DT_KEYS_ONLY), or the one that has failed.
-    dt_node_meta_t meta;       // Of the mount point, with DT_META.
-    int code;                  // Why the subtree was left out; otherwise DT_SUCCESS.
-    const dt_result_t *result; // Goes with the code. May be NULL.
-    dt_call_options_t options; // Of the group that is being listed. Changes apply to later ones.
+    dt_node_meta_t meta;          // Of the mount point, with DT_META.
+    int code;                     // Why the subtree was left out; otherwise DT_SUCCESS.
+    const dt_result_t *result;    // Goes with the code. May be NULL.
+    dt_call_options_t options;    // Of the group that is being listed. Changes apply to later ones.
+    client_walk_filter_t *filter; // The caller may set it.
+    void *user;                   // For the filter.
 
     // The rest is private.
     dt_client_t *client;

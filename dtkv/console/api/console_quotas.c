@@ -1,6 +1,7 @@
 // console_quotas - how much may stand below a path, and what is used of it.
 
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_span.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 
 static json_t *s_show_max (uint64_t most)
@@ -28,6 +29,7 @@ static json_t *s_show_quota (const admin_quota_row_t *row)
 
 typedef struct {
     console_call_t *call;
+    console_span_t span;
     json_t *left_out; // The mounted subtrees that could not be asked.
 } s_listing_t;
 
@@ -44,38 +46,45 @@ static int s_on_failure (void *context, const admin_quotas_failure_t *failure)
     return 0;
 }
 
-static json_t *s_show_page (const admin_quotas_t *found, bool near_only, json_t *left_out)
+static int s_filter (void *context, dt_bytes_t mount)
+{
+    return console_span_filter (&((s_listing_t *) context)->span, mount);
+}
+
+static json_t *s_show_page (const admin_quotas_t *found, bool near_only, const s_listing_t *listing)
 {
     json_t *items = json_array ();
     for (size_t i = 0; i < found->count; i++) {
-        if (!near_only || strcmp (admin_quota_state (&found->rows[i].quota), "ok") != 0) {
+        const admin_quota_t *quota = &found->rows[i].quota;
+        if (!console_span_is_beyond (&listing->span, quota->path) &&
+            (!near_only || strcmp (admin_quota_state (quota), "ok") != 0)) {
             json_array_append_new (items, s_show_quota (&found->rows[i]));
         }
     }
-    json_t *next = found->has_more && found->count > 0
-                       ? console_json_path (found->rows[found->count - 1].quota.path, false)
-                       : json_null ();
-    return json_pack ("{s:o, s:o, s:O}", "next", next, "items", items, "left_out", left_out);
+    const bool is_cut = found->has_more && found->count > 0;
+    json_t *next = console_span_next (&listing->span,
+                                      is_cut ? &found->rows[found->count - 1].quota.path : NULL);
+    return json_pack ("{s:o, s:o, s:O}", "next", next, "items", items, "left_out",
+                      listing->left_out);
 }
 
 void console_quotas (console_call_t *call)
 {
-    uint64_t limit;
-    dt_buffer_t after = {0};
+    s_listing_t listing = {.call = call};
     bool near_only;
-    if (!console_call_flag (call, "near", &near_only) || !console_call_limit (call, &limit) ||
-        !console_call_place (call, "after", &after)) {
-        dt_buffer_deinit (&after);
+    if (!console_call_flag (call, "near", &near_only) || !console_span_read (&listing.span, call)) {
+        console_span_deinit (&listing.span);
         return;
     }
-    const dt_bytes_t last = dt_bytes (after.data, after.bytes);
-    s_listing_t listing = {.call = call, .left_out = json_array ()};
+    const dt_bytes_t last = dt_bytes (listing.span.after.data, listing.span.after.bytes);
+    listing.left_out = json_array ();
     const admin_quotas_query_t query = {
         .client = call->client,
         .path = console_call_path (call),
         .group = console_group_of (call->client, console_call_path (call)),
         .after = console_call_has (call, "after") ? &last : NULL,
-        .rows_max = limit,
+        .rows_max = listing.span.limit,
+        .filter = s_filter,
         .on_failure = s_on_failure,
         .context = &listing,
     };
@@ -86,9 +95,9 @@ void console_quotas (console_call_t *call)
         bytes += found.rows[i].quota.path.bytes;
     }
     if (is_read && console_call_charge_json (call, found.count, bytes)) {
-        console_answer_json (call, 200, s_show_page (&found, near_only, listing.left_out));
+        console_answer_json (call, 200, s_show_page (&found, near_only, &listing));
     }
     admin_quotas_deinit (&found);
     json_decref (listing.left_out);
-    dt_buffer_deinit (&after);
+    console_span_deinit (&listing.span);
 }

@@ -7,6 +7,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/console/api/console_span.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
@@ -22,8 +23,7 @@ typedef struct {
 } s_row_t;
 
 typedef struct {
-    dt_buffer_t after; // The page begins after this path.
-    uint64_t limit;
+    console_span_t span;
     s_row_t *rows; // The first topics found so far, sorted. There is space for limit + 1.
     size_t count;
     size_t bytes;     // Of all rows.
@@ -48,7 +48,7 @@ static void s_drop_last (s_listing_t *self)
 static bool s_visit (void *user, dt_bytes_t path, const dt_topic_t *topic)
 {
     s_listing_t *self = user;
-    if (!s_is_after (path, &self->after)) {
+    if (!s_is_after (path, &self->span.after)) {
         return true;
     }
     size_t at = self->count;
@@ -64,7 +64,7 @@ static bool s_visit (void *user, dt_bytes_t path, const dt_topic_t *topic)
     dt_buffer_append (&row->path, path.data, path.bytes);
     self->bytes += row->bytes;
     self->count++;
-    while (self->count > self->limit || (self->count > 1 && self->bytes > PAGE_BYTES)) {
+    while (self->count > self->span.limit || (self->count > 1 && self->bytes > PAGE_BYTES)) {
         s_drop_last (self);
         self->has_more = true;
     }
@@ -77,39 +77,46 @@ static void s_leave_out (void *user, dt_bytes_t path, uint32_t group, int code)
                            console_json_left_out (path, group, code));
 }
 
+static int s_filter (void *user, dt_bytes_t mount)
+{
+    return console_span_filter (&((s_listing_t *) user)->span, mount);
+}
+
 static json_t *s_show_page (const s_listing_t *self)
 {
     json_t *items = json_array ();
+    dt_bytes_t path = {0};
     for (size_t i = 0; i < self->count; i++) {
-        json_array_append (items, self->rows[i].shown);
+        path = dt_bytes (self->rows[i].path.data, self->rows[i].path.bytes);
+        if (!console_span_is_beyond (&self->span, path)) {
+            json_array_append (items, self->rows[i].shown);
+        }
     }
-    json_t *next = self->has_more
-                       ? json_object_get (json_array_get (items, self->count - 1), "path")
-                       : json_null ();
-    return json_pack ("{s:O, s:o, s:O}", "next", next, "items", items, "left_out", self->left_out);
+    json_t *next = console_span_next (&self->span, self->has_more ? &path : NULL);
+    return json_pack ("{s:o, s:o, s:O}", "next", next, "items", items, "left_out", self->left_out);
 }
 
 void console_topic_list (console_call_t *call)
 {
     s_listing_t self = {0};
     if (!console_call_allows (call, CONSOLE_NAMES ("limit", "after")) ||
-        !console_call_limit (call, &self.limit) ||
-        !console_call_place (call, "after", &self.after) || !console_call_take_turn (call)) {
-        dt_buffer_deinit (&self.after);
+        !console_span_read (&self.span, call) || !console_call_take_turn (call)) {
+        console_span_deinit (&self.span);
         return;
     }
-    self.rows = dt_zalloc (self.limit + 1, sizeof *self.rows);
+    self.rows = dt_zalloc (self.span.limit + 1, sizeof *self.rows);
     const dt_bytes_t path = console_call_path (call);
     const dt_call_options_t options = {.group = console_group_of (call->client, path)};
     self.left_out = json_array ();
-    const int code = options.group ? client_topic_walk (call->client, path, s_visit, s_leave_out,
-                                                        &self, &options, console_reply (call))
-                                   : DT_UNKNOWN_GROUP;
+    const int code = options.group
+                         ? client_topic_walk (call->client, path, s_visit, s_leave_out, s_filter,
+                                              &self, &options, console_reply (call))
+                         : DT_UNKNOWN_GROUP;
     console_finish_json (call, code, 200, code == DT_SUCCESS ? s_show_page (&self) : NULL);
     json_decref (self.left_out);
     while (self.count > 0) {
         s_drop_last (&self);
     }
     free (self.rows);
-    dt_buffer_deinit (&self.after);
+    console_span_deinit (&self.span);
 }

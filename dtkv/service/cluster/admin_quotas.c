@@ -133,6 +133,8 @@ static void s_explore (s_walk_t *walk, const s_place_t *top)
 {
     client_walk_t mounts = client_walk (walk->query->client, top->path,
                                         s_options (walk->query, top->group, DT_KEYS_ONLY), 0);
+    mounts.filter = walk->query->filter;
+    mounts.user = walk->query->context;
     const size_t most = walk->query->mounts_max ? walk->query->mounts_max : SIZE_MAX;
     while (walk->found->mounts.count < most && (client_walk_next (&mounts) || mounts.code)) {
         s_place_t place = {mounts.path, mounts.options.group};

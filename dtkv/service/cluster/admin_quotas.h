@@ -45,6 +45,7 @@ typedef struct {
     int (*on_failure) (void *context, const admin_quotas_failure_t *failure);
     void *context;
     size_t mounts_max; // The walk ends after so many mount points. 0: there is no limit.
+    int (*filter) (void *context, dt_bytes_t path); // See client_walk_filter_t. May be NULL.
 } admin_quotas_query_t;
 
 // Replace the contents of `self`. A group that fails does not keep the others from being asked.
