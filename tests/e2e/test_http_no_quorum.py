@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 from concurrent.futures import ThreadPoolExecutor
 
 import lib
-from lib import Cluster, Node, Workspace, check
-from test_topics_http import PORT, Api
+from lib import Cluster, Node, Workspace, check, check_equal
+from test_topics_http import PORT, Api, await_readers
 
 USAGE, UNAVAILABLE, UNKNOWN = 2, 6, 7  # exit codes
 
@@ -31,6 +32,19 @@ def test_a_write_names_the_quorum(workspace: Workspace) -> None:
         answer = pool.submit(api.http.put, "/v1/keys/k", b"1")
         check_dtctl(cluster.nodes[leader], "put k 1", UNAVAILABLE, UNKNOWN)
     check_hint(answer.result().json()["hint"])
+
+
+def test_a_node_stops_without_waiting_for_a_quorum(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, count=2, console=PORT).start()
+    leader = cluster.leader()
+    node = cluster.nodes[3 - leader]
+    api = Api(node)
+    api.fill("t", 1)
+    readers = [api.wait("t?from=end") for _ in range(40)]
+    await_readers(len(readers), *cluster.nodes.values())
+    cluster.nodes[leader].kill()
+    node.stop()
+    check_equal({json.load(each.getresponse())["error"] for each in readers}, {"STOPPING"})
 
 
 def test_a_node_without_groups_reports_an_outage(workspace: Workspace) -> None:

@@ -34,6 +34,10 @@ int client_open_following (dt_client_t **client_p, const dt_client_options_t *op
 // instead of returning DT_BUSY to them. Call it before other threads use the client.
 void client_open_let_others_wait (dt_client_t *self);
 
+// Make the requests in flight time out now, except for writes that a node may be carrying out. Only for a
+// polled client, on the thread that runs it. No callback runs before this returns.
+void client_open_hurry (dt_client_t *self);
+
 // The group where a path lives, as far as the client has learned; 0: the node's default group.
 uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path);
 

@@ -13,6 +13,7 @@
 #include "dtkv/client/coordination/client_objects.h"
 #include "dtkv/client/dt_client_poll.h"
 #include "dtkv/client/open/client_open.h"
+#include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_io.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
@@ -457,6 +458,11 @@ void dt_client_read_at (dt_client_t *self, uint32_t node)
 void client_open_let_others_wait (dt_client_t *self)
 {
     self->others_may_wait = true;
+}
+
+void client_open_hurry (dt_client_t *self)
+{
+    client_expire_soon (self);
 }
 
 uint32_t client_open_group_of (dt_client_t *self, dt_bytes_t path)

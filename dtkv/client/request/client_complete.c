@@ -528,6 +528,24 @@ void client_check_due (dt_client_t *self)
     }
 }
 
+void client_expire_soon (dt_client_t *self)
+{
+    for (uint32_t number = 0; number < self->slot_count; number++) {
+        client_slot_t *slot = &self->slots[number];
+        client_frame_t *frame = atomic_load_explicit (&slot->frame, memory_order_acquire);
+        if (!frame || client_frame_state (frame) == FRAME_FILLING) {
+            continue;
+        }
+        bool under_way = client_frame_state (frame) == FRAME_SENT && !(slot->flags & SLOT_WAITING);
+        bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
+        if (!(changes && under_way) && !(slot->flags & SLOT_INTERNAL)) {
+            slot->deadline_ms = self->loop->now_ms;
+            s_set_due (self, number, slot->deadline_ms);
+        }
+    }
+    client_poke (self);
+}
+
 void client_complete_all (dt_client_t *self)
 {
     for (uint32_t number = 0; number < self->slot_count; number++) {

@@ -36,6 +36,10 @@ int64_t client_backoff_ms (dt_client_t *self, const client_slot_t *slot);
 // Look at every slot that is due: time limits, next attempts, silent nodes. Sets due_ms_next.
 void client_check_due (dt_client_t *self);
 
+// End the time limit of every request now, except that of a change which a node may be carrying out.
+// The callbacks run in the client's next round.
+void client_expire_soon (dt_client_t *self);
+
 // End everything, at close.
 void client_complete_all (dt_client_t *self);
 

@@ -286,6 +286,9 @@ bool console_fail (console_call_t *self, int code, const dt_result_t *result)
     const int reason = dt_result_reason (result);
     if (code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_NOT_LEADER ||
         code == DT_NOT_READY) {
+        if (outcome == DT_OUTCOME_NOT_DONE && console_clients_are_stopping (self->clients)) {
+            return s_fail (self, 503, DT_STOPPING, 0, outcome, dt_bytes (NULL, 0));
+        }
         s_hint_quorum (self);
     }
     // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to

@@ -18,6 +18,8 @@ enum {
     CONNECT_TO_NODE_MS = 1000, // that may be dead
     ANSWER_MS = 5000,
     IDLE_MS = 60000, // Then a client that nobody uses is closed.
+    GRACE_MS = 500,  // When the node stops, requests have this long to finish,
+    HURRY_MS = 10,   // and later ones this long.
     FILES = 9,       // Of an encrypted client, with the node's end of its connection.
     // A key's first client serves everything. If very many requests wait, further ones serve only those.
     // They ask less often, and so take longer to notice a node that hangs.
@@ -62,6 +64,7 @@ struct console_clients {
     char *endpoint;
     http_loop_t *loop;
     tcp_timer_t sweep;
+    atomic_bool stops;
     pthread_mutex_t lock; // For what follows.
     curve_keyring_t cluster_keys;
     uint32_t keyring;
@@ -146,6 +149,26 @@ static void s_sweep (void *argument)
     }
     pthread_mutex_unlock (&self->lock);
     tcp_timer_start (http_loop_events (self->loop), &self->sweep, IDLE_MS / 8, s_sweep, self);
+}
+
+static void s_hurry_place (const void *node, VISIT visit, int depth)
+{
+    const s_place_t *place = *(s_place_t *const *) node;
+    (void) depth;
+    if ((visit == leaf || visit == postorder) && place->users > 0) {
+        client_open_hurry (place->client);
+    }
+}
+
+static void s_hurry (void *argument)
+{
+    console_clients_t *self = argument;
+    const bool is_first = !atomic_exchange (&self->stops, true);
+    pthread_mutex_lock (&self->lock);
+    twalk (is_first ? NULL : self->by_name, s_hurry_place);
+    pthread_mutex_unlock (&self->lock);
+    tcp_timer_start (http_loop_events (self->loop), &self->sweep, is_first ? GRACE_MS : HURRY_MS,
+                     s_hurry, self);
 }
 
 // Borrow the place with a name and the present keyring; NULL: there is none.
@@ -409,6 +432,16 @@ console_clients_t *console_clients_new (const console_options_t *options, http_l
     pthread_mutex_init (&self->lock, NULL);
     s_sweep (self);
     return self;
+}
+
+void console_clients_stop (console_clients_t *self)
+{
+    http_loop_call (self->loop, s_hurry, self);
+}
+
+bool console_clients_are_stopping (const console_clients_t *self)
+{
+    return atomic_load (&self->stops);
 }
 
 void console_clients_destroy (console_clients_t **self_p)

@@ -24,6 +24,11 @@ const console_options_t *console_clients_options (const console_clients_t *self)
 // See console_set_cluster_keys.
 void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *keys);
 
+// The node stops. After half a second, requests no longer wait for a quorum or for messages. Not on the loop.
+void console_clients_stop (console_clients_t *self);
+
+bool console_clients_are_stopping (const console_clients_t *self);
+
 // After the loop's thread has ended. Nobody may have a client any more. Accepts NULL.
 void console_clients_destroy (console_clients_t **self_p);
 
