@@ -82,6 +82,7 @@ static const console_route_t *s_check_route (console_call_t *call)
                         "the path has invalid percent-encoding; write a percent sign as %%25");
         return NULL;
     }
+    call->run.route = route;
     return console_run_check_body (call) &&
                    (strcmp (route->method, "GET") == 0 || console_write_headers_check (call))
                ? route
@@ -269,6 +270,7 @@ void console_stop (console_t **self_p)
     console_t *self = *self_p;
     *self_p = NULL;
     if (self) {
+        console_clients_stop (self->clients);
         http_server_stop (self->server);
         s_free (self);
     }

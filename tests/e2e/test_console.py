@@ -900,6 +900,7 @@ def test_with_a_cluster_key_each_shows_his_own(workspace: lib.Workspace) -> None
         own[:-8],
     ):
         check_equal(http_.get("/v1/keys/k", Authorization=wrong).status, 401, wrong[:20])
+    check("malformed" in http_.get("/v1/keys/k", Authorization="Bearer x!").json()["detail"], "why")
     node.stop()
 
 

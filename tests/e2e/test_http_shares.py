@@ -13,9 +13,11 @@ from https import Client, console_url, next_event
 from lib import Workspace, check, check_equal, until
 from test_access import Guarded
 from test_console import Events, Http
+from test_homes import MKDIR, MOUNT
 from test_http_locks import Lock
 from test_http_tokens import await_status, new_token
 from test_queues_http import Queue
+from test_rights import code, dongting
 from test_topics_http import PORT, Api
 
 MIB = 1 << 20
@@ -68,6 +70,73 @@ def test_a_bad_length_is_refused_before_the_body(workspace: Workspace) -> None:
     with send(api, "GET /v1/keys/\u00e9", body=b"BREW /v1/keys/k HTTP/1.0\r\n\r\n") as peer:
         lines = peer.makefile("rb").read().split(b"\n")
     check_equal([line[9:12] for line in lines if line.startswith(b"HTTP/")], [b"404", b"405"])
+
+
+def test_a_body_over_the_limit_of_its_route_is_not_invited(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "m", "2")
+    node.ctl("group", "set", "2", "value-bytes-max=2MiB")
+    api, expect = Api(node), "Expect: 100-continue"
+    for route, length, name, text in (
+        ("documents/d", 3 * MIB, "TOO_BIG", "2 MiB"),
+        ("documents/d", 5 * MIB, "VALUE_TOO_LONG", "2 MiB"),
+        ("keys/k", MIB + 1, "VALUE_TOO_LONG", str(MIB)),
+        ("keys/m/k", 3 * MIB, "VALUE_TOO_LONG", str(2 * MIB)),
+    ):
+        status, body = hear(send(api, f"PUT /v1/{route}", f"Content-Length: {length}", expect))
+        error = json.loads(body)
+        check_equal((status, error["error"], text in error["detail"]), (413, name, True), route)
+    peer = send(api, "PUT /v1/keys/m/k", f"Content-Length: {2 * MIB}", expect)
+    check_equal(peer.recv(100), b"HTTP/1.1 100 Continue\r\n\r\n")
+    peer.sendall(bytes(2 * MIB))
+    check_equal(hear(peer)[0], 201)
+
+
+def test_stalled_watchers_stay_within_their_share(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, console=PORT, memory_max="128MiB")
+    api = Api(guarded.cluster.nodes[1], guarded.add("team", "all app"))
+
+    def is_within_share() -> bool:
+        rows = guarded.admin("usage", "team", "-o", "json").records()
+        rows = [row for row in rows if row["pool"] == "http-answer-bytes"]
+        used.append(sum(row["used"] for row in rows))
+        return all(row["used"] <= row["limit"] + 8 * MIB for row in rows)
+
+    used: list[int] = []
+    with contextlib.ExitStack() as opened:
+        for _ in range(200):
+            opened.enter_context(send(api, "GET /v1/watch/app")).recv(1)
+        api.http.put("/v1/keys/app/k", b"x" * MIB, **api.headers)
+        for _ in range(10):
+            check(is_within_share(), str(used))
+        check(max(used) > MIB, "the events count")
+
+
+def test_a_page_crosses_a_bounded_number_of_mount_points(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", console=PORT)
+    api = Api(node)
+    node.ctl("mount", "a", "2")
+    node.ctl("mkdir", "m")
+    client = dongting.Client(node.endpoint)
+    for parent, home, group in ("a", 2, 3), ("m", 1, 2):
+        node.ctl("--group", str(group), "mkdir", "-p", parent)
+        for i in range(203):
+            name = f"{parent}.{i:03}".encode()
+            client.group = group
+            check_equal(code(client, MKDIR, name), 0)
+            client.group = home
+            check_equal(code(client, MOUNT, name, group), 0)
+    paths = ["a/199/t", "a/200/t", "a/201/t", "b", "m/000/t", "m/201/t", "m/202/t", "z"]
+    for path in paths:
+        api(201, f"PUT topics/{path}")
+        node.ctl("quota", "set", path.replace("/", "."), "--keys", "100")
+    for route, end in ("topics", ""), ("quotas", "/"):
+        page = api(200, f"GET {route}/?limit=2")
+        check_equal((len(page["items"]), page["next"]), (2, "a/200/t"), route)
+        items = api.http.items(f"/v1/{route}/?limit=2")
+        check_equal([item["path"] for item in items], [path + end for path in paths])
+        page = api(200, f"GET {route}/m/?limit=1&after=m/000/t")
+        check_equal((page["items"], page["next"]), ([], "m/201"), route)
 
 
 def test_a_team_at_its_shares_finishes_its_work_and_spares_the_other(workspace: Workspace) -> None:

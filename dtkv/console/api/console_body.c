@@ -1,5 +1,8 @@
 #include "dtkv/console/api/console_body.h"
 
+#include <inttypes.h>
+
+#include "dtkv/client/dt_client_group.h"
 #include "dtkv/config/config_cost.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/service_json.h"
@@ -77,6 +80,31 @@ bool console_body_permit (console_call_t *call)
     return s_permit (call, need, is_document) &&
            (!is_document || console_call_has (call, "dry_run") ||
             s_permit (call, NEEDS_CHANGE, true));
+}
+
+bool console_body_fits_value (console_call_t *call)
+{
+    dt_call_options_t options = {.flags = DT_NO_VALUES, .timeout_ms = ASK_MS};
+    const int code =
+        dt_client_get (call->client, console_call_path (call), &options, console_reply (call));
+    const bool is_home = call->result && (code == DT_SUCCESS || code == DT_NOT_FOUND);
+    options = (dt_call_options_t){.group = is_home ? call->result->group : 0, .timeout_ms = ASK_MS};
+    dt_group_t group;
+    const bool is_known =
+        is_home &&
+        dt_client_group_get (call->client, &options, console_reply (call)) == DT_SUCCESS &&
+        dt_result_group (call->result, &group);
+    dt_result_free (&call->result);
+    for (uint32_t i = 0; is_known && i < group.settings_count; i++) {
+        const dt_group_setting_t *setting = &group.settings[i];
+        if (strcmp (setting->name, "value-bytes-max") == 0 &&
+            call->request->reader.left > setting->value) {
+            return console_refuse (call, 413, DT_VALUE_TOO_LONG,
+                                   "a value can have at most %" PRIu64 " bytes (value-bytes-max)",
+                                   setting->value);
+        }
+    }
+    return true;
 }
 
 bool console_body_admit_json (console_call_t *call)

@@ -83,6 +83,13 @@ static bool s_reserve (void *user, size_t bytes)
     return (bytes <= SMALL_COST || s_permit (self)) && console_caller_reserve (self->caller, bytes);
 }
 
+bool console_file_fits (console_call_t *call, uint64_t bytes, int code)
+{
+    return bytes <= (uint64_t) FILE_MIB_MAX << 20 ||
+           console_refuse (call, 413, code, "the file is larger than %d MiB; use dtctl apply",
+                           FILE_MIB_MAX);
+}
+
 bool console_file_read (console_caller_t *caller, config_format_t format, dt_bytes_t text,
                         config_value_t **document, config_error_t *error)
 {
@@ -92,9 +99,8 @@ bool console_file_read (console_caller_t *caller, config_format_t format, dt_byt
                                        caller->call->request->body.bytes > CONSOLE_UNASKED_BYTES};
     const config_limits_t limits = {VALUES_MAX, EXPANSION_MIB_MAX, true, s_reserve, &reading};
     *document = NULL;
-    if (text.bytes > (size_t) FILE_MIB_MAX << 20) {
-        return console_refuse (caller->call, 413, DT_TOO_BIG,
-                               "the file is larger than %d MiB; use dtctl apply", FILE_MIB_MAX);
+    if (!console_file_fits (caller->call, text.bytes, DT_TOO_BIG)) {
+        return false;
     }
     if (text.bytes > CONSOLE_UNASKED_BYTES && !s_permit (&reading)) {
         return false;

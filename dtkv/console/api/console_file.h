@@ -15,6 +15,9 @@ const char *console_file_type (config_format_t format);
 // The format that a Content-Type names; JSON if it names none or is NULL.
 config_format_t console_file_format_of_type (const char *type);
 
+// Whether a file may have this size. Returns false after answering with `code`.
+bool console_file_fits (console_call_t *call, uint64_t bytes, int code);
+
 // Parse a file. Returns false after answering that it is too large, or that the caller lacks the
 // permission or the memory. Otherwise *document belongs to the caller, or is NULL if the file is invalid;
 // the text of `error` is then the cause without the line.

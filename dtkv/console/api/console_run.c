@@ -6,13 +6,16 @@
 #include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
+#include "dtkv/console/api/console_body.h"
+#include "dtkv/console/api/console_file.h"
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/service_json.h"
 
 enum {
     TURN_BYTES = 12 * 1024 * 1024,
-    THREAD_BYTES = 128 * 1024, // Charges up to this are part of the cost of a thread.
-    STEP_BYTES = 1024 * 1024,  // Small charges are taken ahead in such steps.
+    THREAD_BYTES = 128 * 1024,   // Charges up to this are part of the cost of a thread.
+    STEP_BYTES = 1024 * 1024,    // Small charges are taken ahead in such steps.
+    INVITED_BYTES = 1024 * 1024, // A value up to this size is invited without asking its group.
     TRIM_BYTES = 16 * 1024 * 1024,
 };
 
@@ -335,6 +338,15 @@ static const http_kind_t *s_kind (console_call_t *call)
 bool console_run_check_body (console_call_t *call)
 {
     const http_request_t *request = call->request;
+    console_handler_fn *handler = call->run.route->run;
+    if (request->refused == 413 && handler == console_documents_put) {
+        return console_file_fits (call, UINT64_MAX, DT_VALUE_TOO_LONG);
+    }
+    if (request->refused == 413 && handler == console_keys_put) {
+        return console_refuse (call, 413, DT_VALUE_TOO_LONG,
+                               "the value is longer than value-bytes-max, which is 1 MiB by "
+                               "default and at most 4 MiB");
+    }
     if (request->refused == 413) {
         return console_refuse (call, 413, DT_VALUE_TOO_LONG,
                                "the request body exceeds the limit of %d bytes",
@@ -394,12 +406,38 @@ static void s_on_event (void *argument, http_event_t event)
     }
 }
 
+static void s_read_body (console_call_t *call)
+{
+    http_request_read_body (call->request);
+}
+
+static void s_check_value (console_call_t *call)
+{
+    call->run.next = console_body_fits_value (call) ? s_read_body : NULL;
+}
+
+// A client that waits for 100 Continue is not asked for a body that its route would refuse.
+static void s_invite (console_call_t *call)
+{
+    const http_reader_t *reader = &call->request->reader;
+    const uint64_t bytes = reader->expects ? reader->left : 0;
+    console_handler_fn *handler = call->run.route->run;
+    if (handler == console_documents_put && !console_file_fits (call, bytes, DT_TOO_BIG)) {
+        console_run_end (call);
+    } else if (handler == console_keys_put && bytes > INVITED_BYTES) {
+        call->run.job.group = client_open_group_of (call->client, console_call_path (call));
+        s_queue (call, &s_large, s_check_value);
+    } else {
+        s_read_body (call);
+    }
+}
+
 // Over its share, a principal may still send a short body, because that may finish its work.
 static void s_admit (console_call_t *call)
 {
     call->run.is_admitted = http_request_admit (call->request, false);
     if (call->run.is_admitted || s_may_finish (call)) {
-        http_request_read_body (call->request);
+        s_invite (call);
     } else {
         s_refuse_connection (call);
     }
