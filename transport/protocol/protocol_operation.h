@@ -351,7 +351,7 @@ typedef enum {
     X (TOPIC_FILL,        193, topic_fill,        WRITE,  WRITE,   NO,    TOPIC_RESTORE, ONE,     GUARDED,     FAILED, ANY,     \
        RESTORE, "[ path, restore-id, kind, [ field ... ], [ item ... ] ]; kind 0 to 5, at most 1000 items") \
     X (TOPIC_FINISH,      194, topic_finish,      WRITE,  ADMIN,   NO,    TOPIC_RESTORE, SOURCE,  GUARDED,     YES,    SMALL,   \
-       FEED, "[ path, source-path or nil, restore-id, retention ]", .labels = "path,source,restore,settings")
+       FEED, "[ path, source-path or nil, restore-id, retention, owner ? ]", .labels = "path,source,restore,settings,owner")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

@@ -344,8 +344,8 @@ bool console_run_check_body (console_call_t *call)
     }
     if (request->refused == 413 && handler == console_keys_put) {
         return console_refuse (call, 413, DT_VALUE_TOO_LONG,
-                               "the value is longer than value-bytes-max, which is 1 MiB by "
-                               "default and at most 4 MiB");
+                               "the body exceeds the limit of 4194304 bytes; a value is also "
+                               "limited by value-bytes-max, which is 1 MiB by default");
     }
     if (request->refused == 413) {
         return console_refuse (call, 413, DT_VALUE_TOO_LONG,
