@@ -383,6 +383,20 @@ static const char *s_names (const char *path, uint32_t flags, uint32_t parts)
     return names;
 }
 
+START_TEST (a_listing_fails_at_a_mount_point_that_leads_to_a_key)
+{
+    const dt_call_options_t there = {.group = 5}, recursive = {.flags = DT_RECURSIVE};
+    ck_assert_int_eq (dt_client_remove (other, dt_text ("m"), &there, NULL), DT_SUCCESS);
+    ck_assert_int_eq (s_put ("m", "a key"), DT_SUCCESS);
+    dt_list_t *list = dt_list_open (client, dt_text (""), 0, &recursive);
+    dt_list_item_t item;
+    ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_PARENT_NOT_DIR);
+    ck_assert (!dt_list_done (list));
+    dt_list_close (&list);
+}
+END_TEST
+
 START_TEST (a_subtree_is_listed_through_its_mount_points)
 {
     const char *const paths[] = {"a", "m.a", "m.b", "m.c.d", "m.n.a", "z"};
@@ -689,6 +703,7 @@ int main (void)
     tcase_add_test (tcase, mount_points_below_each_other_are_followed);
     tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_is_refused_at_once);
     tcase_add_test (tcase, a_subtree_is_listed_through_its_mount_points);
+    tcase_add_test (tcase, a_listing_fails_at_a_mount_point_that_leads_to_a_key);
     tcase_add_test (tcase, a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails);
     tcase_add_loop_test (
         tcase, a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages, 0, 4);

@@ -338,7 +338,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     range->range.items_max = page;
     dt_list_t *list = range->given
                           ? dt_list_range_open (self->client, path, &range->range, &options)
-                          : dt_list_open (self->client, path, page, &options);
+                          : client_list_open (self->client, path, page, &options);
     dt_list_item_t item;
     int code = DT_SUCCESS;
     while (limit > 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
@@ -471,7 +471,7 @@ static int dtctl_tree (dtctl_t *self)
     }
     s_drawing_t drawing = {0};
     dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
-    dt_list_t *list = dt_list_open (self->client, path, 0, &options);
+    dt_list_t *list = client_list_open (self->client, path, 0, &options);
     dt_list_item_t item;
     int code;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {

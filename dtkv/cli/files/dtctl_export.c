@@ -400,7 +400,7 @@ static void s_take (s_export_t *self, const dt_list_item_t *item)
 static int s_run (s_export_t *self, dt_bytes_t path)
 {
     dt_call_options_t options = dtctl_call_options (self->dtctl, DT_RECURSIVE);
-    dt_list_t *list = dt_list_open (self->dtctl->client, path, 0, &options);
+    dt_list_t *list = client_list_open (self->dtctl->client, path, 0, &options);
     dt_list_item_t item;
     int code = DT_SUCCESS;
     int rc = 0;

@@ -39,6 +39,7 @@ struct dt_list {
     size_t mount_bytes;     // of that, the mount point's
     dt_list_t *below;       // what is behind it; NULL: none is entered
     dt_buffer_t groups;     // read from, each once, 4 bytes
+    bool passes_keys;       // It comes from client_list_open.
     dt_buffer_t key_mounts; // The names of mount points that lead to a key, each after its length.
 };
 
@@ -55,6 +56,14 @@ dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_ite
     }
     self->items_max = page_items_max;
     self->left_ms = DT_LEFT_UNKNOWN;
+    return self;
+}
+
+dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_items_max,
+                             const dt_call_options_t *options)
+{
+    dt_list_t *self = dt_list_open (client, path, page_items_max, options);
+    self->passes_keys = true;
     return self;
 }
 
@@ -147,6 +156,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
     self->mount_bytes = self->name.bytes;
     self->below =
         dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
+    self->below->passes_keys = self->passes_keys;
     dt_buffer_deinit (&path);
 }
 
@@ -270,7 +280,7 @@ static void s_note_key_mount (dt_list_t *self, dt_bytes_t name)
 static int s_next_below (dt_list_t *self, dt_list_item_t *item)
 {
     int code = dt_list_next (self->below, item);
-    if (code == DT_PARENT_NOT_DIR) {
+    if (code == DT_PARENT_NOT_DIR && self->passes_keys) {
         s_note_key_mount (self, dt_bytes (NULL, 0));
         code = DT_NOT_FOUND;
     }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
 #include "transport/protocol/protocol_types.h"
 
@@ -29,7 +30,7 @@ static int s_compare (restore_t *self, restore_part_t *part)
     int rc = 0;
     if (is_directory) {
         options = restore_read_options (self, part->group, DT_META | DT_RECURSIVE);
-        dt_list_t *list = dt_list_open (caller->client, to, 0, &options);
+        dt_list_t *list = client_list_open (caller->client, to, 0, &options);
         dt_list_item_t item;
         while (!(rc = restore_interruption (self)) &&
                (code = dt_list_next (list, &item)) == DT_SUCCESS) {

@@ -5,6 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/client/calls/client_handover.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_mount.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lock.h"
@@ -152,7 +153,7 @@ static int s_read_below (s_work_t *self)
 {
     dt_call_options_t options = self->options;
     options.flags = DT_RECURSIVE | DT_META;
-    dt_list_t *list = dt_list_open (self->repair->client, self->repair->path, 0, &options);
+    dt_list_t *list = client_list_open (self->repair->client, self->repair->path, 0, &options);
     int code = DT_SUCCESS;
     for (dt_list_item_t item; !code;) {
         code = dt_list_next (list, &item);

@@ -2,6 +2,8 @@
 
 #include "dtkv/service/tree/document_revert_parts.h"
 
+#include "dtkv/client/calls/client_list.h"
+
 // `skipped` is the last name that was not ordinary, with a dot. What is below it does not count either.
 static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *skipped)
 {
@@ -22,7 +24,7 @@ static bool s_counts (const dt_list_item_t *item, bool is_in_root, dt_buffer_t *
 static int s_count_below (service_caller_t *caller, dt_bytes_t path, uint64_t *count)
 {
     const dt_call_options_t options = caller->options (caller, DT_RECURSIVE);
-    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
+    dt_list_t *list = client_list_open (caller->client, path, 0, &options);
     dt_buffer_t skipped = {0};
     dt_list_item_t item;
     int code;

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_seek.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
@@ -120,7 +121,7 @@ static bool s_scan (s_scan_t *self, service_caller_t *caller, dt_bytes_t path)
     }
     dt_result_free (&result);
     options.flags |= DT_RECURSIVE;
-    dt_list_t *list = dt_list_open (caller->client, path, 0, &options);
+    dt_list_t *list = client_list_open (caller->client, path, 0, &options);
     dt_buffer_t inner = {0}; // The last mount point.
     dt_list_item_t item;
     while (has_top && !self->has_newer && dt_list_next (list, &item) == DT_SUCCESS) {

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/dt_hash.h"
+#include "dtkv/client/calls/client_list.h"
 
 enum { PASSES_MAX = 10, FOREIGN = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
 
@@ -117,7 +118,7 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
 static int s_list (s_pass_t *self)
 {
     const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
-    dt_list_t *list = dt_list_open (self->caller->client, self->path, 0, &options);
+    dt_list_t *list = client_list_open (self->caller->client, self->path, 0, &options);
     dt_list_item_t item;
     uint64_t first_index = 0;
     int code = DT_SUCCESS, rc = 0;
