@@ -53,7 +53,8 @@ static s_entry_t *s_find_lasting (const home_guard_t *self, const home_question_
 {
     const msgpack_slice_t path = question->path;
     home_question_t above = *question;
-    for (size_t bytes = 0; question->kind == HOME_WRITE && bytes <= path.bytes; bytes++) {
+    const size_t reach = home_question_reach (question);
+    for (size_t bytes = 0; bytes < reach; bytes++) {
         above.path.bytes = bytes;
         const bool is_whole = bytes == path.bytes;
         s_entry_t *entry =
@@ -147,7 +148,8 @@ void home_guard_consult (home_guard_t *self, const home_question_t *question, ui
             entry->ended_ns = since_ns;
         }
         *verdict = entry->verdict;
-    } else if ((entry = s_find (self, question, &end)) && entry->begun_ns >= since_ns) {
+    } else if ((entry = s_find (self, question, &end)) && !entry->verdict.lasts &&
+               entry->begun_ns >= since_ns) {
         *verdict = entry->verdict;
     } else if (self->has_stopped) {
         *verdict =

@@ -2,7 +2,8 @@
 //
 // A path's home is the group to which the mount points lead from the first group. A write that adds
 // data anywhere else is refused if a quota covers the path at its home. The guard also judges the
-// mounts and unmounts of principals without `operate`. It does nothing without access rules.
+// mounts and unmounts of principals without `operate`, and keeps a team from removing the directory that
+// a mount point leads to. It does nothing without access rules.
 //
 // It is a group service (group_service.h), and the node's raft_admission_t. The order of calls is:
 // home_guard_new, home_guard_serve, raft_node_new, ..., raft_node_destroy, home_guard_destroy.

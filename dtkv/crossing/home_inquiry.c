@@ -61,7 +61,8 @@ static void s_refuse (const s_case_t *self, int rc, const char *format, ...)
 static void s_admit_below (const s_case_t *self, uint64_t bytes)
 {
     *self->verdict = (home_verdict_t){.quota_bytes = HOME_NONE,
-                                      .lasts = self->question->kind == HOME_WRITE,
+                                      .lasts = self->question->kind == HOME_WRITE ||
+                                               bytes < home_question_reach (self->question),
                                       .subtree_bytes = (uint32_t) bytes};
 }
 
@@ -100,7 +101,7 @@ static int s_ask_first (s_case_t *self)
 {
     home_guard_t *guard = self->guard;
     int rc = DT_ERR_NOT_READY;
-    if (guard->is_first_silent && !self->insists && self->question->kind == HOME_WRITE) {
+    if (guard->is_first_silent && !self->insists && home_question_reach (self->question) > 0) {
         s_refuse_unanswered (self, self->home);
     } else {
         rc = s_ask (self, self->home, &self->there);
@@ -198,9 +199,8 @@ static bool s_judge_place (const s_case_t *self)
     return self->verdict->refusal.rc == 0;
 }
 
-// A group that is down must not stop the groups that it mounts, or those with a quota of their own. The
-// first group must not stop any. The others may be a team's own, which it could keep from answering.
-static void s_judge_alone (const s_case_t *self)
+// Where the catalog says that the group is mounted, at or above the path; or HOME_NONE.
+static uint64_t s_listed_bytes (const s_case_t *self)
 {
     const cluster_actor_t *cluster = self->guard->service.cluster;
     const msgpack_slice_t path = self->question->path;
@@ -209,13 +209,24 @@ static void s_judge_alone (const s_case_t *self)
         if (mount->group == self->question->group &&
             dtkv_path_is_below (path.data, path.bytes, (const uint8_t *) mount->path,
                                 mount->path_bytes)) {
-            s_admit_below (self, mount->path_bytes);
-            return;
+            return mount->path_bytes;
         }
+    }
+    return HOME_NONE;
+}
+
+// A group that is down must not stop the groups that it mounts, or those with a quota of their own. The
+// first group must not stop any. The others may be a team's own, which it could keep from answering.
+static void s_judge_alone (const s_case_t *self)
+{
+    const uint64_t listed_bytes = s_listed_bytes (self);
+    if (listed_bytes != HOME_NONE) {
+        s_admit_below (self, listed_bytes);
+        return;
     }
     home_sight_t known = {.quota_bytes = self->quota_bytes};
     if (self->silent) {
-        home_sight_recall (self->guard, self->silent, path, &known);
+        home_sight_recall (self->guard, self->silent, self->question->path, &known);
     }
     if (s_has_own_quota (self, 0)) {
         s_admit_below (self, self->here.quota_bytes);
@@ -223,6 +234,7 @@ static void s_judge_alone (const s_case_t *self)
         s_admit_below (self, 0); // Nodes before 0.3.0 do not answer at all.
     } else if (self->silent && known.quota_bytes == HOME_NONE) {
         s_admit_below (self, known.clear_bytes);
+        self->verdict->is_blind = true;
     } else {
         self->verdict->quota_bytes = (uint32_t) known.quota_bytes;
     }
@@ -253,6 +265,42 @@ static void s_judge_write (s_case_t *self)
     } else {
         self->is_unsettled = self->home == 0; // A move may be switching the mount points.
     }
+}
+
+// A mount point whose directory has gone looks like a subtree that a restore or a revival has lost.
+static void s_judge_uproot (s_case_t *self)
+{
+    const home_sight_t *here = &self->here;
+    const size_t reach = home_question_reach (self->question);
+    const uint64_t known_bytes =
+        here->bound_bytes < reach ? here->bound_bytes : s_listed_bytes (self);
+    if (known_bytes < reach) {
+        s_admit_below (self, known_bytes);
+        return;
+    }
+    const bool has_arrived = s_walk (self) && self->home != 0;
+    const bool is_home = has_arrived && self->home == self->question->group;
+    if (is_home && self->entry_bytes < reach) {
+        s_admit_below (self, self->entry_bytes);
+    } else if (is_home && (here->is_directory || here->mount_bytes != HOME_NONE)) {
+        // The target of a move still has a mount point there just before it switches.
+        s_refuse (
+            self, DT_ERR_DENIED,
+            "is mounted, so a team cannot remove it, rename it or make it temporary; empty it "
+            "instead, or ask an administrator to unmount it or move it back");
+    } else if (has_arrived && !is_home && self->there.unmounted_bytes != HOME_NONE) {
+        // A move may bring a subtree here at any time, so this lasts only in a separate tree.
+        s_admit_below (self, s_lower (s_lower (self->entry_bytes, self->there.unmounted_bytes),
+                                      here->quota_bytes));
+    } else if (!here->is_directory) {
+        s_admit_below (self, HOME_NONE);
+    } else if (has_arrived) {
+        s_refuse (self, DT_ERR_DENIED,
+                  "belongs in group %" PRIu32 " and has mount points below it, so a team cannot "
+                  "change it in group %" PRIu32 "; do that without naming a group",
+                  self->home, self->question->group);
+    }
+    self->verdict->is_recalled = self->silent && !self->insists;
 }
 
 static void s_judge_strays (const s_case_t *self, uint32_t group, const home_sight_t *sight)
@@ -338,6 +386,8 @@ static void s_judge (s_case_t *self)
         s_judge_write (self);
     } else if (question->kind == HOME_PREPARE) {
         s_judge_strays (self, question->group, &self->here);
+    } else if (!is_void && (question->kind == HOME_UPROOT || question->kind == HOME_PRUNE)) {
+        s_judge_uproot (self);
     } else if (!is_void && s_walk (self)) {
         if (self->quota_bytes == HOME_NONE && self->home == question->group) {
             self->quota_bytes = (uint32_t) self->here.quota_bytes;

@@ -24,6 +24,8 @@ typedef enum {
     HOME_PREPARE, // May its directory be made, so that the group can be mounted there?
     HOME_MOUNT,
     HOME_UNMOUNT,
+    HOME_UPROOT, // May a team remove the path, rename it or make it temporary?
+    HOME_PRUNE,  // May it do that to the paths below?
 } home_kind_t;
 
 typedef struct {
@@ -34,28 +36,40 @@ typedef struct {
     msgpack_slice_t path;
 } home_question_t;
 
+// A lasting verdict answers the question if it is about a prefix of the path that is shorter than this.
+static inline size_t home_question_reach (const home_question_t *self)
+{
+    if (self->kind == HOME_WRITE || self->kind == HOME_PRUNE) {
+        return self->path.bytes + 1;
+    }
+    return self->kind == HOME_UPROOT ? self->path.bytes : 0;
+}
+
 typedef struct {
     raft_refusal_t refusal; // Its rc is 0 if the write is admitted.
     uint32_t quota_bytes;   // The highest quota that the refusal protects; or HOME_NONE.
     bool is_recalled;       // The first group was not asked, because it has been silent.
+    bool is_blind;          // It admits the write without knowing the quotas, so not a team's.
     bool lasts;             // It admits later writes too, of any principal:
     uint32_t subtree_bytes; // those at and below this path, or only at the path if HOME_NONE.
 } home_verdict_t;
 
 // What a group has at a path.
 typedef struct {
-    uint64_t leader;      // As far as the node knows; or 0.
-    uint64_t is_led;      // The node leads the group, so the rest is set.
-    uint64_t is_tree;     // False if it runs the state machine of an application.
-    uint64_t has_level;   // It exchanges figures about quotas.
-    uint64_t mount_bytes; // The mount point at or above the path,
-    uint64_t mount_group; // and where it leads.
-    uint64_t quota_bytes; // The highest quota that is set in the group and counts the path,
-    uint64_t setter;      // and the principal that has set it.
-    uint64_t bound_bytes; // The lowest path at which other groups' quotas limit this one.
-    uint64_t clear_bytes; // The highest path with no quota and no mount point at or below it.
-    uint64_t strays;      // Keys below the scope that no other group's quota counts.
-    uint64_t is_changing; // An unmount of the path may be on its way into the log.
+    uint64_t leader;          // As far as the node knows; or 0.
+    uint64_t is_led;          // The node leads the group, so the rest is set.
+    uint64_t is_tree;         // False if it runs the state machine of an application.
+    uint64_t has_level;       // It exchanges figures about quotas.
+    uint64_t mount_bytes;     // The mount point at or above the path,
+    uint64_t mount_group;     // and where it leads.
+    uint64_t quota_bytes;     // The highest quota that is set in the group and counts the path,
+    uint64_t setter;          // and the principal that has set it.
+    uint64_t bound_bytes;     // The lowest path at which other groups' quotas limit this one.
+    uint64_t clear_bytes;     // The highest path with no quota and no mount point at or below it.
+    uint64_t strays;          // Keys below the scope that no other group's quota counts.
+    uint64_t is_changing;     // An unmount of the path may be on its way into the log.
+    uint64_t is_directory;    // The group has a directory or a topic at the path.
+    uint64_t unmounted_bytes; // The highest path with no mount point at or below it.
 } home_sight_t;
 
 typedef struct {

@@ -124,6 +124,9 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
     }
     sight->has_level = tree->quotas.knows_disk;
     sight->clear_bytes = s_clear_bytes (&tree->quotas.items, &tree->mounts, job->path);
+    sight->unmounted_bytes = s_clear_bytes (&(dt_ranked_t){0}, &tree->mounts, job->path);
+    const dtkv_node_t *node = mount ? NULL : dtkv_tree_find (tree, job->path.data, job->path.bytes);
+    sight->is_directory = node && dtkv_node_is_directory (node);
     s_see_quotas (tree, job->path, sight);
     if (job->scope_bytes > 0) {
         sight->strays = s_strays (tree, (msgpack_slice_t){job->path.data, job->scope_bytes});
@@ -185,7 +188,7 @@ static bool s_read (const dt_buffer_t *body, size_t path_bytes, home_sight_t *si
     }
     memcpy (sight, numbers, sizeof numbers);
     const uint64_t lengths[] = {sight->mount_bytes, sight->quota_bytes, sight->bound_bytes,
-                                sight->clear_bytes};
+                                sight->clear_bytes, sight->unmounted_bytes};
     bool is_sound = cursor.rc == 0;
     for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
         is_sound = is_sound && (lengths[i] <= path_bytes || lengths[i] == HOME_NONE);

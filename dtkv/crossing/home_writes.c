@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/crossing/home_internal.h"
 #include "transport/protocol/protocol_operation.h"
@@ -20,8 +21,10 @@ typedef struct {
     const dtkv_access_t *access;
     const dtkv_principal_t *who;
     uint16_t operation;       // Of the write, without its guards.
+    bool only_removes;        // The write adds no data.
     bool is_first_group;      // Every path that it holds is at home.
     msgpack_slice_t admitted; // A subtree that is known to be admitted, if its data is set.
+    msgpack_slice_t rooted;   // The same for removals below it.
     raft_refusal_t *refusal;
     uint32_t waits; // Questions of this write that have no verdict yet.
 } s_judge_t;
@@ -40,6 +43,15 @@ static bool s_may_change (const s_judge_t *self, msgpack_slice_t path)
         }
     }
     return false;
+}
+
+// `dtctl team add` grants `create` without `admin`. No principal of release 0.3.0 has that.
+static bool s_is_team (const s_judge_t *self, msgpack_slice_t path)
+{
+    return s_may (self, PROTOCOL_RIGHT_CREATE, path.data, path.bytes) &&
+           !s_may (self, PROTOCOL_RIGHT_ADMIN, path.data, path.bytes) &&
+           !s_may (self, PROTOCOL_RIGHT_CREATE, NULL, 0) &&
+           !s_may (self, PROTOCOL_RIGHT_OPERATE, NULL, 0);
 }
 
 // The length of the highest path at or above this one that the principal administers; or HOME_NONE.
@@ -82,7 +94,12 @@ static void s_judge_path (s_judge_t *self, msgpack_slice_t path, bool is_quota)
         return;
     }
     s_consult (self, (home_question_t){.kind = HOME_WRITE, .path = path}, &verdict);
-    if (verdict.lasts && verdict.subtree_bytes != HOME_NONE && !is_quota) {
+    if (verdict.is_blind && s_is_team (self, path)) {
+        verdict.refusal = (raft_refusal_t){
+            DT_ERR_NOT_READY, "a team's write to this group cannot be checked against its quota, "
+                              "because the first group does not answer; try again"};
+    }
+    if (verdict.lasts && verdict.subtree_bytes != HOME_NONE && !verdict.is_blind && !is_quota) {
         self->admitted = (msgpack_slice_t){path.data, verdict.subtree_bytes};
     }
     if (verdict.refusal.rc == DT_ERR_DENIED && (is_quota || self->operation == PROTOCOL_MKDIR)) {
@@ -113,13 +130,51 @@ static bool s_adds (uint16_t operation)
             operation != PROTOCOL_GUARDED && operation != PROTOCOL_TRANSACTION);
 }
 
+static bool s_is_inside (msgpack_slice_t path, msgpack_slice_t top)
+{
+    return top.data && path.bytes > top.bytes &&
+           dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
+}
+
+static bool s_uproots (uint16_t operation)
+{
+    return dtkv_operation_has (operation, DTKV_UPROOTS | DTKV_REACHES_BELOW);
+}
+
+static void s_judge_uproot (s_judge_t *self, const dtkv_place_t *place)
+{
+    const msgpack_slice_t path = {place->path.data, place->path.bytes};
+    const bool is_harmless =
+        (place->operation == PROTOCOL_MOVE && place->creates) ||
+        (place->operation == PROTOCOL_MKDIR_TEMP && !(place->flags & PROTOCOL_FLAG_CONVERT));
+    if (is_harmless || s_is_inside (path, self->rooted) || !s_is_team (self, path)) {
+        return;
+    }
+    const home_kind_t kind =
+        dtkv_operation_has (place->operation, DTKV_UPROOTS) ? HOME_UPROOT : HOME_PRUNE;
+    home_verdict_t verdict;
+    s_consult (self, (home_question_t){.kind = kind, .path = path}, &verdict);
+    if (verdict.lasts) {
+        self->rooted = (msgpack_slice_t){path.data, verdict.subtree_bytes};
+    }
+    s_follow (self, &verdict);
+}
+
+static bool s_is_settled (const s_judge_t *self)
+{
+    return (self->refusal->rc != 0 && self->refusal->rc != DT_ERR_AGAIN) ||
+           self->waits >= WAITS_MAX;
+}
+
 static void s_judge_place (void *argument, const dtkv_place_t *place)
 {
     s_judge_t *self = argument;
     const msgpack_slice_t path = {place->path.data, place->right_bytes};
     const msgpack_slice_t admitted = self->admitted;
-    const bool is_decided = self->refusal->rc != 0 && self->refusal->rc != DT_ERR_AGAIN;
-    if (is_decided || self->waits >= WAITS_MAX || !path.data || !s_adds (place->operation) ||
+    if (s_uproots (place->operation) && !s_is_settled (self) && path.data) {
+        s_judge_uproot (self, place);
+    }
+    if (s_is_settled (self) || self->only_removes || !path.data || !s_adds (place->operation) ||
         (admitted.data &&
          dtkv_path_is_below (path.data, path.bytes, admitted.data, admitted.bytes)) ||
         s_is_below (path, DTKV_ACCESS_PATH)) {
@@ -163,15 +218,14 @@ static void s_judge_mount (s_judge_t *self, const dtkv_request_t *request)
 // Most writes have one path, with which their body begins. This saves decoding them.
 static bool s_is_beside_the_last (const s_judge_t *self, msgpack_slice_t body)
 {
-    if (!self->admitted.data || protocol_row (self->operation)->paths != PROTOCOL_PATHS_ONE) {
+    if (!self->admitted.data || protocol_row (self->operation)->paths != PROTOCOL_PATHS_ONE ||
+        s_uproots (self->operation)) {
         return false;
     }
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     (void) msgpack_cursor_array (&cursor);
-    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-    return path.bytes > self->admitted.bytes &&
-           dtkv_path_is_below (path.data, path.bytes, self->admitted.data, self->admitted.bytes);
+    return s_is_inside (msgpack_cursor_bytes (&cursor), self->admitted);
 }
 
 static void s_judge_write (s_judge_t *self, const net_request_t *write)
@@ -197,7 +251,8 @@ static void s_judge_write (s_judge_t *self, const net_request_t *write)
     }
     if (mounts) {
         s_judge_mount (self, &request);
-    } else if (!request.only_removes) {
+    } else if (!request.only_removes || s_uproots (self->operation)) {
+        self->only_removes = request.only_removes;
         dtkv_visit (self->operation, &request, &DTKV_LIMITS_WIDEST, s_judge_place, self);
     }
 }

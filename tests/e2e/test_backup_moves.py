@@ -15,7 +15,7 @@ import lib
 from dongting_client import KEYS_ONLY, RECURSIVE
 from lib import WAIT_S, Node, Workspace, check, check_equal, until
 
-SUBTREE_MOVE, SUBTREE_STATUS = 141, 129
+SUBTREE_MOVE, SUBTREE_STATUS, MOUNT = 141, 129, 101
 COPYING, DONE, FAILED = 1, 4, 5
 GROUPS = "1,2,3"
 KEYS = [f"shop.orders.k{number:02}" for number in range(20)]
@@ -274,6 +274,12 @@ def test_a_key_at_a_mount_point_harms_no_other_subtree(workspace: Workspace) -> 
     check_equal(node.ctl("get", "copy").text, "a key")
     node.ctl("backup", "restore", whole, ".", "--yes")
     check_equal(node.ctl("get", "teams.shop.k").text, "saved")
+
+    restored = _restored(workspace, Path(whole))
+    _call(restored, 1, MOUNT, ["teams.lost", 2, 0])
+    restored.ctl("--group", "2", "rm", "-r", "--yes", "teams.shop")
+    said = restored.ctl("backup", "save", odd + "2", code=6).err
+    check("disagree about teams.lost" in said, f"a removal beside it hides no loss: {said}")
 
 
 if __name__ == "__main__":

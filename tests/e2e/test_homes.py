@@ -12,6 +12,8 @@ from test_rules_unknown import add_group_to_joiner, start_joiner
 
 PUT, REMOVE, MKDIR, BATCH_PUT, MOUNT, UNMOUNT = 6, 70, 71, 74, 101, 102
 TRACK, SUBTREE_MOVE, TOPIC_BEGIN = 167, 141, 192
+BATCH_REMOVE, COMPARE_AND_SET, MKDIR_TEMP, TRANSACTION, PATCH = 75, 76, 81, 89, 160
+MOVE, RECURSIVE, CONVERT = 87, 4, 512
 OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
 HIDDEN = 4294960001
 
@@ -93,6 +95,37 @@ def test_a_teams_mount_points_keep_its_data_counted(workspace: Workspace) -> Non
     check_equal(codes, [0] * 256 + [REFUSED] * 4)
 
 
+def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-3")
+    key = guarded.add("shop")
+    guarded.admin("team", "add", "shop", "--dir", "t.shop")
+    for path in ("t.shop.in.top.k", "t.shop.d.k"):
+        guarded.ask(key, "put", "-p", path, "1")
+    guarded.ask(key, "topic", "add", "t.shop.jobs")
+    for path, group in (("t.shop", "2"), ("t.shop.in.top", "3"), ("t.shop.jobs", "3")):
+        guarded.admin("move-subtree", path, "--to", group)
+    guarded.ask(key, "rm", "t.shop.in.top.k")
+    guarded.ask(key, "rm", "-r", "-y", "t.shop.d")
+    client = connect(guarded, key)
+    for client.group, path in ((2, b"t.shop"), (3, b"t.shop.in.top"), (3, b"t.shop.in")):
+        for request in (
+            (REMOVE, path, RECURSIVE),
+            (BATCH_REMOVE, [path], RECURSIVE),
+            (COMPARE_AND_SET, path, 1, 1, None),
+            (MOVE, path, b"t.shop.in.top.other"),
+            (MKDIR_TEMP, path, 1, CONVERT),
+            (TRANSACTION, [], [[REMOVE, [path, RECURSIVE]]], []),
+        ):
+            check_equal(code(client, *request), REFUSED, f"{request} in group {client.group}")
+    check_equal(code(client, PATCH, b"t.shop.in", None, None, [[3, b"top"]]), REFUSED)
+    check_equal(code(client, PUT, b"t.shop.in.top.k", b"1"), 0)
+    check_equal(code(client, PATCH, b"t.shop.in.top", None, None, [[3, b"k"]]), 0)
+    said = guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs", code=DENIED).err
+    check("ask an administrator to unmount it or move it back" in said, said)
+    guarded.admin("move-subtree", "t.shop.jobs", "--to", "parent")
+    guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
+
+
 def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> None:
     guarded, alice = _team(workspace)
     operator = connect(guarded, guarded.add("operator", "admin ."))
@@ -133,7 +166,7 @@ def test_a_teams_unfinished_topic_leaves_the_backup_good(workspace: Workspace) -
 def test_a_separate_group_takes_writes_while_the_first_is_down(workspace: Workspace) -> None:
     guarded = Guarded(workspace, spare=1)
     guarded.admin("quota", "set", "t.a", "--bytes", "1000")
-    alice = guarded.add("alice", "all t", "all free")
+    alice = guarded.add("alice", "all t", "all free", "all own", "create own")
     joiner = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
     client = connect(guarded, alice, 2)
@@ -143,9 +176,11 @@ def test_a_separate_group_takes_writes_while_the_first_is_down(workspace: Worksp
     for path in (b"free", b"t.b", b"t.c"):
         check_equal(code(client, MKDIR, path, 1), 0)
     check_equal(code(client, MKDIR, b"t.a.other", 1), NOT_READY, "the node has met that quota")
+    check_equal(code(client, MKDIR, b"own", 1), NOT_READY, "a team is likely to have a quota")
     check_equal(joiner.log().count("group 1 does not answer; until it does"), 1)
     guarded.cluster.nodes[1].start()
     until(lambda: code(client, MKDIR, b"t.a.other", 1) == REFUSED, "the first group is asked again")
+    until(lambda: code(client, MKDIR, b"own", 1) == 0, "this one has none")
 
 
 def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Workspace) -> None:
