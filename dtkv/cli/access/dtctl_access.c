@@ -13,6 +13,7 @@
 #include "dtkv/cli/dtctl_revoked.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/access/access_rule.h"
+#include "dtkv/service/access/access_team.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
@@ -560,6 +561,10 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     }
     bool takes = strcmp (verb, "revoke") == 0;
     bool make = adds || is_role || strcmp (name, DTKV_ACCESS_ANYONE) == 0;
+    bool existed = true;
+    if (adds && !is_role && (rc = s_read (self, dt_text (name), false, NULL, &existed)) != 0) {
+        return rc;
+    }
     rc = s_edit (self, name, is_role,
                  takes  ? S_REVOKE
                  : make ? S_CREATE
@@ -571,6 +576,11 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
         dtctl_revoked_note (self, path, dt_text (line));
     }
     rc = rc ? rc : s_show_changed (self, name, is_role);
+    if (rc == 0 && !existed) {
+        dtctl_complain ("note: without a limit on its work, one transaction of %s can hold up a "
+                        "group for seconds; to set one, run dtctl limit set %s work-ms %d",
+                        name, name, ACCESS_TEAM_WORK_MS);
+    }
     const char *why;
     dtkv_access_line_t grant;
     if (rc == 0 && !takes && !adds && s_read_grant (line, &grant, &why)) {
