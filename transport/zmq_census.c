@@ -53,6 +53,8 @@ typedef struct {
     uint64_t delivered;         // The counter's value at the last measurement.
     uint64_t held;              // Bytes inside libzmq.
     client_account_t *account;  // For which it is counted; may be NULL.
+    uint64_t who;               // By which that account was found.
+    bool is_revoked;            // Its key has lost its principal, so it counts for `anyone`.
     int64_t refused_ns;         // Since when it is known to be a surplus one; 0 if it is not.
 } s_connection_t;
 
@@ -221,7 +223,13 @@ static void s_measure (zmq_census_t *self, s_connection_t *connection)
     connection->has_spoken = connection->has_spoken || handed_out > 0;
     if (connection->has_spoken && !connection->is_peer) {
         const uint64_t who = atomic_load (&counter->who);
-        connection->account = client_accounts_find (self->accounts, who);
+        client_account_t *account = client_accounts_find (self->accounts, who);
+        if (account != connection->account || who != connection->who) {
+            connection->is_revoked = connection->account && account && who == connection->who &&
+                                     account == client_accounts_find (self->accounts, 0);
+        }
+        connection->account = account;
+        connection->who = who;
         if (!zap_is_surplus (who)) {
             connection->refused_ns = 0;
         } else if (connection->refused_ns == 0) {
@@ -258,6 +266,25 @@ static void s_close_surplus (zmq_census_t *self, int64_t now_ns)
             now_ns - connection->refused_ns > SECOND_NS) {
             pending_handshakes_linux.close (&connection->socket);
             s_forget (self, connection);
+        }
+    }
+}
+
+// A connection whose key was revoked stays open, so that its client learns why it is refused. But it must
+// not keep others out. Until half of the pool is in use, no principal has reached its share.
+static void s_close_revoked (zmq_census_t *self)
+{
+    const protocol_pool_t pool = PROTOCOL_POOL_CONNECTIONS;
+    for (size_t i = 0; i < self->count; i++) {
+        s_connection_t *connection = &self->connections[i];
+        if (connection->is_closed || !connection->is_revoked) {
+            continue;
+        }
+        const protocol_usage_t usage =
+            client_accounts_usage (self->accounts, connection->account, pool);
+        if (client_accounts_total (self->accounts, pool) > s_size (self, pool, 0) / 2 ||
+            usage.used >= usage.limit) {
+            s_close (self, connection, "its client key was revoked, and connections are scarce");
         }
     }
 }
@@ -365,6 +392,7 @@ static void s_sweep (zmq_census_t *self, int64_t now_ns)
         }
     }
     s_close_surplus (self, now_ns);
+    s_close_revoked (self);
     s_limit_principals (self);
     for (int is_peer = 0; is_peer < 2; is_peer++) {
         s_limit_connections (self, is_peer);

@@ -49,6 +49,7 @@ typedef struct s_place {
     // Under the lock.
     unsigned users, waits;
     int64_t used_ms;
+    bool is_revoked; // See s_stays_revoked.
     TAILQ_ENTRY (s_place) idle;
     // The loop's.
     tcp_source_t source;
@@ -139,13 +140,33 @@ static void s_evict (console_clients_t *self, s_place_t *place)
     http_loop_post (self->loop, &place->closing, s_close, place);
 }
 
+static bool s_is_principal (const client_account_t *account)
+{
+    return account && (account->name_bytes != strlen (DTKV_ACCESS_ANYONE) ||
+                       memcmp (account->name, DTKV_ACCESS_ANYONE, account->name_bytes) != 0);
+}
+
+// Whether the place's key had lost its principal at the previous sweep too. A program that keeps sending
+// such a key would otherwise hold the place for ever. Under the lock.
+static bool s_stays_revoked (s_place_t *place)
+{
+    const http_owner_t owner = place->owner;
+    const bool was_revoked = place->is_revoked;
+    place->is_revoked = s_is_principal (owner.account) &&
+                        client_accounts_find (owner.accounts, place->who) != owner.account;
+    return was_revoked && place->is_revoked;
+}
+
 static void s_sweep (void *argument)
 {
     console_clients_t *self = argument;
     const int64_t oldest_ms = s_now_ms (self) - IDLE_MS;
     pthread_mutex_lock (&self->lock);
-    for (s_place_t *place; (place = TAILQ_FIRST (&self->idle)) && place->used_ms < oldest_ms;) {
-        s_evict (self, place);
+    for (s_place_t *next = TAILQ_FIRST (&self->idle), *place; (place = next);) {
+        next = TAILQ_NEXT (place, idle);
+        if (place->used_ms < oldest_ms || s_stays_revoked (place)) {
+            s_evict (self, place);
+        }
     }
     pthread_mutex_unlock (&self->lock);
     tcp_timer_start (http_loop_events (self->loop), &self->sweep, IDLE_MS / 8, s_sweep, self);
@@ -481,12 +502,6 @@ void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *k
         memcmp (keys->pairs, self->cluster_keys.pairs, keys->count * sizeof *keys->pairs) != 0;
     self->cluster_keys = *keys;
     pthread_mutex_unlock (&self->lock);
-}
-
-static bool s_is_principal (const client_account_t *account)
-{
-    return account && (account->name_bytes != strlen (DTKV_ACCESS_ANYONE) ||
-                       memcmp (account->name, DTKV_ACCESS_ANYONE, account->name_bytes) != 0);
 }
 
 bool console_clients_find (console_clients_t *self, const char *authorization,
