@@ -141,7 +141,8 @@ typedef enum {
        "but not the one value at the quota's own path.", \
        "`quota set --bytes`.", "OVER_QUOTA.") \
     X (DISK, "disk", QUOTA, TREE, BYTES, 0, \
-       "The messages of topics.", "`quota set --disk`.", "OVER_QUOTA.") \
+       "The messages of topics.", "`quota set --disk`.", \
+       "OVER_QUOTA for publishes and new timers. Pending timers still fire, so they can add what `bytes` allows.") \
     X (TOPIC_MEMORY, "topic-memory", QUOTA, GROUP, BYTES, 0, \
        "4.5 KiB and its path for a topic; 192 bytes and its reason for a job or a waiting worker. " \
        "A queue counts as at least 100 jobs.", "As much as `--bytes`, and at least 8 MiB.", \
@@ -192,6 +193,12 @@ typedef enum {
     X (GATEWAY_RANGE_BYTES, "gateway-range-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
        "The keys and values of ranges that are still being read.", "3 GiB.", \
        "`too many requests`.") \
+    X (GATEWAY_WATCH_BYTES, "gateway-watch-bytes", PRINCIPAL, GATEWAY, BYTES, 3, \
+       "5,000 bytes and its keys for each watched key or range. They count only if etcd has several users " \
+       "besides `root`, and never for `root`.", "50 million bytes.", "The watch is cancelled.") \
+    X (GATEWAY_LEASES, "gateway-leases", PRINCIPAL, GATEWAY, COUNT, 3, \
+       "Leases that the gateway has granted since its start, for the same users as `gateway-watch-bytes`. An ended " \
+       "lease counts until some user reaches its share.", "`sessions-max`.", "No lease is granted.") \
     X (GATEWAY_LOGINS, "gateway-logins", PRINCIPAL, GATEWAY, COUNT, 3, \
        "Passwords that wait for their check. They count for the name that is logging in.", "1,024.", \
        "`too many requests`.")

@@ -20,7 +20,6 @@ enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
     S_BUCKETS = 4096,
     S_STREAM_BYTES = 5000, // About what a node needs for a feed, beside its keys.
-    S_STREAMS = 10000,     // A group serves so many for the gateway.
     S_STUCK_MS = 10000,    // for so long the same changes may be lost on their way from a node
 };
 
@@ -44,7 +43,8 @@ struct etcd_feed {
     etcd_reader_t *coming; // the next to be called
     dt_watch_t *watch;
     etcd_account_t *owner; // A reference, if it is charged to a user.
-    bool is_refused;       // Its first reader's owner was over its share.
+    bool is_refused;       // Its first reader's owner was over its share,
+    uint64_t share;        // which was this.
     bool has_begun;        // a node has served the watch
     bool busy;             // readers are being called
     bool dead;             // to be freed
@@ -265,14 +265,13 @@ static bool s_charge (etcd_feed_t *self, etcd_account_t *owner)
     if (!etcd_shares_is_team (shares, owner)) {
         return true;
     }
-    if (owner->watch_bytes + s_cost (self) >
-        protocol_ledger_share (PROTOCOL_POOL_WATCH_BYTES, (uint64_t) S_STREAMS * S_STREAM_BYTES,
-                               shares->watch_bytes, owner->watch_bytes)) {
+    const protocol_pool_t pool = PROTOCOL_POOL_GATEWAY_WATCH_BYTES;
+    self->share = etcd_shares_of (shares, owner, pool);
+    if (owner->used[pool - ETCD_POOL_FIRST] + s_cost (self) > self->share) {
         return false;
     }
     etcd_account_assign (&self->owner, owner);
-    owner->watch_bytes += s_cost (self);
-    shares->watch_bytes += s_cost (self);
+    etcd_shares_charge (shares, (etcd_payer_t){owner, false}, pool, (int64_t) s_cost (self));
     return true;
 }
 
@@ -280,8 +279,8 @@ static bool s_charge (etcd_feed_t *self, etcd_account_t *owner)
 static void s_end (etcd_feed_t *self)
 {
     if (self->owner) {
-        self->owner->watch_bytes -= s_cost (self);
-        etcd_store_shares (self->store)->watch_bytes -= s_cost (self);
+        etcd_shares_charge (etcd_store_shares (self->store), (etcd_payer_t){self->owner, false},
+                            PROTOCOL_POOL_GATEWAY_WATCH_BYTES, -(int64_t) s_cost (self));
         etcd_account_assign (&self->owner, NULL);
     }
     s_exit (self);
@@ -427,7 +426,10 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
     if (event->code == DT_TOO_MANY_WATCHES && self->watch) {
         dt_watch_message (self->watch, limit, sizeof limit);
     } else if (self->is_refused) {
-        snprintf (limit, sizeof limit, "this user has reached its share of the gateway's watches");
+        dt_buffer_t why = {0};
+        protocol_ledger_refuse (&why, PROTOCOL_POOL_GATEWAY_WATCH_BYTES, self->share, false);
+        snprintf (limit, sizeof limit, "%s", (const char *) why.data);
+        dt_buffer_deinit (&why);
     }
     s_exit (self); // nobody joins any more
     self->coming = self->readers;

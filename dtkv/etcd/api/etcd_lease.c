@@ -10,6 +10,7 @@
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_lease_shares.h"
 #include "dtkv/etcd/store/etcd_leases.h"
+#include "transport/protocol/protocol_ledger.h"
 
 #define S_TTL_MAX       INT64_C (9000000000) // seconds; etcd refuses more
 #define S_STORE_TTL_MAX INT64_C (3153600000) // what the store takes: 100 years
@@ -76,11 +77,13 @@ static void s_on_decided (etcd_lease_claim_t *claim, bool is_allowed)
         s_ask_open (self);
         return;
     }
+    dt_buffer_t why = {0};
+    protocol_ledger_refuse (&why, PROTOCOL_POOL_GATEWAY_LEASES, claim->share, false);
     const dt_result_t refusal = {.code = DT_TOO_MANY_SESSIONS,
                                  .outcome = DT_OUTCOME_NOT_DONE,
-                                 .message =
-                                     dt_text ("an etcd user has reached its share of leases")};
+                                 .message = dt_text ((const char *) why.data)};
     etcd_store_answered (etcd_store_ask (self->store, s_on_opened, self), &refusal);
+    dt_buffer_deinit (&why);
 }
 
 void etcd_lease_open (etcd_store_t *store, struct etcd_account *owner, int64_t id, int64_t ttl,

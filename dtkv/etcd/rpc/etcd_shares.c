@@ -17,6 +17,8 @@ void etcd_shares_init (etcd_shares_t *self)
     // Seven eighths of what a store's client takes, so the rest is left for renewals and the gateway.
     self->size[AT (REQUEST_BYTES)] = UINT64_C (224) << 20;
     self->size[AT (RANGE_BYTES)] = UINT64_C (3) << 30; // A share holds the largest answer, 2 GiB.
+    self->size[AT (WATCH_BYTES)] = 50000000;           // A group's 10,000 streams (etcd_feed.c).
+    // The size of `gateway-leases` is the group's sessions-max, which the first lease looks up.
 }
 
 etcd_account_t *etcd_shares_open (etcd_shares_t *self, const char *name)
@@ -63,7 +65,8 @@ bool etcd_shares_is_team (const etcd_shares_t *self, const etcd_account_t *accou
 static uint64_t s_counted (const etcd_shares_t *self, protocol_pool_t pool, uint64_t used)
 {
     const uint64_t most = protocol_ledger_share (pool, self->size[pool - ETCD_POOL_FIRST], 0, 0);
-    return used < most ? used : most;
+    // Leases are granted one by one, and the size of their pool can change.
+    return used < most || pool == PROTOCOL_POOL_GATEWAY_LEASES ? used : most;
 }
 
 void etcd_shares_charge (etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
@@ -82,14 +85,20 @@ void etcd_shares_charge (etcd_shares_t *self, etcd_payer_t payer, protocol_pool_
     payer.account->finishing_bytes += payer.finishes ? (uint64_t) amount : 0;
 }
 
+uint64_t etcd_shares_of (const etcd_shares_t *self, const etcd_account_t *account,
+                         protocol_pool_t pool)
+{
+    const size_t at = pool - ETCD_POOL_FIRST;
+    return protocol_ledger_share (pool, self->size[at], self->counted[at],
+                                  s_counted (self, pool, account->used[at]));
+}
+
 bool etcd_shares_is_over (const etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
                           uint64_t slack)
 {
     if (!payer.account || etcd_payer_is_spared (payer)) {
         return false;
     }
-    const size_t at = pool - ETCD_POOL_FIRST;
-    const uint64_t used = payer.account->used[at];
-    return used >= slack + protocol_ledger_share (pool, self->size[at], self->counted[at],
-                                                  s_counted (self, pool, used));
+    return payer.account->used[pool - ETCD_POOL_FIRST] >=
+           slack + etcd_shares_of (self, payer.account, pool);
 }

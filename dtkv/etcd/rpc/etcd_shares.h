@@ -23,8 +23,6 @@ typedef struct etcd_account {
     size_t references;
     uint64_t used[ETCD_POOLS];
     uint64_t finishing_bytes; // The part of all its bytes that is for renewals and releases.
-    uint64_t watch_bytes;     // What its feeds take of a node (etcd_feed.h).
-    uint64_t leases;          // See etcd_lease_shares.h.
 } etcd_account_t;
 
 // Who is charged for something.
@@ -48,8 +46,7 @@ typedef struct etcd_shares {
     size_t request_bytes;
     uint64_t generation; // It rises when the users change.
     bool needs_login;
-    bool has_teams;       // A login is required, and there are several users besides root.
-    uint64_t watch_bytes; // Of all accounts.
+    bool has_teams; // A login is required, and there are several users besides root.
 } etcd_shares_t;
 
 void etcd_shares_init (etcd_shares_t *self);
@@ -62,6 +59,10 @@ void etcd_account_assign (etcd_account_t **reference, etcd_account_t *account);
 
 void etcd_shares_charge (etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,
                          int64_t amount);
+
+// How much of a pool an account may use now.
+uint64_t etcd_shares_of (const etcd_shares_t *self, const etcd_account_t *account,
+                         protocol_pool_t pool);
 
 // Whether the payer has used up its share, and `slack` beyond it.
 bool etcd_shares_is_over (const etcd_shares_t *self, etcd_payer_t payer, protocol_pool_t pool,

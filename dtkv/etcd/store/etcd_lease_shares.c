@@ -20,9 +20,8 @@ typedef struct {
 } s_probe_t;
 
 typedef struct etcd_lease_shares {
+    etcd_shares_t *pools;         // Counts the leases with an owner, and allowed claims.
     dt_buffer_t held;             // s_held_t. They do not move during a round of look-ups.
-    uint64_t total;               // Those with an owner, and allowed claims that are not settled.
-    uint64_t size;                // The group's sessions-max.
     size_t left;                  // The round has yet to look up the first so many.
     size_t probing;               // Look-ups that are under way.
     etcd_lease_claim_t *deciding; // This round decides these claims,
@@ -32,8 +31,8 @@ typedef struct etcd_lease_shares {
 
 static void s_release (s_shares_t *self, etcd_account_t **owner)
 {
-    (*owner)->leases--;
-    self->total--;
+    etcd_shares_charge (self->pools, (etcd_payer_t){*owner, false}, PROTOCOL_POOL_GATEWAY_LEASES,
+                        -1);
     etcd_account_assign (owner, NULL);
 }
 
@@ -41,17 +40,17 @@ static void s_release (s_shares_t *self, etcd_account_t **owner)
 static void s_decide (s_shares_t *self, etcd_lease_claim_t **place, bool is_final)
 {
     for (etcd_lease_claim_t *claim; (claim = *place);) {
-        const uint64_t used = claim->owner->leases;
+        const etcd_payer_t payer = {claim->owner, false};
         const bool fits =
-            used < protocol_ledger_share (PROTOCOL_POOL_LEASES, self->size, self->total, used);
+            !etcd_shares_is_over (self->pools, payer, PROTOCOL_POOL_GATEWAY_LEASES, 0);
         if (!fits && !is_final) {
             place = &claim->next;
             continue;
         }
         *place = claim->next;
-        claim->owner->leases += fits;
-        self->total += fits;
+        etcd_shares_charge (self->pools, payer, PROTOCOL_POOL_GATEWAY_LEASES, fits);
         if (!fits) {
+            claim->share = etcd_shares_of (self->pools, claim->owner, PROTOCOL_POOL_GATEWAY_LEASES);
             etcd_account_assign (&claim->owner, NULL);
         }
         claim->decided (claim, fits);
@@ -142,7 +141,8 @@ void etcd_lease_claim (etcd_store_t *store, etcd_lease_claim_t *claim, etcd_acco
         store->lease_shares = dt_zalloc (1, sizeof (s_shares_t));
     }
     s_shares_t *self = store->lease_shares;
-    self->size = limits.sessions_max;
+    self->pools = etcd_store_shares (store);
+    self->pools->size[PROTOCOL_POOL_GATEWAY_LEASES - ETCD_POOL_FIRST] = limits.sessions_max;
     etcd_account_assign (&claim->owner, owner);
     s_decide (self, &claim, false);
     if (claim) {

@@ -14,6 +14,7 @@ typedef struct etcd_lease_claim {
     void (*decided) (struct etcd_lease_claim *claim, bool is_allowed); // The caller sets it.
     struct etcd_lease_claim *next;                                     // Among those that wait.
     struct etcd_account *owner; // A reference; NULL if the lease is not counted.
+    uint64_t share;             // The owner's, if the claim was refused.
 } etcd_lease_claim_t;
 
 // Have `decided` called once. That may be at once if the lease is allowed.
