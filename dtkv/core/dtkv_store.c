@@ -5,10 +5,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_fallback.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -16,7 +14,6 @@
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/ops/dtkv_review.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
@@ -198,16 +195,6 @@ const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self)
     return &self->access;
 }
 
-void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy)
-{
-    dtkv_access_copy (copy, &self->access);
-    if (self->usual.unknown_rights != 0) {
-        dtkv_limits_t limits = self->usual;
-        limits.unknown_rights = 0;
-        dtkv_access_build (copy, &self->tree, &limits);
-    }
-}
-
 void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer)
 {
     self->newer = newer;
@@ -320,13 +307,6 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     return code;
 }
 
-uint32_t dtkv_store_take_fallbacks (dtkv_store_t *self)
-{
-    const uint32_t fallbacks = self->fallbacks;
-    self->fallbacks = 0;
-    return fallbacks;
-}
-
 static __attribute__ ((noinline)) void s_renew_quotas (dtkv_store_t *self)
 {
     dtkv_quotas_t *quotas = &self->tree.quotas;
@@ -350,63 +330,6 @@ void dtkv_store_renew_quotas (dtkv_store_t *self)
 uint32_t dtkv_store_quotas_near (const dtkv_store_t *self)
 {
     return dtkv_quotas_near (&self->tree.quotas, &self->tree);
-}
-
-static uint32_t s_either (uint32_t agreed, uint32_t usual)
-{
-    return agreed > 0 ? agreed : usual;
-}
-
-// A copy of the rules can arrive before the group has the level for all of their lines.
-static void s_follow_rights (dtkv_store_t *self)
-{
-    _Static_assert(DT_LEVEL_NARROW_RIGHTS == DT_LEVEL_CORRECTIONS, "one flag stands for both");
-    const uint64_t unknown = self->agreed.has_corrections ? 0 : PROTOCOL_RIGHTS_NARROW;
-    const bool differs = unknown != self->usual.unknown_rights;
-    self->limits.unknown_rights = self->usual.unknown_rights = unknown;
-    if (differs && self->access.in_force) {
-        dtkv_access_build (&self->access, &self->tree, &self->usual);
-    }
-}
-
-// Quotas on messages came with the same level as large removals.
-static void s_follow_level (dtkv_store_t *self)
-{
-    dtkv_tree_t *tree = &self->tree;
-    s_follow_rights (self);
-    tree->has_shares = self->agreed.has_corrections; // They came with the same level.
-    dtkv_quotas_follow (tree, self->agreed.quotas, self->agreed.large_removals);
-    tree->rules = self->agreed.has_corrections ? &self->access : NULL;
-    dtkv_store_renew_quotas (self);
-}
-
-void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
-{
-    const bool quotas = self->agreed.quotas || agreed->quotas;
-    const dtkv_limits_t *usual = &self->usual;
-    dtkv_limits_t *limits = &self->limits;
-    self->agreed = *agreed;
-    self->agreed.quotas = quotas;
-    limits->key_bytes_max = s_either (agreed->key_bytes_max, usual->key_bytes_max);
-    limits->value_bytes_max = s_either (agreed->value_bytes_max, usual->value_bytes_max);
-    limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
-    limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
-    limits->transaction_ms_max = agreed->transaction_ms_max;
-    s_follow_level (self);
-}
-
-void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
-{
-    if (self->command) { // Beside an application's machine, no earlier level has changed anything.
-        self->tree.has_shares = level >= DT_LEVEL_CORRECTIONS;
-        return;
-    }
-    self->agreed.reply_shares =
-        level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
-    self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
-    self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
-    self->agreed.has_corrections = level >= DT_LEVEL_CORRECTIONS;
-    s_follow_level (self);
 }
 
 static void s_set_history_rests (dtkv_store_t *self, bool rests)
@@ -567,30 +490,6 @@ static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, co
     }
 }
 
-// This ends the entry's work on topics too.
-static __attribute__ ((noinline)) void s_review (dtkv_store_t *self, const dt_entry_t *entry,
-                                                 bool is_thorough)
-{
-    const dtkv_change_t change = {self->applied_index, entry->wall_ms, DTKV_ACCESS_LOCAL};
-    dtkv_access_t before;
-    dtkv_access_copy (&before, &self->access);
-    dtkv_store_renew_access (self);
-    const dtkv_review_cause_t cause = {
-        .may_have_lost = is_thorough || dtkv_access_has_lost (&before, &self->access),
-        .first_index = before.is_partial ? before.copied_at : change.index,
-        .on_act = self->on_act,
-        .act_argument = self->act_argument,
-        .group_id = self->group_id,
-    };
-    dtkv_access_deinit (&before);
-    dtkv_review (&self->tree, &self->sessions, &change, self->cluster_time_ms, cause);
-    dtkv_topics_settle (&self->topics, &self->tree,
-                        (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
-    if (self->tree.migration.is_used) {
-        dtkv_migrate_settle (&self->mover, NULL);
-    }
-}
-
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
@@ -677,7 +576,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     }
     self->who = NULL;
     if (__builtin_expect (reviews || changes_rules, 0) && self->tree.rules) {
-        s_review (self, entry, reviews);
+        dtkv_store_review (self, entry, reviews);
     }
     dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);

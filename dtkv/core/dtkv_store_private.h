@@ -103,6 +103,10 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
 void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
                           const dtkv_outcome_t *outcome);
 
+// Renew the access index, and end what the rules no longer allow. This also ends the entry's work on
+// topics. `is_thorough`: look at everything, even if the entry has revoked nothing.
+void dtkv_store_review (dtkv_store_t *self, const dt_entry_t *entry, bool is_thorough);
+
 // Call this before the entry that revives the group is applied.
 void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry);
 

@@ -1,0 +1,81 @@
+// dtkv_store_level - makes the store follow the feature level and the settings of its group.
+
+#include "base/dt_level.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/dtkv_fallback.h"
+#include "dtkv/core/dtkv_store_private.h"
+#include "transport/protocol/protocol_operation.h"
+
+static uint32_t s_either (uint32_t agreed, uint32_t usual)
+{
+    return agreed > 0 ? agreed : usual;
+}
+
+// A copy of the rules can arrive before the group has the level for all of their lines.
+static void s_follow_rights (dtkv_store_t *self)
+{
+    _Static_assert(DT_LEVEL_NARROW_RIGHTS == DT_LEVEL_CORRECTIONS, "one flag stands for both");
+    const uint64_t unknown = self->agreed.has_corrections ? 0 : PROTOCOL_RIGHTS_NARROW;
+    const bool differs = unknown != self->usual.unknown_rights;
+    self->limits.unknown_rights = self->usual.unknown_rights = unknown;
+    if (differs && self->access.in_force) {
+        dtkv_access_build (&self->access, &self->tree, &self->usual);
+    }
+}
+
+// Quotas on messages came with the same level as large removals.
+static void s_follow_level (dtkv_store_t *self)
+{
+    dtkv_tree_t *tree = &self->tree;
+    s_follow_rights (self);
+    tree->has_shares = self->agreed.has_corrections; // They came with the same level.
+    dtkv_quotas_follow (tree, self->agreed.quotas, self->agreed.large_removals);
+    tree->rules = self->agreed.has_corrections ? &self->access : NULL;
+    dtkv_store_renew_quotas (self);
+}
+
+void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
+{
+    const bool quotas = self->agreed.quotas || agreed->quotas;
+    const dtkv_limits_t *usual = &self->usual;
+    dtkv_limits_t *limits = &self->limits;
+    self->agreed = *agreed;
+    self->agreed.quotas = quotas;
+    limits->key_bytes_max = s_either (agreed->key_bytes_max, usual->key_bytes_max);
+    limits->value_bytes_max = s_either (agreed->value_bytes_max, usual->value_bytes_max);
+    limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
+    limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
+    limits->transaction_ms_max = agreed->transaction_ms_max;
+    s_follow_level (self);
+}
+
+void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
+{
+    if (self->command) { // Beside an application's machine, no earlier level has changed anything.
+        self->tree.has_shares = level >= DT_LEVEL_CORRECTIONS;
+        return;
+    }
+    self->agreed.reply_shares =
+        level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
+    self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
+    self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
+    self->agreed.has_corrections = level >= DT_LEVEL_CORRECTIONS;
+    s_follow_level (self);
+}
+
+void dtkv_store_copy_access (const dtkv_store_t *self, dtkv_access_t *copy)
+{
+    dtkv_access_copy (copy, &self->access);
+    if (self->usual.unknown_rights != 0) {
+        dtkv_limits_t limits = self->usual;
+        limits.unknown_rights = 0;
+        dtkv_access_build (copy, &self->tree, &limits);
+    }
+}
+
+uint32_t dtkv_store_take_fallbacks (dtkv_store_t *self)
+{
+    const uint32_t fallbacks = self->fallbacks;
+    self->fallbacks = 0;
+    return fallbacks;
+}
