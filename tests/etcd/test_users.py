@@ -736,7 +736,7 @@ def test_each_of_several_users_gets_a_share_of_leases_and_watches(workspace: Wor
         with watch(bob, 1, "b") as other:
             check(b"created" in other.readline(), "bob's watch is created")
             bob.do("kv/put", key=b64(f"app/b{0:07996}"))
-            check(b"events" in other.readline(), "bob gets his event")
+            check(b"events" in other.readline(), "bob's watch delivers the event")
     for stream in streams:
         stream.close()
 

@@ -95,7 +95,7 @@ static void s_join (http_line_t *self, http_claim_t *claim)
     }
 }
 
-// Returns what now stands in the place of a claim that was first.
+// Take a claim out of the line. If it was the first of its ring, returns the next claim in the line.
 static http_claim_t *s_leave (http_line_t *self, http_claim_t *claim)
 {
     http_claim_t *next = NULL;

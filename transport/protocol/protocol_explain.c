@@ -135,7 +135,7 @@ typedef struct {
     uint64_t last;      // number that was read last
     unsigned nested;    // bodies inside each other
     bool strict;        // unknown elements and keys are wrong
-    uint32_t *elements; // As in protocol_explain_refusal; NULL: there is no limit.
+    uint32_t *elements; // Counts the elements read, up to PROTOCOL_EXPLAINED_MAX. May be NULL.
     bool has_given_up;  // That limit was reached.
 } s_reader_t;
 

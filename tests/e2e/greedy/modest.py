@@ -27,7 +27,7 @@ LEASE_MS = 60000
 
 
 class ModestTeam:
-    """Each round makes everything anew, so it needs a part of every pool."""
+    """A team that creates all its objects again in each round, so it needs space in every pool."""
 
     def __init__(self, endpoint: str, key: str, url: str, token: str) -> None:
         dongting.use_key(key)
