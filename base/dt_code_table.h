@@ -189,7 +189,8 @@
        TOO_MANY_CONNECTIONS, NULL)                                                                 \
     X (UNREACHABLE, 262, TIMEOUT, "the node that the cluster names cannot be reached", SAME, "")   \
     X (UNKNOWN_HOST, 263, TIMEOUT, "a host name cannot be resolved", SAME, NULL)                   \
-    X (TOO_MUCH_WORK, 264, BATCH_TOO_LARGE, "the work exceeds transaction-work-max",               \
+    X (TOO_MUCH_WORK, 264, BATCH_TOO_LARGE,                                                        \
+       "the work exceeds the group's transaction-work-max or the principal's work-ms",             \
        TOO_MUCH_WORK, "")                                                                          \
     X (REPLY_TOO_LARGE, 265, BATCH_TOO_LARGE, "the reply would exceed its size limit", SAME, "")   \
     X (KEY_QUOTA, 266, OVER_QUOTA, "a quota on keys or bytes is used up", SAME, NULL)              \

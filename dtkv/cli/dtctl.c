@@ -96,6 +96,10 @@ static int s_connect (dtctl_t *self, bool may_wait)
         dtctl_complain ("%s; " DTCTL_CONNECTIONS_REMEDY, error);
         return DTCTL_EXIT_UNAVAILABLE;
     }
+    if (code == DT_TIMEOUT && dt_client_open_reason () == DT_REASON_OVER_SHARE) {
+        dtctl_complain ("%s; try again, or give a longer --timeout", error);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
     if (dtctl_is_telling (code)) {
         dtctl_complain ("%s; use --endpoint to choose another node", error);
         return DTCTL_EXIT_UNAVAILABLE;

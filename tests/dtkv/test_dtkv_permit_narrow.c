@@ -114,7 +114,7 @@ START_TEST (a_refusal_names_the_narrow_permission_and_each_difference)
     ck_assert_int_eq (permit_do (PROTOCOL_QUEUE_SET, "['app.t.q' 4 [30000 9 7]]"),
                       DTKV_VALUE_EXISTS);
     ck_assert_ptr_nonnull (
-        strstr (permit_why (), ": max-attempts is 5, not 9; backoff-ms is 1000, not 7; "));
+        strstr (permit_why (), ": max_attempts is 5, not 9; backoff_ms is 1000, not 7; "));
 }
 END_TEST
 

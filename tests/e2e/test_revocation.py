@@ -279,6 +279,8 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     guarded.admin("access", "grant", "alice", "read", "elsewhere")
     check_equal(guarded.admin("access", "revoke", "alice", "read", "elsewhere").err, "")
     check("may no longer watch" in guarded.ask(alice, "topic", "show", "far.own.copy").text, "why")
+    shown = guarded.admin("topic", "show", "far.own.copy").lines
+    check(f"{'owner':18}alice" in shown, shown)
     guarded.admin("put", "far.secret.x", "hidden")
     guarded.admin("topic", "set", "far.own.copy", "--source", "far.secret")
     guarded.admin("put", "far.secret.x", "shown")

@@ -89,6 +89,8 @@ def test_a_team_can_neither_hold_up_a_group_nor_fill_the_log(workspace: Workspac
     key = _new_key(guarded, "shop")
     add = ("team", "add", "shop", key, "--dir=m.shop")
     check("work-ms 20" in guarded.admin(*add).text, "a new team has the limit")
+    notes = [guarded.admin("access", "add", "solo").err for _ in range(2)]
+    check("limit set solo work-ms 20" in notes[0] and notes[1] == "", notes)
     guarded.admin(*add, "--limit=work-ms=1", "--limit=connections=100")
     for operation in "put m.shop.k v", "get m.shop.k":
         large = ("txn", *[operation] * 501)
@@ -246,8 +248,12 @@ def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace)
     Api(node, web)(201, "POST partitions/m/a/e", [{"value": "v", "key": "k"}])
     work = ("work", "m.a.t", "--consumer=q", "--count=1", "--lease=1m")
     guarded.ask(worker, *work, "--max-attempts=9", "true")
-    said = guarded.ask(worker, *work, "--max-attempts=3", "true", code=4).err
-    check("max-attempts is 9, not 3" in said and "remove the key" not in said, said)
+    other = ("--max-attempts=3", "--backoff=1m", "--order-by-key=yes")
+    said = guarded.ask(worker, *work, *other, "true", code=4).err
+    differences = (
+        "--max-attempts is 9, not 3; --backoff is 1s, not 1m; --order-by-key is no, not yes"
+    )
+    check(differences in said and "remove the key" not in said, said)
     for status, attempts in (201, 2), (204, 2), (409, 3):
         Api(node, worker)(status, "PUT queues/m/a/t/r?declare", {"max_attempts": attempts})
     guarded.admin("access", "check", "worker", "publish", "m.a.t.q")

@@ -20,7 +20,7 @@ from test_rights import connect
 from test_shares import MESSAGE, MIB, can_watch, fill_with_replies, fill_with_watches, write_large
 
 MIN_INDEX = 4  # in a request's options
-TOPIC_READ, TAKE_EXTEND = 138, 146
+UPDATE_TTL, TOPIC_READ, TAKE_EXTEND = 82, 138, 146
 USAGE, NOT_FOUND, DENIED, UNAVAILABLE = 2, 3, 5, 6
 
 
@@ -242,6 +242,31 @@ def test_a_principal_has_its_own_limit_of_connections(workspace: lib.Workspace) 
     clients[0].ping()
     clients[1].close()
     until(lambda: guarded.ask(alice, "put", "alice", "1", code=None).code == 0, "a place is free")
+
+
+def test_a_removed_principals_connections_give_way(workspace: lib.Workspace) -> None:
+    guarded, alice, bob = two_principals(workspace, "connections", "9")
+    clients = [connect(guarded, key) for key in (alice, alice, alice, bob)]
+    for client in clients:
+        client.ping()
+    until(lambda: row(guarded, "alice", "connections")["used"] == 3, "they are counted")
+    guarded.admin("access", "rm", "alice")
+    until(lambda: row(guarded, "anyone", "connections").get("used") == 3, "they stay open")
+    guarded.admin("limit", "set", "anyone", "connections", "3")
+    until(lambda: row(guarded, "anyone", "connections")["used"] == 2, "one makes space")
+    guarded.cluster.nodes[1].wait_log("closed a connection of anyone: its client key was revoked")
+    clients[-1].ping()
+
+
+def test_a_session_that_a_rate_limit_refuses_names_the_limit(workspace: lib.Workspace) -> None:
+    guarded, alice, _ = two_principals(workspace, "writes", "1")
+    until(lambda: row(guarded, "alice", "writes").get("limit") == 1, "the limit is in force")
+    client = connect(guarded, alice)
+    # These writes overdraw the rate by ten seconds.
+    check(refusals(client, 20, UPDATE_TTL, ["alice", 1000]), "the credit is used up")
+    work = ("work", "alice.t", "--consumer=q", "--timeout=1s", "true")
+    said = guarded.ask(alice, *work, code=UNAVAILABLE).err
+    check("its limit `writes`" in said, said)
 
 
 def test_anyone_has_limits_without_being_added(workspace: lib.Workspace) -> None:

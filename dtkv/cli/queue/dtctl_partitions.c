@@ -32,6 +32,7 @@ int dtctl_partitions_open (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t 
 int dtctl_partitions_await (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t path)
 {
     dtctl_catch_signals ();
+    dtctl->spent_ms = 0; // Otherwise a slow start would be reported as an outage.
     const service_retry_t retry = service_retry (UINT64_MAX, S_RETRY_MS, dtctl_interrupted);
     for (uint64_t remind_ms = 0;; (void) service_retry_wait (&retry)) {
         dt_result_t *result;

@@ -7,8 +7,10 @@
 #include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/wire/client_topic_body.h"
+#include "dtkv/service/access/access_rule.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revoked.h"
+#include "transport/protocol/protocol_topic.h"
 
 // A number that is a field of the record, and a line of `show`. A table ends at a row without a field.
 typedef struct {
@@ -103,9 +105,31 @@ static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
     dt_buffer_deinit (&text);
 }
 
-// `stopped` is why a change feed has stopped, or NULL.
+// The name of the principal that a change feed works for. NULL if it has none, or if this client may
+// not see the name.
+static const char *s_find_owner (dtctl_t *self, dt_bytes_t topic)
+{
+    const dt_call_options_t options = dtctl_call_options (self, DT_META);
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, topic.data, topic.bytes);
+    dt_buffer_printf (&path, "." PROTOCOL_TOPIC_SOURCE_KEY);
+    dt_result_t *result;
+    dt_node_t source;
+    char digits[24] = "";
+    if (dt_client_get (self->client, dt_bytes (path.data, path.bytes), &options, &result) == 0 &&
+        dt_result_node (result, &source) && source.meta.writer != DTKV_ACCESS_NOBODY) {
+        (void) snprintf (digits, sizeof digits, "%" PRIu64, source.meta.writer);
+        self->writers = self->writers ? self->writers : json_object ();
+        access_find_writer (self->writers, digits, self->client, dtctl_call_options (self, 0));
+    }
+    dt_result_free (&result);
+    dt_buffer_deinit (&path);
+    return json_string_value (json_object_get (self->writers, digits));
+}
+
+// `stopped` is why a change feed has stopped. It and `owner` may be NULL.
 static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic, bool is_long,
-                           const char *stopped)
+                           const char *owner, const char *stopped)
 {
     const dt_topic_settings_t *settings = &topic->settings;
     const s_figure_t figures[] = {
@@ -128,6 +152,9 @@ static void s_print_topic (dtctl_t *self, dt_bytes_t path, const dt_topic_t *top
     dtctl_output_bytes (self->out, "topic", path.data, path.bytes);
     s_print_figures (self->out, figures, is_long ? 18 : 0);
     dtctl_message_field (self->out, "source", topic->source, !topic->source.data);
+    if (owner && dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_bytes (self->out, "owner", owner, strlen (owner));
+    }
     if (stopped && dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
         dtctl_output_text (self->out, "stopped", stopped);
     }
@@ -147,10 +174,16 @@ static int s_show_topic (dtctl_t *self, dt_bytes_t path, uint32_t number, void *
     dtctl_output_simple_raw (self->out, "\n", number > 0);
     dtctl_partitions_label (self, path, ":\n");
     const char *stopped = protocol_revoked_stop (client_result_revoked (result));
-    s_print_topic (self, path, &topic, true, stopped);
+    const char *owner = topic.source.data ? s_find_owner (self, path) : NULL;
+    s_print_topic (self, path, &topic, true, owner, stopped);
     if (topic.source.data) {
         dtctl_output_simple (self->out, "%-18s", "source");
         dtctl_output_simple_bytes (self->out, topic.source.data, topic.source.bytes);
+        dtctl_output_simple (self->out, "\n");
+    }
+    if (owner) {
+        dtctl_output_simple (self->out, "%-18s", "owner");
+        dtctl_output_simple_bytes (self->out, owner, strlen (owner));
         dtctl_output_simple (self->out, "\n");
     }
     if (stopped) {
@@ -192,7 +225,7 @@ static bool s_list_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
         dtctl_output_simple_bytes (self->out, topic->source.data, topic->source.bytes);
     }
     dtctl_output_simple (self->out, "%s\n", topic->id == 0 ? "\trestore not finished" : "");
-    s_print_topic (self, path, topic, false, NULL);
+    s_print_topic (self, path, topic, false, NULL, NULL);
     return !dtctl_output_is_unread (self->out);
 }
 

@@ -254,6 +254,46 @@ static void s_note_missed (s_work_t *self)
     }
 }
 
+// Append the flags that the queue contradicts. Appends nothing if the queue cannot be read.
+static void s_list_differences (const s_work_t *self, const dt_queue_name_t *queue,
+                                dt_buffer_t *text)
+{
+    dtctl_t *dtctl = self->options.dtctl;
+    const dt_call_options_t options = {.group = dtctl->group};
+    dt_consumer_t consumer;
+    if (dt_client_queue_get (dtctl->client, queue, &options, &consumer, NULL) != DT_SUCCESS) {
+        return;
+    }
+    const dt_queue_settings_t *has = &consumer.queue.settings, *wants = &self->declared;
+    const struct {
+        const char *flag;
+        uint64_t has, wants;
+        enum { NUMBER, DURATION, YES_NO } kind;
+    } rows[] = {
+        {"max-attempts", has->max_attempts, wants->max_attempts, NUMBER},
+        {"backoff", has->backoff_ms, wants->backoff_ms, DURATION},
+        {"max-backoff", has->max_backoff_ms, wants->max_backoff_ms, DURATION},
+        {"max-open", has->max_open, wants->max_open, NUMBER},
+        {"order-by-key", has->order_by_key, wants->order_by_key, YES_NO},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (rows[i].wants == DT_UNCHANGED || rows[i].wants == rows[i].has) {
+            continue;
+        }
+        dt_buffer_printf (text, "--%s is ", rows[i].flag);
+        if (rows[i].kind == YES_NO) {
+            dt_buffer_printf (text, "%s", rows[i].has ? "yes" : "no");
+        } else if (rows[i].kind == NUMBER) {
+            dt_buffer_printf (text, "%" PRIu64, rows[i].has);
+        } else { // It is not rounded, so that it can be copied.
+            const bool is_whole = rows[i].has % 1000 == 0;
+            dt_buffer_printf (text, "%" PRIu64 "%s", rows[i].has / (is_whole ? 1000 : 1),
+                              is_whole ? "s" : "ms");
+        }
+        dt_buffer_printf (text, ", not %s; ", dtctl_args_value (&dtctl->args, rows[i].flag));
+    }
+}
+
 static int s_declare (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *user)
 {
     (void) number;
@@ -264,12 +304,22 @@ static int s_declare (dtctl_t *dtctl, dt_bytes_t path, uint32_t number, void *us
     const int code =
         dt_client_queue_declare (dtctl->client, &queue, &self->declared, NULL, &options, &result);
     int rc = DTCTL_EXIT_PRECONDITION;
-    if (code == DT_VALUE_EXISTS) { // The general advice is about keys.
+    dt_buffer_t flags = {0};
+    if (code == DT_VALUE_EXISTS) {
+        s_list_differences (self, &queue, &flags);
+    }
+    if (flags.bytes > 0) {
+        dtctl_complain ("work %.*s: the queue already exists with other settings: %.*schange the "
+                        "flags, or the queue (see dtctl queue set)",
+                        (int) path.bytes, (const char *) path.data, (int) flags.bytes,
+                        (const char *) flags.data);
+    } else if (code == DT_VALUE_EXISTS) { // The general advice is about keys.
         dtctl_complain ("work %.*s: %.*s", (int) path.bytes, (const char *) path.data,
                         (int) result->message.bytes, (const char *) result->message.data);
     } else {
         rc = dt_code_is_success (code) ? 0 : dtctl_queue_fail ("work", &queue, code, result);
     }
+    dt_buffer_deinit (&flags);
     dt_result_free (&result);
     return rc;
 }

@@ -390,6 +390,10 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         delay_ms = client_backoff_ms (self, slot);
         break;
     case DT_BUSY:
+        // Opening the client may time out while its request for a session is still being retried.
+        if ((slot->flags & SLOT_INTERNAL) && self->session.state == SESSION_OPENING) {
+            client_note_no_session (self, DT_BUSY, result);
+        }
         client_pacer_note_limit (self, number, result);
         delay_ms = s_busy_ms (self, slot, result);
         break;

@@ -97,6 +97,16 @@ void client_note (dt_client_t *self, int code, int reason, const char *format, .
     pthread_mutex_unlock (&self->lock);
 }
 
+void client_note_no_session (dt_client_t *self, int code, const dt_result_t *result)
+{
+    const dt_bytes_t why = result->message;
+    const int reason = dt_result_reason (result);
+    const bool is_limited = !reason && code == DT_BUSY && why.bytes > 0;
+    client_note (self, code, is_limited ? DT_REASON_OVER_SHARE : reason,
+                 "cannot open a session: %s%s%.*s", dt_code_text (code), why.bytes ? ": " : "",
+                 (int) why.bytes, why.bytes ? (const char *) why.data : "");
+}
+
 // --- opening and keeping -------------------------------------------------------------------------
 
 // The numbered requests for which `maybe_only` does not hold or an earlier attempt was lost.
@@ -165,10 +175,7 @@ static void s_opened (void *user, const dt_result_t *result)
     if (code == DT_CLOSED) {
         return;
     }
-    client_note (client, code, dt_result_reason (result), "cannot open a session: %s%s%.*s",
-                 dt_code_text (code),
-                 result->message.bytes ? ": " : "", (int) result->message.bytes,
-                 result->message.bytes ? (const char *) result->message.data : "");
+    client_note_no_session (client, code, result);
     if (s_is_permanent (code)) {
         self->wanted = self == &client->session;
         self->due_ms = client->loop->now_ms + SESSION_REFUSED_MS;

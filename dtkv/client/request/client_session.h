@@ -40,6 +40,9 @@ void client_session_completed (client_session_t *self, uint64_t sequence);
 void client_note (dt_client_t *self, int code, int reason, const char *format, ...)
     __attribute__ ((format (printf, 4, 5)));
 
+// The same for a node's refusal to open a session.
+void client_note_no_session (dt_client_t *self, int code, const dt_result_t *result);
+
 // A node says that it does not know the session `session_id`.
 void client_session_lost (client_session_t *self, uint64_t session_id);
 

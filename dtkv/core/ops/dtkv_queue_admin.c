@@ -73,9 +73,19 @@ static int s_judge_declared (const dtkv_queue_t *queue, msgpack_cursor_t cursor,
     dt_buffer_clear (why);
     dt_buffer_printf (why, "the queue already exists with other settings: ");
     for (uint32_t i = 0; i < PROTOCOL_QUEUE_SETTINGS; i++) {
-        if (declared[i] != queue->settings[i]) {
-            dt_buffer_printf (why, "%s is %" PRIu64 ", not %" PRIu64 "; ",
-                              protocol_queue_range (i).name, queue->settings[i], declared[i]);
+        if (declared[i] == queue->settings[i]) {
+            continue;
+        }
+        // Write the setting as the libraries and HTTP do.
+        const protocol_queue_range_t range = protocol_queue_range (i);
+        for (const char *at = range.name; *at; at++) {
+            dt_buffer_append (why, *at == '-' ? "_" : at, 1);
+        }
+        if (range.max == 1) {
+            dt_buffer_printf (why, declared[i] ? " is false, not true; " : " is true, not false; ");
+        } else {
+            dt_buffer_printf (why, " is %" PRIu64 ", not %" PRIu64 "; ", queue->settings[i],
+                              declared[i]);
         }
     }
     dt_buffer_printf (why, "change the declaration, or the queue (see dtctl queue set)");

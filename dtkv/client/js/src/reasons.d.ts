@@ -16,7 +16,7 @@ export const CONNECTION_LIMIT = 261;
 export const UNREACHABLE = 262;
 /** a host name cannot be resolved */
 export const UNKNOWN_HOST = 263;
-/** the work exceeds transaction-work-max */
+/** the work exceeds the group's transaction-work-max or the principal's work-ms */
 export const TOO_MUCH_WORK = 264;
 /** the reply would exceed its size limit */
 export const REPLY_TOO_LARGE = 265;

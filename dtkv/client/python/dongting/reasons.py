@@ -19,7 +19,7 @@ CONNECTION_LIMIT: Final = 261
 UNREACHABLE: Final = 262
 # a host name cannot be resolved
 UNKNOWN_HOST: Final = 263
-# the work exceeds transaction-work-max
+# the work exceeds the group's transaction-work-max or the principal's work-ms
 TOO_MUCH_WORK: Final = 264
 # the reply would exceed its size limit
 REPLY_TOO_LARGE: Final = 265
