@@ -122,6 +122,14 @@ bool service_json_path (const json_t *object, const char *name, dt_buffer_t *pat
     return false;
 }
 
+static bool s_ends_word (char byte)
+{
+    static const bool ends[256] = {
+        [0] = true,   [' '] = true, ['\t'] = true, ['\r'] = true, ['\n'] = true, [':'] = true,
+        [']'] = true, ['}'] = true, ['{'] = true,  ['['] = true,  [','] = true,  ['"'] = true};
+    return ends[(uint8_t) byte];
+}
+
 // The sizes are those of jansson 2.14 with 64-bit pointers, and include the allocator's overhead.
 size_t service_json_cost (const void *text, size_t bytes)
 {
@@ -139,8 +147,8 @@ size_t service_json_cost (const void *text, size_t bytes)
             cost += STRING;
         } else if (byte == '{' || byte == '[' || byte == ',') {
             cost += byte == '{' ? OBJECT : byte == '[' ? ARRAY : SLOT;
-        } else if (!strchr (" \t\r\n:]}", byte)) {
-            while (at < bytes && !strchr (" \t\r\n:]}{[,\"", data[at])) {
+        } else if (!s_ends_word (byte)) {
+            while (at < bytes && !s_ends_word (data[at])) {
                 at++;
             }
             cost += NUMBER;

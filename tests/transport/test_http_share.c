@@ -1,6 +1,7 @@
 // The turns of principals at the HTTP port's memory and threads.
 
 #include <check.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -194,6 +195,35 @@ START_TEST (stuck_groups_leave_threads_to_other_groups_principals_and_kinds)
 }
 END_TEST
 
+START_TEST (long_computations_of_one_principal_leave_half_of_the_processors)
+{
+    static const http_kind_t parsing = {8, true};
+    static http_job_t jobs[4];
+    cpu_set_t all, one = {0};
+    ck_assert_int_eq (sched_getaffinity (0, sizeof all, &all), 0);
+    CPU_SET ((size_t) sched_getcpu (), &one);
+    ck_assert_int_eq (sched_setaffinity (0, sizeof one, &one), 0);
+    http_threads_t *threads = http_threads_new (s_loop);
+    ck_assert_int_eq (sched_setaffinity (0, sizeof all, &all), 0);
+    sem_init (&s_quorum, 0, 0);
+    s_done = 0;
+    for (uint32_t i = 0; i < 4;
+         i++) { // The third has another principal, and the fourth another group.
+        jobs[i] =
+            (http_job_t){&parsing, i == 3, s_teams[i == 2], s_block, s_count, .computes = true};
+        http_threads_add (threads, &jobs[i]);
+        ck_assert_int_eq (jobs[i].queue != NULL, i == 1);
+    }
+    for (int i = 0; i < 4; i++) {
+        sem_post (&s_quorum);
+    }
+    while (s_done < 4) {
+        tcp_loop_turn (http_loop_events (s_loop), 1000);
+    }
+    http_threads_destroy (&threads);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("http_share");
@@ -206,6 +236,7 @@ int main (void)
     tcase_add_test (tcase, a_principal_with_few_answers_is_served_by_an_overdrawn_pool);
     tcase_add_test (tcase, similar_claims_take_one_place_in_the_line_and_keep_their_order);
     tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
+    tcase_add_test (tcase, long_computations_of_one_principal_leave_half_of_the_processors);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -1,6 +1,7 @@
 #include "transport/http/http_threads.h"
 
 #include <pthread.h>
+#include <sched.h>
 #include <semaphore.h>
 #include <stdlib.h>
 
@@ -34,6 +35,7 @@ struct http_threads {
     TAILQ_HEAD (, http_queue) queues; // The one that was served last is at the end.
     LIST_HEAD (, s_worker) busy, idle;
     tcp_timer_t retry;
+    unsigned computing_max; // See http_job_t.computes.
 };
 
 // How many running jobs have something in common with a waiting one.
@@ -77,7 +79,8 @@ static http_job_t *s_choose (const http_threads_t *self)
          at = TAILQ_NEXT (at, link)) {
         http_job_t *job = TAILQ_FIRST (&at->jobs);
         const s_load_t load = s_load (self, job);
-        if (load.own < fewest && s_may_start (job->kind, &load)) {
+        if (load.own < fewest && s_may_start (job->kind, &load) &&
+            (!job->computes || load.own < self->computing_max)) {
             best = job;
             best->is_first = load.own == 0;
             fewest = load.own;
@@ -175,6 +178,10 @@ http_threads_t *http_threads_new (http_loop_t *loop)
     http_threads_t *self = dt_zalloc (1, sizeof *self);
     self->loop = loop;
     TAILQ_INIT (&self->queues);
+    cpu_set_t set;
+    const int processors =
+        sched_getaffinity (0, sizeof set, &set) == 0 ? CPU_COUNT (&set) : CPU_SETSIZE;
+    self->computing_max = processors > 1 ? (unsigned) processors / 2 : 1;
     return self;
 }
 

@@ -34,6 +34,7 @@ typedef struct http_job {
     tcp_loop_function_t run;     // On a thread of the pool.
     tcp_loop_function_t on_done; // Afterwards, on the loop's thread.
     void *argument;
+    bool computes;            // In a lane, a principal runs one such job for every two processors.
     bool is_first;            // When it began, its principal had no other job running in the lane.
     struct http_queue *queue; // NULL unless it waits for a thread.
     TAILQ_ENTRY (http_job) link;

@@ -17,13 +17,15 @@ enum {
     STEP_BYTES = 1024 * 1024,    // Small charges are taken ahead in such steps.
     INVITED_BYTES = 1024 * 1024, // A value up to this size is invited without asking its group.
     TRIM_BYTES = 16 * 1024 * 1024,
+    PARSING_BYTES = 64 * 1024, // A longer body takes milliseconds to parse.
 };
 
 // The kinds of requests, each with threads of its own.
 static const http_kind_t s_identifying = {4, false};
 static const http_kind_t s_about_cluster = {4, false};
 static const http_kind_t s_stale = {4, false};
-static const http_kind_t s_large = {8, true}; // Reads and long bodies, whose values take memory.
+static const http_kind_t s_large = {8, true};   // Reads and long bodies, whose values take memory.
+static const http_kind_t s_parsing = {8, true}; // Long bodies other than plain values.
 static const http_kind_t s_writing = {64, true};
 static const http_kind_t s_queueing = {24, true};  // For a lock, which takes three requests.
 static const http_kind_t s_finishing = {32, true}; // Acknowledgements, renewals and releases.
@@ -224,7 +226,8 @@ void console_run_job (console_call_t *call, const http_kind_t *kind, console_han
                             .principal = call->request->owner.account,
                             .run = s_work,
                             .on_done = s_on_done,
-                            .argument = call};
+                            .argument = call,
+                            .computes = kind == &s_parsing && call->request->owner.account};
     http_threads_add (call->port->threads, &run->job);
 }
 
@@ -325,7 +328,7 @@ static const http_kind_t *s_kind (console_call_t *call)
         return !has_path ? &s_about_cluster : is_stale ? &s_stale : &s_large;
     }
     if (bytes > CONSOLE_SHORT_BODY_BYTES) {
-        return &s_large;
+        return bytes > PARSING_BYTES && route->run != console_keys_put ? &s_parsing : &s_large;
     }
     const bool has_action = route->run == console_jobs_post || route->run == console_hold ||
                             route->run == console_keys_post || route->run == console_transaction;
