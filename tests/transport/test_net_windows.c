@@ -14,6 +14,7 @@ static const net_weight_t s_light = {0}, s_half = {.us = NET_WINDOW_US / 2},
 
 static net_windows_t s_windows;
 static uint64_t s_last_id;
+static bool s_is_strict;
 static uint8_t s_body[LARGE_BYTES];
 
 static void s_teardown (void)
@@ -21,6 +22,7 @@ static void s_teardown (void)
     net_windows_deinit (&s_windows);
     ck_assert_uint_eq (s_windows.held_bytes, 0);
     s_last_id = 0;
+    s_is_strict = false;
 }
 
 static net_window_verdict_t s_offer_bytes (net_window_key_t key, net_weight_t weight, size_t bytes)
@@ -28,7 +30,8 @@ static net_window_verdict_t s_offer_bytes (net_window_key_t key, net_weight_t we
     const net_client_t client = {.who = key.owner};
     const protocol_request_t request = {.id = ++s_last_id, .body = {s_body, bytes}};
     return net_windows_offer (
-        &s_windows, key, &(net_window_write_t){{NET_WRITE, 1, NULL}, &client, &request, weight, 1});
+        &s_windows, key,
+        &(net_window_write_t){{NET_WRITE, 1, NULL}, &client, &request, weight, 1, s_is_strict});
 }
 
 static net_window_verdict_t s_offer (net_window_key_t key, net_weight_t weight)
@@ -66,6 +69,22 @@ START_TEST (a_full_window_holds_back_only_its_owners_writes_to_its_group)
     ck_assert_uint_eq (s_answer ((net_load_t){.us = NET_WINDOW_US}, &id).us, 1);
     ck_assert_uint_eq (s_windows.held_bytes, 0);
     ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_PASSED);
+}
+END_TEST
+
+START_TEST (a_long_write_is_alone_in_a_strict_window)
+{
+    const net_weight_t whole = {.us = NET_WINDOW_US};
+    s_is_strict = true;
+    ck_assert_int_eq (s_offer (s_bob, whole), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice, s_half), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice, whole), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer (s_alice, s_half), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer (s_alice, whole), NET_WINDOW_HELD);
+    uint64_t id = 2;
+    ck_assert_uint_eq (s_answer ((net_load_t){.us = s_half.us}, &id).us, whole.us);
+    ck_assert_uint_eq (s_answer ((net_load_t){.us = whole.us}, &id).us, s_half.us);
+    ck_assert_uint_eq (s_answer ((net_load_t){.us = s_half.us}, &id).us, whole.us);
 }
 END_TEST
 
@@ -113,7 +132,7 @@ static net_class_t s_offer_as (uint8_t connection, net_class_t of_class,
         .route = {.bytes = 1, .data = {connection}}, .terms.of_class = of_class, .owner = 1};
     const protocol_request_t request = {.body = {s_body, 1}};
     const net_window_key_t key = net_windows_choose (&s_windows, &client, 1);
-    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client, &request, s_open, 1};
+    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client, &request, s_open, 1, false};
     ck_assert_int_eq (net_windows_offer (&s_windows, key, &write), wanted);
     return key.of_class;
 }
@@ -140,6 +159,7 @@ int main (void)
     TCase *facts = tcase_create ("facts");
     tcase_add_checked_fixture (facts, NULL, s_teardown);
     tcase_add_test (facts, a_full_window_holds_back_only_its_owners_writes_to_its_group);
+    tcase_add_test (facts, a_long_write_is_alone_in_a_strict_window);
     tcase_add_test (facts, the_window_follows_the_time_that_open_ended_writes_take);
     tcase_add_test (facts, held_bytes_are_limited_but_no_owner_is_locked_out);
     tcase_add_test (facts, upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection);

@@ -213,7 +213,8 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
                                       client,
                                       request,
                                       weight,
-                                      self->env->now_ns (self->env)};
+                                      self->env->now_ns (self->env),
+                                      s_own_work_ms (self) > 0};
     const net_window_verdict_t verdict = net_windows_offer (&self->windows, key, &write);
     if (verdict == NET_WINDOW_PASSED) {
         s_add (self, group, NET_WRITE, client, request, frame);

@@ -20,6 +20,7 @@ struct net_window {
     net_window_key_t key;
     net_window_t *next;                 // In its bucket.
     net_load_t in_log;                  // Sent on and not answered yet.
+    bool is_strict;                     // As in the last write that was offered.
     uint64_t estimate_us;               // The work of one open-ended write.
     actor_message_t *first, *last;      // Owned: full batches (net_requests_t) that are held back.
     net_batch_t filling;                // Held back after these.
@@ -76,9 +77,10 @@ void net_windows_forget (net_windows_t *self, uint32_t incarnation)
     }
 }
 
-static bool s_has_room (const net_window_t *window)
+static bool s_has_room (const net_window_t *window, uint64_t next_us)
 {
-    return window->in_log.us + window->in_log.open_ended * window->estimate_us < NET_WINDOW_US ||
+    const uint64_t us = window->in_log.us + window->in_log.open_ended * window->estimate_us;
+    return us == 0 || us + (window->is_strict ? next_us : 0) < NET_WINDOW_US ||
            dt_planted (DT_PLANTED_WINDOW_UNBOUNDED);
 }
 
@@ -160,7 +162,8 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
         window = *link = dt_malloc (sizeof *window);
         *window = (net_window_t){.key = key, .estimate_us = NET_WINDOW_US};
     }
-    if (!holds && s_has_room (window)) {
+    window->is_strict = write->is_strict;
+    if (!holds && s_has_room (window, write->weight.us)) {
         net_load_add (&window->in_log, write->weight);
         return NET_WINDOW_PASSED;
     }
@@ -189,6 +192,17 @@ void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_
     }
 }
 
+// The work of the batch that is released next. Only a strict window needs to know it.
+static uint64_t s_next_us (const net_window_t *window)
+{
+    const net_requests_t *next = (const net_requests_t *) window->first;
+    uint64_t us = next ? 0 : window->filling_us;
+    for (uint32_t i = 0; next && window->is_strict && i < next->count; i++) {
+        us += next->items[i].weight.us;
+    }
+    return us;
+}
+
 net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
 {
     net_window_t **link = s_find (self, key);
@@ -198,7 +212,7 @@ net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
         s_remove (self, link);
         return NULL;
     }
-    if (window->held_bytes == 0 || !s_has_room (window)) {
+    if (window->held_bytes == 0 || !s_has_room (window, s_next_us (window))) {
         return NULL;
     }
     if (!window->first) {

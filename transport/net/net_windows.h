@@ -52,6 +52,7 @@ typedef struct {
     const protocol_request_t *request;
     net_weight_t weight;
     int64_t received_ns;
+    bool is_strict; // Its owner's writes must fit into the window, or be alone in it.
 } net_window_write_t;
 
 // Free everything, including the writes that are held back.
