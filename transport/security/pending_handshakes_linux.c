@@ -45,6 +45,19 @@ static bool s_measure (pending_handshake_t *connection)
     return true;
 }
 
+// Most connections are idle, and one system call instead of four shows that.
+static bool s_measure_unless_idle (pending_handshake_t *connection)
+{
+    struct tcp_info info = {0};
+    socklen_t bytes = sizeof info;
+    const bool is_idle = connection->read > 0 &&
+                         getsockopt (connection->fd, IPPROTO_TCP, TCP_INFO, &info, &bytes) == 0 &&
+                         info.tcpi_bytes_received == connection->read &&
+                         info.tcpi_bytes_acked == connection->written && info.tcpi_unacked == 0 &&
+                         info.tcpi_notsent_bytes == 0;
+    return is_idle || s_measure (connection);
+}
+
 // A duplicate of the descriptor cannot become another connection between the check and the reset.
 // A process that has no descriptor left takes that small risk.
 static void s_close (const pending_handshake_t *connection)
@@ -64,4 +77,5 @@ static void s_close (const pending_handshake_t *connection)
     }
 }
 
-const pending_handshake_ops_t pending_handshakes_linux = {.measure = s_measure, .close = s_close};
+const pending_handshake_ops_t pending_handshakes_linux = {.measure = s_measure_unless_idle,
+                                                          .close = s_close};
