@@ -105,10 +105,16 @@ int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t by
 }
 
 // A path is cut off where it is longer than that of any scope.
-static msgpack_slice_t s_scope_key (uint8_t *key, const uint8_t *path, size_t bytes)
+static msgpack_slice_t s_scope_key (uint8_t *restrict key, const uint8_t *path, size_t bytes)
 {
+    enum { BLOCK = 16 }; // Compilers turn a loop of this length into vector instructions.
     size_t used = 1;
     key[0] = 'S';
+    for (; used + BLOCK <= bytes && used + BLOCK <= SCOPE_KEY_BYTES_MAX; used += BLOCK) {
+        for (size_t i = 0; i < BLOCK; i++) {
+            key[used + i] = dtkv_path_sort_byte (path[used + i - 1]);
+        }
+    }
     for (; used <= bytes && used < SCOPE_KEY_BYTES_MAX; used++) {
         key[used] = dtkv_path_sort_byte (path[used - 1]);
     }
