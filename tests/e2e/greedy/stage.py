@@ -23,6 +23,7 @@ from greedy.team import GreedyTeam
 from greedy.web import Web
 
 CAP_MIB = 960
+SPARE_MIB = 512
 SETTINGS = {"memory_max": "256MiB", "sessions_max": 5000, "console": "tcp://127.0.0.1:*"}
 QUOTA = ("--bytes=48MiB", "--keys=250000", "--disk=64MiB")
 
@@ -49,10 +50,13 @@ class Stage:
             raise lib.Skipped("the test needs a limit of 10,000 open files")
         resource.setrlimit(resource.RLIMIT_NOFILE, (files, files))
         processors = ",".join(map(str, sorted(os.sched_getaffinity(0))[:4]))
-        workspace.node_prefix = ["taskset", "-c", processors, "prlimit", f"--as={CAP_MIB << 20}"]
+        workspace.node_prefix = ["taskset", "-c", processors, "prlimit", f"--as={CAP_MIB << 20}:"]
         self.workspace, self.guarded = workspace, Lone(workspace)
         self.node = self.guarded.cluster.nodes[1]
         self.announced_mib = int(self.node.wait_log(r"the node needs (\d+) MiB")[1])
+        # The node has divided up the cap. Without some more, its peak could never be seen above that.
+        cap = (CAP_MIB + SPARE_MIB) << 20
+        resource.prlimit(self.node.process.pid, resource.RLIMIT_AS, (cap, cap))
         url, endpoint = console_url(self.node), self.node.endpoint
         key, token = self._add_team("modest")
         self._modest = subprocess.Popen(
@@ -88,8 +92,9 @@ class Stage:
         self._modest.kill()
 
     def peak_mib(self) -> int:
+        """Of the address space, which is what the cap limits. Resident memory is a part of it."""
         status = Path(f"/proc/{self.node.process.pid}/status").read_text(encoding="ascii")
-        return int(re.findall(r"VmHWM:\s+(\d+)", status)[0]) >> 10
+        return int(re.findall(r"VmPeak:\s+(\d+)", status)[0]) >> 10
 
     def back_up(self) -> None:
         folder = os.path.join(self.workspace.path, "backup")

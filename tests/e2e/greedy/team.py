@@ -265,7 +265,7 @@ class GreedyTeam:
 
     def _leave_answers_unread(self, opened: contextlib.ExitStack) -> None:
         """This comes first, because a client with too many unread replies gets no long ones."""
-        for _ in range(30):
+        for _ in range(120):  # Without a refusal, these would take 700 MiB.
             peer = opened.enter_context(self.web.connect(is_slow=True))
             peer.sendall(self.web.head("GET", f"/v1/keys/{self._large.replace('.', '/')}?meta"))
             if b" 200 " not in peer.recv(16, socket.MSG_PEEK):
