@@ -2,10 +2,12 @@
 """Print a node's processor time for the first and the last thousand of many quotas, mount points and topics.
 
 Each kind gets a new node. Names come in a scattered order, each in its own request, below a directory that has a quota.
+Both figures are medians of ten such steps, because a snapshot may fall into any one step.
 """
 
 import argparse
 import pathlib
+import statistics
 import subprocess
 import tempfile
 import time
@@ -26,6 +28,16 @@ KINDS = {
 def processor_ms(pid):
     threads = pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat")
     return sum(int(thread.read_text().split()[0]) for thread in threads) / 1e6
+
+
+def settle(pid, seconds):
+    """The processor time in each second. A snapshot or the first count of the quotas may still run."""
+    times = []
+    while len(times) < seconds and (not times or times[-1] > 1):
+        before = processor_ms(pid)
+        time.sleep(1)
+        times.append(processor_ms(pid) - before)
+    return times
 
 
 def call(socket, requests):
@@ -60,12 +72,13 @@ def measure(socket, pid, kind, options):
     if not times:
         return
     status = min(timed([(STATUS, [])])[1] for _ in range(3))
-    before = processor_ms(pid)
-    time.sleep(2)
+    after = settle(pid, options.settle)
+    first, last = statistics.median(times[:10]), statistics.median(times[-10:])
     print(
-        f"{kind}: {len(times) * STEP} added; first thousand {times[0]:.1f} ms, last {times[-1]:.1f} ms, "
-        f"mean {sum(times) / len(times):.1f} ms; a status {status:.2f} ms; "
-        f"at rest {(processor_ms(pid) - before) / 2:.1f} ms a second"
+        f"{kind}: {len(times) * STEP} added; a thousand take {first:.1f} ms at first, "
+        f"{last:.1f} ms at the end, {statistics.mean(times):.1f} ms on average; "
+        f"a status {status:.2f} ms; the next second {after[0]:.1f} ms, "
+        f"second {len(after)} {after[-1]:.1f} ms"
     )
 
 
@@ -104,6 +117,7 @@ def main():
     parser.add_argument("--kind", choices=KINDS, action="append", help="default: all")
     parser.add_argument("--count", type=int, default=100000)
     parser.add_argument("--name-bytes", type=int, default=16)
+    parser.add_argument("--settle", type=int, default=60, help="most seconds to wait for rest")
     options = parser.parse_args()
     for kind in options.kind or KINDS:
         with tempfile.TemporaryDirectory() as directory:
