@@ -182,11 +182,11 @@ typedef struct {
     uint32_t steps_total;                    // Those done and an estimate of the rest.
     uint32_t steps_count;                    // Of `steps`.
     cluster_step_t steps[CLUSTER_STEPS_MAX]; // Recorded before they begin, each of another group.
+    bool has_failed;                         // While it is CANCELLING: it will end as FAILED.
     uint64_t created_ms;                     // Wall-clock time.
     uint64_t ended_ms;                       // Wall-clock time; 0 until it has ended.
     char asked_by[CLUSTER_NAME_BYTES];       // For operators.
     char message[CLUSTER_TEXT_BYTES];        // What it waits for, or why it has failed.
-    bool has_failed;                         // While it is CANCELLING: it will end as FAILED.
 } cluster_plan_t;
 
 // Settings of the cluster as a whole. Zero selects the default of each.

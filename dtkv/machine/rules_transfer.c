@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/machine/rules_board_private.h"
@@ -125,6 +126,7 @@ static bool s_renew (void *argument, net_log_t *log)
     dtkv_access_t base;
     pthread_mutex_lock (&self->lock);
     rules_edition_t *latest = rules_edition_hold (self->latest);
+    dt_assert (latest);
     const rules_group_t *group = rules_board_group (self, log->group_id);
     const rules_edition_t *in_log = group->term == log->term ? group->proposed : NULL;
     const bool is_done = in_log == latest || s_group_has (group, latest, false);

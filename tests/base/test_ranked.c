@@ -61,7 +61,7 @@ static bool s_selects_alike (const dt_ranked_t *list, size_t from, dt_ranked_fil
     dt_ranked_collect (list, filter, &found);
     const bool is_alike = dt_ranked_next (list, from, filter) == next &&
                           found.bytes == expected.bytes &&
-                          (!found.data || memcmp (found.data, expected.data, found.bytes) == 0);
+                          (!expected.data || memcmp (found.data, expected.data, found.bytes) == 0);
     dt_buffer_deinit (&expected);
     dt_buffer_deinit (&found);
     return is_alike;

@@ -30,6 +30,7 @@ static void s_begin (void)
 
 #define WORKER "read app.t\nwrite app.t.q\nwrite app.t.new"
 
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the columns are in the order of reading.
 static const struct {
     const char *rule;
     uint16_t operation;

@@ -165,7 +165,7 @@ static void s_count (void *argument)
 static bool s_add (http_threads_t *threads, http_job_t *job, const http_kind_t *kind,
                    uint32_t group, int team)
 {
-    *job = (http_job_t){kind, group, s_teams[team], s_block, s_count, .argument = NULL};
+    *job = (http_job_t){kind, s_teams[team], s_block, s_count, .group = group};
     http_threads_add (threads, job);
     return job->queue == NULL;
 }
@@ -209,8 +209,8 @@ START_TEST (long_computations_of_one_principal_leave_half_of_the_processors)
     s_done = 0;
     for (uint32_t i = 0; i < 4;
          i++) { // The third has another principal, and the fourth another group.
-        jobs[i] =
-            (http_job_t){&parsing, i == 3, s_teams[i == 2], s_block, s_count, .computes = true};
+        jobs[i] = (http_job_t){&parsing, s_teams[i == 2], s_block,
+                               s_count,  .group = i == 3, .computes = true};
         http_threads_add (threads, &jobs[i]);
         ck_assert_int_eq (jobs[i].queue != NULL, i == 1);
     }

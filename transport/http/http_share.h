@@ -40,16 +40,16 @@ typedef struct http_line http_line_t;
 // It is embedded in its request, and starts as zeros.
 typedef struct http_claim {
     http_owner_t owner;
-    bool stretches;                                   // See http_share_stretches.
     void (*on_end) (void *argument, bool is_granted); // It must not call these functions.
     void *argument;
-    uint64_t held; // What has been granted.
+    uint64_t held;  // What has been granted.
+    bool stretches; // See http_share_stretches.
     // The line's own.
+    bool is_first;     // Of its ring. Only then is it linked into the line.
     uint64_t wanted;   // In addition to `held`.
     http_line_t *line; // NULL unless it waits.
     tcp_timer_t timer;
     struct http_claim *ahead, *behind; // The ring of similar claims, in order of arrival.
-    bool is_first;                     // Of its ring. Only then is it linked into the line.
     TAILQ_ENTRY (http_claim) link;
 } http_claim_t;
 

@@ -29,11 +29,11 @@ typedef struct {
 // It is embedded in its request. The caller sets the fields above `is_first`.
 typedef struct http_job {
     const http_kind_t *kind;
-    uint32_t group;
     const void *principal;       // Only compared.
     tcp_loop_function_t run;     // On a thread of the pool.
     tcp_loop_function_t on_done; // Afterwards, on the loop's thread.
     void *argument;
+    uint32_t group;
     bool computes;            // In a lane, a principal runs one such job for every two processors.
     bool is_first;            // When it began, its principal had no other job running in the lane.
     struct http_queue *queue; // NULL unless it waits for a thread.

@@ -29,6 +29,7 @@ typedef struct {
 
 static inline msgpack_codec_t msgpack_writing (dt_buffer_t *out)
 {
+    dt_assert (out);
     return (msgpack_codec_t){.out = out};
 }
 

@@ -26,9 +26,9 @@ typedef struct {
 
 typedef struct {
     msgpack_slice_t principal; // Empty in the row for all clients together.
-    protocol_pool_t pool;      // PROTOCOL_POOLS if this version does not know the name.
     uint64_t used;             // Or PROTOCOL_USAGE_NONE.
     uint64_t limit;            // Or PROTOCOL_USAGE_NONE.
+    protocol_pool_t pool;      // PROTOCOL_POOLS if this version does not know the name.
     bool is_own_limit;         // The limit was set for this principal.
 } protocol_usage_t;
 

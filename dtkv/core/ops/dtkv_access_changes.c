@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -98,6 +99,7 @@ static bool s_collect (void *changes, dtkv_access_rule_t *before, dtkv_access_ru
 
 static const dtkv_rule_t *s_rule (const s_change_t *change)
 {
+    dt_assert (change->after || change->before);
     return change->after ? change->after : change->before;
 }
 

@@ -60,6 +60,7 @@ static bool s_write_rule (void *context, dtkv_access_rule_t *before, dtkv_access
     if (self->count > 0 && self->out->bytes >= self->bytes_max) {
         return false;
     }
+    dt_assert (after || before);
     const dtkv_rule_t *rule = after ? &after->written : &before->written;
     const char *directory = dtkv_access_directory (rule->kind);
     dt_buffer_t path = {0};

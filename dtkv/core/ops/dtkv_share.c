@@ -462,8 +462,9 @@ static void s_report (s_report_t *self, const dtkv_principal_t *who, protocol_po
     const bool is_own = own > 0 && own <= share.limit;
     if (share.used > 0) {
         const msgpack_slice_t name = {who ? who->name : NULL, who ? who->name_bytes : 0};
-        protocol_usage_write (&self->rows, &(protocol_usage_t){name, pool, share.used,
-                                                               is_own ? own : share.limit, is_own});
+        protocol_usage_write (
+            &self->rows,
+            &(protocol_usage_t){name, share.used, is_own ? own : share.limit, pool, is_own});
         self->count++;
     }
 }

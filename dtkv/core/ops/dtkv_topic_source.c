@@ -85,10 +85,10 @@ static bool s_is_crowded (const dtkv_context_t *self, const dtkv_request_t *requ
         if (dtkv_bytes_compare (feed->topic.data, feed->topic.bytes, request->path.data,
                                 request->path.bytes) != 0) {
             ++*others;
-            near[count] = feed;
-            count +=
-                dtkv_feed_overlaps (feed, &request->topic.source) &&
-                dtkv_share_counts (self, (msgpack_slice_t){feed->topic.data, feed->topic.bytes});
+            if (dtkv_feed_overlaps (feed, &request->topic.source) &&
+                dtkv_share_counts (self, (msgpack_slice_t){feed->topic.data, feed->topic.bytes})) {
+                near[count++] = feed;
+            }
         }
     }
     for (size_t i = 0; i < count; i++) {

@@ -59,6 +59,7 @@ static dtkv_job_t *s_choose (const dtkv_topic_t *topic, const dtkv_queue_t *queu
 static void s_plan (const dtkv_topic_t *topic, const dtkv_queue_t *queue, dtkv_job_t *first,
                     uint64_t cluster_ms, dt_buffer_t *plan)
 {
+    dt_assert (first);
     dtkv_job_t *last = first;
     for (dtkv_job_t *job = first;
          job && !job->copy && job->offset - last->offset <= GAP_MAX &&

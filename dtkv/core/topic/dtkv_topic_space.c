@@ -1,5 +1,6 @@
 #include "dtkv/core/topic/dtkv_topic_space.h"
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 
 enum { NESTED_SHARES_MAX = 3 }; // Only the outermost directories on a path have a share.
@@ -74,8 +75,8 @@ uint64_t dtkv_topic_space_left (const dtkv_tree_t *tree, const dtkv_directory_t 
                                 msgpack_slice_t path, protocol_pool_t pool, uint64_t size)
 {
     uint64_t left = UINT64_MAX;
-    uint64_t nested[NESTED_SHARES_MAX] = {
-        0}; // What the subtrees with a share use, outermost first.
+    // What the subtrees with a share use, outermost first.
+    uint64_t nested[NESTED_SHARES_MAX] = {0};
     size_t count = 0;
     const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, path.data, path.bytes);
     for (size_t bytes = path.bytes; directory; directory = directory->node.parent) {
@@ -91,6 +92,7 @@ uint64_t dtkv_topic_space_left (const dtkv_tree_t *tree, const dtkv_directory_t 
         }
         bytes = dtkv_left (bytes, directory->node.name_bytes + 1U);
     }
+    dt_assert (tree->root);
     uint64_t total = dtkv_topic_space_used (tree->root, pool);
     for (size_t i = 0; i < count; i++) {
         size = protocol_ledger_share (pool, size, total, nested[i]);

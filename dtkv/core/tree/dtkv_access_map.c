@@ -85,6 +85,7 @@ static s_node_t *s_new (uint64_t number, dtkv_access_rule_t *rule)
 static s_node_t *s_own (s_node_t **place)
 {
     s_node_t *node = *place;
+    dt_assert (node);
     if (atomic_load (&node->references) > 1) {
         s_node_t *copy = s_new (node->number, node->rule);
         copy->digest = node->digest;

@@ -13,6 +13,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/api/etcd_feed.h"
@@ -105,6 +106,7 @@ static void s_pause (s_reader_t *self)
 
 static void s_unpause (s_reader_t *self)
 {
+    dt_assert (self->paused_at);
     *self->paused_at = self->paused_next;
     if (self->paused_next) {
         self->paused_next->paused_at = self->paused_at;

@@ -58,9 +58,11 @@ static int s_begin (s_visit_t *self, save_source_t *source, backup_replica_t rep
                         replica.node ? s_link (source, replica.node) : &source->home,
                         source->port.options, why};
     self->options.group = replica.group;
-    return self->link && self->link->source
-               ? 0
-               : backup_why (why, DT_ERR_TIMEOUT, "it does not answer");
+    if (self->link && self->link->source) {
+        return 0;
+    }
+    (void) backup_why (why, 0, "it does not answer");
+    return DT_ERR_TIMEOUT;
 }
 
 // Send a request and free its body. Returns the client's code.

@@ -38,8 +38,7 @@ bool admin_states_differ (const admin_state_t *states, size_t count, size_t node
 
 // A zeroed one has not answered.
 typedef struct {
-    bool answers;
-    const char *why; // Borrowed. Why it does not; NULL or empty if that is not known.
+    const char *why; // Borrowed. Why it does not answer; NULL or empty if that is not known.
     char role[16];
     char disk[64];
     uint64_t term;
@@ -50,13 +49,14 @@ typedef struct {
     uint64_t memory_bytes;
     uint64_t snapshot_index;
     uint64_t snapshot_bytes;
-    bool is_tree;
-    bool has_index_offset; // Its indexes are not positions in its log.
     uint64_t leader;
     uint64_t level;       // the feature level of the group at this node
     uint64_t level_known; // The level that all members support; 0 unless the node leads.
     char downgrade_obstacle[32];
-    bool ready; // linearizable requests are answered there
+    bool answers;
+    bool is_tree;
+    bool has_index_offset; // Its indexes are not positions in its log.
+    bool ready;            // linearizable requests are answered there
     bool disk_full;
     bool repairing;
     bool superseded;        // The group was revived without this replica.

@@ -116,7 +116,7 @@ static void s_count_kept (admin_usage_t *self, size_t from, msgpack_slice_t prin
     if (row) {
         row->usage.used += bytes;
     } else {
-        s_add (self, &(protocol_usage_t){principal, PROTOCOL_POOL_KEPT_BYTES, bytes, 0, false}, 0,
+        s_add (self, &(protocol_usage_t){principal, bytes, 0, PROTOCOL_POOL_KEPT_BYTES, false}, 0,
                group);
     }
 }
