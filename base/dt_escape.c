@@ -65,6 +65,13 @@ void dt_escape_for_programs (dt_buffer_t *out, const void *data, size_t bytes, c
     s_escape (out, data, bytes, special, true);
 }
 
+static void s_escape_point (dt_buffer_t *out, uint32_t point)
+{
+    const char text[] = {'\\', 'u', s_hex[point >> 12], s_hex[point >> 8 & 15],
+                         s_hex[point >> 4 & 15], s_hex[point & 15]};
+    dt_buffer_append (out, text, sizeof text);
+}
+
 void dt_escape_json (dt_buffer_t *out, const void *data, size_t bytes)
 {
     const uint8_t *place = data;
@@ -75,11 +82,11 @@ void dt_escape_json (dt_buffer_t *out, const void *data, size_t bytes)
             dt_buffer_append (out, "\\", 1);
         }
         if (place[i] < 0x20 || place[i] == 0x7f) {
-            dt_buffer_printf (out, "\\u%04x", place[i]);
+            s_escape_point (out, place[i]);
         } else if (place[i] == 0xc2 && i + 1 < bytes && place[i + 1] < 0xa0) {
-            dt_buffer_printf (out, "\\u%04x", place[++i]); // U+0080 .. U+009F steer terminals, too
+            s_escape_point (out, place[++i]); // U+0080 .. U+009F steer terminals, too
         } else if (layout > 0) {
-            dt_buffer_printf (out, "\\u%04x", (unsigned) s_code_point (place + i, layout));
+            s_escape_point (out, s_code_point (place + i, layout));
             i += layout - 1;
         } else {
             dt_buffer_append (out, place + i, 1);

@@ -207,6 +207,25 @@ START_TEST (errors_have_the_words_of_the_client)
 }
 END_TEST
 
+START_TEST (json_is_written_as_jansson_writes_it)
+{
+    char text[3000];
+    for (size_t i = 0; i < sizeof text; i++) {
+        text[i] = (char) (i % 128);
+    }
+    json_t *all = json_pack ("[s%, s, s, {s:[], s:{}, s:[n, b, b]}, I, I, f]", text, sizeof text, "",
+                             "\xc2\x80\xe2\x80\xa8\xf0\x9f\x98\x80", "", "\x1f\"", "a/b", 1, 0,
+                             (json_int_t) INT64_MIN, (json_int_t) 0, 0.1);
+    char *expected = json_dumps (all, 0);
+    dt_buffer_t found = {0};
+    console_json_append (&found, all);
+    ck_assert_uint_eq (found.bytes, strlen (expected));
+    ck_assert (memcmp (found.data, expected, found.bytes) == 0);
+    dt_buffer_deinit (&found);
+    free (expected);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("console");
@@ -222,6 +241,7 @@ int main (void)
     tcase_add_test (tcase, any_bytes_have_a_form);
     tcase_add_test (tcase, a_node_says_what_it_is);
     tcase_add_test (tcase, errors_have_the_words_of_the_client);
+    tcase_add_test (tcase, json_is_written_as_jansson_writes_it);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

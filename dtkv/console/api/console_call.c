@@ -211,20 +211,13 @@ bool console_refuse_input (console_call_t *self, const service_problem_t *proble
     return console_refuse (self, 400, problem->code, "%s", problem->text);
 }
 
-static int s_append (const char *text, size_t bytes, void *buffer)
-{
-    dt_buffer_append (buffer, text, bytes);
-    return 0;
-}
-
 void console_answer_json (console_call_t *self, int status, json_t *json)
 {
     self->answer->status = status;
     self->answer->type = "application/json";
     dt_buffer_clear (&self->answer->body);
-    (void) json_dump_callback (json, s_append, &self->answer->body, 0);
+    console_json_append (&self->answer->body, json);
     dt_buffer_append (&self->answer->body, "\n", 1);
-    json_decref (json);
 }
 
 void console_answer_empty (console_call_t *self, int status)

@@ -50,9 +50,66 @@ static int s_append (const char *text, size_t bytes, void *buffer)
     return 0;
 }
 
+static void s_write_text (dt_buffer_t *out, const char *text, size_t bytes)
+{
+    enum { BLOCK_BYTES = 1024 };
+    static const char names[UINT8_MAX + 1] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+                                              ['\r'] = 'r', ['"'] = '"', ['\\'] = '\\'};
+    dt_buffer_append (out, "\"", 1);
+    for (size_t at = 0; at < bytes;) {
+        const size_t end = bytes - at < BLOCK_BYTES ? bytes : at + BLOCK_BYTES;
+        uint8_t *to = dt_buffer_reserve (out, 6 * (end - at));
+        for (; at < end; at++) {
+            const uint8_t byte = (uint8_t) text[at];
+            if (names[byte]) {
+                *to++ = '\\';
+                *to++ = (uint8_t) names[byte];
+            } else if (byte < 0x20) {
+                const uint8_t escape[] = {'\\', 'u', '0', '0', (uint8_t) ('0' + byte / 16),
+                                          (uint8_t) "0123456789ABCDEF"[byte % 16]};
+                memcpy (to, escape, sizeof escape);
+                to += sizeof escape;
+            } else {
+                *to++ = byte;
+            }
+        }
+        out->bytes = (size_t) (to - out->data);
+    }
+    dt_buffer_append (out, "\"", 1);
+}
+
+// The same text as jansson's, which takes 100 ms for a MiB of control characters.
+static void s_write (dt_buffer_t *out, json_t *json)
+{
+    if (json_is_string (json)) {
+        s_write_text (out, json_string_value (json), json_string_length (json));
+    } else if (json_is_integer (json)) {
+        dt_buffer_printf (out, "%" JSON_INTEGER_FORMAT, json_integer_value (json));
+    } else if (json_is_array (json)) {
+        dt_buffer_append (out, "[", 1);
+        for (size_t i = 0; i < json_array_size (json); i++) {
+            dt_buffer_append (out, ", ", i > 0 ? 2 : 0);
+            s_write (out, json_array_get (json, i));
+        }
+        dt_buffer_append (out, "]", 1);
+    } else if (json_is_object (json)) {
+        dt_buffer_append (out, "{", 1);
+        for (void *at = json_object_iter (json); at;) {
+            s_write_text (out, json_object_iter_key (at), json_object_iter_key_len (at));
+            dt_buffer_append (out, ": ", 2);
+            s_write (out, json_object_iter_value (at));
+            at = json_object_iter_next (json, at);
+            dt_buffer_append (out, ", ", at ? 2 : 0);
+        }
+        dt_buffer_append (out, "}", 1);
+    } else {
+        (void) json_dump_callback (json, s_append, out, JSON_ENCODE_ANY);
+    }
+}
+
 void console_json_append (dt_buffer_t *out, json_t *json)
 {
-    (void) json_dump_callback (json, s_append, out, JSON_ENCODE_ANY);
+    s_write (out, json);
     json_decref (json);
 }
 
