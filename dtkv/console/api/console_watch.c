@@ -5,11 +5,14 @@
 //
 // A stream takes its next event only when the socket has taken the last one. If the changes that pile up
 // meanwhile exceed the caller's share, the stream drops its watch, and later resumes where it was.
+// It does the same if the node has discarded an event because the console's connection was full. A
+// principal's streams take turns to resume, because together they would only overflow again.
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/console/api/console_path.h"
@@ -23,12 +26,26 @@ enum {
     LOOP_BYTES = 32 * 1024,   // Longer changes are turned into JSON on a thread,
     SLICE_BYTES = 256 * 1024, // and about so many of them at a time.
     CHANGE_BYTES = 64,        // What a change counts as, besides its path and values.
+    TURNS_BYTES = 4 << 20,    // For all turns of a principal: half of what a connection buffers.
+    TURNS_MIN = 2,
+    TURNS_MAX = 256,
+    TURN_MS = 1000,     // The longest turn.
+    TURN_QUIET_MS = 10, // A stream that has had nothing more to send for so long has caught up.
 };
 
 // Encoding needs no quorum.
 static const http_kind_t s_encoding = {2, false};
 
-typedef struct {
+// The streams of one principal that wait for a turn to resume, or have one.
+typedef struct console_laggards {
+    const client_account_t *account;
+    size_t turns;
+    size_t turns_max; // It follows the bytes that the last turn has sent.
+    TAILQ_HEAD (, s_stream) waiting;
+    LIST_ENTRY (console_laggards) link;
+} s_laggards_t;
+
+typedef struct s_stream {
     console_call_t *call;
     dt_watch_options_t options; // Of the next watch.
     dt_watch_t *watch;          // NULL: it has been dropped.
@@ -49,15 +66,14 @@ typedef struct {
     bool is_encoding;      // A thread works on the two fields below.
     dt_iterator_t changes; // The rest of the present event.
     dt_buffer_t piece;     // To be sent next.
+    s_laggards_t *laggards; // NULL unless it is among them.
+    tcp_timer_t turn;  // It looks whether the turn is over.
+    int64_t turn_ms;   // When the turn began; 0: it has none.
+    size_t turn_bytes; // Of changes, sent since then.
+    TAILQ_ENTRY (s_stream) link;
 } s_stream_t;
 
 // --- events --------------------------------------------------------------------------------------
-
-static int s_append (const char *text, size_t bytes, void *buffer)
-{
-    dt_buffer_append (buffer, text, bytes);
-    return 0;
-}
 
 static void s_say_id (s_stream_t *self, dt_buffer_t *out)
 {
@@ -70,9 +86,8 @@ static void s_say (s_stream_t *self, const char *event, json_t *data, dt_buffer_
 {
     s_say_id (self, out);
     dt_buffer_printf (out, "event: %s\ndata: ", event);
-    (void) json_dump_callback (data, s_append, out, 0);
+    console_json_append (out, data);
     dt_buffer_append (out, "\n\n", 2);
-    json_decref (data);
 }
 
 static json_t *s_show_change (const s_stream_t *self, const dt_watch_change_t *change)
@@ -115,9 +130,7 @@ static void s_say_slice (s_stream_t *self)
     size_t bytes = 0;
     dt_watch_change_t change;
     while (bytes < SLICE_BYTES && dt_watch_change_next (&self->changes, &change)) {
-        json_t *shown = s_show_change (self, &change);
-        (void) json_dump_callback (shown, s_append, &self->piece, 0);
-        json_decref (shown);
+        console_json_append (&self->piece, s_show_change (self, &change));
         dt_buffer_append (&self->piece, ", ", self->changes.left > 0 ? 2 : 0);
         bytes += s_change_bytes (&change);
     }
@@ -235,6 +248,9 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         if (event->code != DT_DENIED) {
             s_say (self, "away", s_show_error (self, event->code), out);
         }
+        if (event->code == DT_LAGGED) {
+            s_drop (self);
+        }
         break;
     case DT_WATCH_GAP:
         self->is_resuming = false;
@@ -247,12 +263,89 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
     return true;
 }
 
+// --- turns to resume -----------------------------------------------------------------------------
+
+static int s_open (s_stream_t *self);
+static void s_check_turn (void *argument);
+
+static void s_give_turns (s_laggards_t *laggards)
+{
+    for (s_stream_t *next; laggards->turns < laggards->turns_max && (next = TAILQ_FIRST (&laggards->waiting));
+         laggards->turns++) {
+        TAILQ_REMOVE (&laggards->waiting, next, link);
+        next->turn_ms = console_call_now_ms (next->call);
+        next->turn_bytes = next->event.count = 0;
+        s_check_turn (next);
+        const int code = s_open (next);
+        dt_assert (code == DT_SUCCESS); // The first watch had the same options.
+        client_watch_pause (next->watch, next->is_blocked);
+    }
+    if (laggards->turns == 0) {
+        LIST_REMOVE (laggards, link);
+        free (laggards);
+    }
+}
+
+static void s_join_laggards (s_stream_t *self)
+{
+    console_port_t *port = self->call->port;
+    const client_account_t *account = self->call->request->owner.account;
+    s_laggards_t *laggards = LIST_FIRST (&port->laggards);
+    while (laggards && laggards->account != account) {
+        laggards = LIST_NEXT (laggards, link);
+    }
+    if (!laggards) {
+        laggards = dt_zalloc (1, sizeof *laggards);
+        laggards->account = account;
+        laggards->turns_max = TURNS_MIN;
+        TAILQ_INIT (&laggards->waiting);
+        LIST_INSERT_HEAD (&port->laggards, laggards, link);
+    }
+    self->laggards = laggards;
+    TAILQ_INSERT_TAIL (&laggards->waiting, self, link);
+    s_give_turns (laggards);
+}
+
+static void s_leave_laggards (s_stream_t *self)
+{
+    s_laggards_t *laggards = self->laggards;
+    if (!laggards) {
+        return;
+    }
+    if (self->turn_ms > 0) {
+        laggards->turns--;
+    } else {
+        TAILQ_REMOVE (&laggards->waiting, self, link);
+    }
+    self->laggards = NULL;
+    self->turn_ms = 0;
+    tcp_timer_stop (&self->turn);
+    s_give_turns (laggards);
+}
+
+static void s_check_turn (void *argument)
+{
+    s_stream_t *self = argument;
+    const int64_t now_ms = console_call_now_ms (self->call);
+    const bool is_busy = self->turn_bytes == 0 || self->is_postponed || self->is_encoding ||
+                         now_ms - self->spoke_ms < TURN_QUIET_MS;
+    if (is_busy && now_ms - self->turn_ms < TURN_MS) {
+        tcp_timer_start (http_loop_events (self->call->port->loop), &self->turn, TURN_QUIET_MS,
+                         s_check_turn, self);
+        return;
+    }
+    const size_t turns = self->turn_bytes ? TURNS_BYTES / self->turn_bytes : 0;
+    self->laggards->turns_max = turns < TURNS_MIN ? TURNS_MIN : turns < TURNS_MAX ? turns : TURNS_MAX;
+    s_leave_laggards (self);
+}
+
 // --- the stream ----------------------------------------------------------------------------------
 
 static void s_continue (console_call_t *call);
 
 static void s_end (s_stream_t *self)
 {
+    s_leave_laggards (self);
     s_drop (self);
     dt_buffer_deinit (&self->piece);
     console_run_end (self->call);
@@ -269,6 +362,7 @@ static bool s_send (s_stream_t *self)
     if (fits && self->piece.bytes > 0) {
         self->is_blocked = !http_request_write (request, &self->piece);
         self->spoke_ms = console_call_now_ms (self->call);
+        self->turn_bytes += self->event.count > 0 ? self->piece.bytes : 0;
     }
     dt_buffer_deinit (&self->piece);
     return fits;
@@ -396,6 +490,8 @@ static void s_continue (console_call_t *call)
     }
     if (self->watch) {
         client_watch_pause (self->watch, self->is_blocked || is_in_event);
+    } else if (!self->laggards && !self->is_blocked) {
+        s_join_laggards (self);
     }
     if (is_in_event && !self->is_blocked) {
         self->is_encoding = true;
@@ -421,10 +517,6 @@ static void s_on_news (console_call_t *call)
             s_say_id (self, &self->piece);
             dt_buffer_printf (&self->piece, self->index > 0 ? "\n" : ":\n\n");
             (void) s_send (self);
-        }
-        if (!self->watch && s_open (self) != DT_SUCCESS) {
-            s_end (self);
-            return;
         }
     }
     s_continue (call);
