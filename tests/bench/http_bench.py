@@ -4,8 +4,8 @@
 usage: http_bench.py BUILD [--count 10000] [--encrypted] [--wait-ms 60000]
 
 The node is started here, on loopback. With --encrypted it has a cluster key, access rules and a
-certificate, and the bystander is another principal. The watchers leave before the workers come, so the hard
-limit on open files (ulimit -Hn) need only be twice the count.
+certificate, and the bystander is another principal. The watchers leave before the workers come, so a hard
+limit on open files (ulimit -Hn) of twice the count is enough.
 """
 
 from __future__ import annotations
@@ -47,9 +47,12 @@ class Bench:
             self.headers["Authorization"] = bearer(guarded.add("team", "admin ."))
             self.bystander["Authorization"] = bearer(guarded.add("other", "read bystander"))
             self.context = ssl.create_default_context(cafile=root)
+            # Some systems prefer P-384, with which the handshakes take minutes.
+            self.context.set_ecdh_curve("prime256v1")
         else:
             self.node = workspace.node(console=PORT)
         self.client = Client(console_url(self.node), None, root)
+        self.began_s = time.monotonic()
 
     def send(self, method, path, body=None):
         address = self.client.url.netloc
@@ -78,7 +81,7 @@ class Bench:
 
     def measure(self, name, count, before, reach):
         """Report on `count` waiters, and then call `reach` while a bystander reads."""
-        began = self.usage()
+        began, opened_s = self.usage(), time.monotonic() - self.began_s
         time.sleep(3)
         threads, kib, idle_s = self.usage()
         longest_s, done = [0.0], threading.Event()
@@ -110,13 +113,14 @@ class Bench:
             f"{count} {name}: {threads} threads, {kib // 1024} MiB resident "
             f"({(kib - before[1]) / count:.1f} KiB more for each), "
             f"{(idle_s - began[2]) / 3:.0%} of a processor while they wait\n"
+            f"  opened in {opened_s:.1f} s, with {began[2] - before[2]:.1f} processor seconds of the node\n"
             f"  all reached in {took_s:.2f} s, with {used_s:.2f} processor seconds of the node; "
             f"a bystander waited at most {1000 * longest_s[0]:.0f} ms",
             flush=True,
         )
 
     def watchers(self, count):
-        before = self.usage()
+        before, self.began_s = self.usage(), time.monotonic()
         connections = [self.send("GET", "/v1/watch/k") for _ in range(count)]
         streams = [connection.getresponse() for connection in connections]
         lib.check_equal({next_event(stream)[0] for stream in streams}, {"ready"})
@@ -132,7 +136,7 @@ class Bench:
     def workers(self, count, wait_ms):
         self.ask("PUT", "/v1/topics/t")
         self.ask("PUT", "/v1/queues/t/q", {"lease_ms": 600000, "max_open": 100000})
-        before = self.usage()
+        before, self.began_s = self.usage(), time.monotonic()
         take = {"do": "take", "wait_ms": wait_ms}
         jobs, connections, waiting = [], [], selectors.DefaultSelector()
 
