@@ -67,8 +67,12 @@ void dt_escape_for_programs (dt_buffer_t *out, const void *data, size_t bytes, c
 
 static void s_escape_point (dt_buffer_t *out, uint32_t point)
 {
-    const char text[] = {'\\', 'u', s_hex[point >> 12], s_hex[point >> 8 & 15],
-                         s_hex[point >> 4 & 15], s_hex[point & 15]};
+    const char text[] = {'\\',
+                         'u',
+                         s_hex[point >> 12],
+                         s_hex[point >> 8 & 15],
+                         s_hex[point >> 4 & 15],
+                         s_hex[point & 15]};
     dt_buffer_append (out, text, sizeof text);
 }
 

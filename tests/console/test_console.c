@@ -213,8 +213,8 @@ START_TEST (json_is_written_as_jansson_writes_it)
     for (size_t i = 0; i < sizeof text; i++) {
         text[i] = (char) (i % 128);
     }
-    json_t *all = json_pack ("[s%, s, s, {s:[], s:{}, s:[n, b, b]}, I, I, f]", text, sizeof text, "",
-                             "\xc2\x80\xe2\x80\xa8\xf0\x9f\x98\x80", "", "\x1f\"", "a/b", 1, 0,
+    json_t *all = json_pack ("[s%, s, s, {s:[], s:{}, s:[n, b, b]}, I, I, f]", text, sizeof text,
+                             "", "\xc2\x80\xe2\x80\xa8\xf0\x9f\x98\x80", "", "\x1f\"", "a/b", 1, 0,
                              (json_int_t) INT64_MIN, (json_int_t) 0, 0.1);
     char *expected = json_dumps (all, 0);
     dt_buffer_t found = {0};

@@ -30,13 +30,13 @@ typedef struct {
 typedef struct {
     http_loop_t *loop;
     http_threads_t *threads;
-    http_line_t work;         // For console_call_charge.
+    http_line_t work;                        // For console_call_charge.
     LIST_HEAD (, console_laggards) laggards; // For console_watch.
-    console_seen_t seen;      // For /v1/cluster.
-    console_seen_t overview;  // For /v1/cluster/overview.
-    pthread_mutex_t lock;     // For counting waits, and for the fields below.
-    uint32_t default_group;   // 0: not known.
-    int64_t default_group_ms; // When a node has named it.
+    console_seen_t seen;                     // For /v1/cluster.
+    console_seen_t overview;                 // For /v1/cluster/overview.
+    pthread_mutex_t lock;                    // For counting waits, and for the fields below.
+    uint32_t default_group;                  // 0: not known.
+    int64_t default_group_ms;                // When a node has named it.
 } console_port_t;
 
 typedef struct console_call console_call_t;

@@ -53,8 +53,9 @@ static int s_append (const char *text, size_t bytes, void *buffer)
 static void s_write_text (dt_buffer_t *out, const char *text, size_t bytes)
 {
     enum { BLOCK_BYTES = 1024 };
-    static const char names[UINT8_MAX + 1] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
-                                              ['\r'] = 'r', ['"'] = '"', ['\\'] = '\\'};
+    static const char names[UINT8_MAX + 1] = {
+        ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+        ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
     dt_buffer_append (out, "\"", 1);
     for (size_t at = 0; at < bytes;) {
         const size_t end = bytes - at < BLOCK_BYTES ? bytes : at + BLOCK_BYTES;
@@ -65,7 +66,11 @@ static void s_write_text (dt_buffer_t *out, const char *text, size_t bytes)
                 *to++ = '\\';
                 *to++ = (uint8_t) names[byte];
             } else if (byte < 0x20) {
-                const uint8_t escape[] = {'\\', 'u', '0', '0', (uint8_t) ('0' + byte / 16),
+                const uint8_t escape[] = {'\\',
+                                          'u',
+                                          '0',
+                                          '0',
+                                          (uint8_t) ('0' + byte / 16),
                                           (uint8_t) "0123456789ABCDEF"[byte % 16]};
                 memcpy (to, escape, sizeof escape);
                 to += sizeof escape;

@@ -63,13 +63,13 @@ typedef struct s_stream {
     bool is_postponed; // The task will tell of `event`.
     dt_watch_event_t event;
     http_task_t task;
-    bool is_encoding;      // A thread works on the two fields below.
-    dt_iterator_t changes; // The rest of the present event.
-    dt_buffer_t piece;     // To be sent next.
+    bool is_encoding;       // A thread works on the two fields below.
+    dt_iterator_t changes;  // The rest of the present event.
+    dt_buffer_t piece;      // To be sent next.
     s_laggards_t *laggards; // NULL unless it is among them.
-    tcp_timer_t turn;  // It looks whether the turn is over.
-    int64_t turn_ms;   // When the turn began; 0: it has none.
-    size_t turn_bytes; // Of changes, sent since then.
+    tcp_timer_t turn;       // It looks whether the turn is over.
+    int64_t turn_ms;        // When the turn began; 0: it has none.
+    size_t turn_bytes;      // Of changes, sent since then.
     TAILQ_ENTRY (s_stream) link;
 } s_stream_t;
 
@@ -270,7 +270,8 @@ static void s_check_turn (void *argument);
 
 static void s_give_turns (s_laggards_t *laggards)
 {
-    for (s_stream_t *next; laggards->turns < laggards->turns_max && (next = TAILQ_FIRST (&laggards->waiting));
+    for (s_stream_t *next;
+         laggards->turns < laggards->turns_max && (next = TAILQ_FIRST (&laggards->waiting));
          laggards->turns++) {
         TAILQ_REMOVE (&laggards->waiting, next, link);
         next->turn_ms = console_call_now_ms (next->call);
@@ -335,7 +336,9 @@ static void s_check_turn (void *argument)
         return;
     }
     const size_t turns = self->turn_bytes ? TURNS_BYTES / self->turn_bytes : 0;
-    self->laggards->turns_max = turns < TURNS_MIN ? TURNS_MIN : turns < TURNS_MAX ? turns : TURNS_MAX;
+    self->laggards->turns_max = turns < TURNS_MIN   ? TURNS_MIN
+                                : turns < TURNS_MAX ? turns
+                                                    : TURNS_MAX;
     s_leave_laggards (self);
 }
 
