@@ -93,8 +93,14 @@ def test_a_body_over_the_limit_of_its_route_is_not_invited(workspace: Workspace)
 
 
 def test_stalled_watchers_stay_within_their_share(workspace: Workspace) -> None:
-    guarded = Guarded(workspace, console=PORT, memory_max="128MiB")
+    guarded = Guarded(workspace, console=PORT, memory_max="512MiB")
     api = Api(guarded.cluster.nodes[1], guarded.add("team", "all app"))
+    # One connection to the node delivers only a few large events at a time, and each token has its own.
+    apis = [Api(guarded.cluster.nodes[1]) for _ in range(30)]
+    for each in apis:
+        token = new_token(guarded, "team")["token"]
+        await_status(Client(console_url(guarded.cluster.nodes[1]), token), "/v1/keys/app/k", 404)
+        each.headers["Authorization"] = f"Bearer {token}"
 
     def is_within_share() -> bool:
         rows = guarded.admin("usage", "team", "-o", "json").records()
@@ -104,9 +110,10 @@ def test_stalled_watchers_stay_within_their_share(workspace: Workspace) -> None:
 
     used: list[int] = []
     with contextlib.ExitStack() as opened:
-        for _ in range(200):
-            opened.enter_context(send(api, "GET /v1/watch/app")).recv(1)
-        api.http.put("/v1/keys/app/k", b"x" * MIB, **api.headers)
+        for each in apis * 8:
+            opened.enter_context(send(each, "GET /v1/watch/app")).recv(1)
+        # Its text has 6 MiB, so events arrive faster than they are encoded.
+        api.http.put("/v1/keys/app/k", bytes(MIB), **api.headers)
         for _ in range(10):
             check(is_within_share(), str(used))
         check(max(used) > MIB, "the events count")
