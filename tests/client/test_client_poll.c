@@ -26,6 +26,7 @@ typedef struct {
     int code;         // of the last
     size_t bytes;     // of its body
     int run_code;     // what running the client gave in its callback
+    int pause_ms;     // how long the callback takes
 } s_heard_t;
 
 static void s_on_result (void *user, const dt_result_t *result)
@@ -36,6 +37,7 @@ static void s_on_result (void *user, const dt_result_t *result)
     heard->code = result->code;
     heard->bytes = result->body.bytes;
     heard->run_code = dt_client_run (heard->client);
+    (void) poll (NULL, 0, heard->pause_ms);
 }
 
 static s_heard_t s_open (const dt_client_options_t *options)
@@ -133,6 +135,7 @@ START_TEST (the_thread_that_runs_it_cannot_wait_for_it)
     ck_assert_int_eq (dt_client_ping (heard.client, NULL, NULL), DT_INVALID);
     ck_assert_str_eq (dt_client_why (),
                       "a blocking call is not allowed on the thread that runs a polled client");
+    heard.pause_ms = 30; // The run then ends with the callback, and must still free the slot.
     for (unsigned count = 1; count <= 2; count++) {
         s_put (&heard, dt_text ("1"), NULL);
         ck_assert_int_eq (dt_client_ping_async (heard.client, NULL, NULL, NULL), DT_BUSY);

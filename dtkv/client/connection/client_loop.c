@@ -303,6 +303,12 @@ void client_loop_turn (client_loop_t *self)
             break;
         }
     }
+    // The program may reuse a slot as soon as it has seen the result, before the next round.
+    for (uint32_t i = 0; more && i < self->clients_end; i++) {
+        if (self->clients[i]) {
+            self->hooks->give_slots (self->clients[i]);
+        }
+    }
     atomic_store (&self->runner, 0);
     int wait_ms = s_fall_asleep (self);
     if (more || wait_ms == 0) {

@@ -94,6 +94,8 @@ typedef struct {
     bool (*run) (client_task_t *task);
     // Send the requests that callbacks have submitted.
     void (*send) (client_task_t *task);
+    // Make the slots of completed requests available to the program.
+    void (*give_slots) (client_task_t *task);
     // Whether the client has requests that it could not send yet.
     bool (*has_unsent) (client_task_t *task);
     // When the client must run again if nothing happens; CLIENT_NEVER: no time is set.

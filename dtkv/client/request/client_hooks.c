@@ -66,6 +66,11 @@ static void s_send (client_task_t *task)
     self->moved = client_io_send (self) || self->moved;
 }
 
+static void s_give_slots (client_task_t *task)
+{
+    client_io_give_slots (client_of_task (task));
+}
+
 static bool s_has_unsent (client_task_t *task)
 {
     return client_of_task (task)->own.lanes.dirty != NULL;
@@ -89,6 +94,7 @@ static void s_note (client_task_t *task, int code, int reason, const char *text)
 const client_loop_hooks_t client_loop_hooks = {
     .run = s_run,
     .send = s_send,
+    .give_slots = s_give_slots,
     .has_unsent = s_has_unsent,
     .due_ms = s_due_ms,
     .receive = client_receive,

@@ -41,6 +41,13 @@ static void s_give_slots (dt_client_t *self, bool idle)
     }
 }
 
+void client_io_give_slots (dt_client_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    s_give_slots (self, false);
+    pthread_mutex_unlock (&self->lock);
+}
+
 // Meet the submitting threads. True: frames came over. `idle`: nothing has moved for a round.
 static bool s_exchange (dt_client_t *self, bool idle)
 {

@@ -8,6 +8,9 @@
 // Take the requests of other threads, handle due timers, and send. True: run again next round.
 bool client_io_run (dt_client_t *self);
 
+// Hand the slots of completed requests to the submitting threads, outside a round.
+void client_io_give_slots (dt_client_t *self);
+
 // Send what the own lanes hold. True if anything left.
 bool client_io_send (dt_client_t *self);
 
