@@ -168,6 +168,11 @@ static void s_hint_quorum (dt_buffer_t *text, int code, const dt_result_t *resul
         return;
     } else if (code == DT_NOT_LEADER && result && result->leader_node_id == 0) {
         dt_buffer_printf (text, "; the group has no known leader and may have lost its quorum");
+    } else if (code == DT_NOT_LEADER && result && !s_is_about_a_node (result)) {
+        dt_buffer_printf (text,
+                          "; the leader has not answered in time: a rate limit may be delaying "
+                          "this client, or the group may have lost its quorum %s",
+                          how);
     } else if (code == DT_NOT_READY) {
         dt_buffer_printf (text, "; the group may have no leader because it has lost its quorum %s",
                           how);

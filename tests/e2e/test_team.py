@@ -165,6 +165,10 @@ def test_changing_an_amount_changes_nothing_else(workspace: Workspace) -> None:
     check_equal(_results(admin("team add spy")), ["unchanged"] * 4)
     guarded.ask(key, "get", "teams.spy", code=DENIED)
 
+    admin("access grant spy create teams.spy")
+    check(b"spy\tstate\tpartly suspended" in admin("team show").out, "it can still remove topics")
+    check("is suspended" not in admin("team add spy").err, "the note does not call it suspended")
+
     guarded.add("old", "all teams.old")
     check_equal(admin("team add old --limit=writes=9").lines[1], "quota\tunchanged\tnone")
     admin("quota set teams.old --bytes=1000")

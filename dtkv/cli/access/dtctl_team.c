@@ -179,7 +179,7 @@ const dtctl_command_t dtctl_command_team = {
     "show    print the directory, quota, limits and permissions of all teams, or of NAME\n"
     "\n"
     "Run add again to complete the setup or to change it. What you leave out stays as it is: the\n"
-    "defaults are only for a new team. To suspend a team, revoke its permissions. It then stays\n"
+    "defaults are only for a new team. To suspend a team, revoke both `all` and `create`. It stays\n"
     "suspended until you grant them again, and show lists it if teams.NAME has a quota.\n"
     "\n"
     "  dtctl team add shop shop.key --bytes 1GiB --disk 10GiB --limit connections=100\n"

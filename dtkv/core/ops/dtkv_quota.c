@@ -107,6 +107,9 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
             dt_buffer_printf (why, "; kept versions take %" PRIu64 " bytes (see dtctl versions)",
                               s_kept (self, quota));
             reason = PROTOCOL_REASON_VERSIONS_QUOTA;
+        } else if (!is_publish && used->keys < quota->limits.keys_max &&
+                   used->bytes < quota->limits.bytes_max / 2) {
+            dt_buffer_printf (why, "; this write alone needs more than is left");
         }
         if (!is_publish) {
             dtkv_share_mention_copies (self, quota);

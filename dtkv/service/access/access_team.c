@@ -9,6 +9,8 @@
 #include "dtkv/service/cluster/admin_quotas.h"
 #include "transport/protocol/protocol_operation.h"
 
+#define PARTLY_SUSPENDED "partly suspended: revoke both `all` and `create` to suspend it"
+
 typedef struct {
     access_team_t *team;
     service_caller_t *caller;
@@ -22,6 +24,7 @@ typedef struct {
     int rc;                // Of a visit of all principals.
     bool has_rule;         // The principal exists.
     bool is_explicit;      // A key or a directory was given.
+    bool has_rights;       // The principal has some permission on the directory.
     bool may_write;        // The principal can already write in the directory.
     bool grants;           // It gets the permissions of a team.
     admin_quotas_t quotas; // For showing: those below `teams`.
@@ -190,6 +193,7 @@ static int s_check (s_setup_t *self)
     rc = rc ? rc : s_check_level (caller, team->group);
     rc = rc || self->home == team->group ? rc : s_check_level (caller, self->home);
     rc = rc ? rc : s_rights (caller, dt_text (team->name), team->directory, &rights);
+    self->has_rights = rights != 0;
     self->may_write = rights & PROTOCOL_RIGHT_WRITE;
     if (rc == 0 && rights & PROTOCOL_RIGHT_ADMIN) {
         return service_refuse (caller, SERVICE_IN_THE_WAY,
@@ -305,7 +309,8 @@ static int s_choose_grants (s_setup_t *self)
         service_warn (self->caller,
                       "note: %s %s, and its permissions stay as they are; to change that, grant it "
                       "`all` and `create` on %.*s with dtctl access grant",
-                      team->name, self->may_write ? "lacks a permission of a team" : "is suspended",
+                      team->name,
+                      self->has_rights ? "lacks a permission of a team" : "is suspended",
                       (int) team->directory.bytes, (const char *) team->directory.data);
     }
     return 0;
@@ -448,7 +453,8 @@ static int s_show_by_quota (s_setup_t *self)
             int rc = s_rights (self->caller, dt_text (team->name), path, &rights);
             rc = rc ? rc : s_run_parts (self, true);
             if (rc == 0 && !(rights & PROTOCOL_RIGHT_WRITE)) {
-                team->report (team, "state", dt_text ("suspended"), false);
+                team->report (team, "state", dt_text (rights ? PARTLY_SUSPENDED : "suspended"),
+                              false);
             }
             return rc;
         }
