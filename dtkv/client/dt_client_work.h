@@ -34,7 +34,7 @@ typedef struct {
 // A worker takes jobs under the client's session, and has a thread that extends their lease. It
 // outlasts failed nodes and lost sessions. Use a worker and its jobs from one thread at a time, and
 // not in callbacks. To work in parallel, open one for each thread; they can share a client.
-// If a group's hosts are down, its calls give DT_TIMEOUT and not DT_UNKNOWN_GROUP.
+// If a group's hosts are down, or the topic is switching groups, its calls give DT_TIMEOUT.
 
 typedef struct dt_worker dt_worker_t;
 

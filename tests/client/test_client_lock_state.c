@@ -372,24 +372,6 @@ START_TEST (a_lock_that_moved_is_unlocked_when_its_former_session_ends)
 }
 END_TEST
 
-START_TEST (a_waiter_outlasts_a_slow_move_but_not_a_broken_mount)
-{
-    const client_lock_answer_t moved = {.code = DT_MOVED};
-    client_lock_tell_t tell = CLIENT_LOCK_TELL_NONE;
-    client_lock_state_init (&state, true);
-    client_lock_state_acquire (&state, 3000 * S_MS, false, INT64_MAX);
-    int64_t at_ns = 0;
-    while (tell == CLIENT_LOCK_TELL_NONE && at_ns < 60000 * S_MS) {
-        client_lock_send_t send;
-        at_ns = client_lock_state_due (&state);
-        client_lock_state_next (&state, at_ns, &send);
-        tell = client_lock_state_answer (&state, at_ns, state.serial, &moved);
-    }
-    ck_assert_int_eq (tell, CLIENT_LOCK_TELL_REFUSED);
-    ck_assert_int_gt (at_ns, 5000 * S_MS);
-}
-END_TEST
-
 int main (void)
 {
     const TTest *const tests[] = {
@@ -401,7 +383,6 @@ int main (void)
         who_may_not_look_asks_for_the_lock_each_second_until_he_has_it,
         who_may_not_look_leaves_the_queue_when_he_gives_up,
         a_lock_that_moved_is_unlocked_when_its_former_session_ends,
-        a_waiter_outlasts_a_slow_move_but_not_a_broken_mount,
     };
     return fixture_run ("client_lock_state", tests, sizeof tests / sizeof tests[0]);
 }

@@ -5,6 +5,8 @@
 
 #include "dtkv/client/coordination/client_watch_state.h"
 #include "dtkv/client/dt_client_lock_object.h"
+#include "dtkv/client/dt_client_work.h"
+#include "dtkv/client/wire/client_code.h"
 #include "tests/client/client_fixture.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -379,6 +381,68 @@ START_TEST (a_lock_request_claims_a_moved_grant_unless_the_client_has_other_sess
 }
 END_TEST
 
+// The switch lasts for several time limits. DT_DENIED then shows that the client was still asking.
+static void s_switch (fake_server_t *server, uint32_t operation)
+{
+    fake_rule_t rule = s_moved_once (operation);
+    rule.times = 30;
+    fake_server_rule (server, rule);
+    rule = (fake_rule_t){
+        .action = FAKE_CODE, .operation = operation, .times = UINT32_MAX, .code = DT_DENIED};
+    fake_server_rule (server, rule);
+}
+
+START_TEST (a_worker_and_a_lock_waiter_outlast_a_switch)
+{
+    fake_server_t *server = fake_server_new (1);
+    dt_client_t *client = s_connect (server, 20000);
+    s_switch (server, DT_OPERATION_TAKE);
+    s_switch (server, DT_OPERATION_LOCK);
+    const dt_queue_name_t queue = {dt_text ("m.t"), dt_text ("q")};
+    dt_worker_t *worker =
+        dt_worker_open (client, &queue, NULL, &(dt_call_options_t){.timeout_ms = 200});
+    const dt_job_t *job;
+    ck_assert_int_eq (dt_worker_next (worker, &job), DT_DENIED);
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    dt_lock_t *lock;
+    const dt_lock_options_t options = {.path = dt_text ("m.l"), .lease_ms = 600};
+    ck_assert_int_eq (dt_lock_new (&lock, client, &options), 0);
+    ck_assert_int_eq (dt_lock_acquire (lock, DT_WAIT_FOREVER), DT_DENIED);
+    dt_lock_destroy (&lock);
+    dt_client_close (&client);
+    fake_server_destroy (&server);
+}
+END_TEST
+
+static int s_read (dt_client_t *client, bool follows, uint32_t group, bool is_switching)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = 2000};
+    const dt_reader_options_t what = {.follow = follows, .read.wait_ms = 1};
+    dt_reader_t *reader = dt_reader_open (client, dt_text ("m.t"), &what, &options);
+    dt_message_t message;
+    dt_reader_progress_t progress;
+    const int code = dt_reader_next (reader, &message);
+    dt_reader_progress (reader, &progress);
+    ck_assert (client_result_is_switching (progress.result) == is_switching);
+    dt_reader_close (&reader);
+    return code;
+}
+
+START_TEST (a_switch_is_an_outage_only_to_a_reader_that_follows)
+{
+    fake_server_t *server = fake_server_new (1);
+    dt_client_t *client = s_connect (server, 20000);
+    fake_rule_t rule = s_moved_once (DT_OPERATION_TOPIC_READ);
+    rule.times = UINT32_MAX;
+    fake_server_rule (server, rule);
+    ck_assert_int_eq (s_read (client, true, 0, true), DT_TIMEOUT);
+    ck_assert_int_eq (s_read (client, false, 0, true), DT_MOVED);
+    ck_assert_int_eq (s_read (client, true, 7, false), DT_MOVED); // It keeps to one group.
+    dt_client_close (&client);
+    fake_server_destroy (&server);
+}
+END_TEST
+
 int main (void)
 {
     const TTest *const tests[] = {
@@ -393,6 +457,8 @@ int main (void)
         a_write_without_a_reply_is_repeated_in_the_same_group_after_a_move,
         the_session_of_a_removed_group_is_reported_as_lost,
         a_lock_request_claims_a_moved_grant_unless_the_client_has_other_sessions,
+        a_worker_and_a_lock_waiter_outlast_a_switch,
+        a_switch_is_an_outage_only_to_a_reader_that_follows,
     };
     return fixture_run ("client_move", tests, sizeof tests / sizeof tests[0]);
 }

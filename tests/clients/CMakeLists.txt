@@ -46,6 +46,10 @@ add_test (NAME clients_moves_asyncio COMMAND ${moves} ${python_runner} asyncio)
 set_tests_properties (clients_moves_c clients_moves_js clients_moves_sync clients_moves_asyncio
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+add_test (NAME clients_switch
+          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_switch.py ${CMAKE_BINARY_DIR})
+set_tests_properties (clients_switch PROPERTIES LABELS e2e TIMEOUT 300)
+
 add_test (NAME clients_generated COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-clients --check)
 
 # With Debian's pyzmq and msgpack.

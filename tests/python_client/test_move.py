@@ -6,11 +6,14 @@ import unittest
 
 from world import World
 
-from dongting import do
+from dongting import Moved, do
 from dongting.codes import BUSY, COMPACTED, LOCK_BY_OTHER, MOVED, UNKNOWN_GROUP
+from dongting.engine import Options
 from dongting.links import unpack
 from dongting.lock import Lock
+from dongting.reader import Reader
 from dongting.watch import Watch
+from dongting.worker import Worker
 
 TARGET = 5
 AFTER, INITIAL, RESUMES = 3, 4, 7  # options of a watch
@@ -159,6 +162,69 @@ class Locks(unittest.TestCase):
     def test_the_new_session_owns_it_afterwards(self):
         self.world.run(1.5)
         self.assertEqual([self._lost_with(0), self._lost_with(TARGET)], [False, True])
+
+
+class Switch(unittest.TestCase):
+    """The source and the target name each other for many timeouts."""
+
+    ANSWERS = {
+        do.TAKE: [5, 8, 1, 3000, 0, 0, 1],
+        do.TAKE_READ: [8, 1, 1, 0, [[1000, [b"job"]]]],
+        do.TOPIC_READ: [5, 0, 1, 0, [[1000, [b"message"]]]],
+        do.LOCK: [7, b"c", 3000],
+    }
+
+    def setUp(self):
+        self.switching = False
+        self.world = World("a", answer=self._answer)
+
+    def _answer(self, asked):
+        if self.switching:
+            return moved(0 if asked.group == TARGET else TARGET)
+        return [0, 9, self.ANSWERS.get(asked.operation, 1)]
+
+    def outlast(self, call):
+        self.switching = True
+        task = self.world.start(call)
+        with self.assertLogs("dongting") as logs:
+            self.world.run(60)
+        self.assertIn("the subtree is switching groups", logs.output[0])
+        self.assertFalse(task.known)
+        self.switching = False
+        self.world.run(2)
+        self.assertTrue(task.known)
+        return task.result()
+
+    def test_an_ordinary_call_ends_at_its_timeout(self):
+        self.switching = True
+        with self.assertRaisesRegex(Moved, "the subtree is switching groups"):
+            self.world.do(do.put("m.k", "1"))
+
+    def test_a_worker_takes_and_acknowledges_through_a_switch(self):
+        worker = Worker(self.world.engine, Options(), "m.t", "q")
+        (job,) = self.outlast(worker.next(1))
+        self.outlast(self.world.engine.do(do.settling([job.claim], do.ACK, None, None)))
+        self.assertTrue(job.claim.settled)
+
+    def test_a_follower_reads_through_a_switch(self):
+        reader = Reader(self.world.engine, Options(), "m.t", follow=True)
+        self.world.result(reader.fill())
+        reader.messages.clear()
+        self.assertTrue(self.outlast(reader.fill()))
+
+    def test_a_lock_waiter_waits_through_a_switch(self):
+        self.assertTrue(self.outlast(Lock(self.world.engine, "m.l", lease=3).acquire()))
+
+    def test_a_release_is_repeated_after_a_switch(self):
+        lock = Lock(self.world.engine, "m.l", lease=3)
+        self.world.result(lock.acquire())
+        self.switching = True
+        lock.abandon(lock.token)
+        self.world.run(60)
+        self.switching = False
+        self.world.asked.clear()
+        self.world.run(2)
+        self.assertEqual(len(asked_for(self.world, do.UNLOCK)), 1)
 
 
 class Recording(World):

@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/service_retry.h"
 
 enum { S_RETRY_MS = 200, S_REMIND_MS = 60000 };
@@ -15,7 +16,7 @@ static int s_open (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t path,
     const int code = dtctl_partitioned_open (dtctl, path, &options, &self->partitioned, result_p);
     self->count = code ? 1 : dt_partitioned_count (self->partitioned);
     if (dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE ||
-        (code == DT_UNKNOWN_GROUP && *result_p && (*result_p)->leader_address.bytes > 0)) {
+        client_result_is_hidden_outage (*result_p)) {
         return code;
     }
     dt_result_free (result_p);
@@ -37,14 +38,18 @@ int dtctl_partitions_await (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t
     for (uint64_t remind_ms = 0;; (void) service_retry_wait (&retry)) {
         dt_result_t *result;
         const int code = s_open (self, dtctl, path, &result);
-        dt_result_free (&result);
-        if (code == 0 || dtctl_interrupted ()) {
-            return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
-        }
-        if (dtctl_now_ms () >= remind_ms) {
-            dtctl_complain ("%s %.*s: %s; still trying", dtctl->command->name, (int) path.bytes,
-                            (const char *) path.data, dt_code_text (code));
+        const bool is_over = code == 0 || dtctl_interrupted ();
+        if (!is_over && dtctl_now_ms () >= remind_ms) {
+            const dt_bytes_t why = client_result_is_switching (result)
+                                       ? result->message
+                                       : dt_text (dt_code_text (code));
+            dtctl_complain ("%s %.*s: %.*s; still trying", dtctl->command->name, (int) path.bytes,
+                            (const char *) path.data, (int) why.bytes, (const char *) why.data);
             remind_ms = dtctl_now_ms () + S_REMIND_MS;
+        }
+        dt_result_free (&result);
+        if (is_over) {
+            return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
         }
     }
 }

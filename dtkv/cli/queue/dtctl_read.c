@@ -8,6 +8,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/queue/dtctl_message.h"
 #include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/service_retry.h"
 
 enum {
@@ -80,13 +81,16 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
 {
     const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
     const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
-                           (code == DT_UNKNOWN_GROUP && result && result->leader_address.bytes > 0);
+                           client_result_is_hidden_outage (result);
+    const bool is_switching = client_result_is_switching (result);
     if (!self->what.follow || !self->position.topic_id || !is_outage) {
+        code = is_switching ? DT_MOVED : code; // A following reader calls it a timeout.
         return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
     }
     if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
-        dtctl_complain ("%s %s: %s; still trying", action, self->dtctl->args.arguments[0],
-                        dt_code_text (code));
+        const dt_bytes_t why = is_switching ? result->message : dt_text (dt_code_text (code));
+        dtctl_complain ("%s %s: %.*s; still trying", action, self->dtctl->args.arguments[0],
+                        (int) why.bytes, (const char *) why.data);
         self->reported_ms = dtctl_now_ms ();
     }
     service_sleep (S_RETRY_MS);

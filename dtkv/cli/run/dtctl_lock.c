@@ -18,6 +18,7 @@
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/client/dt_client_election.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/wire/client_code.h"
 
 #define S_MS INT64_C (1000000)
 
@@ -26,6 +27,7 @@ enum {
     S_SESSION_MS_MIN = 1000,
     S_LOOK_MS = 200, // at signals that came between two looks
     S_PROBE_MS = 1000, // The most that the search for a timeout's cause adds to --wait.
+    S_REMIND_MS = 60000,
 };
 
 typedef struct {
@@ -136,15 +138,33 @@ static bool s_waits_for_itself (const s_run_t *self)
     return waits;
 }
 
+static int s_probe (const s_run_t *self, dt_result_t **result_p)
+{
+    const dtctl_t *ctl = self->ctl;
+    const dt_call_options_t options = {
+        .timeout_ms = ctl->timeout_ms < S_PROBE_MS ? ctl->timeout_ms : S_PROBE_MS};
+    return dt_client_get (ctl->client, self->options.path, &options, result_p);
+}
+
+// An interrupted unmount looks like a move, and would keep the waiter waiting for ever in silence.
+static void s_tell_if_switching (const s_run_t *self)
+{
+    dt_result_t *result = NULL;
+    (void) s_probe (self, &result);
+    if (client_result_is_switching (result)) {
+        dtctl_complain ("lock %s: %.*s; still trying", self->ctl->args.arguments[0],
+                        (int) result->message.bytes, (const char *) result->message.data);
+    }
+    dt_result_free (&result);
+}
+
 // A wait also times out if the lock's group does not serve it. A read of the lock shows the cause.
 // Returns whether there is one, after complaining.
 static bool s_tell_if_unreachable (const s_run_t *self)
 {
     const dtctl_t *ctl = self->ctl;
-    const dt_call_options_t options = {
-        .timeout_ms = ctl->timeout_ms < S_PROBE_MS ? ctl->timeout_ms : S_PROBE_MS};
     dt_result_t *result = NULL;
-    const int code = dt_client_get (ctl->client, self->options.path, &options, &result);
+    const int code = s_probe (self, &result);
     const bool is_unreachable =
         code == DT_MOVED || dtctl_exit_of_result (code, result) == DTCTL_EXIT_UNAVAILABLE;
     if (is_unreachable) {
@@ -171,9 +191,14 @@ static int s_acquire (s_run_t *self)
     if (code) {
         return dtctl_fail ("lock", self->options.path, code, NULL);
     }
+    uint64_t remind_ms = dtctl_now_ms () + self->ctl->timeout_ms;
     while (!s_next_event (self, S_LOOK_MS, &event)) {
         if (dtctl_interrupted ()) {
             return DTCTL_EXIT_SIGNAL;
+        }
+        if (self->wait_ms == DT_WAIT_FOREVER && dtctl_now_ms () >= remind_ms) {
+            s_tell_if_switching (self);
+            remind_ms = dtctl_now_ms () + S_REMIND_MS;
         }
     }
     if (event.kind == DT_LOCK_EVENT_GRANTED) {

@@ -18,6 +18,7 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/wire/client_code.h"
 
 enum {
     S_LOOK_MS = 200,               // at signals
@@ -386,6 +387,11 @@ static int s_fail_unserved (const s_run_t *self)
 {
     dt_watch_status_t status;
     dt_watch_status (self->watch, &status);
+    if (status.code == DT_MOVED) {
+        dt_result_t late = {.code = DT_TIMEOUT, .outcome = DT_OUTCOME_NOT_DONE};
+        client_result_set_switching (&late);
+        return dtctl_fail ("could not begin to watch", self->options.path, late.code, &late);
+    }
     return dtctl_fail_watch ("could not begin to watch", self->options.path, self->watch,
                              status.code == DT_TOO_MANY_WATCHES ? status.code : DT_TIMEOUT,
                              "watch");

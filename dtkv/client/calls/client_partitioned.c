@@ -10,6 +10,7 @@
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -31,7 +32,9 @@ void client_part_wait (client_part_t *self)
     if (!result) {
         return;
     }
-    self->code = client_outage_as_timeout (self->code, result);
+    if (!client_result_is_switching (result)) { // As any publish, it then ends with DT_MOVED.
+        self->code = client_outage_as_timeout (self->code, result);
+    }
     // Only an earlier attempt of this very request can make a duplicate a success.
     if (self->code == DT_DUPLICATE && self->is_uncertain) {
         self->code = DT_SUCCESS;

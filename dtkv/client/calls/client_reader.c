@@ -141,6 +141,9 @@ int dt_reader_next (dt_reader_t *self, dt_message_t *message)
             self->follows ? has_asked : self->has_started && self->read.number >= self->stop;
         code = is_at_end ? DT_NO_MESSAGE : s_fetch (self);
     }
+    if (code == DT_MOVED && !self->follows) {
+        return code;
+    }
     if (code || !dt_message_next (&self->page, message)) {
         return code ? client_outage_as_timeout (code, self->result) : DT_MALFORMED;
     }

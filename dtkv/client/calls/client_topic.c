@@ -8,6 +8,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/protocol_topic.h"
 
@@ -264,7 +265,7 @@ int dt_client_position_remove (dt_client_t *self, const dt_position_t *position,
 
 int client_outage_as_timeout (int code, dt_result_t *result)
 {
-    if (code != DT_UNKNOWN_GROUP || !result || result->leader_address.bytes == 0) {
+    if (!client_result_is_hidden_outage (result) || code != result->code) {
         return code;
     }
     result->code = DT_TIMEOUT;

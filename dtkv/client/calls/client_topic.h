@@ -29,9 +29,9 @@ int client_topic_send (dt_client_t *self, dt_operation_t operation, dt_bytes_t p
 // How long a read of this client may wait at a node.
 uint64_t client_topic_wait_ms (const dt_client_t *self, uint32_t wanted_ms);
 
-// Workers and readers report a group whose hosts cannot be reached as DT_TIMEOUT, like any other
-// outage. DT_UNKNOWN_GROUP is left for a group of which no node knows a host. Returns the code to
-// report, and puts it into `result`, which may be NULL.
+// Workers and readers report what client_result_is_hidden_outage finds as DT_TIMEOUT, like any
+// other outage. DT_UNKNOWN_GROUP is left for a group of which no node knows a host. Returns the code
+// to report, and puts it into `result`, which may be NULL.
 int client_outage_as_timeout (int code, dt_result_t *result);
 
 #endif // CLIENT_TOPIC_H

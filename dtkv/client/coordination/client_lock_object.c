@@ -17,6 +17,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_code.h"
 
 #define S_MS INT64_C (1000000)
 
@@ -186,7 +187,8 @@ static void s_note_owner (dt_lock_t *self, const dt_result_t *result)
 
 static client_lock_answer_t s_read_answer (dt_lock_t *self, const dt_result_t *result)
 {
-    client_lock_answer_t answer = {.code = result->code,
+    const int code = client_result_is_hidden_outage (result) ? DT_TIMEOUT : result->code;
+    client_lock_answer_t answer = {.code = code,
                                    .uncertain = result->outcome == DT_OUTCOME_UNCERTAIN};
     dt_lock_answer_t lock;
     dt_node_t node;

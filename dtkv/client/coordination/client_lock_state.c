@@ -13,7 +13,6 @@ enum {
     LOOK_MS_MAX = 1000,
     RETRY_MS_MIN = 20,
     RETRY_MS_MAX = 1000,
-    MOVED_FAILURES_MAX = 10, // requests that found no group for the path; then it is not a move
 };
 
 void client_lock_state_init (client_lock_state_t *self, bool renews)
@@ -160,15 +159,9 @@ void client_lock_state_changed (client_lock_state_t *self, int64_t now_ns)
 }
 
 // Repeating the request, now or later, has no prospect.
-static bool s_is_final (const client_lock_state_t *self, const client_lock_answer_t *answer)
+static bool s_is_final (const client_lock_answer_t *answer)
 {
-    if (answer->uncertain) {
-        return false;
-    }
-    if (answer->code == DT_MOVED) {
-        return self->failures >= MOVED_FAILURES_MAX;
-    }
-    return !client_code_is_transient (answer->code);
+    return !answer->uncertain && !client_code_is_transient (answer->code);
 }
 
 static client_lock_tell_t s_granted (client_lock_state_t *self, int64_t now_ns, uint64_t token)
@@ -201,7 +194,7 @@ static client_lock_tell_t s_answer_claim (client_lock_state_t *self, int64_t now
         self->due_ns = now_ns;
     } else if (answer->code == DT_LOCK_BY_OTHER && !self->claims) {
         self->due_ns = now_ns; // it is in the queue now
-    } else if (answer->code == DT_LOCK_BY_OTHER || s_is_final (self, answer)) {
+    } else if (answer->code == DT_LOCK_BY_OTHER || s_is_final (answer)) {
         return s_gone (self, now_ns);
     } else {
         s_retry (self, now_ns);
@@ -225,7 +218,7 @@ static client_lock_tell_t s_answer_lock (client_lock_state_t *self, int64_t now_
         s_enter (self, CLIENT_LOCK_QUEUED, now_ns);
         self->followed = false;
         self->due_ns = now_ns + LOOK_MS_MIN * S_MS;
-    } else if (s_is_final (self, answer)) {
+    } else if (s_is_final (answer)) {
         s_give_up (self, now_ns);
         return s_tell (self, CLIENT_LOCK_TELL_REFUSED, answer->code);
     } else {
@@ -279,7 +272,7 @@ static client_lock_tell_t s_answer_unlock (client_lock_state_t *self, int64_t no
     if (answer->code == DT_FENCED && self->token == 0) {
         self->claims = true; // it was granted in the meantime, or is not there
         self->due_ns = now_ns;
-    } else if (s_is_final (self, answer) || answer->code == DT_SESSION_UNKNOWN) {
+    } else if (s_is_final (answer) || answer->code == DT_SESSION_UNKNOWN) {
         return s_gone (self, now_ns);
     } else {
         s_retry (self, now_ns);

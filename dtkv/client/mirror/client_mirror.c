@@ -55,6 +55,9 @@ struct dt_mirror {
 static dt_mirror_status_t s_status (dt_mirror_state_t state, int code, const char *message)
 {
     dt_mirror_status_t status = {.state = state, .code = code};
+    if (state == DT_MIRROR_AWAY && code == DT_MOVED) {
+        message = "the subtree is switching groups";
+    }
     snprintf (status.message, sizeof status.message, "%s",
               *message || !code ? message : dt_code_text (code));
     return status;

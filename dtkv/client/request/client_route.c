@@ -15,6 +15,7 @@
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_code.h"
 
 enum {
     HOPS_AT_ONCE = 4,     // then a mount point is being changed: wait
@@ -217,6 +218,9 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
         result->message =
             dt_text ("a mount or unmount is in progress or was interrupted; if it was "
                      "interrupted, run it again");
+        if (result->code == DT_MOVED) {
+            client_result_set_switching (result);
+        }
         return false;
     }
     if (slot->sequence) {

@@ -2,6 +2,8 @@
 
 #include "dtkv/client/wire/client_code.h"
 
+#include <string.h>
+
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/dt_client_queue.h"
 #include "transport/protocol/protocol.h"
@@ -55,4 +57,26 @@ void client_result_set_reason (dt_result_t *result, int reason)
 bool client_code_is_transient (int code)
 {
     return protocol_code (code)->retry & PROTOCOL_RETRY_OBJECTS;
+}
+
+// The message is the mark, because a reason would replace the body, which names the mount point.
+static const char s_switching[] =
+    "the subtree is switching groups; a move ends by itself, but if a "
+    "mount or unmount was interrupted, run it again";
+
+void client_result_set_switching (dt_result_t *result)
+{
+    result->message = dt_text (s_switching);
+}
+
+bool client_result_is_switching (const dt_result_t *result)
+{
+    return result && result->message.bytes == sizeof s_switching - 1 &&
+           memcmp (result->message.data, s_switching, sizeof s_switching - 1) == 0;
+}
+
+bool client_result_is_hidden_outage (const dt_result_t *result)
+{
+    return client_result_is_switching (result) ||
+           (result && result->code == DT_UNKNOWN_GROUP && result->leader_address.bytes > 0);
 }

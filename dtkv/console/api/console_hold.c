@@ -5,9 +5,11 @@
 // state, and two callers with the same client key are different holders.
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/tree/document_stored.h"
@@ -74,6 +76,14 @@ static dt_call_options_t s_options (const s_hold_t *self, s_step_t step)
                                .principal = self->session};
 }
 
+// While a subtree is switching groups, it is chance which of the two has answered last.
+static void s_note_group (s_hold_t *self, const dt_result_t *result)
+{
+    if (result && result->code < DT_MALFORMED && !client_result_is_switching (result)) {
+        self->group = result->group;
+    }
+}
+
 static int s_send (s_hold_t *self, s_step_t step)
 {
     dt_client_t *client = self->call->client;
@@ -84,9 +94,7 @@ static int s_send (s_hold_t *self, s_step_t step)
         step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, result_p)
         : step == S_RENEW ? dt_client_lock_renew (client, path, self->token, 0, &options, result_p)
                           : dt_client_unlock (client, path, self->token, &options, result_p);
-    if (*result_p && (*result_p)->code < DT_MALFORMED) {
-        self->group = (*result_p)->group;
-    }
+    s_note_group (self, *result_p);
     return code;
 }
 
@@ -109,7 +117,11 @@ static int s_open_and_send (s_hold_t *self, s_step_t step)
             return code;
         }
     }
-    return DT_SESSION_UNKNOWN;
+    // Each group has referred the request to one that lacks the session.
+    dt_result_t switching = {.code = DT_MOVED, .outcome = DT_OUTCOME_NOT_DONE};
+    client_result_set_switching (&switching);
+    *console_reply (self->call) = client_result_copy (&switching);
+    return DT_MOVED;
 }
 
 // An unknown session does not prove that the grant has ended: the request may not have reached the
@@ -188,7 +200,7 @@ static void s_on_lock (void *argument, const dt_result_t *result)
     console_call_t *call = argument;
     s_hold_t *self = call->state;
     self->code = result->code;
-    self->group = result->code < DT_MALFORMED ? result->group : self->group;
+    s_note_group (self, result);
     console_wait_keep (call, result);
     if (result->code == DT_SESSION_UNKNOWN && !console_wait_is_over (call)) {
         console_wait_work (call, s_reopen);
@@ -282,6 +294,11 @@ static void s_decide (console_call_t *call)
 {
     s_hold_t *self = call->state;
     const uint32_t left_ms = console_wait_left_ms (call, self->deadline_ms);
+    if (console_wait_is_for_move (call, call->result, self->deadline_ms)) {
+        self->repeat_ms = 0;
+        console_wait_sleep (call, left_ms < REPEAT_MS ? left_ms : REPEAT_MS, s_look);
+        return;
+    }
     if (self->code != DT_LOCK_BY_OTHER || left_ms == 0) {
         s_leave (self);
         return;
@@ -328,7 +345,9 @@ static void s_contend (s_hold_t *self, uint64_t wait_ms)
     self->request.wait_ms = wait_ms ? PLACE_MS : 0;
     self->session = DT_SESSION_WISHED | call->env->entropy (call->env);
     self->code = s_open_and_send (self, S_ACQUIRE);
-    const bool waits = self->code == DT_LOCK_BY_OTHER && wait_ms > 0;
+    call->is_poll = wait_ms > 0;
+    const bool waits = (self->code == DT_LOCK_BY_OTHER && wait_ms > 0) ||
+                       console_wait_is_for_move (call, call->result, self->deadline_ms);
     if (waits && console_wait_begin (call, s_decide)) {
         call->state = dt_memdup (self, sizeof *self);
     } else if (waits || !s_conclude (self)) {

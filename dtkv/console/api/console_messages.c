@@ -1,6 +1,7 @@
 // console_messages - publishes messages, all or none; and reads one page of them, waiting if there are none.
 
 #include "base/dt_memory.h"
+#include "dtkv/client/wire/client_code.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
@@ -176,7 +177,8 @@ static void s_on_page (void *argument, const dt_result_t *result)
     console_call_t *call = argument;
     s_reading_t *self = call->state;
     const bool is_empty = s_is_empty (self, result->code, result);
-    if (is_empty && console_wait_left_ms (call, self->deadline_ms) > 0) {
+    if ((is_empty && console_wait_left_ms (call, self->deadline_ms) > 0) ||
+        console_wait_is_for_move (call, result, self->deadline_ms)) {
         s_wait (call);
     } else if (is_empty) {
         s_answer (call, self);
@@ -202,8 +204,11 @@ void console_messages_get (console_call_t *call)
     uint64_t limit = PAGE_ITEMS, wait_ms = 0;
     if (!console_call_number (call, "limit", PAGE_ITEMS_MAX, &limit) ||
         !console_call_number (call, "wait_ms", PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
-        !console_call_id (call, "topic_id", &self.read.topic_id) ||
-        !s_read_start (call, &self.read)) {
+        !console_call_id (call, "topic_id", &self.read.topic_id)) {
+        return;
+    }
+    call->is_poll = wait_ms > 0;
+    if (!s_read_start (call, &self.read)) {
         return;
     }
     if (limit == 0) {
@@ -211,7 +216,9 @@ void console_messages_get (console_call_t *call)
         return;
     }
     self.read.items_max = (uint32_t) limit;
-    if (!s_fetch_is_empty (call, &self) || wait_ms == 0) {
+    const bool is_early =
+        s_fetch_is_empty (call, &self) || client_result_is_switching (call->result);
+    if (!is_early || wait_ms == 0) {
         s_answer (call, &self);
     } else if (console_wait_begin (call, s_wait)) {
         self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;

@@ -198,7 +198,8 @@ static void s_on_page (void *argument, const dt_result_t *result)
     if (code == DT_SUCCESS && !console_wait_is_over (call)) {
         console_wait_keep (call, result);
         console_wait_work (call, s_answer_later);
-    } else if (code == DT_NO_MESSAGE && console_wait_left_ms (call, self->deadline_ms) > 0) {
+    } else if ((code == DT_NO_MESSAGE && console_wait_left_ms (call, self->deadline_ms) > 0) ||
+               console_wait_is_for_move (call, result, self->deadline_ms)) {
         s_listen (self);
     } else {
         // A take that is no longer held may still have jobs whose messages have been deleted.
@@ -243,6 +244,8 @@ static void s_on_take (void *argument, const dt_result_t *result)
     const int code = s_note_take (self, result->code, result);
     if (code == DT_SUCCESS) {
         s_listen (self);
+    } else if (console_wait_is_for_move (self->call, result, self->deadline_ms)) {
+        s_register (self->call);
     } else {
         s_answer_none (self, code, result);
         console_run_end (self->call);
@@ -274,6 +277,7 @@ void console_take (console_call_t *call)
     self.take.count = (uint32_t) count;
     self.take.lease_ms = (uint32_t) lease_ms;
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
+    call->is_poll = wait_ms > 0;
     if (wait_ms == 0) {
         int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,
                                    console_reply (call));

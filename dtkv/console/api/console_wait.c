@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/wire/client_code.h"
 
 enum { TICK_MS = 1000 }; // A revocation ends a wait after at most this long.
 
@@ -118,6 +119,14 @@ uint32_t console_wait_left_ms (const console_call_t *call, int64_t deadline_ms)
 {
     const int64_t left_ms = deadline_ms - console_call_now_ms (call);
     return left_ms > 0 && !console_wait_is_over (call) ? (uint32_t) left_ms : 0;
+}
+
+bool console_wait_is_for_move (const console_call_t *call, const dt_result_t *result,
+                               int64_t deadline_ms)
+{
+    const bool is_frozen = result && result->code == DT_BUSY && result->index != 0;
+    return (is_frozen || client_result_is_switching (result)) &&
+           console_wait_left_ms (call, deadline_ms) > 0;
 }
 
 void console_wait_asked (console_call_t *call, dt_callback_t *callback, int code)

@@ -24,6 +24,8 @@ const CLOSE_DELAY_MS = 1000; // for the nodes to hear that the watches have ende
 const HOPS_AT_ONCE = 4; // from group to group; then a mount point is being changed
 const PROLONG_MIN_MS = 2000; // a timeout that restarts leaves a node time to answer
 const TIMEOUT_MAX_MS = 600000;
+const SWITCHING =
+  'the subtree is switching groups; a move ends by itself, but if a mount or unmount was interrupted, run it again';
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
 /**
@@ -135,7 +137,10 @@ export class Core {
     call.due = this.alarms.now + timeout;
     call.limit = this.alarms.after(timeout, () => {
       const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
-      const error = this.timedOut(call.group, limit ?? call.refused);
+      const switching = call.refused?.code === codes.MOVED && call.hops > HOPS_AT_ONCE;
+      const error = switching
+        ? new DongtingError(codes.TIMEOUT, SWITCHING)
+        : this.timedOut(call.group, limit ?? call.refused);
       if (call.request.persists?.()) {
         if (first) this.warn?.(`still trying to settle or extend a job: ${error.message}`);
         this.#limit(call, Math.max(timeout, PROLONG_MIN_MS));

@@ -32,6 +32,21 @@ test('a write waits little longer than the switch takes', () => {
   assert.equal(outcome.code, 0);
 });
 
+test('a switch is a timeout that names its cause, unless the call persists', () => {
+  const world = new World([A]).up(A);
+  const ordinary = world.submit({ write: false, timeout: 1000 }).outcome;
+  const lasting = world.submit({ timeout: 1000, persists: () => true }).outcome;
+  for (let now = 0; now < 10000; now += 10, world.pass(10)) {
+    for (const request of asked(world)) {
+      if (now >= 9000) world.answer(request, 0);
+      else moved(world, request, request.group === TARGET ? 0 : TARGET);
+    }
+  }
+  assert.equal(ordinary.error.code, 'TIMEOUT');
+  assert.match(ordinary.error.message, /the subtree is switching groups/);
+  assert.equal(lasting.code, 0);
+});
+
 test('a write without a reply is repeated in the same group, and moves on only if that says so', () => {
   const world = new World([A]).up(A);
   const { outcome } = world.submit();

@@ -53,8 +53,13 @@ HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2  # read-mode
 
-# The cluster may recover from these.
-PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN)
+# The cluster may recover from these. A call follows MOVED, so it ends with that code only if the groups name each
+# other until its timeout, as the source and the target of a move do during the switch.
+PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN, MOVED)
+SWITCHING = (
+    "the subtree is switching groups; a move ends by itself, "
+    "but if a mount or unmount was interrupted, run it again"
+)
 # Like the codes from 64 on, these say nothing about an earlier attempt.
 OF_SESSION = (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
 
@@ -294,6 +299,7 @@ class Call:
             mount, group = reply.body[:2]
             engine.places.learn(to_value(mount), group)
             self.led = bool(group)
+            self.refusal = SWITCHING if self.hops >= HOPS_AT_ONCE else ""
             self.group = group or self.home
         elif reply.code == UNKNOWN_GROUP and self.strangers + 1 < engine.links.count():
             self.strangers += 1
@@ -320,6 +326,8 @@ class Call:
                 late += f"; the last reply was: {self.refusal}"
             reply = Reply.own(CLOSED if self.engine.closed else TIMEOUT, late)
         code = reply.code
+        if code == MOVED:
+            reply = reply.saying(SWITCHING)
         if code in (NOT_LEADER, TIMEOUT) or is_referral(reply):
             if cause := self.engine.links.unreachable_leader(self.group):
                 reply = reply.saying(cause)

@@ -258,7 +258,7 @@ class Lock:
                 if reply.code in (codes.SUCCESS, codes.LOCK_BY_SELF):
                     token = reply.body[0]
                     continue
-            if reply.code < 64 or reply.code == codes.DENIED:
+            if (reply.code < 64 and not is_outage(reply)) or reply.code == codes.DENIED:
                 break
             await self._engine.kernel.sleep(1.0)
         self._engine.give_lane(self.path, lane)
