@@ -5,6 +5,7 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };
@@ -124,6 +125,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (operation == PROTOCOL_TRANSACTION) {
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
+    }
+    if (operation == PROTOCOL_GET_AT && dtkv_versions_get_at (&self->tree, &request, reply)) {
+        return DTKV_SUCCESS;
     }
     if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {

@@ -89,6 +89,7 @@ foreach (bug subtree-topic-unfrozen subtree-file-name-kept subtree-topic-time-ke
     add_test (NAME dtkv_planted_${bug} COMMAND test_dtkv_topic_move_model_planted)
     set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
 endforeach ()
+dt_test (test_dtkv_versions_move SOURCES test_dtkv_versions_move.c LINK dt_kv_model)
 dt_test (test_dtkv_versions
     SOURCES test_dtkv_versions.c ../sim/sim_planted.c
         ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_rows.c ${PROJECT_SOURCE_DIR}/dtkv/core/tree/dtkv_versions.c

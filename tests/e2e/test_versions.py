@@ -109,8 +109,31 @@ def test_versions_count_in_the_quota_and_stay_in_their_group(workspace: Workspac
     _run(node, "rm t.a.k")
     _run(node, "versions t.a --count 1")
     _put(node, "t.a.k small")
-    _says(_run(node, "move-subtree t --to 2", 4), "t.a keeps versions")
+    _run(node, "mkdir t.a.d")
+    _says(_run(node, "move-subtree t.a.d --to 2", 4), "t.a keeps versions")
     _says(_run(node, "mount t.a.m 2", 4), "t.a keeps versions")
+
+
+def test_versions_move_with_their_subtree(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    _run(node, "versions t.a --count 20")
+    first = _apply(node, "t.a", "{port: 1, host: old}", "-m", "first")
+    _apply(node, "t.a", "{port: two, host: new}", "-m", "second")
+    for target in ("2", "parent"):
+        asked = (
+            "log t.a -o json",
+            "versions t.a",
+            f"revert t.a {first} --dry-run",
+            f"get t.a.host --at {first}",
+            f"diff t.a.host {first}",
+            f"diff t.a.host {first} --keys-only",
+        )
+        before = [_run(node, line).text for line in asked]
+        _run(node, f"move-subtree t --to {target}")
+        check_equal([_run(node, line).text for line in asked], before)
+        _run(node, f"revert t.a {first}")
+        _holds(node, "t.a", {"port": 1, "host": "old"})
+        _put(node, f"t.a.host {target}")
 
 
 def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> None:

@@ -74,7 +74,16 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ("access", "[change_twice] * 3", "[change_twice] * 20"),
         ),
     },
-    "0.3.0": {"dtd": (METRICS_PORT_IN_USE,)},
+    "0.3.0": {
+        "dtd": (
+            METRICS_PORT_IN_USE,
+            (
+                "versions",  # Versions move with their subtree. Only a part of it cannot leave.
+                '_says(_run(node, "move-subtree t --to 2", 4)',
+                '_run(node, "mkdir t.a.d"); _says(_run(node, "move-subtree t.a.d --to 2", 4)',
+            ),
+        ),
+    },
 }
 
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).

@@ -52,7 +52,7 @@ dt_library (dt_sim_plans
 # Subtrees that move between groups while clients use them.
 dt_library (dt_sim_moves
     SOURCES sim_moves.c sim_moves_call.c sim_moves_claim.c sim_moves_client.c sim_moves_look.c sim_moves_operator.c
-            sim_moves_plans.c sim_moves_watch.c
+            sim_moves_plans.c sim_moves_versions.c sim_moves_watch.c
     LINK dt_sim_cluster)
 
 # Topics and their message files.

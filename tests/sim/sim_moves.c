@@ -198,6 +198,13 @@ static void s_set_up (sim_moves_t *self)
     }
     sim_moves_client_t *client = &self->clients[0];
     for (sim_moves_tree_t *tree = self->trees; tree < self->trees + SIM_MOVES_TREES; tree++) {
+        if (self->cluster->seed % 3 == 0) {
+            // Nothing is nested in the last subtree. Versions of large values could fill the memory.
+            const bool is_last = tree == &self->trees[SIM_MOVES_TREES - 1];
+            sim_moves_keep_versions (self, client, tree,
+                                     is_last && self->large_bytes < LARGE_BYTES);
+            s_await_call (self, client);
+        }
         sim_moves_increment (self, client, tree);
         s_await_call (self, client);
         uint64_t count = dt_random_between (&self->random, 1, SIM_MOVES_REGISTERS);

@@ -5,6 +5,7 @@
 //     sim_moves_client.c    what clients do with registers and counters
 //     sim_moves_claim.c     what clients do with locks, owned keys and keys with a TTL
 //     sim_moves_watch.c     clients that watch a subtree
+//     sim_moves_versions.c  the kept versions of the counters
 //     sim_moves_operator.c  the operator, who starts and cancels moves
 //     sim_moves_plans.c     the same by means of plans
 //     sim_moves_look.c      the real state of the groups, and what must hold for it
@@ -28,7 +29,8 @@ enum {
     SIM_MOVES_COPY_MAX = 128,      // Keys and directories that a watcher knows.
     SIM_MOVES_DIGESTS = 4096,      // The latest digests of each group that are remembered.
     SIM_MOVES_PATH_BYTES = 48,
-    SIM_MOVES_FIRST_GROUP = 1, // It holds the root, and is the starting group of all clients.
+    SIM_MOVES_VERSIONS_SEEN = 32, // More than a counter keeps.
+    SIM_MOVES_FIRST_GROUP = 1,    // It holds the root, and is the starting group of all clients.
 };
 
 // The low byte of a request's id says who has sent it.
@@ -55,6 +57,8 @@ struct sim_moves_tree {
     uint64_t increments_done;       // That were acknowledged.
     lin_history_t history;          // Of the registers.
     dt_buffer_t changes; // The index (uint64_t) of each acknowledged change of register or counter.
+    uint64_t versions_kept;                             // Of the counter; 0 if it keeps none.
+    uint64_t versions_seen[SIM_MOVES_VERSIONS_SEEN][2]; // A count, and the digest of its change.
 };
 
 typedef struct {
@@ -265,6 +269,16 @@ bool sim_moves_watcher_agrees (const sim_moves_watcher_t *watcher, const dtkv_st
 // Check that the watcher has skipped no acknowledged change since its initial state.
 void sim_moves_watcher_judge (sim_moves_t *self, const sim_moves_watcher_t *watcher);
 
+// sim_moves_versions.c
+// Open the call that makes a subtree's counter keep versions, or the whole subtree.
+void sim_moves_keep_versions (sim_moves_t *self, sim_moves_client_t *client, sim_moves_tree_t *tree,
+                              bool is_whole);
+// Check the versions of a subtree that keeps some against the newest state of any group.
+void sim_moves_versions_look (sim_moves_t *self, sim_moves_tree_t *tree, uint32_t group,
+                              const dtkv_store_t *store);
+// Whether a store has rows that belong to no subtree that it serves.
+bool sim_moves_has_stray_versions (const dtkv_store_t *store);
+
 // sim_moves_operator.c
 // Open a call, or none, by chance.
 void sim_moves_operate (sim_moves_t *self);
@@ -283,6 +297,9 @@ void sim_moves_restart_failed (sim_moves_t *self);
 bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES]);
 
 // sim_moves_look.c
+// Read from a store, with a path as the body. The reply is in self->reply.
+int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
+                    const char *path);
 void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node);
 // Whether all is as it must be some time after the last fault. If not, `why` says what is wrong.
 bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES]);

@@ -27,6 +27,12 @@ static int s_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operat
     return code;
 }
 
+int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
+                    const char *path)
+{
+    return s_read (self, store, operation, path, 0);
+}
+
 // SUCCESS if the store serves the subtree. Each subtree has its counter from the start.
 static int s_probe (sim_moves_t *self, const dtkv_store_t *store, const sim_moves_tree_t *tree)
 {
@@ -140,6 +146,9 @@ static void s_look_at_newest (sim_moves_t *self, uint32_t id, const dtkv_store_t
     s_look_at_move (self, id, store);
     for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
         s_look_at_tree (self, &self->trees[i], id, store);
+        if (self->trees[i].versions_kept > 0) {
+            sim_moves_versions_look (self, &self->trees[i], id, store);
+        }
     }
 }
 
@@ -237,6 +246,9 @@ static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_WHY_BYTE
     if (status.arrival.source != 0 || status.leftover_keys != 0 ||
         dtkv_tree_nodes (dtkv_store_tree (store)) != dtkv_store_tree (store)->root->descendants) {
         return sim_lacks (why, "group %u still has a hidden subtree", id);
+    }
+    if (sim_moves_has_stray_versions (store)) {
+        return sim_lacks (why, "group %u keeps versions of a subtree that it does not serve", id);
     }
     return true;
 }

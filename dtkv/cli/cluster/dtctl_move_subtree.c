@@ -188,7 +188,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
     "Afterwards, one request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
-    "A move is refused if versions are kept at, above or below PATH (see dtctl versions).\n"
+    "Versions that are kept at or below PATH arrive too. A move is refused if they are kept above it.\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

@@ -10,9 +10,15 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/service/tree/document_diff.h"
 
+// Kept versions come with their values, even if only names are asked for.
+static bool s_shows_value (dtctl_t *self, bool present, const dt_node_t *node)
+{
+    return present && node->has_value && !dtctl_args_has (&self->args, "keys-only");
+}
+
 static void s_simple_value (dtctl_t *self, bool present, const dt_node_t *node)
 {
-    if (present && node->has_value) {
+    if (s_shows_value (self, present, node)) {
         dtctl_output_simple (self->out, "\t");
         dtctl_output_simple_bytes (self->out, node->value.data, node->value.bytes);
     }
@@ -20,7 +26,7 @@ static void s_simple_value (dtctl_t *self, bool present, const dt_node_t *node)
 
 static void s_field (dtctl_t *self, const char *name, bool present, const dt_node_t *node)
 {
-    if (present && node->has_value) {
+    if (s_shows_value (self, present, node)) {
         dtctl_output_bytes (self->out, name, node->value.data, node->value.bytes);
     } else {
         dtctl_output_null (self->out, name);
@@ -83,7 +89,7 @@ static int dtctl_diff (dtctl_t *self)
     }
     uint32_t flags = dtctl_args_has (&self->args, "keys-only") ? DT_KEYS_ONLY : 0u;
     dtctl_caller_t caller = dtctl_caller (self);
-    rc = rc ? rc : document_diff_each (&caller.base, path, flags, &range, s_print, self);
+    rc = rc ? rc : document_diff_each_known (&caller.base, path, flags, &range, s_print, self);
     if (rc == 0) {
         (void) dtctl_note_topic (self, path, "messages and settings of topics are not compared");
     }

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_export.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
@@ -30,6 +31,7 @@ struct dtkv_export {
     uint64_t cluster_ms;         // The store's time when it was last seen to change,
     uint64_t seen_ms;            // and the caller's clock at that moment.
     dtkv_topic_export_t *topics; // Owned.
+    dtkv_versions_export_t versions;
     bool is_scanning;
     bool is_overrun; // It has missed a large removal, so the copy has to begin again.
 };
@@ -138,6 +140,7 @@ void dtkv_export_drop (dtkv_mover_t *mover)
     mover->export = NULL;
     mover->tree->observe = NULL;
     dtkv_topic_export_destroy (&self->topics);
+    dtkv_versions_export_deinit (&self->versions);
     s_set_deinit (&self->changed);
     s_set_deinit (&self->unknown);
     dt_buffer_deinit (&self->top);
@@ -321,7 +324,7 @@ void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_sl
     }
 }
 
-// The target compares this with the keys that it has got.
+// The target compares this with the keys and versions that it has got.
 static dtkv_used_t s_size_of_keys (const dtkv_tree_t *tree, const dt_buffer_t *top)
 {
     dtkv_used_t size = dtkv_tree_used (tree, top->data, top->bytes);
@@ -338,9 +341,16 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
     if (!self || self->attempt != attempt) {
         return false;
     }
+    if (self->versions.is_overrun) {
+        dtkv_export_drop (mover);
+        return false;
+    }
     dt_assert (s_is_current (self, &mover->tree->migration.departure));
+    dtkv_versions_export_t *versions = &self->versions;
+    dtkv_versions_export_follow (versions, mover, &self->top);
+    const bool scans_versions = versions->is_scanning; // Such a page has nothing else.
     dtkv_topic_page_t topics = {.is_gaining = true};
-    if (self->is_scanning) {
+    if (self->is_scanning || scans_versions) {
         topics.is_behind = dtkv_topic_move_span (mover->tree->topics, &self->top).count > 0;
         topics.is_current = !topics.is_behind;
     } else if (dtkv_topic_export_fill (self->topics, bytes_max, payload)) {
@@ -350,21 +360,26 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
         return true;
     }
     s_page_t page = {.mover = mover, .export = self, .bytes_max = bytes_max};
-    if (self->is_scanning) {
+    if (scans_versions) {
+        dtkv_versions_export_fill (versions, bytes_max, &page.records);
+    } else if (self->is_scanning) {
         s_scan (&page);
     }
     // A large message and a large value might not fit into one entry together.
-    if (!self->is_scanning && topics.records.bytes / 2 <= bytes_max) {
+    if (!self->is_scanning && !scans_versions && topics.records.bytes / 2 <= bytes_max) {
         s_add_changed (&page);
+        dtkv_versions_export_fill (versions, bytes_max, &page.records);
         s_add_known_owners (&page);
     }
-    const bool is_last = dtkv_migrate_is_frozen (mover) && !self->is_scanning &&
-                         self->changed.nodes == 0 && self->unknown.nodes == 0 && topics.is_current;
+    const bool is_scanning = self->is_scanning || versions->is_scanning;
+    const uint64_t changed = self->changed.nodes + versions->changed.order.nodes;
+    const bool is_last = dtkv_migrate_is_frozen (mover) && !is_scanning && changed == 0 &&
+                         self->unknown.nodes == 0 && topics.is_current;
     *progress = (dtkv_export_progress_t){
-        .changed = self->changed.nodes,
+        .changed = changed,
         .unknown = self->unknown.nodes,
         .frozen_index = is_last ? mover->tree->migration.departure.frozen_index : 0,
-        .is_scanning = self->is_scanning,
+        .is_scanning = is_scanning,
         .is_empty = !is_last && page.records.bytes + page.guests.bytes + topics.records.bytes == 0,
         .is_behind = topics.is_behind,
         .is_gaining = topics.is_gaining,

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_export.h"
+#include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -180,6 +181,7 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
     dt_buffer_append (&bytes, tree->hidden.path.data, tree->hidden.path.bytes);
     uint64_t budget = PURGE_NODES;
     dtkv_topic_move_purge (tree, &budget);
+    dtkv_versions_move_purge (tree, &budget);
     const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
     migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;

@@ -5,6 +5,7 @@
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 
 // The quotas travel in one entry. This decides results, so it is a part of the state machine.
 enum { QUOTAS_BYTES_MAX = 4 * 1024 * 1024 };
@@ -76,6 +77,7 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     dtkv_export_drop (self->mover); // Its references would make the next call copy every topic.
     dtkv_topic_move_hide (tree, &departure->path);
     dtkv_hidden_hide (tree, dtkv_node_directory (top), mount);
+    dtkv_versions_note_switch (tree->versions, &departure->path);
     dtkv_departure_enter (departure, PROTOCOL_SUBTREE_SWITCHED);
     departure->switch_index = self->context.change.index;
     dt_assert (&tree->hidden.top->node == top);

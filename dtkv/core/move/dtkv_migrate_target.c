@@ -6,6 +6,7 @@
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/topic/dtkv_topic_import.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
@@ -196,15 +197,17 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     int code = dtkv_guests_receive (self);
     uint64_t budget = PAGE_REMOVALS_MAX;
     for (msgpack_slice_t rest = step->data; code == 0 && rest.bytes > 0;) {
-        code = s_take_record (self, &rest, &budget);
+        code = *rest.data == DTKV_RECORD_ROW ? dtkv_versions_move_take (self, &rest)
+                                             : s_take_record (self, &rest, &budget);
     }
     code = code ? code : s_take_topics (self);
+    const uint64_t bytes = top->below_bytes + dtkv_versions_hidden_bytes (self->mover->tree);
     if (code == 0 && step->is_last &&
-        (top->descendants != step->size.keys || top->below_bytes != step->size.bytes)) {
+        (top->descendants != step->size.keys || bytes != step->size.bytes)) {
         code = dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
                             "the copy has %" PRIu64 " keys of %" PRIu64
                             " bytes, but the source has %" PRIu64 " of %" PRIu64,
-                            top->descendants, top->below_bytes, step->size.keys, step->size.bytes);
+                            top->descendants, bytes, step->size.keys, step->size.bytes);
     }
     // Versions and tokens keep rising: no record that was stored has an index above the source's.
     dt_assert (self->context.change.index > step->source_index);
@@ -255,6 +258,7 @@ static void s_reveal (dtkv_stepping_t *self)
     dtkv_hidden_reveal (tree);
     dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
     dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
+    dtkv_versions_note_switch (tree->versions, &path);
     dt_buffer_deinit (&path);
 }
 

@@ -41,7 +41,7 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
     } else if (dtkv_topic_is_unfinished_below (tree, path)) {
         fault = "a topic there is being restored; finish the restore, or remove the topic";
     } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why) ||
-               dtkv_versions_judge_leaving (tree, path, DTKV_BAD_CHANGE, why)) {
+               dtkv_versions_judge_move (tree, path, why)) {
         return DTKV_BAD_CHANGE;
     } else if (groups->target == groups->source) {
         fault = "the subtree is already in that group";
@@ -252,7 +252,8 @@ static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
 {
     const dtkv_directory_t *top = tree->hidden.top;
     const uint64_t disk = dtkv_topic_move_bytes (tree->topics, &tree->hidden.path);
-    return top ? (dtkv_used_t){top->descendants, top->below_bytes, disk} : (dtkv_used_t){0};
+    const uint64_t kept = dtkv_versions_hidden_bytes (tree);
+    return top ? (dtkv_used_t){top->descendants, top->below_bytes + kept, disk} : (dtkv_used_t){0};
 }
 
 static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)

@@ -194,4 +194,24 @@ int dtkv_versions_diff (const dtkv_view_t *view, const dtkv_request_t *request, 
     return code;
 }
 
+bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *request,
+                           dt_buffer_t *reply)
+{
+    const uint64_t index = request->scan.index;
+    dtkv_scope_t scope;
+    if (index >= tree->migration.switch_index || index < tree->forgotten ||
+        (request->flags & (PROTOCOL_FLAG_META | PROTOCOL_FLAG_NO_VALUES)) ||
+        dtkv_versions_lookup (tree, request, &scope, NULL) != 0) {
+        return false;
+    }
+    const dtkv_state_t state = dtkv_state_at (
+        tree, &scope, (msgpack_slice_t){request->path.data, request->path.bytes}, index);
+    if (state.kind == DTKV_STATE_KEY) {
+        msgpack_write_array (reply, 2);
+        msgpack_write_uint (reply, 0);
+        msgpack_write_bin (reply, state.value.data, (uint32_t) state.value.bytes);
+    }
+    return state.kind == DTKV_STATE_KEY;
+}
+
 DTKV_READ (versions_diff, 2, s_decode);

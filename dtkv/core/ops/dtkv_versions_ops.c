@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_escape.h"
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_share.h"
@@ -51,6 +52,25 @@ int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request
                : DTKV_INVALID_CURSOR;
 }
 
+int dtkv_versions_judge_move (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why)
+{
+    dtkv_scope_t scope;
+    if (!dtkv_scope_first (tree->versions, path->data, path->bytes, &scope)) {
+        return 0;
+    }
+    if (scope.path_bytes < path->bytes) {
+        return dtkv_versions_refuse (why, DTKV_BAD_CHANGE, s_top (&scope),
+                                     " keeps versions, so all of it must stay in one group; move "
+                                     "all of it, or delete the versions with dtctl versions --off");
+    }
+    return tree->has_shares // They came with the same level.
+               ? 0
+               : dtkv_versions_refuse (why, DTKV_BAD_CHANGE, s_top (&scope),
+                                       " keeps versions, which cannot move below feature level "
+                                       "%d; run dtctl level raise",
+                                       DT_LEVEL_CORRECTIONS);
+}
+
 int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
                                  dt_buffer_t *why)
 {
@@ -81,19 +101,15 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
                             "have more than %d bytes",
                             DTKV_SCOPE_PATH_BYTES_MAX);
     }
+    const bool moves_whole =
+        self->has_corrections && path->bytes >= tree->migration.departure.path.bytes;
     if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
-        dtkv_migration_overlaps (tree, path)) {
+        (dtkv_migration_overlaps (tree, path) && !moves_whole)) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
                             "a subtree that keeps versions must be in one group, but this one "
                             "contains a mount point or takes part in a move");
     }
-    uint32_t count = 0;
-    dtkv_scope_t scope;
-    for (bool has = dtkv_scope_first (tree->versions, NULL, 0, &scope); has;
-         has = dtkv_scope_next (tree->versions, 0, &scope)) {
-        count++;
-    }
-    return count < DTKV_SCOPES_MAX
+    return dtkv_versions_count_scopes (tree) < DTKV_SCOPES_MAX
                ? dtkv_share_judge (self, PROTOCOL_POOL_VERSIONED, path)
                : dtkv_refuse (self->why, DTKV_OVER_QUOTA,
                               "at most %d subtrees of a group can keep versions", DTKV_SCOPES_MAX);

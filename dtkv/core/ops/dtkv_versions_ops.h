@@ -17,7 +17,15 @@ int dtkv_versions_refuse (dt_buffer_t *why, int code, msgpack_slice_t path, cons
 int dtkv_versions_lookup (const dtkv_tree_t *tree, const dtkv_request_t *request,
                           dtkv_scope_t *scope, dt_buffer_t *why);
 
-// 0, or `code` if a path cannot go to another group because versions are kept at, above or below it.
+// A move does not bring the history. So answer a get_at for an index from before the group's latest move
+// from the versions. False if they cannot tell: they have no metadata, and miss temporary keys.
+bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *request,
+                           dt_buffer_t *reply);
+
+// 0, or DTKV_BAD_CHANGE if a subtree cannot take its versions with it to another group.
+int dtkv_versions_judge_move (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why);
+
+// 0, or `code` if a path cannot be mounted because versions are kept at, above or below it.
 int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
                                  dt_buffer_t *why);
 

@@ -22,7 +22,7 @@ dtkv_versions_t *dtkv_versions_of (dtkv_tree_t *tree)
         tree->versions = dt_zalloc (1, sizeof *tree->versions);
         tree->versions->due_ms = UINT64_MAX;
     }
-    tree->versions->quotas = &tree->quotas;
+    tree->versions->tree = tree;
     return tree->versions;
 }
 
@@ -139,8 +139,8 @@ static bool s_load (const dtkv_row_t *row, dtkv_scope_t *scope)
     return true;
 }
 
-bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
-                       dtkv_scope_t *scope)
+bool dtkv_scope_first_stored (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
+                              dtkv_scope_t *scope)
 {
     if (!self) {
         return false;
@@ -153,7 +153,7 @@ bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t 
             dtkv_path_is_below (scope->path, scope->path_bytes, path, bytes));
 }
 
-bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope)
+static bool s_next_stored (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope)
 {
     uint8_t buffer[SCOPE_KEY_BYTES_MAX];
     return scope->path_bytes > path_bytes &&
@@ -161,6 +161,90 @@ bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope
                                     s_scope_key (buffer, scope->path, scope->path_bytes),
                                     1 + path_bytes + (path_bytes > 0)),
                    scope);
+}
+
+static bool s_is_in (const dtkv_scope_t *scope, const dt_buffer_t *top)
+{
+    return dtkv_path_is_below (scope->path, scope->path_bytes, top->data, top->bytes);
+}
+
+static bool s_is_hidden (const dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    return self->tree->hidden.top && s_is_in (scope, &self->tree->hidden.path);
+}
+
+bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
+                       dtkv_scope_t *scope)
+{
+    return dtkv_scope_first_stored (self, path, bytes, scope) &&
+           (!s_is_hidden (self, scope) || dtkv_scope_next (self, bytes, scope));
+}
+
+bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope)
+{
+    while (s_next_stored (self, path_bytes, scope)) {
+        if (!s_is_hidden (self, scope)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool dtkv_scope_is_frozen (const dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    const dtkv_departure_t *departure = &self->tree->migration.departure;
+    return departure->phase == PROTOCOL_SUBTREE_FROZEN && s_is_in (scope, &departure->path);
+}
+
+uint32_t dtkv_versions_count_scopes (const dtkv_tree_t *tree)
+{
+    uint32_t count = 0;
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first_stored (tree->versions, NULL, 0, &scope); has;
+         has = s_next_stored (tree->versions, 0, &scope)) {
+        count += tree->migration.arrival.attempt != 0 || !s_is_hidden (tree->versions, &scope);
+    }
+    return count;
+}
+
+uint64_t dtkv_versions_hidden_bytes (const dtkv_tree_t *tree)
+{
+    const dt_buffer_t *top = &tree->hidden.path;
+    uint64_t bytes = 0;
+    dtkv_scope_t scope;
+    for (bool has = tree->hidden.top &&
+                    dtkv_scope_first_stored (tree->versions, top->data, top->bytes, &scope);
+         has; has = s_next_stored (tree->versions, top->bytes, &scope)) {
+        bytes += scope.bytes;
+    }
+    return bytes;
+}
+
+static void s_note_usage (dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    dtkv_quotas_note_usage (&self->tree->quotas, scope->path, scope->path_bytes);
+    memset (self->sums, 0, sizeof self->sums);
+}
+
+void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path)
+{
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first_stored (self, path->data, path->bytes, &scope); has;
+         has = s_next_stored (self, path->bytes, &scope)) {
+        dt_assert (s_is_in (&scope, path)); // A scope is never divided.
+        s_note_usage (self, &scope);
+    }
+    if (self) {
+        dtkv_versions_schedule_all (self);
+    }
+}
+
+static void s_observe (const dtkv_versions_t *self, const dtkv_scope_t *scope, msgpack_slice_t key,
+                       bool removes)
+{
+    if (self->observe) {
+        self->observe (self->observe_context, scope, key, removes);
+    }
 }
 
 bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path)
@@ -175,9 +259,10 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
     const msgpack_slice_t key = s_scope_key (buffer, scope->path, scope->path_bytes);
     const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
                               scope->oldest_index, scope->versions, scope->bytes};
-    dtkv_quotas_note_usage (self->quotas, scope->path, scope->path_bytes);
-    memset (self->sums, 0, sizeof self->sums);
-    if (dtkv_scope_is_on (scope) || scope->bytes > 0) {
+    const bool stays = dtkv_scope_is_on (scope) || scope->bytes > 0;
+    s_note_usage (self, scope);
+    s_observe (self, scope, (msgpack_slice_t){0}, !stays);
+    if (stays) {
         dtkv_rows_put (&self->rows, key,
                        (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});
     } else {
@@ -190,6 +275,7 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
 {
     dt_assert (key.data[0] == 'V' || key.data[0] == 'W');
     s_note_rename (self, key, value.data);
+    s_observe (self, scope, key, false);
     const uint64_t before = self->rows.bytes;
     dtkv_rows_put (&self->rows, key, value);
     scope->bytes += self->rows.bytes - before;
@@ -197,6 +283,10 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
 
 void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *row)
 {
+    if (!row) {
+        return;
+    }
+    s_observe (self, scope, dtkv_row_key (row), true);
     const uint64_t before = self->rows.bytes;
     dtkv_rows_remove (&self->rows, row);
     scope->bytes -= before - self->rows.bytes;
@@ -230,6 +320,13 @@ msgpack_slice_t dtkv_write_key (dt_buffer_t *key, const dtkv_scope_t *scope, uin
         dt_buffer_append (key, "", 1);
     }
     return (msgpack_slice_t){key->data, key->bytes};
+}
+
+msgpack_slice_t dtkv_cursor_key (dt_buffer_t *key, const dtkv_scope_t *scope)
+{
+    const msgpack_slice_t made = dtkv_write_key (key, scope, 0, (msgpack_slice_t){0});
+    key->data[0] = 'T';
+    return made;
 }
 
 uint64_t dtkv_versions_row_index (const dtkv_row_t *row)

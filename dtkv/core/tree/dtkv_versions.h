@@ -12,6 +12,9 @@
 //
 // A path is its sort key (dtkv_path.h), and numbers in keys are big-endian. So the versions of a path
 // are together, oldest first, and the writes of a scope are together, newest first.
+//
+// The scopes at and below the path of the tree's hidden subtree are hidden with it: they are in the
+// digest and in snapshots, but nothing reads, counts or trims them. They may be incomplete.
 
 #ifndef DTKV_VERSIONS_H
 #define DTKV_VERSIONS_H
@@ -39,7 +42,7 @@ enum {
 
 enum {
     DTKV_WRITE_WALL_MS,
-    DTKV_WRITE_CLUSTER_MS,
+    DTKV_WRITE_CLUSTER_MS, // Signed, because a write that has moved may be older than its group.
     DTKV_WRITE_WRITER,
     DTKV_WRITE_EXTENT, // A dtkv_extent_t.
     DTKV_WRITE_NAME_BYTES,
@@ -74,7 +77,7 @@ typedef struct {
 
 // A copy of a scope's row.
 typedef struct {
-    uint64_t id;           // The index at which it was created.
+    uint64_t id;           // The index at which it was created in this group.
     uint64_t count;        // Versions of each path; 0: any number.
     uint64_t keep_ms;      // 0: for ever. If `count` is 0 too, the scope is being deleted.
     uint64_t oldest_index; // No state before this index is known.
@@ -95,8 +98,13 @@ enum { DTKV_VERSIONS_SUMS = 16 };
 
 typedef struct dtkv_versions {
     dtkv_rows_t rows;
-    dtkv_quotas_t *quotas; // Borrowed from the tree.
-    uint64_t due_ms;       // There is nothing to trim before this cluster time.
+    dtkv_tree_t *tree; // Borrowed.
+    uint64_t due_ms;   // There is nothing to trim before this cluster time.
+
+    // Called before a V or W row of a scope is put or removed, or with an empty key before the scope
+    // itself is. It is NULL unless this node is sending a subtree.
+    void (*observe) (void *context, const dtkv_scope_t *scope, msgpack_slice_t key, bool removes);
+    void *observe_context;
 
     // Each key of a batch asks for the sums of the same quotas. They hold until a scope changes.
     dtkv_versions_sum_t sums[DTKV_VERSIONS_SUMS];
@@ -128,7 +136,23 @@ bool dtkv_scope_first (const dtkv_versions_t *self, const uint8_t *path, size_t 
                        dtkv_scope_t *scope);
 bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope_t *scope);
 
-// Whether there is such a scope.
+// As dtkv_scope_first, but the scope may be hidden.
+bool dtkv_scope_first_stored (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
+                              dtkv_scope_t *scope);
+
+// Whether a scope is in a subtree that is frozen for a move.
+bool dtkv_scope_is_frozen (const dtkv_versions_t *self, const dtkv_scope_t *scope);
+
+// The scopes that count towards DTKV_SCOPES_MAX, which include those that are arriving.
+uint32_t dtkv_versions_count_scopes (const dtkv_tree_t *tree);
+
+// The bytes of the hidden scopes.
+uint64_t dtkv_versions_hidden_bytes (const dtkv_tree_t *tree);
+
+// Call this when the subtree at a path has been hidden or revealed. Accepts NULL.
+void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path);
+
+// Whether dtkv_scope_first finds a scope.
 bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path);
 
 static inline bool dtkv_scope_is_on (const dtkv_scope_t *scope)
@@ -149,6 +173,7 @@ void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_r
 msgpack_slice_t dtkv_version_key (dt_buffer_t *key, msgpack_slice_t path, uint64_t index);
 msgpack_slice_t dtkv_write_key (dt_buffer_t *key, const dtkv_scope_t *scope, uint64_t index,
                                 msgpack_slice_t path);
+msgpack_slice_t dtkv_cursor_key (dt_buffer_t *key, const dtkv_scope_t *scope); // Of its T row.
 
 // The index and the path in the key of a V or W row. The path is made in the buffer.
 uint64_t dtkv_versions_row_index (const dtkv_row_t *row);

@@ -165,6 +165,10 @@ static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
     dt_buffer_deinit (&text);
     dtkv_scope_store (versions, &self->scope);
     dtkv_versions_schedule (versions, &self->scope);
+    // No client can write there, but whatever else does must not be lost. The switch needs another page.
+    if (dtkv_scope_is_frozen (versions, &self->scope)) {
+        self->tree->migration.departure.frozen_index = self->change->index;
+    }
 }
 
 // The path from which the entry has moved a node here, by itself or with a directory; or empty.

@@ -142,17 +142,10 @@ uint64_t dtkv_versions_sweep_types (dtkv_versions_t *self, dtkv_scope_t *scope,
     return index;
 }
 
-static msgpack_slice_t s_cursor_key (dt_buffer_t *buffer, const dtkv_scope_t *scope)
-{
-    const msgpack_slice_t key = dtkv_write_key (buffer, scope, 0, s_no_path);
-    buffer->data[0] = 'T';
-    return key;
-}
-
 static const dtkv_row_t *s_cursor (const dtkv_versions_t *self, const dtkv_scope_t *scope)
 {
     dt_buffer_t key = {0};
-    const dtkv_row_t *row = dtkv_rows_get (&self->rows, s_cursor_key (&key, scope));
+    const dtkv_row_t *row = dtkv_rows_get (&self->rows, dtkv_cursor_key (&key, scope));
     dt_buffer_deinit (&key);
     return row;
 }
@@ -166,7 +159,7 @@ static void s_set_cursor (dtkv_versions_t *self, const dtkv_scope_t *scope,
     dtkv_rows_remove (&self->rows, s_cursor (self, scope));
     if (version) {
         dt_assert (dtkv_row_key (version).data[0] == 'V');
-        dtkv_rows_put (&self->rows, s_cursor_key (&key, scope),
+        dtkv_rows_put (&self->rows, dtkv_cursor_key (&key, scope),
                        (dtkv_row_value_t){&word, 1, dtkv_row_key (version)});
     }
     dt_buffer_deinit (&key);
@@ -230,9 +223,10 @@ static uint64_t s_expiry_ms (const dtkv_versions_t *self, const dtkv_scope_t *sc
         return UINT64_MAX;
     }
     const dtkv_row_t *write = s_write_row (self, scope, dtkv_versions_row_index (*last), s_no_path);
-    return write && scope->keep_ms > 0
-               ? dtkv_row_word (write, DTKV_WRITE_CLUSTER_MS) + scope->keep_ms
-               : AT_ONCE_MS;
+    const uint64_t expiry_ms = write && scope->keep_ms > 0
+                                   ? dtkv_row_word (write, DTKV_WRITE_CLUSTER_MS) + scope->keep_ms
+                                   : AT_ONCE_MS;
+    return (int64_t) expiry_ms > AT_ONCE_MS ? expiry_ms : AT_ONCE_MS;
 }
 
 static void s_trim_by_age (dtkv_versions_t *self, dtkv_scope_t *scope, uint64_t now_ms,
@@ -259,6 +253,9 @@ void dtkv_versions_trim (dtkv_versions_t *self, uint64_t now_ms)
     dtkv_scope_t scope;
     for (bool has = dtkv_scope_first (self, NULL, 0, &scope); has && budget > 0;
          has = dtkv_scope_next (self, 0, &scope)) {
+        if (dtkv_scope_is_frozen (self, &scope)) {
+            continue; // The target may have its last page.
+        }
         const uint32_t before = budget;
         s_trim_by_age (self, &scope, now_ms, &budget);
         s_trim_by_count (self, &scope, &budget);

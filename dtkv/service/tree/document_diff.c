@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-enum { S_PAGE_ITEMS = 1000 };
+enum { S_PAGE_ITEMS = 1000, S_USE_KEPT = -1 };
 
 static int s_take_items (service_caller_t *caller, dt_iterator_t *items, document_diff_fn *each,
                          void *user)
@@ -16,8 +16,15 @@ static int s_take_items (service_caller_t *caller, dt_iterator_t *items, documen
     return rc == 0 && items->malformed ? service_refuse_reply (caller) : rc;
 }
 
+static bool s_is_kept (service_caller_t *caller, dt_bytes_t path, uint64_t index)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    return dt_client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index},
+                                    &options, NULL) == DT_SUCCESS;
+}
+
 // Fetch the page that replaces *result_p. Another one follows if range->after is not empty then.
-static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
+static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags, bool may_use_kept,
                    dt_diff_range_t *range, dt_result_t **result_p, dt_iterator_t *items)
 {
     const dt_call_options_t options = caller->options (caller, flags);
@@ -27,6 +34,10 @@ static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
                                range->to_index);
+    }
+    if (code == DT_COMPACTED && may_use_kept && !range->to_index &&
+        s_is_kept (caller, path, range->from_index)) {
+        return S_USE_KEPT;
     }
     if (!dt_code_is_success (code)) {
         return caller->fail (caller, path, code, *result_p);
@@ -42,19 +53,39 @@ static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
     return dt_result_diff (*result_p, items, &range->after) ? 0 : service_refuse_reply (caller);
 }
 
-int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                        dt_diff_range_t *range, document_diff_fn *each, void *user)
+static int s_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags, bool may_use_kept,
+                   dt_diff_range_t *range, document_diff_fn *each, void *user)
 {
     dt_result_t *result = NULL;
     dt_iterator_t items;
     int rc;
     range->items_max = S_PAGE_ITEMS;
     do {
-        rc = s_page (caller, path, flags, range, &result, &items);
+        rc = s_page (caller, path, flags, may_use_kept, range, &result, &items);
         rc = rc ? rc : s_take_items (caller, &items, each, user);
     } while (rc == 0 && range->after.bytes > 0);
     dt_result_free (&result);
     return rc;
+}
+
+int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
+                        dt_diff_range_t *range, document_diff_fn *each, void *user)
+{
+    return s_each (caller, path, flags, false, range, each, user);
+}
+
+int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
+                              dt_diff_range_t *range, document_diff_fn *each, void *user)
+{
+    int rc = s_each (caller, path, flags, true, range, each, user);
+    if (rc != S_USE_KEPT) {
+        return rc;
+    }
+    caller->note (caller, "the history does not reach that index, so this compares kept versions, "
+                          "which leave out temporary keys, locks and topics");
+    rc = document_diff_each_kept (caller, path, (dt_versions_diff_t){.index = range->from_index},
+                                  false, each, user);
+    return rc < 0 ? caller->fail (caller, path, DT_COMPACTED, NULL) : rc;
 }
 
 static bool s_should_ask_history (service_caller_t *caller, dt_bytes_t path, uint64_t index,

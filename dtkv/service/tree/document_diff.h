@@ -13,6 +13,11 @@ typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
 int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                         dt_diff_range_t *range, document_diff_fn *each, void *user);
 
+// The same, but if the history does not reach back that far and the range ends at the present, read the
+// kept versions instead, with a note. Their old nodes have no metadata.
+int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
+                              dt_diff_range_t *range, document_diff_fn *each, void *user);
+
 // Not failures: the versions cannot answer, but the node's history may.
 enum {
     DOCUMENT_NONE_KEPT = -1, // The path keeps no versions.
