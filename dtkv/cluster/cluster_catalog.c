@@ -350,6 +350,13 @@ bool cluster_subtree_overlaps (const cluster_subtree_t *self, const cluster_subt
            (lower->path_bytes == upper->path_bytes || lower->path[upper->path_bytes] == '.');
 }
 
+bool cluster_subtree_conflicts (const cluster_subtree_t *self, const cluster_subtree_t *other)
+{
+    return cluster_subtree_overlaps (self, other) || self->source == other->source ||
+           self->source == other->target || self->target == other->source ||
+           self->target == other->target;
+}
+
 uint32_t cluster_subtree_percent (uint64_t keys_arrived, uint64_t keys)
 {
     return keys_arrived == 0      ? 0

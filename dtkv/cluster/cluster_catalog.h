@@ -138,6 +138,7 @@ enum {
                                    // BALANCE: drop the voters beyond `replicas`.
     CLUSTER_PLAN_EMPTY = 2,        // ADD: only admit the node.
     CLUSTER_PLAN_LEADERS_ONLY = 4, // BALANCE: move no replicas.
+    CLUSTER_PLAN_TO_PARENT = 8, // SUBTREE: the target changes if an earlier plan moves the parent.
 };
 
 // The move of a subtree, with the arguments of subtree_move (docs/PROTOCOL.md).
@@ -311,6 +312,9 @@ bool cluster_subtree_is_at (const cluster_subtree_t *self, const void *path, siz
 
 // Whether two subtrees have the same path, or one is below the other.
 bool cluster_subtree_overlaps (const cluster_subtree_t *self, const cluster_subtree_t *other);
+
+// Whether two moves cannot run together, because they overlap or share a source or a target.
+bool cluster_subtree_conflicts (const cluster_subtree_t *self, const cluster_subtree_t *other);
 
 // How much of a copy has arrived, in percent. It is below 100, which stands for a finished move.
 uint32_t cluster_subtree_percent (uint64_t keys_arrived, uint64_t keys);

@@ -21,7 +21,7 @@ static const struct {
     [CLUSTER_PLAN_REMOVE] = {CLUSTER_PLAN_SHRINK, true, false, false},
     [CLUSTER_PLAN_REPLACE] = {0, true, true, false},
     [CLUSTER_PLAN_BALANCE] = {CLUSTER_PLAN_LEADERS_ONLY | CLUSTER_PLAN_SHRINK, false, false, true},
-    [CLUSTER_PLAN_SUBTREE] = {0, false, false, false},
+    [CLUSTER_PLAN_SUBTREE] = {CLUSTER_PLAN_TO_PARENT, false, false, false},
 };
 
 __attribute__ ((format (printf, 2, 3))) static bool s_refuse (char *why, const char *format, ...)

@@ -19,10 +19,13 @@ static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
 }
 
 // Only the node that a client has asked knows its id. If that is the leader, it needs the id in a move.
-static void s_note_sender (const dtkv_store_t *self, dtkv_session_t *session)
+static void s_note_sender (dtkv_store_t *self, dtkv_session_t *session)
 {
     if (self->mover.sender != 0) {
         session->sender = self->mover.sender;
+        if (__builtin_expect (self->tree.migration.is_used, 0)) {
+            dtkv_guests_note_use (&self->mover, session);
+        }
     }
 }
 

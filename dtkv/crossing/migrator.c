@@ -67,6 +67,9 @@ static void s_visit (void *argument, const raft_inspected_t *seen)
     if (migration->arrival.attempt != 0 || dtkv_store_session_table (store)->guests > 0) {
         s_want (round, seen->group_id, migrator_ask_sources);
     }
+    if (migration->line.bytes > 0) {
+        s_want (round, seen->group_id, migrator_run_line);
+    }
     dt_buffer_t sessions = {0};
     dtkv_guests_take_unidentified (dtkv_store_mover (store), &sessions);
     if (sessions.bytes > 0) {

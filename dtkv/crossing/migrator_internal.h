@@ -32,6 +32,7 @@ struct migrator {
 migrator_job_fn migrator_send_subtree; // In the source, until the move has ended.
 migrator_job_fn migrator_ask_sources;  // In the target, while it has an arrival or guest sessions.
 migrator_job_fn migrator_identify;     // In the target, once.
+migrator_job_fn migrator_run_line;     // In a group that has waiting moves, until all have begun.
 
 // migrator_calls.c. All of these suspend the fiber.
 

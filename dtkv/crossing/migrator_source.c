@@ -18,6 +18,10 @@
 #define FREEZE_MIN_NS CLUSTER_MS (100)  // A freeze is given up after this. It doubles when one has
 #define FREEZE_MAX_NS CLUSTER_MS (1600) // brought no progress, up to this.
 
+// The switch waits this long for the owners of keys to show their client ids. Most do by then, and
+// so find their keys in the target without a delay.
+#define QUIET_NS CLUSTER_MS (3000)
+
 // A page that took long has waited for a group or a node, and has not kept clients waiting.
 #define SCAN_PAUSE_MAX_NS CLUSTER_MS (1000)
 
@@ -470,8 +474,27 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
     return s_is_copying (self);
 }
 
+static void s_visit_skip (void *argument, dtkv_store_t *store)
+{
+    dtkv_mover_t *mover = dtkv_store_mover (store);
+    if (mover->agreed->has_corrections) {
+        dtkv_export_skip_unknown (mover, ((s_move_t *) argument)->attempt);
+    }
+}
+
+// Go on without the client ids of quiet sessions, if both groups can pass them on later. A target
+// that cannot do so refuses the step.
+static void s_skip_quiet (s_move_t *self)
+{
+    if (migrator_step (self->job, &self->target, &(dtkv_step_t){.kind = DTKV_STEP_RECOGNIZE}) ==
+        0) {
+        (void) migrator_visit (self->job, s_visit_skip, self);
+    }
+}
+
 static void s_copy (s_move_t *self)
 {
+    int64_t quiet_ns = fiber_now_ns () + QUIET_NS;
     self->page_bytes = PAGE_BYTES_MIN;
     do {
         const int64_t start_ns = fiber_now_ns ();
@@ -489,6 +512,10 @@ static void s_copy (s_move_t *self)
     int64_t freeze_ns = FREEZE_MIN_NS;
     for (;;) {
         const dtkv_export_progress_t *left = &self->progress;
+        if (left->unknown > 0 && fiber_now_ns () >= quiet_ns) {
+            s_skip_quiet (self);
+            quiet_ns = fiber_now_ns () + QUIET_NS;
+        }
         if (left->is_behind &&
             (left->is_gaining || left->unknown > 0 || fiber_now_ns () < stall_ns)) {
             self->page_bytes = PAGE_BYTES_MAX;

@@ -21,6 +21,7 @@ typedef struct {
     dt_buffer_t guests;     // An array of dtkv_guest_t, ordered by home group.
     group_route_t *routes;  // Owned.
     size_t routes_count;
+    bool can_recognize; // The group's level has DTKV_STEP_RECOGNIZE.
 } s_target_t;
 
 // Some guests of one home group.
@@ -35,6 +36,7 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
     const dtkv_sessions_t *sessions = dtkv_store_session_table (store);
     self->arrival = dtkv_store_tree (store)->migration.arrival;
     self->arrival.top = (dt_buffer_t){0};
+    self->can_recognize = dtkv_store_mover (store)->agreed->has_corrections;
     dt_buffer_clear (&self->guests);
     const dtkv_session_t *session =
         sessions->guests > 0 ? dtkv_sessions_behind (sessions, 0) : NULL;
@@ -125,6 +127,28 @@ static void s_visit_heirs (void *argument, dtkv_store_t *store)
     }
 }
 
+// Record the client ids that the home group has learned since the guests arrived.
+static void s_recognize (s_target_t *self, s_guests_t guests, msgpack_slice_t clients)
+{
+    msgpack_cursor_t cursor;
+    dt_buffer_t named = {0};
+    msgpack_cursor_init (&cursor, clients.data, clients.bytes);
+    for (size_t i = 0; self->can_recognize && clients.bytes > 0 && i < guests.count; i++) {
+        dtkv_guest_t guest = guests.items[i];
+        guest.identity.client_id = msgpack_cursor_uint (&cursor);
+        if (cursor.rc == 0 && guest.identity.client_id != 0 &&
+            guests.items[i].identity.client_id == 0) {
+            dtkv_guest_write (&guest, &named);
+        }
+    }
+    if (named.bytes > 0) { // If this fails, the next round repeats it.
+        (void) migrator_step (
+            self->job, NULL,
+            &(dtkv_step_t){.kind = DTKV_STEP_RECOGNIZE, .guests = {named.data, named.bytes}});
+    }
+    dt_buffer_deinit (&named);
+}
+
 static void s_check_guests (s_target_t *self, s_guests_t guests)
 {
     const group_service_t *service = &self->job->migrator->service;
@@ -140,6 +164,7 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
                 dtkv_guest_write (&guests.items[i], &named);
             }
         }
+        s_recognize (self, guests, status.clients);
     } else if (group_service_is_gone (service, home)) {
         guests.count = guests.count < STRANDED_MAX ? guests.count : STRANDED_MAX;
         (void) migrator_visit (self->job, s_visit_heirs, &guests);

@@ -171,6 +171,8 @@ static int s_attend (reconciler_plans_t *self, uint64_t id, uint64_t *turn_id)
         rc = reconciler_plans_follow_subtree (self, run); // The move continues in any case.
     } else if (plan->state == CLUSTER_PLAN_CANCELLING) {
         rc = plan->steps_count == 0 ? reconciler_plans_end (self, id) : 0;
+    } else if (*turn_id == 0 && plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
+        rc = reconciler_plans_begin_subtree (self, run);
     } else if (*turn_id == 0) {
         rc = reconciler_plans_turn (self, run);
     } else {

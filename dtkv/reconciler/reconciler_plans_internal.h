@@ -106,6 +106,13 @@ int reconciler_plans_end (reconciler_plans_t *self, uint64_t plan_id);
 int reconciler_plans_end_as (reconciler_plans_t *self, uint64_t plan_id, cluster_plan_state_t state,
                              const char *cause);
 
+// The move of a queued plan, with the groups that it has after the plans that have ended meanwhile.
+cluster_subtree_t reconciler_plans_locate (const cluster_catalog_t *catalog,
+                                           const cluster_plan_t *plan);
+
+// Begin a queued plan that moves a subtree, unless it has to wait for another one.
+int reconciler_plans_begin_subtree (reconciler_plans_t *self, reconciler_run_t *run);
+
 // Start, follow or cancel the move of a subtree, whose plan is RUNNING or CANCELLING.
 int reconciler_plans_follow_subtree (reconciler_plans_t *self, reconciler_run_t *run);
 

@@ -91,6 +91,9 @@ static bool s_edit_begin (void *context, cluster_catalog_t *draft)
         plan->state = CLUSTER_PLAN_RUNNING;
         plan->message[0] = '\0';
         reconciler_goal_begin (&plan->goal, draft);
+        if (plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
+            plan->goal.subtree = reconciler_plans_locate (draft, plan);
+        }
     }
     return edit->is_made;
 }

@@ -85,13 +85,12 @@ static bool s_fits_queue (const cluster_catalog_t *catalog, s_submission_t *subm
                                plan->id, admitted_id);
             return false;
         }
-        // The earlier move would change the groups that the later one names.
+        const cluster_subtree_t *asked = &submission->plan.goal.subtree;
         if (!cluster_plan_has_ended (plan) &&
-            cluster_subtree_overlaps (&plan->goal.subtree, &submission->plan.goal.subtree)) {
+            cluster_subtree_is_at (&plan->goal.subtree, asked->path, asked->path_bytes)) {
             reconciler_format (submission->why, sizeof submission->why,
                                "plan %" PRIu64
-                               " moves this subtree, or one above or below it; cancel that plan "
-                               "or wait until it has ended",
+                               " moves this subtree; cancel that plan or wait until it has ended",
                                plan->id);
             return false;
         }
@@ -109,7 +108,12 @@ static bool s_fits_queue (const cluster_catalog_t *catalog, s_submission_t *subm
 static bool s_take_twin (const cluster_catalog_t *catalog, s_submission_t *submission)
 {
     const cluster_plan_t *twin = s_find_twin (catalog, &submission->plan);
-    if (twin && !s_is_same_goal (&twin->goal, &submission->plan.goal)) {
+    const cluster_subtree_t *asked = &submission->plan.goal.subtree;
+    // The groups of a move may have changed while it waited, but a target that was named has not.
+    const bool is_same_move =
+        twin && cluster_subtree_is_at (&twin->goal.subtree, asked->path, asked->path_bytes) &&
+        (twin->goal.subtree.target == asked->target || (twin->goal.flags & CLUSTER_PLAN_TO_PARENT));
+    if (twin && !is_same_move && !s_is_same_goal (&twin->goal, &submission->plan.goal)) {
         reconciler_format (submission->why, sizeof submission->why,
                            "plan %" PRIu64 " has the same token but another goal; use a new token",
                            twin->id);

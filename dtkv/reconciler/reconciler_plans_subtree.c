@@ -18,7 +18,11 @@
 // move has been stuck for this long. One of them may be the repair that it needs.
 #define TURN_NS RECONCILER_MS (15000)
 
-enum { PERCENT_STEP = 5, CODE_MOVED = 43 };
+enum {
+    PERCENT_STEP = 5,
+    CODE_MOVED = 43,
+    LOOKUP_MS = 10000, // A client may have looked up the groups this long before it submits a plan.
+};
 
 typedef struct {
     reconciler_plans_t *plans;
@@ -84,7 +88,7 @@ static bool s_waits_for_plan (s_poll_t *self)
     const cluster_catalog_t *view = reconciler_plans_view (self->plans);
     for (size_t i = 0; i < view->plans_count && view->plans[i].id < self->plan.id; i++) {
         const cluster_plan_t *other = &view->plans[i];
-        if (!cluster_plan_has_ended (other) &&
+        if (!cluster_plan_has_ended (other) && other->state != CLUSTER_PLAN_QUEUED &&
             other->goal.subtree.source == self->plan.goal.subtree.source) {
             reconciler_format (self->run->waits_for, sizeof self->run->waits_for,
                                "plan %" PRIu64 " moves another subtree out of group %u", other->id,
@@ -244,4 +248,79 @@ int reconciler_plans_follow_subtree (reconciler_plans_t *plans, reconciler_run_t
     dt_buffer_deinit (&self->reply);
     free (self);
     return rc;
+}
+
+// --- waiting in line -------------------------------------------------------------------------------
+
+static bool s_is_within (const char *path, size_t bytes, const char *top, size_t top_bytes)
+{
+    return bytes >= top_bytes && memcmp (path, top, top_bytes) == 0 &&
+           (bytes == top_bytes || path[top_bytes] == '.');
+}
+
+// Whether the group in which `lower` is found is the one that holds `upper`, and not that of a mount
+// point between the two.
+static bool s_is_carried (const cluster_catalog_t *catalog, const cluster_subtree_t *upper,
+                          const cluster_subtree_t *lower)
+{
+    const uint32_t group = lower->holder ? lower->holder : lower->source;
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        const cluster_mount_t *mount = &catalog->mounts[i];
+        if (mount->group == group && mount->path_bytes > upper->path_bytes &&
+            mount->path_bytes < lower->path_bytes &&
+            s_is_within (lower->path, lower->path_bytes, mount->path, mount->path_bytes)) {
+            return false;
+        }
+    }
+    return upper->path_bytes < lower->path_bytes &&
+           s_is_within (lower->path, lower->path_bytes, upper->path, upper->path_bytes);
+}
+
+cluster_subtree_t reconciler_plans_locate (const cluster_catalog_t *catalog,
+                                           const cluster_plan_t *plan)
+{
+    cluster_subtree_t subtree = plan->goal.subtree;
+    for (const cluster_plan_t *other = catalog->plans; other < plan; other++) {
+        const cluster_subtree_t *moved = &other->goal.subtree;
+        if (other->goal.kind != CLUSTER_PLAN_SUBTREE || !cluster_plan_has_ended (other) ||
+            other->ended_ms + LOOKUP_MS < plan->created_ms ||
+            !s_is_carried (catalog, moved, &subtree)) {
+            continue;
+        }
+        // The client may have named the group from before that plan, or the one that it expected.
+        uint32_t *group = subtree.holder ? &subtree.holder : &subtree.source;
+        if (other->state == CLUSTER_PLAN_DONE && *group == moved->source) {
+            *group = moved->target;
+        } else if (other->state != CLUSTER_PLAN_DONE && other->ended_ms > plan->created_ms &&
+                   *group == moved->target) {
+            *group = moved->source;
+        }
+    }
+    subtree.holder = subtree.holder == subtree.source ? 0 : subtree.holder;
+    if (plan->goal.flags & CLUSTER_PLAN_TO_PARENT) {
+        subtree.target = subtree.holder ? subtree.holder : subtree.source;
+    }
+    return subtree;
+}
+
+int reconciler_plans_begin_subtree (reconciler_plans_t *plans, reconciler_run_t *run)
+{
+    const cluster_catalog_t *view = reconciler_plans_view (plans);
+    const cluster_plan_t *plan = cluster_catalog_plan (view, run->id);
+    const cluster_subtree_t subtree = reconciler_plans_locate (view, plan);
+    for (size_t i = 0; i < view->plans_count; i++) {
+        const cluster_plan_t *other = &view->plans[i];
+        if (other->goal.kind == CLUSTER_PLAN_SUBTREE && !cluster_plan_has_ended (other) &&
+            (other->id < plan->id || other->state != CLUSTER_PLAN_QUEUED) &&
+            cluster_subtree_conflicts (&other->goal.subtree, &subtree)) {
+            reconciler_format (run->waits_for, sizeof run->waits_for, "plan %" PRIu64 " runs first",
+                               other->id);
+            return 0;
+        }
+    }
+    if (subtree.source == subtree.target) {
+        return reconciler_plans_end_as (plans, run->id, CLUSTER_PLAN_DONE,
+                                        "an earlier plan has left the subtree in that group");
+    }
+    return reconciler_plans_turn (plans, run);
 }

@@ -194,6 +194,68 @@ START_TEST (the_last_page_waits_until_the_leader_has_seen_each_owner)
 }
 END_TEST
 
+// Move the subtree although the leader has not seen the client ids of its owners.
+static void s_move_quietly (void)
+{
+    const dtkv_agreed_t agreed = {.quotas = true, .has_corrections = true};
+    dtkv_store_agree (s_source->store, &agreed);
+    dtkv_store_agree (s_target->store, &agreed);
+    kv_move_begin (&s_move);
+    dtkv_export_skip_unknown (dtkv_store_mover (s_source->store), KV_ATTEMPT);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    kv_move_attach (&s_move);
+}
+
+START_TEST (a_quiet_owner_gets_its_key_once_it_has_renewed_its_session)
+{
+    s_own (0);
+    s_move_quietly ();
+    s_become (s_target, ALICE);
+    s_target->context.proven = true;
+    ck_assert_int_eq (kv_apply_text (s_target, PROTOCOL_REMOVE, "['a.own']"), DTKV_BUSY);
+
+    dt_buffer_t named = {0};
+    dtkv_store_tell_sender (s_source->store, ALICE);
+    kv_session (s_source, PROTOCOL_SESSION_KEEPALIVE, s_source->context.session_id);
+    dtkv_guests_take_unidentified (dtkv_store_mover (s_source->store), &named);
+    ck_assert_uint_gt (named.bytes, 0);
+    dt_buffer_deinit (&named);
+
+    dtkv_guest_t guest = {.id = s_owner ("a.own")->id, .identity = *s_owner ("a.own")->identity};
+    guest.identity.client_id = ALICE;
+    dtkv_guest_write (&guest, &named);
+    kv_move_step (s_target,
+                  (dtkv_step_t){.kind = DTKV_STEP_RECOGNIZE, .guests = {named.data, named.bytes}});
+    dt_buffer_deinit (&named);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (a_quiet_owner_without_a_client_key_is_known_as_the_writer)
+{
+    s_source->context.principal = ALICE;
+    s_own (0);
+    s_move_quietly ();
+    s_become (s_target, s_target->context.principal = BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_NOT_OWNER);
+    s_become (s_target, s_target->context.principal = ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (a_quiet_holder_is_known_by_its_token)
+{
+    const char *held = s_hold (0);
+    s_move_quietly ();
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 0 0 '' 0 512]"), DTKV_LOCK_BY_OTHER);
+    ck_assert_int_eq (s_write (PROTOCOL_UNLOCK, "['a.lock' 5]"), DTKV_FENCED);
+    s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK_RENEW, held), DTKV_SUCCESS);
+}
+END_TEST
+
 START_TEST (a_lock_keeps_its_holder_and_its_queue)
 {
     const char *held = s_hold (ALICE);
@@ -309,6 +371,9 @@ int main (void)
     tcase_add_test (tcase, a_guest_does_not_end_during_the_copy);
     tcase_add_test (tcase, a_session_that_closes_during_the_freeze_ends_after_it);
     tcase_add_test (tcase, the_last_page_waits_until_the_leader_has_seen_each_owner);
+    tcase_add_test (tcase, a_quiet_owner_gets_its_key_once_it_has_renewed_its_session);
+    tcase_add_test (tcase, a_quiet_owner_without_a_client_key_is_known_as_the_writer);
+    tcase_add_test (tcase, a_quiet_holder_is_known_by_its_token);
     tcase_add_test (tcase, a_lock_keeps_its_holder_and_its_queue);
     tcase_add_test (tcase, another_session_of_the_holders_client_needs_its_token);
     tcase_add_test (tcase, a_client_with_one_contender_gets_the_grant_whose_reply_it_has_lost);

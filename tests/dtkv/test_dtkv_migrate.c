@@ -242,6 +242,58 @@ START_TEST (a_cancelled_move_leaves_nothing_in_the_target)
 }
 END_TEST
 
+static void s_raise_level (kv_fixture_t *group)
+{
+    dtkv_store_agree (group->store, &(dtkv_agreed_t){.quotas = true, .has_corrections = true});
+}
+
+START_TEST (a_deleted_copy_takes_only_the_directories_that_its_move_has_made)
+{
+    static const struct {
+        const char *before, *meanwhile; // What a client creates.
+        uint64_t left;
+    } cases[] = {
+        {NULL, NULL, 3}, {NULL, NULL, 0}, {"x", NULL, 1}, {"x.y.z.a", NULL, 4}, {NULL, "x.y.b", 3}};
+    if (_i > 0) {
+        s_raise_level (s_target);
+    }
+    if (cases[_i].before) {
+        kv_mkdir (s_target, cases[_i].before, PROTOCOL_FLAG_PARENTS);
+    }
+    dt_buffer_clear (&s_target->body);
+    dtkv_step_write (&(dtkv_step_t){.kind = DTKV_STEP_OPEN,
+                                    .attempt = KV_ATTEMPT,
+                                    .groups = {KV_SOURCE, KV_TARGET, 0},
+                                    .path = {(const uint8_t *) "x.y.z.a", 7}},
+                     &s_target->body);
+    ck_assert_int_eq (kv_apply (s_target, DTKV_STEP), DTKV_SUCCESS);
+    kv_move_check_snapshot (s_target->store);
+    if (cases[_i].meanwhile) {
+        kv_mkdir (s_target, cases[_i].meanwhile, 0);
+    }
+    ck_assert_int_eq (s_step (s_target, DTKV_STEP_DISCARD), DTKV_SUCCESS);
+    kv_clock (s_target, dtkv_store_due_ms (s_target->store));
+    ck_assert_uint_eq (dtkv_store_nodes (s_target->store), cases[_i].left);
+}
+END_TEST
+
+START_TEST (the_line_is_bounded_and_needs_the_level)
+{
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_MOVE, "['@line.a' 2 0 1]"),
+                      DTKV_BAD_CHANGE);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_DEQUEUE), DTKV_CLIENT_REQ_ERROR);
+    s_raise_level (s_source);
+    for (int i = 0; i < 2 * (PROTOCOL_LINE_MOVES_MAX + 1); i++) {
+        char body[32];
+        snprintf (body, sizeof body, "['@line.a' 2 0 %d]", 1 + i / 2);
+        ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_MOVE, body),
+                          i / 2 < PROTOCOL_LINE_MOVES_MAX ? DTKV_SUCCESS : DTKV_CHANGE_BUSY);
+    }
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[3]"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_MOVE, "['@line.a' 2 0 99]"), 0);
+}
+END_TEST
+
 START_TEST (a_cancel_may_come_first_but_not_after_the_switch)
 {
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[5]"), DTKV_SUCCESS);
@@ -452,6 +504,9 @@ int main (void)
     tcase_add_test (tcase, the_directory_stays_in_place_until_its_old_copy_is_deleted);
     tcase_add_test (tcase, large_removals_take_many_entries);
     tcase_add_test (tcase, a_cancelled_move_leaves_nothing_in_the_target);
+    tcase_add_loop_test (tcase, a_deleted_copy_takes_only_the_directories_that_its_move_has_made, 0,
+                         5);
+    tcase_add_test (tcase, the_line_is_bounded_and_needs_the_level);
     tcase_add_test (tcase, a_cancel_may_come_first_but_not_after_the_switch);
     tcase_add_test (tcase, refusals_name_their_cause);
     tcase_add_test (tcase, the_target_knows_the_past_only_from_the_freeze_on);

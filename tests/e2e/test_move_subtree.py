@@ -271,6 +271,59 @@ def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(work
     check_equal(world.do("--group", 2, "get", "top.app.key").text.strip(), "x")
 
 
+def _check_line(world, restart):
+    """Groups 2 and 3 exist. The first move is held, and the others wait behind it."""
+    for path in ("shop.eu.orders", "shop.us", "shop.uk", "own", "spare"):
+        world.do("put", "-p", f"{path}.key", path)
+    world.do("--group", 2, "mkdir", "mine")
+    _hold(world, 2)
+    for path, target in (("shop", 2), ("shop.eu", 3), ("shop.us", 1), ("shop.uk", 2), ("own", 3)):
+        world.do("move-subtree", path, "--to", target, "--no-wait")
+    check_equal(_move(world, "spare", "--to", "new", "--no-wait")["target"], 4)
+    ran = world.do("move-subtree", "shop.eu", "--to", 3, "--wait", "2s", code=UNKNOWN)
+    _says(ran, "queued", "waiting")
+    _says(world.do("group", "rm", 3, code=REFUSED), "being moved into it")
+    for path in ("spare", "shop.us"):
+        check_equal(_move(world, path, "--cancel")["state"], "cancelled")
+    check_equal(_groups(world), {1, 2, 3})
+    restart()
+    _hold(world, 2, False)
+    world.do("move-subtree", "own", "--to", 3)
+    check_equal(_mounts(world), {"shop": 2, "shop.eu": 3, "own": 3})
+    check_equal(world.do("get", "shop.eu.orders.key").text.strip(), "shop.eu.orders")
+
+
+def test_moves_wait_in_line_without_a_catalog(workspace):
+    world = Single(workspace, 2, 3)
+    _check_line(world, lambda: (world.node.kill(), world.node.start()))
+    paths = ("spare", "shop.us", "shop.eu.orders")
+    for process in [
+        world.node.ctl_start("--timeout", "30s", "move-subtree", path, "--to", "new")
+        for path in paths
+    ]:
+        check_equal(process.wait(WAIT_S), 0, process.stderr.read())
+    check_equal({_mounts(world)[path] for path in paths}, {5, 6, 7})
+
+
+def test_moves_wait_in_line_as_plans(workspace):
+    world = World(workspace)
+    for group in (2, 3):
+        world.do("group", "add", group)
+    _check_line(world, lambda: None)
+
+
+def test_a_quiet_session_does_not_hold_a_move(workspace):
+    world = Single(workspace, 2)
+    session = world.do("session", "open", "--ttl", "1h").text.strip()
+    world.do("put", "-p", "app.owned", "x", "--session", session, "--owned")
+    world.node.kill()
+    world.node.start()
+    world.do("move-subtree", "app", "--to", 2, "--wait", f"{WAIT_S}s")
+    world.do("get", "app.owned")
+    world.do("session", "close", session)
+    until(lambda: world.do("get", "app.owned", code=None).code == NOT_FOUND, "it goes", WAIT_S)
+
+
 def test_mounts_is_right_at_every_moment_of_a_move(workspace):
     world = Single(workspace, 2, 3, 4)
     world.do("mount", "-p", "app.nested", 4)
@@ -350,6 +403,18 @@ def test_an_operator_is_refused_a_mounted_group_without_a_catalog(workspace):
     ask = ("--key", operator, "--endpoint", guarded.cluster.endpoints)
     _says(guarded.run(*ask, "group", "rm", "2", code=REFUSED), "subtree app lives in it")
     guarded.run(*ask, "ls", "-R", code=DENIED)
+
+
+def test_an_operator_queues_moves_without_a_catalog(workspace):
+    guarded = Guarded(workspace, 1)
+    ask = ("--key", guarded.add("operator", "operate"), "--endpoint", guarded.cluster.endpoints)
+    guarded.admin("group", "add", "2")
+    guarded.admin("mkdir", "-p", "app.db")
+    guarded.admin("group", "set", "2", "read-only=yes")
+    guarded.run(*ask, "move-subtree", "app", "--to", "2", "--no-wait")
+    ran = guarded.run(*ask, "move-subtree", "app.db", "--to", "new", "--no-wait")
+    check("waiting for the move of app to group 2" in ran.text, ran.text)
+    _says(guarded.run(*ask, "move-subtree", "app.db", "--cancel"), "has been removed")
 
 
 def test_a_node_without_memory_for_the_copy_is_warned_of(workspace):

@@ -673,8 +673,10 @@ SCRIPT (a_subtree_plan_keeps_its_turn_unless_it_is_stuck, 2)
 {
     cluster_plan_t refused;
     uint64_t id = s_begin_move ("a");
-    ck_assert_int_eq (fake_submit (s_subtree ("a.b"), 0, false, &refused), BAD_CHANGE);
-    ASSERT_SAYS (fake.reason, "or one above or below it");
+    cluster_goal_t elsewhere = s_subtree ("a");
+    elsewhere.subtree.target++;
+    ck_assert_int_eq (fake_submit (elsewhere, 0, false, &refused), BAD_CHANGE);
+    ASSERT_SAYS (fake.reason, "moves this subtree");
     uint64_t next_move = fake_start (s_subtree ("ab"));
     uint64_t admission = fake_start (s_admission (4));
     fake_sleep (100);

@@ -107,41 +107,9 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     }
 }
 
-// Once the users have stopped, the operator cancels a move that waits for one of their sessions.
-static void s_cancel_held_moves (sim_all_t *self)
-{
-    static const char note[] = "have not been renewed";
-    for (uint32_t id = 1; id <= self->groups_count; id++) {
-        raft_status_t status;
-        if (!sim_cluster_leader (self->cluster, id, &status)) {
-            continue;
-        }
-        const sim_cluster_node_t *node = &self->cluster->nodes[status.leader - 1];
-        const dtkv_departure_t *move =
-            &dtkv_store_tree (sim_node_store (node->node, id))->migration.departure;
-        if (dtkv_departure_is_copying (move) && move->note.bytes > 0 &&
-            memmem (move->note.data, move->note.bytes, note, strlen (note))) {
-            dt_buffer_t body = {0};
-            protocol_number_write (&body, move->token);
-            sim_cluster_send (node, SIM_ALL_FIRST_CLIENT + SIM_ALL_ADMIN,
-                              &(protocol_request_t){.id = ++self->attempts,
-                                                    .operation = PROTOCOL_SUBTREE_CANCEL,
-                                                    .group = id,
-                                                    .body = {body.data, body.bytes}});
-            dt_buffer_deinit (&body);
-        }
-    }
-}
-
 static int64_t s_act (void *argument)
 {
     sim_all_t *self = argument;
-    const int64_t now_ns = sim_cluster_now_ns (self->cluster);
-    if (!self->is_busy && self->cancel_ns <= now_ns &&
-        sim_excuses (SIM_KNOWN_QUIET_SESSION_HOLDS_MOVE)) {
-        self->cancel_ns = now_ns + MS (1000);
-        s_cancel_held_moves (self);
-    }
     const int64_t times_ns[] = {sim_all_users_act (self), sim_all_deadlines_act (self),
                                 self->plans ? self->plans->director.act (self->plans) : INT64_MAX};
     const int64_t next_ns = times_ns[0] < times_ns[1] ? times_ns[0] : times_ns[1];
@@ -169,7 +137,7 @@ static void s_direct (sim_all_t *self, sim_cluster_t *cluster)
     self->director =
         (sim_cluster_director_t){self, s_configure, s_look, s_told, s_take, s_act, s_aim};
     self->world_reply = cluster->options.reply;
-    self->timed_ns = self->cancel_ns = cluster->director_ns = sim_cluster_now_ns (cluster);
+    self->timed_ns = cluster->director_ns = sim_cluster_now_ns (cluster);
     cluster->director = &self->director;
     cluster->options.reply = s_on_reply;
     cluster->has_no_clients = true;

@@ -94,7 +94,6 @@ struct sim_all {
 
     uint32_t groups_count; // The groups with data. The operator may add and remove one more.
     sim_all_group_t groups[SIM_CLUSTER_GROUPS_MAX]; // By id - 1.
-    int64_t cancel_ns; // When the operator next looks for moves that are held up.
 
     sim_all_user_t users[SIM_ALL_USERS];
     bool is_busy;           // Users begin new requests.

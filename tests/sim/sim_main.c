@@ -46,7 +46,7 @@ static const s_session_t *s_session; // for the handler of signals
 static const struct {
     const char *name;
     const char *what;
-} s_known[] = {SIM_KNOWN_TABLE (S_KNOWN)};
+} s_known[] = {SIM_KNOWN_TABLE (S_KNOWN){NULL, NULL}};
 
 bool sim_excuses (sim_known_t fault)
 {
@@ -55,13 +55,13 @@ bool sim_excuses (sim_known_t fault)
 
 static bool s_is_known (const char *name)
 {
-    for (sim_known_t fault = 0; fault < SIM_KNOWN_NONE; fault++) {
+    for (sim_known_t fault = 0; s_known[fault].name; fault++) {
         if (strcmp (name, s_known[fault].name) == 0) {
             return true;
         }
     }
     fprintf (stderr, "no known fault '%s'; there are:\n", name);
-    for (sim_known_t fault = 0; fault < SIM_KNOWN_NONE; fault++) {
+    for (sim_known_t fault = 0; s_known[fault].name; fault++) {
         fprintf (stderr, "  %-26s %s\n", s_known[fault].name, s_known[fault].what);
     }
     return false;

@@ -18,9 +18,7 @@ typedef struct {
 
 // X (NAME, "name", "what is wrong"): faults of the product that are known and not yet fixed. The checks
 // excuse each of them, unless it is named with --known.
-#define SIM_KNOWN_TABLE(X)                                                                         \
-    X (QUIET_SESSION_HOLDS_MOVE, "quiet-session-holds-move", \
-       "a move waits for as long as a session that owns a key in the subtree is not renewed")
+#define SIM_KNOWN_TABLE(X)
 
 typedef enum {
 #define SIM_KNOWN_ENUM(NAME, name, what) SIM_KNOWN_##NAME,

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/move/dtkv_migrate.h"
 #include "tests/sim/sim_moves_internal.h"
 
 enum { LOOKS_PER_CHECK = 200 }; // dtkv_store_check reads all values.
@@ -291,6 +292,16 @@ bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES])
     return true;
 }
 
+// Only a move makes this directory outside the first group, and only a mount point or a subtree
+// keeps it there.
+static bool s_keeps_empty_parent (const dtkv_store_t *store)
+{
+    const dtkv_tree_t *tree = dtkv_store_tree (store);
+    const dtkv_node_t *node = dtkv_tree_find (tree, (const uint8_t *) "teams", strlen ("teams"));
+    return node && dtkv_node_subtree_nodes (node) == 1 &&
+           dtkv_store_mover ((dtkv_store_t *) store)->agreed->has_corrections;
+}
+
 bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     if (!sim_moves_is_at_rest (self, why)) {
@@ -300,6 +311,9 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
         const dtkv_store_t *store = s_common_store (self, id);
         if (dtkv_store_tree (store)->temporaries.count != 0) {
             return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
+        }
+        if (s_keeps_empty_parent (store)) {
+            return sim_lacks (why, "group %u keeps a directory that a move has made", id);
         }
         if (dtkv_store_sessions (store) != 0) {
             return sim_lacks (why, "group %u keeps a session that nobody renews", id);

@@ -109,7 +109,9 @@ bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES])
             return sim_lacks (why, "plan %" PRIu64 " (%s) has not ended: %s", plan->id,
                               cluster_plan_kind_name (plan->goal.kind), plan->message);
         }
-        done += plan->goal.kind == CLUSTER_PLAN_SUBTREE && plan->state == CLUSTER_PLAN_DONE;
+        // A plan that had nothing left to do says so.
+        done += plan->goal.kind == CLUSTER_PLAN_SUBTREE && plan->state == CLUSTER_PLAN_DONE &&
+                !plan->message[0];
     }
     if (done != self->switches) {
         return sim_lacks (why, "subtrees have moved %u times, and %u plans are done",

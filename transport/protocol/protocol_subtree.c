@@ -31,13 +31,18 @@ static void s_arrival (msgpack_codec_t codec, protocol_arrival_t *self)
 
 static void s_status (msgpack_codec_t codec, protocol_subtree_status_t *self)
 {
-    const uint32_t rest = msgpack_codec_enter (codec, 6, 0);
+    const bool has_more = self->clients.bytes + self->line.bytes > 0;
+    uint32_t rest = msgpack_codec_enter (codec, 6, has_more ? 2 : 0);
     s_departure (codec, &self->departure);
     s_arrival (codec, &self->arrival);
     msgpack_codec_u64 (codec, &self->leftover_keys);
     msgpack_codec_u64 (codec, &self->switch_index);
     msgpack_codec_u64 (codec, &self->index_offset);
     msgpack_codec_bin (codec, &self->ended);
+    if (msgpack_codec_take (&rest, 2)) {
+        msgpack_codec_bin (codec, &self->clients);
+        msgpack_codec_bin (codec, &self->line);
+    }
     msgpack_codec_skip (codec, rest, MSGPACK_REQUEST_DEPTH_MAX);
 }
 
@@ -49,8 +54,41 @@ void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_bu
 bool protocol_subtree_status_read (protocol_subtree_status_t *self, msgpack_slice_t body)
 {
     const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
+    self->clients = self->line = (msgpack_slice_t){0};
     s_status (codec, self);
     return msgpack_cursor_finished (codec.in);
+}
+
+static void s_waiting (msgpack_codec_t codec, protocol_waiting_t *self)
+{
+    const uint32_t rest = msgpack_codec_enter (codec, 4, 0);
+    msgpack_codec_u64 (codec, &self->token);
+    msgpack_codec_bin (codec, &self->path);
+    msgpack_codec_require (codec, self->path.bytes <= PROTOCOL_LINE_PATH_BYTES_MAX);
+    msgpack_codec_u32 (codec, &self->target);
+    msgpack_codec_bin (codec, &self->note);
+    msgpack_codec_skip (codec, rest, MSGPACK_REQUEST_DEPTH_MAX);
+}
+
+void protocol_waiting_write (const protocol_waiting_t *self, dt_buffer_t *out)
+{
+    s_waiting (msgpack_writing (out), (protocol_waiting_t *) self);
+}
+
+bool protocol_waiting_next (protocol_waiting_t *self, msgpack_slice_t *run)
+{
+    if (run->bytes == 0) {
+        return false;
+    }
+    const msgpack_codec_t codec = MSGPACK_READING (run->data, run->bytes);
+    *self = (protocol_waiting_t){0};
+    s_waiting (codec, self);
+    if (codec.in->rc != 0) {
+        return false;
+    }
+    const size_t left = msgpack_cursor_left (codec.in);
+    *run = (msgpack_slice_t){run->data + run->bytes - left, left};
+    return true;
 }
 
 static void s_check (msgpack_codec_t codec, protocol_subtree_check_t *self)

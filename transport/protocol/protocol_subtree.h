@@ -12,7 +12,12 @@
 enum {
     PROTOCOL_SUBTREE_NOTE_BYTES_MAX = 200,
     PROTOCOL_SUBTREE_SESSIONS_MAX = 4096, // That one subtree_status may ask about.
+    PROTOCOL_LINE_MOVES_MAX = 32,         // That wait in the line of one group.
+    PROTOCOL_LINE_PATH_BYTES_MAX = 1024,
 };
+
+// A subtree_move whose path has this prefix puts the move of the remaining path in the group's line.
+#define PROTOCOL_LINE_PREFIX "@line."
 
 //     COPYING <--> FROZEN --> SWITCHED --> DONE
 //        |           |           |
@@ -53,13 +58,23 @@ typedef struct {
     uint32_t source; // 0 if nothing is arriving.
 } protocol_arrival_t;
 
+// A move that waits in the line of the group where its path begins (ADR 0038).
+typedef struct {
+    uint64_t token;
+    msgpack_slice_t path;
+    msgpack_slice_t note; // What it waits for; empty until the group's leader has looked.
+    uint32_t target;      // 0: the group of the parent directory.
+} protocol_waiting_t;
+
 typedef struct {
     protocol_departure_t departure;
     protocol_arrival_t arrival;
-    uint64_t leftover_keys; // Of a copy that nobody needs. They are being deleted.
-    uint64_t switch_index;  // Of the last entry by which a move changed who serves a path; or 0.
-    uint64_t index_offset;  // What the group adds to the position of an entry in its log.
-    msgpack_slice_t ended;  // A byte for each session in the request: 1 if it has ended, else 0.
+    uint64_t leftover_keys;  // Of a copy that nobody needs. They are being deleted.
+    uint64_t switch_index;   // Of the last entry by which a move changed who serves a path; or 0.
+    uint64_t index_offset;   // What the group adds to the position of an entry in its log.
+    msgpack_slice_t ended;   // A byte for each session in the request: 1 if it has ended, else 0.
+    msgpack_slice_t clients; // A msgpack number for each of them: its recorded client id, or 0.
+    msgpack_slice_t line;    // A run of protocol_waiting_t, the oldest first.
 } protocol_subtree_status_t;
 
 // What subtree_check reports about a group.
@@ -89,6 +104,11 @@ static inline uint64_t protocol_subtree_work (uint64_t keys, uint64_t disk_bytes
 
 void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_buffer_t *out);
 bool protocol_subtree_status_read (protocol_subtree_status_t *self, msgpack_slice_t body);
+
+void protocol_waiting_write (const protocol_waiting_t *self, dt_buffer_t *out);
+
+// Read the first move of a run, and move past it. False at the run's end, or if it is malformed.
+bool protocol_waiting_next (protocol_waiting_t *self, msgpack_slice_t *run);
 
 void protocol_subtree_check_write (const protocol_subtree_check_t *self, dt_buffer_t *out);
 bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_t body);

@@ -139,7 +139,7 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
     // Ctrl-C must not leave a new group without its move, or a move that the user has not heard of.
     dtctl_catch_signals ();
     rc = is_new ? admin_move_make_target (self) : 0;
-    if (rc != 0 || subtree->target == subtree->source) {
+    if (rc != 0 || (subtree->target == subtree->source && !self->is_carried)) {
         return rc ? rc : s_tell_arrived (ctl, self);
     }
     rc = admin_move_start (self);
@@ -148,7 +148,8 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
     } else if (rc == 0) {
         rc = dtctl_plan_await (ctl, &self->reconciler, &self->plan, CLUSTER_PLAN_DONE, wait_ms);
         dtctl_plan_record (ctl, &self->plan);
-    } else if (is_new && !self->reconciler.is_dry_run) {
+    } else if (is_new && !self->reconciler.is_dry_run &&
+               !admin_move_remove_target (self->reconciler.caller, &self->plan)) {
         dtctl_complain ("group %" PRIu32 " was created for this move; give --to %" PRIu32
                         " when you try again",
                         subtree->target, subtree->target);
@@ -192,6 +193,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"
+    "Moves that share a group, or of which one contains the other, wait for each other.\n"
     "In a cluster, the move is a plan. The exit codes are those in dtctl plan --help.\n"
     "\n"
     "  dtctl move-subtree sensors --to 103 --dry-run\n"

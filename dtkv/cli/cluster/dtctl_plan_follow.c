@@ -9,6 +9,7 @@
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_planner.h"
+#include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/service_retry.h"
 
 enum {
@@ -139,6 +140,9 @@ int dtctl_plan_follow (admin_reconciler_t *reconciler, cluster_plan_t *plan,
         heard_ms = code == DT_SUCCESS ? dtctl_now_ms () : heard_ms;
     }
     s_clear (&progress);
+    if (plan->state == CLUSTER_PLAN_CANCELLED || plan->state == CLUSTER_PLAN_FAILED) {
+        (void) admin_move_remove_target (reconciler->caller, plan);
+    }
     if (cluster_plan_has_ended (plan)) {
         return s_judge (plan, wanted);
     }

@@ -31,7 +31,8 @@ struct dtkv_export {
     uint64_t seen_ms;            // and the caller's clock at that moment.
     dtkv_topic_export_t *topics; // Owned.
     bool is_scanning;
-    bool is_overrun; // It has missed a large removal, so the copy has to begin again.
+    bool skips_unknown; // The last page does not wait for `unknown` to become empty.
+    bool is_overrun;    // It has missed a large removal, so the copy has to begin again.
 };
 
 // A page that is being made.
@@ -314,6 +315,13 @@ static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_mover_t *mover, uin
     return self->cluster_ms + (now_ms - self->seen_ms);
 }
 
+void dtkv_export_skip_unknown (dtkv_mover_t *mover, uint64_t attempt)
+{
+    if (mover->export && mover->export->attempt == attempt) {
+        mover->export->skips_unknown = true;
+    }
+}
+
 void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_slice_t reply)
 {
     if (mover->export && mover->export->attempt == attempt) {
@@ -358,11 +366,12 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
         s_add_changed (&page);
         s_add_known_owners (&page);
     }
+    const uint64_t unknown = self->skips_unknown ? 0 : self->unknown.nodes;
     const bool is_last = dtkv_migrate_is_frozen (mover) && !self->is_scanning &&
-                         self->changed.nodes == 0 && self->unknown.nodes == 0 && topics.is_current;
+                         self->changed.nodes == 0 && unknown == 0 && topics.is_current;
     *progress = (dtkv_export_progress_t){
         .changed = self->changed.nodes,
-        .unknown = self->unknown.nodes,
+        .unknown = unknown,
         .frozen_index = is_last ? mover->tree->migration.departure.frozen_index : 0,
         .is_scanning = self->is_scanning,
         .is_empty = !is_last && page.records.bytes + page.guests.bytes + topics.records.bytes == 0,

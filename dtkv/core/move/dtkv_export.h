@@ -32,6 +32,9 @@ void dtkv_export_begin (dtkv_mover_t *mover, uint64_t attempt);
 bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
                        dt_buffer_t *payload, dtkv_export_progress_t *progress);
 
+// Stop waiting for the client ids of owners. The target then has to ask for them after the switch.
+void dtkv_export_skip_unknown (dtkv_mover_t *mover, uint64_t attempt);
+
 // Hand over the reply to that read, if it has succeeded. In any case, call dtkv_export_next again.
 void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_slice_t reply);
 

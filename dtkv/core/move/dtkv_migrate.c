@@ -7,6 +7,7 @@
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
+#include "dtkv/core/tree/dtkv_tree_digest.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // These decide results, so they are a part of the state machine.
@@ -61,6 +62,36 @@ void dtkv_stepping_purge (dtkv_stepping_t *self)
     self->mover->tree->migration.purge_ms = self->context.now_ms + 1;
 }
 
+// The mark is a creation time of 0, which snapshots and older versions keep like any other.
+void dtkv_stepping_mark_made (dtkv_stepping_t *self, dtkv_path_t path)
+{
+    dtkv_tree_t *tree = self->mover->tree;
+    for (; self->mover->agreed->has_corrections && path.bytes > 0;
+         path = dtkv_path_parent (&path)) {
+        dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+        if (node->create_index == self->context.change.index) {
+            node->create_ms = 0;
+            dtkv_tree_digest_renew (tree, node, path.data, path.bytes);
+        }
+    }
+}
+
+static bool s_is_made_by_move (const dtkv_node_t *node)
+{
+    return node->create_ms == 0 && node->writer == DTKV_ACCESS_LOCAL;
+}
+
+static int s_step_in_line (dtkv_stepping_t *self)
+{
+    const dtkv_step_t *step = &self->step;
+    if (step->data.bytes > PROTOCOL_SUBTREE_NOTE_BYTES_MAX) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    const msgpack_slice_t *note = step->kind == DTKV_STEP_EXPLAIN ? &step->data : NULL;
+    return dtkv_line_update (&self->mover->tree->migration, step->token, note) ? DTKV_SUCCESS
+                                                                               : DTKV_NOT_FOUND;
+}
+
 static int s_dispatch (dtkv_stepping_t *self)
 {
     const uint32_t kind = self->step.kind;
@@ -72,6 +103,10 @@ static int s_dispatch (dtkv_stepping_t *self)
     }
     if (kind >= DTKV_STEP_IDENTIFY && kind <= DTKV_STEP_STRAND) {
         return dtkv_step_for_guests (self);
+    }
+    if (kind >= DTKV_STEP_RECOGNIZE && kind <= DTKV_STEP_DEQUEUE &&
+        self->mover->agreed->has_corrections) {
+        return kind == DTKV_STEP_RECOGNIZE ? dtkv_step_for_guests (self) : s_step_in_line (self);
     }
     return kind == DTKV_STEP_REPOINT ? dtkv_step_repoint (self) : DTKV_CLIENT_REQ_ERROR;
 }
@@ -171,6 +206,33 @@ int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_
 
 // --- after each entry ------------------------------------------------------------------------------
 
+// Remove the mount point of a deleted copy, and leave the path as the move has found it.
+static void s_clear_path (dtkv_mover_t *self, const dt_entry_t *entry, dtkv_path_t path)
+{
+    dtkv_tree_t *tree = self->tree;
+    const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+    dtkv_node_t *mount = dtkv_tree_find (tree, path.data, path.bytes);
+    dtkv_directory_t *parent = mount->parent;
+    const bool was_directory = !s_is_made_by_move (mount);
+    dtkv_tree_remove (tree, &change, mount, &path);
+    if (!self->agreed->has_corrections) {
+        return;
+    }
+    if (was_directory) {
+        dtkv_tree_create (
+            tree, &change, parent, &path,
+            dtkv_node_new_directory (dtkv_path_name (&path), dtkv_path_name_bytes (&path)));
+    }
+    for (path = dtkv_path_parent (&path); path.bytes > 0; path = dtkv_path_parent (&path)) {
+        dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+        if (!s_is_made_by_move (node) || node->flags != DTKV_NODE_DIRECTORY ||
+            dtkv_node_subtree_nodes (node) > 1 || dtkv_migration_overlaps (tree, &path)) {
+            return;
+        }
+        dtkv_tree_remove (tree, &change, node, &path);
+    }
+}
+
 static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
 {
     dtkv_tree_t *tree = self->tree;
@@ -185,9 +247,11 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
     dtkv_path_t path;
     if (is_gone && migration->made_mount &&
         dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
-        const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
-        dtkv_tree_remove (tree, &change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+        s_clear_path (self, entry, path);
         migration->made_mount = false;
+    }
+    if (is_gone && self->agreed->has_corrections) {
+        dtkv_guests_close_idle (self);
     }
     dt_buffer_deinit (&bytes);
     dtkv_migration_check (tree);
@@ -214,9 +278,12 @@ void dtkv_migrate_settle (dtkv_mover_t *self, const dt_entry_t *entry)
         dtkv_export_drop_if_stale (self);
     }
     const bool needs_leader = protocol_subtree_is_running (departure->phase) ||
-                              migration->arrival.attempt != 0 || self->sessions->guests > 0;
+                              migration->arrival.attempt != 0 || self->sessions->guests > 0 ||
+                              migration->line.bytes > 0 || self->unidentified_count > 0;
     if (needs_leader != self->needs_leader) {
         self->needs_leader = needs_leader;
         dtkv_mover_tell_migrator (self, needs_leader ? 1 : -1);
+    } else if (needs_leader && entry && entry->operation == PROTOCOL_SUBTREE_MOVE) {
+        dtkv_mover_tell_migrator (self, 0);
     }
 }

@@ -72,6 +72,10 @@ bool dtkv_stepping_path (dtkv_path_t *path, msgpack_slice_t bytes);
 // Record a switch that this entry is about to make, for watches and reads of the past.
 void dtkv_stepping_note_switch (dtkv_stepping_t *self, dtkv_switch_t made);
 
+// Mark the node at a path, and the directories above it that this entry has created, as made by a move
+// and not by a client. They are removed with the copy, if nothing else is in them then.
+void dtkv_stepping_mark_made (dtkv_stepping_t *self, dtkv_path_t path);
+
 // Have CLOCK entries delete the hidden subtree.
 void dtkv_stepping_purge (dtkv_stepping_t *self);
 
@@ -96,6 +100,13 @@ int dtkv_guests_receive (dtkv_stepping_t *self);
 // owned before they moved here. Returns 0, or DTKV_BUSY until the session's client id is recorded.
 int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
                            const dtkv_request_t *request);
+
+// Have the leader record the client id that a session has just been used with, if its keys may have
+// left the group without that id. Their new group asks for it.
+void dtkv_guests_note_use (dtkv_mover_t *self, const dtkv_session_t *session);
+
+// Close the guests that own nothing, as those of a deleted copy do.
+void dtkv_guests_close_idle (dtkv_mover_t *self);
 
 // Move to `out` the sessions whose writes wait for a DTKV_STEP_IDENTIFY, as that step lists them.
 void dtkv_guests_take_unidentified (dtkv_mover_t *self, dt_buffer_t *out);

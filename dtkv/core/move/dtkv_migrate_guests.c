@@ -7,6 +7,9 @@
 // over. The two sessions belong to one client if their principals and client ids are equal. Log entries
 // do not carry the client id on authenticated connections, so the leader records it with a step, and
 // the write is answered with BUSY until then.
+//
+// The source's leader may not have seen the client id of a quiet session. That guest arrives without
+// one. Its home group records the id at the session's next use, and this group's leader asks for it.
 
 #include <stdlib.h>
 
@@ -35,6 +38,20 @@ bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *sessi
         owned = dtkv_temporaries_next (&tree->temporaries, owned);
     }
     return owned != NULL;
+}
+
+void dtkv_guests_close_idle (dtkv_mover_t *self)
+{
+    const dtkv_session_t *next = dtkv_sessions_behind (self->sessions, 0);
+    while (next && self->sessions->guests > 0) {
+        const dtkv_session_t *session = next;
+        next = dtkv_sessions_next (session);
+        if (dtkv_session_is_guest (session) &&
+            dtkv_temporaries_owned (&self->tree->temporaries, session->id) == 0) {
+            dtkv_sessions_close (self->sessions,
+                                 dtkv_sessions_find (self->sessions, session->id, 0));
+        }
+    }
 }
 
 static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
@@ -103,7 +120,35 @@ typedef struct {
     const dtkv_request_t *request;
     const dtkv_session_t *session; // Of the write.
     bool needs_client_id;          // Without it, the write cannot be judged.
+    bool needs_owner;              // The same for the client id of a guest.
 } s_claim_t;
+
+static bool s_is_grant_untold (const dtkv_node_t *contender)
+{
+    return dtkv_lock_place (contender).token == 0 ||
+           contender->version == DTKV_GRANT_UNTOLD_VERSION;
+}
+
+// Whether the write comes from the owner of a node whose guest has no client id yet. If nothing
+// shows that or the opposite, the write has to wait for the id.
+static bool s_is_quiet_owner (s_claim_t *claim, const dtkv_node_t *node, uint32_t flags)
+{
+    const dt_entry_t *entry = claim->entry;
+    if (dtkv_node_is_lock (node) && entry->operation != PROTOCOL_LOCK) {
+        const uint64_t token = dtkv_lock_place (node).token;
+        return token != 0 && token == claim->request->lock.token;
+    }
+    if (dtkv_node_is_lock (node)) {
+        claim->needs_owner |= s_is_grant_untold (node);
+        return false;
+    }
+    // Without authentication, the writer of an entry and of a key is a client id.
+    if (!entry->proven && claim->session->principal == DTKV_ACCESS_NOBODY) {
+        return entry->principal >= DTKV_CLIENT_ID_MIN && entry->principal == node->writer;
+    }
+    claim->needs_owner |= !(flags & PROTOCOL_FLAG_TAKE_OVER);
+    return false;
+}
 
 // Whether the subtree has come back to the group of the session that a guest represents.
 static bool s_is_original (const s_claim_t *claim, const dtkv_session_t *guest)
@@ -115,7 +160,7 @@ static bool s_is_original (const s_claim_t *claim, const dtkv_session_t *guest)
 }
 
 // The guest that owns a node, if that guest belongs to the client of the write; otherwise NULL.
-static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
+static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node, uint32_t flags)
 {
     const dtkv_session_t *session = claim->session;
     const uint64_t owner = dtkv_node_is_attached (node) ? 0 : dtkv_node_lifetime (node).owner;
@@ -126,6 +171,9 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
     const dtkv_identity_t *identity = guest->identity;
     if (s_is_original (claim, guest)) {
         return guest;
+    }
+    if (identity->client_id == 0 && claim->mover->agreed->has_corrections) {
+        return s_is_quiet_owner (claim, node, flags) ? guest : NULL;
     }
     if (identity->client_id < DTKV_CLIENT_ID_MIN) {
         return NULL;
@@ -148,8 +196,7 @@ static bool s_may_take (const s_claim_t *claim, const dtkv_node_t *contender)
         return place.token == claim->request->lock.token;
     }
     return place.mode == claim->request->lock.mode &&
-           (place.token == 0 || contender->version == DTKV_GRANT_UNTOLD_VERSION ||
-            (claim->request->flags & PROTOCOL_FLAG_CONVERT));
+           (s_is_grant_untold (contender) || (claim->request->flags & PROTOCOL_FLAG_CONVERT));
 }
 
 // The contender that the write's session takes over in a lock; NULL if there is none.
@@ -158,8 +205,9 @@ static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *l
     dtkv_node_t *found = NULL;
     dtkv_position_t position = {0};
     for (dtkv_node_t *node; (node = dtkv_order_at (&lock->children, position));) {
-        const dtkv_session_t *guest = s_own_guest (claim, node);
+        const dtkv_session_t *guest = s_own_guest (claim, node, 0);
         if (dtkv_node_lifetime (node).owner == claim->session->id) {
+            claim->needs_owner = false;
             return NULL;
         }
         if (guest && (s_is_original (claim, guest) || (!found && s_may_take (claim, node)))) {
@@ -183,7 +231,7 @@ static void s_claim (void *context, const dtkv_place_t *place)
     }
     const bool changes = place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK);
     dtkv_session_t *guest = node && changes && !dtkv_hidden_has (&mover->tree->hidden, node)
-                                ? s_own_guest (claim, node)
+                                ? s_own_guest (claim, node, place->flags)
                                 : NULL;
     if (!guest) {
         return;
@@ -196,25 +244,43 @@ static void s_claim (void *context, const dtkv_place_t *place)
     }
 }
 
-int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
-                           const dtkv_request_t *request)
+static void s_want_identified (dtkv_mover_t *self, uint64_t session_id)
 {
-    s_claim_t claim = {self, entry, request,
-                       dtkv_sessions_find (self->sessions, entry->session_id, 0), false};
-    dt_assert (claim.session);
-    dt_assert (!dtkv_session_is_guest (claim.session));
-    dtkv_visit (entry->operation, request, self->limits, s_claim, &claim);
-    if (!claim.needs_client_id) {
-        return 0;
-    }
     if (self->sender != 0 && self->unidentified_count < UNIDENTIFIED_MAX) {
-        dtkv_guest_write (
-            &(dtkv_guest_t){.id = entry->session_id, .identity.client_id = self->sender},
-            &self->unidentified);
+        dtkv_guest_write (&(dtkv_guest_t){.id = session_id, .identity.client_id = self->sender},
+                          &self->unidentified);
         if (self->unidentified_count++ == 0) {
             dtkv_mover_tell_migrator (self, 0);
         }
     }
+}
+
+void dtkv_guests_note_use (dtkv_mover_t *self, const dtkv_session_t *session)
+{
+    const dtkv_migration_t *migration = &self->tree->migration;
+    if (self->agreed->has_corrections && !session->identity && migration->departure.token != 0 &&
+        session->opened < migration->switch_index) {
+        s_want_identified (self, session->id);
+    }
+}
+
+int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
+                           const dtkv_request_t *request)
+{
+    s_claim_t claim = {.mover = self,
+                       .entry = entry,
+                       .request = request,
+                       .session = dtkv_sessions_find (self->sessions, entry->session_id, 0)};
+    dt_assert (claim.session);
+    dt_assert (!dtkv_session_is_guest (claim.session));
+    dtkv_visit (entry->operation, request, self->limits, s_claim, &claim);
+    if (!claim.needs_client_id) {
+        return claim.needs_owner ? dtkv_refuse (self->why, DTKV_BUSY,
+                                                "the key has moved to this group, and its owner "
+                                                "has not renewed its session since; try again")
+                                 : 0;
+    }
+    s_want_identified (self, entry->session_id);
     return dtkv_refuse (self->why, DTKV_BUSY,
                         "the key has moved to this group with its owner; try again");
 }
@@ -290,6 +356,16 @@ static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t hei
     dtkv_sessions_set_deadline (mover->sessions, guest, now_ms + guest->ttl_ms);
 }
 
+static void s_recognize (dtkv_mover_t *self, dtkv_session_t *guest, const dtkv_identity_t *named)
+{
+    if (guest && dtkv_session_is_guest (guest) && guest->identity->client_id == 0 &&
+        guest->identity->home_opened == named->home_opened) {
+        dtkv_identity_t identity = *guest->identity;
+        identity.client_id = named->client_id;
+        dtkv_sessions_identify (self->sessions, guest, &identity);
+    }
+}
+
 int dtkv_step_for_guests (dtkv_stepping_t *self)
 {
     dtkv_mover_t *mover = self->mover;
@@ -297,7 +373,8 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
     if (!mover->tree->migration.is_used) {
         return DTKV_NOT_FOUND;
     }
-    if (kind != DTKV_STEP_IDENTIFY && dtkv_migrate_is_frozen (mover)) {
+    if (kind != DTKV_STEP_IDENTIFY && kind != DTKV_STEP_RECOGNIZE &&
+        dtkv_migrate_is_frozen (mover)) {
         return DTKV_BUSY; // Their keys may be in the subtree that is leaving.
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (self->step.guests.data, self->step.guests.bytes);
@@ -308,6 +385,8 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
                 dtkv_sessions_identify (mover->sessions, session,
                                         &(dtkv_identity_t){.client_id = named.identity.client_id});
             }
+        } else if (kind == DTKV_STEP_RECOGNIZE) {
+            s_recognize (mover, session, &named.identity);
         } else if (session && dtkv_session_is_guest (session) &&
                    session->deadline_ms == UINT64_MAX &&
                    session->identity->home_opened == named.identity.home_opened &&

@@ -44,6 +44,9 @@ static int s_open (dtkv_stepping_t *self)
                             "the target, group %" PRIu32 ", cannot create the path: %s",
                             step->groups.target, protocol_code (code)->text);
     }
+    if (!node) {
+        dtkv_stepping_mark_made (self, *path);
+    }
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
     dtkv_hidden_check (tree);
     migration->is_used = true;

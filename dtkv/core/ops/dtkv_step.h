@@ -49,6 +49,11 @@ typedef enum {
     DTKV_STEP_IDENTIFY = 13, // Record the client ids of sessions of this group.
     DTKV_STEP_END = 14,      // End guests whose originals have ended, or return their keys.
     DTKV_STEP_STRAND = 15,   // Let guests expire, because their home group no longer exists.
+
+    // From feature level 11 on. Below that, they are refused with DTKV_CLIENT_REQ_ERROR.
+    DTKV_STEP_RECOGNIZE = 16, // guests: record the client ids of guests that arrived without one.
+    DTKV_STEP_EXPLAIN = 17,   // token, data: say what a move in the group's line waits for.
+    DTKV_STEP_DEQUEUE = 18,   // token: take a move out of that line.
 } dtkv_step_kind_t;
 
 typedef struct {

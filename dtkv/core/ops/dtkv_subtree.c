@@ -168,11 +168,34 @@ static dtkv_departure_t *s_begin (dtkv_migration_t *migration, uint64_t token, u
     return departure;
 }
 
+// The move is judged when its turn has come, because earlier ones may change its groups.
+static int s_join_line (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const size_t skip = sizeof PROTOCOL_LINE_PREFIX - 1;
+    const protocol_waiting_t move = {
+        .token = request->subtree.token,
+        .path = {request->path.data + skip, request->path.bytes - skip},
+        .target = request->subtree.target};
+    if (move.path.bytes > PROTOCOL_LINE_PATH_BYTES_MAX) {
+        return DTKV_KEY_TOO_LONG;
+    }
+    return dtkv_line_join (&self->tree->migration, &move)
+               ? DTKV_SUCCESS
+               : dtkv_refuse (self->why, DTKV_CHANGE_BUSY,
+                              "%d moves are waiting, which is the limit; cancel one or wait until "
+                              "one has ended",
+                              PROTOCOL_LINE_MOVES_MAX);
+}
+
 int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_migration_t *migration = &self->tree->migration;
     if (migration->departure.token == request->subtree.token) {
         return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
+    if (self->has_corrections && request->path.bytes >= sizeof PROTOCOL_LINE_PREFIX &&
+        memcmp (request->path.data, PROTOCOL_LINE_PREFIX, sizeof PROTOCOL_LINE_PREFIX - 1) == 0) {
+        return dtkv_reply_nil (self, s_join_line (self, request));
     }
     const dtkv_subtree_groups_t groups = {migration->group_id, request->subtree.target,
                                           request->subtree.holder};
@@ -199,6 +222,10 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_migration_t *migration = &self->tree->migration;
     dtkv_departure_t *departure = &migration->departure;
+    if (dtkv_line_update (migration, request->subtree.token, NULL) &&
+        departure->token != request->subtree.token) {
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
     int code = DTKV_SUCCESS;
     if (departure->token != request->subtree.token &&
         protocol_subtree_is_running (departure->phase)) {
@@ -235,7 +262,7 @@ static void s_decode_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
 // A session counts as ended only once the group has removed it. Its deadline alone does not decide
 // that, because a read-only group suspends expiry, and a new leader may be behind this one's clock.
 static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request,
-                          dt_buffer_t *ended)
+                          dt_buffer_t *ended, dt_buffer_t *clients)
 {
     msgpack_cursor_t cursor = request->items;
     for (uint32_t i = 0; i < request->item_count; i++) {
@@ -245,6 +272,8 @@ static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request
         const uint64_t opened = msgpack_cursor_uint (&cursor);
         const uint8_t has_ended = !session || session->opened != opened;
         dt_buffer_append (ended, &has_ended, 1);
+        msgpack_write_uint (clients,
+                            !has_ended && session->identity ? session->identity->client_id : 0);
     }
 }
 
@@ -284,13 +313,16 @@ int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request,
     const dtkv_migration_t *migration = &tree->migration;
     const dtkv_used_t hidden = s_hidden_size (tree);
     dt_buffer_t ended = {0};
-    s_find_ended (view, request, &ended);
+    dt_buffer_t clients = {0};
+    s_find_ended (view, request, &ended, &clients);
     protocol_subtree_status_t status = {
         .departure = s_describe_departure (tree),
         .leftover_keys = migration->purge_ms != 0 ? hidden.keys + 1 : 0,
         .switch_index = migration->switch_index,
         .index_offset = migration->index_offset,
         .ended = {ended.data, ended.bytes},
+        .clients = {clients.data, clients.bytes},
+        .line = {migration->line.data, migration->line.bytes},
     };
     if (migration->arrival.attempt != 0) {
         status.arrival = (protocol_arrival_t){
@@ -303,6 +335,7 @@ int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request,
     }
     protocol_subtree_status_write (&status, reply);
     dt_buffer_deinit (&ended);
+    dt_buffer_deinit (&clients);
     return DTKV_SUCCESS;
 }
 

@@ -18,7 +18,42 @@ void dtkv_migration_deinit (dtkv_migration_t *self)
     dt_buffer_deinit (&self->departure.path);
     dt_buffer_deinit (&self->departure.note);
     dt_buffer_deinit (&self->arrival.top);
+    dt_buffer_deinit (&self->line);
     *self = (dtkv_migration_t){0};
+}
+
+bool dtkv_line_join (dtkv_migration_t *self, const protocol_waiting_t *move)
+{
+    msgpack_slice_t rest = {self->line.data, self->line.bytes};
+    uint32_t count = 0;
+    for (protocol_waiting_t other; protocol_waiting_next (&other, &rest); count++) {
+        if (other.token == move->token) {
+            return true;
+        }
+    }
+    if (count >= PROTOCOL_LINE_MOVES_MAX) {
+        return false;
+    }
+    protocol_waiting_write (move, &self->line);
+    self->is_used = true;
+    return true;
+}
+
+bool dtkv_line_update (dtkv_migration_t *self, uint64_t token, const msgpack_slice_t *note)
+{
+    dt_buffer_t old = self->line;
+    msgpack_slice_t rest = {old.data, old.bytes};
+    bool is_found = false;
+    self->line = (dt_buffer_t){0};
+    for (protocol_waiting_t move; protocol_waiting_next (&move, &rest);) {
+        is_found |= move.token == token;
+        move.note = move.token == token && note ? *note : move.note;
+        if (move.token != token || note) {
+            protocol_waiting_write (&move, &self->line);
+        }
+    }
+    dt_buffer_deinit (&old);
+    return is_found;
 }
 
 void dtkv_departure_enter (dtkv_departure_t *self, uint32_t phase)
@@ -58,7 +93,7 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (!self->is_used) {
         return;
     }
-    msgpack_write_array (out, ELEMENTS);
+    msgpack_write_array (out, ELEMENTS + (self->line.bytes > 0));
     msgpack_write_uint (out, self->index_offset);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->purge_ms);
@@ -79,6 +114,9 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     s_write_bytes (out, &departure->note);
     s_write_bytes (out, &self->arrival.top);
     s_write_bytes (out, &tree->hidden.path);
+    if (self->line.bytes > 0) {
+        s_write_bytes (out, &self->line);
+    }
 }
 
 static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
@@ -128,7 +166,14 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
-    return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
+    if (elements > ELEMENTS) {
+        s_read_bytes (&cursor, DTKV_MIGRATION_BYTES_MAX / 2, &self->line);
+    }
+    msgpack_slice_t rest = {self->line.data, self->line.bytes};
+    for (protocol_waiting_t move; protocol_waiting_next (&move, &rest);) {
+    }
+    return elements == (uint32_t) ELEMENTS + (self->line.bytes > 0) && rest.bytes == 0 &&
+           msgpack_cursor_finished (&cursor);
 }
 
 // Only steps and the deletion of a leftover change what this looks at.

@@ -55,6 +55,7 @@ typedef struct {
     uint64_t purge_ms;     // When the next slice of a leftover is deleted; 0 if there is none.
     dtkv_departure_t departure;
     dtkv_arrival_t arrival;
+    dt_buffer_t line; // A run of protocol_waiting_t. It is left out of the encoding if it is empty.
     uint32_t group_id; // This group. It is not a part of the state.
     bool is_used;      // The group has taken part in a move. This is never cleared.
     bool made_mount;   // The arrival has made its mount point, which goes with its leftover.
@@ -78,6 +79,12 @@ void dtkv_departure_enter (dtkv_departure_t *self, uint32_t phase);
 
 // End the departure in the given phase. `note` may be empty.
 void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t note);
+
+// Put a move at the end of the line, unless its token is there. False if the line is full.
+bool dtkv_line_join (dtkv_migration_t *self, const protocol_waiting_t *move);
+
+// Replace the note of a waiting move, or with NULL, take the move out. False if it is not in line.
+bool dtkv_line_update (dtkv_migration_t *self, uint64_t token, const msgpack_slice_t *note);
 
 // Append the encoding of a tree's migration, which is empty unless it is used.
 void dtkv_migration_write (const struct dtkv_tree *tree, dt_buffer_t *out);

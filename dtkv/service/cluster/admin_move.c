@@ -161,8 +161,7 @@ static int s_look (admin_move_t *self)
     return code == DT_CHANGE_BUSY ? DT_SUCCESS : code;
 }
 
-// Returns DT_MOVED if the mount points lead nowhere, as they do while they are being changed.
-static int s_descend (admin_move_t *self, uint32_t start)
+int admin_move_descend (admin_move_t *self, uint32_t start)
 {
     cluster_subtree_t *subtree = &self->plan.goal.subtree;
     subtree->source = start;
@@ -190,12 +189,14 @@ int admin_move_locate (admin_move_t *self)
             self->reconciler.caller, DT_NOT_READY,
             "move-subtree: the first group does not answer; check it with dtctl cluster");
     }
+    // The line comes first, because a move leaves it only after it has begun.
+    const bool waits = self->catalog_code != DT_SUCCESS && admin_move_find_waiting (self);
     const service_retry_t retry = s_retry (self);
     int code;
     do {
-        code = s_descend (self, root);
+        code = admin_move_descend (self, root);
     } while (code == DT_MOVED && service_retry_wait (&retry));
-    return s_fail (self, code);
+    return waits ? 0 : s_fail (self, code);
 }
 
 // Refuse if there is a catalog, but it could not be read.
@@ -222,6 +223,12 @@ int admin_move_cancel (admin_move_t *self)
     if (self->reconciler.is_dry_run) {
         return 0;
     }
+    if (move->id == 0 && move->state == CLUSTER_PLAN_QUEUED) {
+        const int code = admin_move_leave_line (self);
+        if (code != DT_SUCCESS || cluster_plan_has_ended (move)) {
+            return s_fail (self, code);
+        }
+    }
     return move->id == 0 ? s_send (self, DT_ADMIN_SUBTREE_CANCEL)
                          : admin_reconciler_cancel (reconciler, move);
 }
@@ -229,7 +236,8 @@ int admin_move_cancel (admin_move_t *self)
 int admin_move_resume (const admin_move_t *self)
 {
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    const bool returns = subtree->target == subtree->holder;
+    const bool returns =
+        subtree->target == subtree->holder || (self->plan.goal.flags & CLUSTER_PLAN_TO_PARENT);
     if (self->destination == ADMIN_MOVE_TO_GROUP
             ? self->group == subtree->target
             : returns == (self->destination == ADMIN_MOVE_TO_PARENT)) {
@@ -296,6 +304,13 @@ static int s_choose_target (admin_move_t *self, const cluster_catalog_t *catalog
                       : subtree->holder                        ? subtree->holder
                                                                : subtree->source;
     const bool stays = self->destination != ADMIN_MOVE_TO_NEW && subtree->target == subtree->source;
+    const uint32_t carrier = admin_move_find_carrier (self);
+    if (carrier != 0 && self->destination == ADMIN_MOVE_TO_PARENT) {
+        self->plan.goal.flags = CLUSTER_PLAN_TO_PARENT;
+    } else if (carrier != 0 && stays && subtree->holder == 0) {
+        self->is_carried = carrier != subtree->target;
+        subtree->source = self->catalog_code == DT_SUCCESS ? carrier : subtree->source;
+    }
     return stays ? 0 : s_need_catalog (self);
 }
 
@@ -419,8 +434,14 @@ int admin_move_make_target (admin_move_t *self)
     }
     admin_roster_add_members (&roster, &source);
     const uint32_t unknown = admin_roster_look_up (&roster, &self->voters);
+    // A caller that may not open sessions, or whose first group takes no writes, goes on unprotected.
+    const int lock = roster.work.is_dry_run ? DT_NOT_FOUND : admin_move_lock_ids (caller);
     admin_cluster_t view = {0};
-    int rc = admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    int rc = lock == DT_SESSION_EXISTS
+                 ? service_complain (caller, SERVICE_UNSTEADY,
+                                     "move-subtree: another command is still creating a group; "
+                                     "try again")
+                 : admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
     char why[CLUSTER_TEXT_BYTES];
     if (rc == 0 && unknown != 0) {
         rc = cluster_guard_node (&view.catalog, unknown, why)
@@ -430,6 +451,10 @@ int admin_move_make_target (admin_move_t *self)
                                      unknown);
     }
     rc = rc ? rc : s_create_target (self, &roster, &source, &view);
+    if (lock == DT_SUCCESS) {
+        admin_move_unlock_ids (caller);
+    }
+    self->reconciler.token = self->plan.token = admin_move_token_for_new (subtree->target);
     admin_cluster_deinit (&view);
     admin_roster_deinit (&roster);
     return rc;
@@ -443,13 +468,21 @@ static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_c
     do {
         code = s_ask_check (self, group, &self->plan.goal.subtree, check);
     } while (code == DT_CHANGE_BUSY && self->reconciler.is_dry_run && service_retry_wait (&retry));
+    if (code == DT_BAD_CHANGE && !self->reconciler.is_dry_run &&
+        group == self->plan.goal.subtree.target) {
+        // If no move is ahead now, the one that caused the refusal may have just ended.
+        code = admin_move_is_behind (self)
+                   ? DT_CHANGE_BUSY
+                   : s_ask_check (self, group, &self->plan.goal.subtree, check);
+    }
     if (code == DT_UNKNOWN_GROUP) {
         return service_complain (self->reconciler.caller, DT_NOT_FOUND,
                                  "move-subtree: there is no group %" PRIu32
                                  "; create it with dtctl group add, or give --to new",
                                  group);
     }
-    return code == DT_CHANGE_BUSY && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
+    const bool is_judged_later = code == DT_CHANGE_BUSY || code == DT_MOVED;
+    return is_judged_later && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
 }
 
 static int s_check (admin_move_t *self)
@@ -494,7 +527,7 @@ static int s_submit (admin_move_t *self)
 
 int admin_move_start (admin_move_t *self)
 {
-    const int rc = s_check (self);
+    const int rc = self->is_carried ? 0 : s_check (self);
     if (rc != 0) {
         return rc;
     }
@@ -506,6 +539,10 @@ int admin_move_start (admin_move_t *self)
             self->reconciler.is_dry_run && self->destination == ADMIN_MOVE_TO_NEW;
         return lacks_target ? 0 : s_submit (self);
     }
-    self->plan.token = admin_reconciler_token ();
-    return self->reconciler.is_dry_run ? 0 : s_send (self, DT_ADMIN_SUBTREE_MOVE);
+    if (self->reconciler.is_dry_run) {
+        return 0;
+    }
+    self->plan.token = self->plan.token ? self->plan.token : admin_reconciler_token ();
+    const int code = admin_move_join_line (self);
+    return code == DT_NOT_FOUND ? s_send (self, DT_ADMIN_SUBTREE_MOVE) : s_fail (self, code);
 }

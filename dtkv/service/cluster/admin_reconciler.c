@@ -8,8 +8,8 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_moved.h"
-#include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/service_ids.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -180,7 +180,8 @@ int admin_reconciler_submit (admin_reconciler_t *self, const cluster_goal_t *goa
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 3);
     cluster_wire_write_goal (goal, &body);
-    msgpack_write_uint (&body, admin_reconciler_token ()); // So all attempts start one plan.
+    // All attempts have one token, and so start one plan.
+    msgpack_write_uint (&body, self->token ? self->token : admin_reconciler_token ());
     msgpack_write_uint (&body, self->is_dry_run);
     const int code = s_ask (self, DT_ADMIN_PLAN_SUBMIT, &body);
     if (code != DT_SUCCESS) {
@@ -244,7 +245,7 @@ int admin_reconciler_set (admin_reconciler_t *self, const admin_cluster_setting_
 int admin_reconciler_poll (admin_reconciler_t *self, cluster_plan_t *plan)
 {
     if (plan->id == 0) {
-        return admin_subtree_poll (self->caller, plan);
+        return admin_move_poll (self->caller, plan);
     }
     // A node waits for about a second for the reconciler.
     cluster_catalog_t catalog = {0};

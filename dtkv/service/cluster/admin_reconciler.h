@@ -17,6 +17,7 @@ typedef struct {
     cluster_catalog_t catalog; // The latest whole catalog that a node has sent.
     uint32_t admitted;         // A node that may be asked although the catalog calls it new.
     size_t turns;              // How often the caller has turned to another node.
+    uint64_t token;            // For the plan that is submitted; 0 for a random one.
 } admin_reconciler_t;
 
 void admin_reconciler_deinit (admin_reconciler_t *self);

@@ -75,6 +75,10 @@ int admin_subtree_poll (service_caller_t *caller, cluster_plan_t *move)
     dt_result_t *result = NULL;
     int code = s_status (caller, move->goal.subtree.source, &status, &result);
     code = code == DT_SUCCESS && departure->token != move->token ? DT_NOT_FOUND : code;
+    if (code == DT_SUCCESS && departure->target != 0) { // They may have changed while it waited.
+        move->goal.subtree.target = departure->target;
+        move->goal.subtree.holder = departure->holder;
+    }
     if (code == DT_SUCCESS) {
         admin_take_text (move->message, sizeof move->message,
                          dt_bytes (departure->note.data, departure->note.bytes));
@@ -152,9 +156,14 @@ static int s_check_sources (service_caller_t *caller, uint32_t target)
     dt_result_t *result = NULL;
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < count; i++) {
-        if (groups[i] != target && s_status (caller, groups[i], &status, &result) == DT_SUCCESS &&
-            protocol_subtree_is_running (departure->phase) && departure->target == target) {
+        if (groups[i] == target || s_status (caller, groups[i], &status, &result) != DT_SUCCESS) {
+            continue;
+        }
+        if (protocol_subtree_is_running (departure->phase) && departure->target == target) {
             rc = s_refuse_removal (caller, target, "into", departure->path);
+        }
+        for (protocol_waiting_t move; rc == 0 && protocol_waiting_next (&move, &status.line);) {
+            rc = move.target == target ? s_refuse_removal (caller, target, "into", move.path) : 0;
         }
     }
     dt_result_free (&result);

@@ -1,0 +1,108 @@
+// The group that is created for a move: no two moves get the same one, and none is left behind.
+
+#include <inttypes.h>
+
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/service/cluster/admin_move.h"
+#include "dtkv/service/cluster/admin_replicas.h"
+#include "dtkv/service/service_retry.h"
+
+// Adding a group twice is not an error, so two callers could not tell that they chose the same id.
+// The lock is a session of the first group, because an operator may have no permission to write keys.
+#define S_LOCK_ID UINT64_C (0x6e65772d67726f75)
+
+enum {
+    S_LOCK_MS = 30000, // The lock of a caller that has died ends after this time.
+    S_RETRY_MS = 50,
+    S_LAG_MS = 1000, // A replica may apply the deletion of the copy this much later.
+};
+
+int admin_move_lock_ids (service_caller_t *caller)
+{
+    const dt_call_options_t options = {.timeout_ms = caller->timeout_ms};
+    const service_retry_t retry =
+        service_retry ((uint64_t) 2 * S_LOCK_MS, S_RETRY_MS, caller->is_interrupted);
+    int code;
+    do {
+        code = dt_client_session_open_as (caller->client, S_LOCK_ID, S_LOCK_MS, &options, NULL);
+    } while (code == DT_SESSION_EXISTS && service_retry_wait (&retry));
+    return code;
+}
+
+void admin_move_unlock_ids (service_caller_t *caller)
+{
+    const dt_call_options_t options = {.timeout_ms = caller->timeout_ms};
+    (void) dt_client_session_close (caller->client, DT_SESSION_WISHED | S_LOCK_ID, &options, NULL);
+}
+
+// Plans and sources of every version keep a token. Its lower half is the complement of the group's id.
+uint64_t admin_move_token_for_new (uint32_t group)
+{
+    return admin_reconciler_token () << 32 | (uint32_t) ~group;
+}
+
+// Wait until the group has deleted its copy. False if it has ever served a subtree, or is awaited.
+static bool s_is_idle (service_caller_t *caller, uint32_t group)
+{
+    const dt_call_options_t options = {.group = group,
+                                       .timeout_ms = admin_link_brief_ms (&caller->cluster)};
+    const service_retry_t retry =
+        service_retry (caller->timeout_ms, S_RETRY_MS, caller->is_interrupted);
+    protocol_subtree_status_t status;
+    do {
+        if (admin_subtree_status (caller->client, options, &status, NULL) != DT_SUCCESS ||
+            status.switch_index != 0) {
+            return false;
+        }
+        if (status.arrival.source == 0 && status.leftover_keys == 0) {
+            return true;
+        }
+    } while (service_retry_wait (&retry));
+    return false;
+}
+
+// Whether every node reports that the group has neither keys nor sessions.
+static bool s_is_empty (admin_roster_t *roster)
+{
+    const admin_question_t question = {.call = dt_client_status, .is_brief = true};
+    uint32_t zeros = 0;
+    for (uint32_t i = 0; i < roster->count; i++) {
+        dt_result_t *result = NULL;
+        dt_iterator_t items;
+        const bool has_items =
+            admin_work_ask (&roster->work, &roster->nodes[i], question, &result) == DT_SUCCESS &&
+            dt_result_status (result, &items);
+        for (dt_status_item_t item; has_items && dt_status_item_next (&items, &item);) {
+            zeros += item.number == 0 &&
+                     (admin_says (item.name, "nodes") || admin_says (item.name, "sessions"));
+        }
+        dt_result_free (&result);
+    }
+    return roster->count > 0 && zeros == 2 * roster->count;
+}
+
+bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *move)
+{
+    const uint32_t group = move->goal.subtree.target;
+    const dt_call_options_t options = {.group = group, .timeout_ms = caller->timeout_ms};
+    dt_group_t config;
+    if (move->goal.kind != CLUSTER_PLAN_SUBTREE || (uint32_t) move->token != (uint32_t) ~group ||
+        !s_is_idle (caller, group) ||
+        admin_read_config (caller->client, options, &config, NULL) != DT_SUCCESS) {
+        return false;
+    }
+    admin_roster_t roster = {.work = {.caller = caller, .group = group}};
+    admin_roster_add_members (&roster, &config);
+    const service_retry_t retry = service_retry (S_LAG_MS, S_RETRY_MS, caller->is_interrupted);
+    bool is_empty;
+    do {
+        is_empty = s_is_empty (&roster);
+    } while (!is_empty && service_retry_wait (&retry));
+    const bool is_gone = is_empty && admin_replicas_remove (&roster, false) == 0;
+    if (is_gone) {
+        service_remark (caller, "group %" PRIu32 " was created for this move, and has been removed",
+                        group);
+    }
+    admin_roster_deinit (&roster);
+    return is_gone;
+}
