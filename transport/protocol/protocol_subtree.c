@@ -31,17 +31,18 @@ static void s_arrival (msgpack_codec_t codec, protocol_arrival_t *self)
 
 static void s_status (msgpack_codec_t codec, protocol_subtree_status_t *self)
 {
-    const bool has_more = self->clients.bytes + self->line.bytes > 0;
-    uint32_t rest = msgpack_codec_enter (codec, 6, has_more ? 2 : 0);
+    const bool has_more = self->clients.bytes + self->line.bytes > 0 || self->is_blank;
+    uint32_t rest = msgpack_codec_enter (codec, 6, has_more ? 3 : 0);
     s_departure (codec, &self->departure);
     s_arrival (codec, &self->arrival);
     msgpack_codec_u64 (codec, &self->leftover_keys);
     msgpack_codec_u64 (codec, &self->switch_index);
     msgpack_codec_u64 (codec, &self->index_offset);
     msgpack_codec_bin (codec, &self->ended);
-    if (msgpack_codec_take (&rest, 2)) {
+    if (msgpack_codec_take (&rest, 3)) {
         msgpack_codec_bin (codec, &self->clients);
         msgpack_codec_bin (codec, &self->line);
+        msgpack_codec_bool (codec, &self->is_blank);
     }
     msgpack_codec_skip (codec, rest, MSGPACK_REQUEST_DEPTH_MAX);
 }
@@ -54,7 +55,7 @@ void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_bu
 bool protocol_subtree_status_read (protocol_subtree_status_t *self, msgpack_slice_t body)
 {
     const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
-    self->clients = self->line = (msgpack_slice_t){0};
+    *self = (protocol_subtree_status_t){0};
     s_status (codec, self);
     return msgpack_cursor_finished (codec.in);
 }

@@ -75,6 +75,9 @@ typedef struct {
     msgpack_slice_t ended;   // A byte for each session in the request: 1 if it has ended, else 0.
     msgpack_slice_t clients; // A msgpack number for each of them: its recorded client id, or 0.
     msgpack_slice_t line;    // A run of protocol_waiting_t, the oldest first.
+    // The group has no sessions, and no keys but its access rules. Only a request that has a list of
+    // sessions is told so.
+    bool is_blank;
 } protocol_subtree_status_t;
 
 // What subtree_check reports about a group.

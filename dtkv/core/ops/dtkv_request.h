@@ -56,6 +56,7 @@ typedef struct {
     uint64_t token;
     uint32_t source, target, holder; // Groups.
     bool is_any_target;              // Of unmount.
+    bool has_sessions;               // Of subtree_status.
 } dtkv_subtree_request_t;
 
 typedef struct {

@@ -249,7 +249,8 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
 static void s_decode_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
-    request->item_count = dtkv_decoder_more (decoder) ? msgpack_cursor_array (cursor) : 0;
+    request->subtree.has_sessions = dtkv_decoder_more (decoder);
+    request->item_count = request->subtree.has_sessions ? msgpack_cursor_array (cursor) : 0;
     request->items = *cursor;
     dtkv_require (cursor, request->item_count <= PROTOCOL_SUBTREE_SESSIONS_MAX);
     for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
@@ -307,6 +308,14 @@ static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)
     };
 }
 
+static bool s_is_blank (const dtkv_view_t *view)
+{
+    static const char path[] = "@access";
+    const dtkv_node_t *rules = dtkv_tree_find (view->tree, (const uint8_t *) path, sizeof path - 1);
+    return view->sessions->count == 0 &&
+           view->tree->root->descendants == (rules ? dtkv_node_subtree_nodes (rules) : 0);
+}
+
 int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_tree_t *tree = view->tree;
@@ -323,6 +332,7 @@ int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request,
         .ended = {ended.data, ended.bytes},
         .clients = {clients.data, clients.bytes},
         .line = {migration->line.data, migration->line.bytes},
+        .is_blank = request->subtree.has_sessions && s_is_blank (view),
     };
     if (migration->arrival.attempt != 0) {
         status.arrival = (protocol_arrival_t){

@@ -6,6 +6,7 @@
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_replicas.h"
 #include "dtkv/service/service_retry.h"
+#include "transport/protocol/msgpack_writer.h"
 
 // Adding a group twice is not an error, so two callers could not tell that they chose the same id.
 // The lock is a session of the first group, because an operator may have no permission to write keys.
@@ -14,7 +15,6 @@
 enum {
     S_LOCK_MS = 30000, // The lock of a caller that has died ends after this time.
     S_RETRY_MS = 50,
-    S_LAG_MS = 1000, // A replica may apply the deletion of the copy this much later.
 };
 
 int admin_move_lock_ids (service_caller_t *caller)
@@ -41,44 +41,28 @@ uint64_t admin_move_token_for_new (uint32_t group)
     return admin_reconciler_token () << 32 | (uint32_t) ~group;
 }
 
-// Wait until the group has deleted its copy. False if it has ever served a subtree, or is awaited.
-static bool s_is_idle (service_caller_t *caller, uint32_t group)
+// Wait until the group has deleted its copy, and return whether it is as it was created.
+static bool s_is_unused (service_caller_t *caller, uint32_t group)
 {
     const dt_call_options_t options = {.group = group,
                                        .timeout_ms = admin_link_brief_ms (&caller->cluster)};
     const service_retry_t retry =
         service_retry (caller->timeout_ms, S_RETRY_MS, caller->is_interrupted);
-    protocol_subtree_status_t status;
+    protocol_subtree_status_t status = {0};
+    dt_result_t *result = NULL;
+    bool is_read;
     do {
-        if (admin_subtree_status (caller->client, options, &status, NULL) != DT_SUCCESS ||
-            status.switch_index != 0) {
-            return false;
-        }
-        if (status.arrival.source == 0 && status.leftover_keys == 0) {
-            return true;
-        }
-    } while (service_retry_wait (&retry));
-    return false;
-}
-
-// Whether every node reports that the group has neither keys nor sessions.
-static bool s_is_empty (admin_roster_t *roster)
-{
-    const admin_question_t question = {.call = dt_client_status, .is_brief = true};
-    uint32_t zeros = 0;
-    for (uint32_t i = 0; i < roster->count; i++) {
-        dt_result_t *result = NULL;
-        dt_iterator_t items;
-        const bool has_items =
-            admin_work_ask (&roster->work, &roster->nodes[i], question, &result) == DT_SUCCESS &&
-            dt_result_status (result, &items);
-        for (dt_status_item_t item; has_items && dt_status_item_next (&items, &item);) {
-            zeros += item.number == 0 &&
-                     (admin_says (item.name, "nodes") || admin_says (item.name, "sessions"));
-        }
-        dt_result_free (&result);
-    }
-    return roster->count > 0 && zeros == 2 * roster->count;
+        dt_buffer_t body = {0};
+        msgpack_write_array (&body, 1);
+        msgpack_write_array (&body, 0);
+        is_read = admin_subtree_ask (caller->client, options, DT_ADMIN_SUBTREE_STATUS, &body,
+                                     &result) == DT_SUCCESS &&
+                  protocol_subtree_status_read (
+                      &status, (msgpack_slice_t){result->body.data, result->body.bytes});
+    } while (is_read && (status.arrival.source != 0 || status.leftover_keys != 0) &&
+             service_retry_wait (&retry));
+    dt_result_free (&result);
+    return is_read && status.is_blank && status.switch_index == 0;
 }
 
 bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *move)
@@ -87,18 +71,13 @@ bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *m
     const dt_call_options_t options = {.group = group, .timeout_ms = caller->timeout_ms};
     dt_group_t config;
     if (move->goal.kind != CLUSTER_PLAN_SUBTREE || (uint32_t) move->token != (uint32_t) ~group ||
-        !s_is_idle (caller, group) ||
+        !s_is_unused (caller, group) ||
         admin_read_config (caller->client, options, &config, NULL) != DT_SUCCESS) {
         return false;
     }
     admin_roster_t roster = {.work = {.caller = caller, .group = group}};
     admin_roster_add_members (&roster, &config);
-    const service_retry_t retry = service_retry (S_LAG_MS, S_RETRY_MS, caller->is_interrupted);
-    bool is_empty;
-    do {
-        is_empty = s_is_empty (&roster);
-    } while (!is_empty && service_retry_wait (&retry));
-    const bool is_gone = is_empty && admin_replicas_remove (&roster, false) == 0;
+    const bool is_gone = admin_replicas_remove (&roster, false) == 0;
     if (is_gone) {
         service_remark (caller, "group %" PRIu32 " was created for this move, and has been removed",
                         group);
