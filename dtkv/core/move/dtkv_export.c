@@ -33,7 +33,8 @@ struct dtkv_export {
     dtkv_topic_export_t *topics; // Owned.
     dtkv_versions_export_t versions;
     bool is_scanning;
-    bool is_overrun; // It has missed a large removal, so the copy has to begin again.
+    bool skips_unknown; // The last page does not wait for `unknown` to become empty.
+    bool is_overrun;    // It has missed a large removal, so the copy has to begin again.
 };
 
 // A page that is being made.
@@ -317,6 +318,13 @@ static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_mover_t *mover, uin
     return self->cluster_ms + (now_ms - self->seen_ms);
 }
 
+void dtkv_export_skip_unknown (dtkv_mover_t *mover, uint64_t attempt)
+{
+    if (mover->export && mover->export->attempt == attempt) {
+        mover->export->skips_unknown = true;
+    }
+}
+
 void dtkv_export_add_messages (dtkv_mover_t *mover, uint64_t attempt, msgpack_slice_t reply)
 {
     if (mover->export && mover->export->attempt == attempt) {
@@ -373,11 +381,12 @@ bool dtkv_export_next (dtkv_mover_t *mover, uint64_t attempt, uint64_t now_ms, s
     }
     const bool is_scanning = self->is_scanning || versions->is_scanning;
     const uint64_t changed = self->changed.nodes + versions->changed.order.nodes;
+    const uint64_t unknown = self->skips_unknown ? 0 : self->unknown.nodes;
     const bool is_last = dtkv_migrate_is_frozen (mover) && !is_scanning && changed == 0 &&
-                         self->unknown.nodes == 0 && topics.is_current;
+                         unknown == 0 && topics.is_current;
     *progress = (dtkv_export_progress_t){
         .changed = changed,
-        .unknown = self->unknown.nodes,
+        .unknown = unknown,
         .frozen_index = is_last ? mover->tree->migration.departure.frozen_index : 0,
         .is_scanning = is_scanning,
         .is_empty = !is_last && page.records.bytes + page.guests.bytes + topics.records.bytes == 0,
