@@ -103,12 +103,15 @@ static int s_ask (void *context, raft_calls_question_t *question, raft_call_repl
 
 bool sim_all_backup_save (sim_all_t *self)
 {
+    const uint32_t node_id =
+        sim_cluster_any (&self->random, sim_plans_in_state (self->plans, CLUSTER_NODE_ACTIVE));
+    if (node_id == 0 && !self->cluster->calm) { // The catalog lists no active node yet.
+        return false;
+    }
     job_t job;
     s_init (&job, self);
     const bool is_calm = self->cluster->calm;
     job.give_up_ns = s_now_ns (&job.env) + MS (1000) * (is_calm ? SIM_ALL_WITHIN_S : PATIENCE_S);
-    const uint32_t node_id =
-        sim_cluster_any (&self->random, sim_plans_in_state (self->plans, CLUSTER_NODE_ACTIVE));
     sim_cluster_say (self->cluster, "node %u saves a backup", node_id);
     dtd_backup_source_t source;
     dtd_backup_source_init (&source, &(dtd_backup_port_t){&job, &job.env, node_id,
