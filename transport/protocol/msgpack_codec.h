@@ -29,7 +29,6 @@ typedef struct {
 
 static inline msgpack_codec_t msgpack_writing (dt_buffer_t *out)
 {
-    dt_assert (out);
     return (msgpack_codec_t){.out = out};
 }
 
@@ -60,6 +59,7 @@ static inline uint32_t msgpack_codec_enter (msgpack_codec_t codec, uint32_t requ
         msgpack_write_array (codec.out, required + optional);
         return optional;
     }
+    dt_assert (codec.in);
     const uint32_t count = msgpack_cursor_array (codec.in);
     msgpack_codec_require (codec, count >= required);
     return count >= required ? count - required : 0;

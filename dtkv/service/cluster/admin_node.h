@@ -62,13 +62,14 @@ typedef struct {
     bool superseded;        // The group was revived without this replica.
     bool insecure;          // whoever reaches it may do everything
     bool started_plain;     // It was started with allow-plain, so `insecure` is about that setting.
-    uint64_t plain_peers;   // Open unencrypted connections from other nodes.
     bool diverged;          // it knows that its state is wrong, and waits for another
     bool rules_stale;       // No other node confirms its access rules.
+    bool snapshot_rejected; // This group is one of `alarm_groups`.
+    bool differs;           // `compared` is not what the others had.
+    uint64_t plain_peers;   // Open unencrypted connections from other nodes.
     uint64_t damaged_files; // Message files that need repair.
     uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
     char alarm_groups[200];   // Their ids, as a text.
-    bool snapshot_rejected;   // This group is one of them.
     uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
     uint64_t
         clock_ahead_node;     // Not 0: it is no jump, but this other node's clock was so far ahead.
@@ -77,7 +78,6 @@ typedef struct {
     uint64_t origin_conflict; // The node that it refuses because their logs differ, or 0.
     char setting_alarms[96];  // The names of the settings that it cannot follow.
     admin_state_t compared;   // what its state was lately
-    bool differs;             // that is not what the others had
 } admin_node_t;
 
 // Take what `status` answered.
