@@ -53,6 +53,7 @@ struct backup_scan {
     uint32_t depth;            // Of the last record.
     uint32_t mount_depth;      // Of the mount point at or above that record; 0 if there is none.
     uint32_t ends[DTKV_DEPTH_CEILING + 1]; // The length of that path up to each depth.
+    dtkv_mounts_t borders;                 // The tree's. It has no mount points.
 };
 
 static int s_expect (s_parser_t *parser, s_part_fn *handle, size_t bytes)
@@ -153,7 +154,7 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
     dtkv_tracks_t *tracks = NULL;
     msgpack_slice_t rest = {parser->part.data, parser->part.bytes};
     const bool is_valid = dtkv_tracks_read (&tracks, &rest, UINT64_MAX) &&
-                          dtkv_migration_read (&migration, &hidden_path, rest);
+                          dtkv_migration_read (&migration, &hidden_path, &self->borders, rest);
     dtkv_tracks_destroy (&tracks);
     self->group.index_offset = migration.index_offset;
     self->group.switch_index = migration.switch_index;
@@ -340,6 +341,7 @@ void backup_scan_destroy (backup_scan_t **self_p)
     dt_buffer_deinit (&self->file.part);
     dt_buffer_deinit (&self->tree.part);
     dt_buffer_deinit (&self->path);
+    dtkv_mounts_deinit (&self->borders);
     free (self);
     *self_p = NULL;
 }

@@ -151,7 +151,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     dtkv_remotes_deinit (&remotes);
     if (!has_sound_remotes ||
         !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
-        !dtkv_migration_read (&tree->migration, &tree->hidden.path, rest) ||
+        !dtkv_migration_read (&tree->migration, &tree->hidden.path, &tree->mounts, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
@@ -291,7 +291,8 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
     const bool is_hidden = dtkv_hidden_covers (&tree->hidden, path->data, path->bytes);
     dtkv_node_t *node =
         dtkv_record_new_node (record, name, record->name_bytes, name + record->name_bytes);
-    if (!s_fits (parent, node, is_hidden)) {
+    if (!s_fits (parent, node, is_hidden) ||
+        (dtkv_node_is_mount (node) && dtkv_borders_enclose (&tree->mounts, path->data, path->bytes))) {
         dtkv_node_destroy (&node);
         return DT_ERR_CORRUPT;
     }

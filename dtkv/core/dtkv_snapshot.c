@@ -145,6 +145,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
         .has_versions = dtkv_versions_memory (store->tree.versions) > 0,
+        .is_one_tree = store->tree.mounts.border_bytes > 0,
         .remotes_bytes = store->tree.remotes.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,

@@ -18,7 +18,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
            dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
            tree->quotas.memory + tree->remotes.memory + tree->mounts.path_bytes +
-           (uint64_t) tree->mounts.count * DTKV_MOUNT_MEMORY +
+           (uint64_t) tree->mounts.count * DTKV_MOUNT_MEMORY + tree->mounts.border_bytes +
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
            self->access.memory_bytes + (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY +
            self->sessions.bytes + (uint64_t) self->sessions.count * SESSION_MEMORY +

@@ -138,11 +138,11 @@ static uint32_t s_find_source (const sim_moves_t *self, const sim_moves_tree_t *
     return 0;
 }
 
-// A group cannot take a subtree if it has a mount point above the path, or data below it.
+// A group cannot take a subtree if it mounts another group above the path, or has data below it.
 static bool s_is_hopeless (const sim_moves_t *self, const sim_moves_tree_t *tree, uint32_t target)
 {
     if (tree->parent) {
-        return target != tree->parent->home && (tree->parent->homes & 1U << target);
+        return target != tree->parent->home && target == SIM_MOVES_FIRST_GROUP;
     }
     for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
         if (self->trees[i].parent == tree && self->trees[i].home == target) {

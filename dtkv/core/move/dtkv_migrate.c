@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/move/dtkv_enclaves.h"
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
@@ -183,11 +184,13 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
     const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
     migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;
-    if (is_gone && migration->made_mount &&
-        dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
+    if (is_gone && dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
-        dtkv_tree_remove (tree, &change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+        if (migration->made_mount) {
+            dtkv_tree_remove (tree, &change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+        }
         migration->made_mount = false;
+        dtkv_enclaves_tidy (tree, &change, &path);
     }
     dt_buffer_deinit (&bytes);
     dtkv_migration_check (tree);

@@ -203,7 +203,8 @@ int dtkv_step_repoint (dtkv_stepping_t *self)
     if (is_in_use || is_frozen) {
         return DTKV_BUSY;
     }
-    if (!mount || mount->group != groups->source || groups->target == tree->migration.group_id) {
+    if (!mount || mount != dtkv_mounts_node_above (&tree->mounts, path.data, path.bytes) ||
+        mount->group != groups->source || groups->target == tree->migration.group_id) {
         return DTKV_NOT_FOUND;
     }
     s_redirect (self, &path, groups->target);

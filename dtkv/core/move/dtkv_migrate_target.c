@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/move/dtkv_enclaves.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/topic/dtkv_topic_import.h"
@@ -29,6 +30,7 @@ static int s_open (dtkv_stepping_t *self)
     if (code != 0) {
         return code;
     }
+    dtkv_enclaves_prepare (tree, &self->context.change, path);
     dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
     const bool makes_mount = !node || !dtkv_node_is_mount (node);
     // Clients may still come for the mount points that are replaced here, so theirs must stay.
@@ -40,10 +42,12 @@ static int s_open (dtkv_stepping_t *self)
             tree, &self->context.change, parent, path,
             dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
     } else if (makes_mount && (code = dtkv_mount (&self->context, &request)) != 0) {
+        dtkv_enclaves_tidy (tree, &self->context.change, path);
         return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
                             "the target, group %" PRIu32 ", cannot create the path: %s",
                             step->groups.target, protocol_code (code)->text);
     }
+    dtkv_borders_drop (&tree->mounts, DTKV_LEFT_AREA, path->data, path->bytes);
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
     dtkv_hidden_check (tree);
     migration->is_used = true;
@@ -253,6 +257,7 @@ static void s_reveal (dtkv_stepping_t *self)
         top->flags |= DTKV_NODE_TOPIC;
     }
     dtkv_hidden_reveal (tree);
+    dtkv_enclaves_serve (tree, &path);
     dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
     dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
     dt_buffer_deinit (&path);

@@ -146,6 +146,16 @@ static void s_decode_unmount (dtkv_request_t *request, dtkv_decoder_t *decoder)
 int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
+    dtkv_mounts_t *mounts = &self->tree->mounts;
+    const dtkv_mount_t *area = dtkv_borders_above (mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+    if (area && area->path_bytes == path->bytes) { // To clients, it is a mount point of group 0.
+        if (!request->subtree.is_any_target && request->subtree.target != 0) {
+            return dtkv_reply_moved (self->body, area);
+        }
+        dtkv_borders_drop (mounts, DTKV_ENCLAVE, path->data, path->bytes);
+        dtkv_borders_drop (mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
     dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     if (!node) {
         return dtkv_reply_nil (self, DTKV_NOT_FOUND);

@@ -27,12 +27,25 @@ static bool s_same_group (const dtkv_mount_t *a, const dtkv_mount_t *b)
     return a && b ? a->group == b->group : a == b;
 }
 
+// An unmount begins by putting a mark in the place of the subtree, also where that is an enclave.
+static bool s_replaces_enclave (const dtkv_mounts_t *mounts, const dtkv_place_t *place)
+{
+    const dtkv_path_t *path = &place->path;
+    const dtkv_mount_t *enclave =
+        place->operation == PROTOCOL_MOUNT
+            ? dtkv_borders_above (mounts, DTKV_ENCLAVE, path->data, path->bytes)
+            : NULL;
+    return enclave && enclave->path_bytes == path->bytes;
+}
+
 static void s_add (void *context, const dtkv_place_t *place)
 {
     s_route_t *self = context;
     const dtkv_path_t *path = &place->path;
     const s_place_t found = {{path->data, path->bytes},
-                             dtkv_mounts_above (self->mounts, path->data, place->home_bytes)};
+                             s_replaces_enclave (self->mounts, place)
+                                 ? NULL
+                                 : dtkv_mounts_above (self->mounts, path->data, place->home_bytes)};
     if (!self->any) {
         self->first = found;
         self->any = true;
@@ -64,7 +77,7 @@ static void s_reply_place (dt_buffer_t *reply, const s_place_t *place)
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
                 const dtkv_limits_t *limits, dt_buffer_t *reply)
 {
-    if (__builtin_expect (tree->mounts.count == 0, 1)) {
+    if (__builtin_expect ((tree->mounts.count | tree->mounts.border_bytes) == 0, 1)) {
         return 0;
     }
     s_route_t route = {.mounts = &tree->mounts};

@@ -38,6 +38,9 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
                dtkv_tree_temporary_above (node->parent)) {
         fault = "only a topic or a permanent directory can be moved, and not one in a temporary "
                 "directory";
+    } else if (dtkv_borders_below (&tree->mounts, DTKV_LEFT_AREA, path->data, path->bytes)) {
+        fault =
+            "the group holds only parts of a directory below the path; move those parts instead";
     } else if (dtkv_topic_is_unfinished_below (tree, path)) {
         fault = "a topic there is being restored; finish the restore, or remove the topic";
     } else if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, why) ||
@@ -86,13 +89,39 @@ static const dtkv_node_t *s_lowest (const dtkv_tree_t *tree, dtkv_path_t path)
     return node;
 }
 
+// Borders came with the same feature level as shares.
+static bool s_may_have_borders (const dtkv_tree_t *tree)
+{
+    return tree->has_shares;
+}
+
+// Left areas do not nest, so a mark in the middle of an enclave cannot become one.
+static bool s_may_become_area (const dtkv_tree_t *tree, const dtkv_mount_t *mount)
+{
+    const dtkv_mount_t *enclave =
+        dtkv_borders_above (&tree->mounts, DTKV_ENCLAVE, mount->path, mount->path_bytes);
+    return s_may_have_borders (tree) && mount->group == 0 &&
+           !(enclave && enclave->path_bytes < mount->path_bytes);
+}
+
+// Whether there is space for the borders of an arrival. It adds at most two at or above its path.
+static bool s_borders_fit (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    return tree->mounts.border_bytes + 2 * ((uint64_t) path->bytes + DTKV_MOUNT_MEMORY) <=
+           DTKV_BORDERS_BYTES_MAX;
+}
+
 // What is in the way at the target's path; NULL if nothing is.
 static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
                                const dtkv_subtree_groups_t *groups)
 {
-    const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
-    if (mount && mount->path_bytes < path->bytes) {
+    const dtkv_mount_t *mount = dtkv_mounts_node_above (&tree->mounts, path->data, path->bytes);
+    if (mount && mount->path_bytes < path->bytes && !s_may_become_area (tree, mount)) {
         return "has a mount point above the path";
+    }
+    const dtkv_mount_t *above = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
+    if (above && above->path_bytes < path->bytes && !s_borders_fit (tree, path)) {
+        return "holds too many parts of subtrees that live in other groups";
     }
     if (dtkv_versions_overlap (tree->versions, path)) {
         return "keeps versions at the path";
@@ -123,6 +152,13 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     const dtkv_departure_t *departure = &tree->migration.departure;
     if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
         return s_is_busy (tree, why); // Its mount point is not final yet.
+    }
+    // The nodes of a hidden subtree are not data that the group holds.
+    const dt_buffer_t *hidden = &tree->hidden.path;
+    if (s_may_have_borders (tree) && tree->hidden.top && !dtkv_departure_is_copying (departure) &&
+        (dtkv_path_is_below (path->data, path->bytes, hidden->data, hidden->bytes) ||
+         dtkv_path_is_below (hidden->data, hidden->bytes, path->data, path->bytes))) {
+        return s_is_busy (tree, why);
     }
     // Waiting for a departure could last for ever, because that move may be waiting for this one.
     const char *obstacle = path->bytes == 0 || *path->data == '@' ? "cannot take that path"

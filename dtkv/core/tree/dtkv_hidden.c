@@ -36,7 +36,7 @@ void dtkv_hidden_check (const dtkv_tree_t *tree)
     const dtkv_hidden_t *self = &tree->hidden;
     dt_assert (self->top);
     const dtkv_mount_t *mount =
-        dtkv_mounts_above (&tree->mounts, self->path.data, self->path.bytes);
+        dtkv_mounts_node_above (&tree->mounts, self->path.data, self->path.bytes);
     dt_assert (mount);
     dt_assert (mount->path_bytes == self->path.bytes);
     dt_assert (dtkv_tree_find (tree, mount->path, mount->path_bytes)->parent ==

@@ -58,7 +58,8 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (!self->is_used) {
         return;
     }
-    msgpack_write_array (out, ELEMENTS);
+    const uint32_t lists = tree->mounts.border_bytes > 0 ? DTKV_BORDER_KINDS : 0;
+    msgpack_write_array (out, ELEMENTS + lists);
     msgpack_write_uint (out, self->index_offset);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->purge_ms);
@@ -79,6 +80,12 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     s_write_bytes (out, &departure->note);
     s_write_bytes (out, &self->arrival.top);
     s_write_bytes (out, &tree->hidden.path);
+    for (uint32_t kind = 0; kind < lists; kind++) {
+        dt_buffer_t run = {0};
+        dtkv_borders_write (&tree->mounts, kind, &run);
+        s_write_bytes (out, &run);
+        dt_buffer_deinit (&run);
+    }
 }
 
 static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
@@ -96,7 +103,21 @@ static void s_read_bytes (msgpack_cursor_t *cursor, size_t bytes_max, dt_buffer_
     }
 }
 
-bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgpack_slice_t encoded)
+static bool s_enclaves_are_enclosed (const dtkv_mounts_t *mounts)
+{
+    const dtkv_mount_t *enclave;
+    for (size_t i = 0; (enclave = dt_ranked_at (&mounts->borders[DTKV_ENCLAVE], i)); i++) {
+        const dtkv_mount_t *area =
+            dtkv_borders_above (mounts, DTKV_LEFT_AREA, enclave->path, enclave->path_bytes);
+        if (!area || area->path_bytes == enclave->path_bytes) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, dtkv_mounts_t *mounts,
+                          msgpack_slice_t encoded)
 {
     dtkv_departure_t *departure = &self->departure;
     dt_assert (!self->is_used);
@@ -128,7 +149,12 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
-    return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
+    const bool has_borders =
+        elements == ELEMENTS + DTKV_BORDER_KINDS &&
+        dtkv_borders_read (mounts, DTKV_LEFT_AREA, msgpack_cursor_bytes (&cursor)) &&
+        dtkv_borders_read (mounts, DTKV_ENCLAVE, msgpack_cursor_bytes (&cursor)) &&
+        mounts->border_bytes > 0 && s_enclaves_are_enclosed (mounts);
+    return (elements == ELEMENTS || has_borders) && msgpack_cursor_finished (&cursor);
 }
 
 // Only steps and the deletion of a leftover change what this looks at.
@@ -160,7 +186,8 @@ static bool s_departure_is_sound (const dtkv_tree_t *tree)
 
 bool dtkv_migration_is_sound (const dtkv_tree_t *tree)
 {
-    return s_hiding_is_sound (tree) && s_departure_is_sound (tree);
+    return s_hiding_is_sound (tree) && s_departure_is_sound (tree) &&
+           s_enclaves_are_enclosed (&tree->mounts);
 }
 
 bool dtkv_migration_overlaps (const dtkv_tree_t *tree, const dtkv_path_t *path)

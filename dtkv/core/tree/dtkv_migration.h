@@ -5,12 +5,14 @@
 // CLOCK entries delete.
 //
 // The state is in the digest and in snapshots once `is_used` is set, as one msgpack array of its
-// numbers followed by its byte strings, in the order of dtkv_migration_write.
+// numbers followed by its byte strings, in the order of dtkv_migration_write. If the group has
+// borders (dtkv_mounts.h), two more byte strings list them, and the snapshot has version 8.
 
 #ifndef DTKV_MIGRATION_H
 #define DTKV_MIGRATION_H
 
 #include "base/dt_error.h"
+#include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_subtree.h"
 
@@ -23,7 +25,7 @@ enum {
     DTKV_BAD_CHANGE = -DT_ERR_BAD_CHANGE,
 };
 
-enum { DTKV_MIGRATION_BYTES_MAX = 128 * 1024 }; // Of the encoding.
+enum { DTKV_MIGRATION_BYTES_MAX = 128 * 1024 + DTKV_BORDERS_BYTES_MAX }; // Of the encoding.
 
 // The latest move out of the group. It stays after it has ended, so that clients can see how.
 typedef struct {
@@ -83,8 +85,8 @@ void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t
 void dtkv_migration_write (const struct dtkv_tree *tree, dt_buffer_t *out);
 
 // Take the encoding into an unused migration, and append the path of the hidden subtree to
-// `hidden_path`. False if it is malformed.
-bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path,
+// `hidden_path` and the borders to `mounts`. False if it is malformed.
+bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, dtkv_mounts_t *mounts,
                           msgpack_slice_t encoded);
 
 // Assert that a hidden subtree is exactly one of the three things above. A restore refuses a snapshot

@@ -7,6 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/msgpack_writer.h"
 
 DTKV_BY_PATH_ITEM (dtkv_mount_t);
 
@@ -14,8 +15,8 @@ enum { JOURNAL_BYTES_MAX = 1024 * 1024 };
 
 // A change in the journal. Its path follows.
 typedef struct {
-    enum { S_ADD, S_REMOVE, S_CLEAR } kind;
-    uint32_t group;
+    enum { S_ADD, S_REMOVE, S_CLEAR, S_ADD_BORDER, S_DROP_BORDERS } kind;
+    uint32_t group; // Or the kind of a border.
     uint32_t path_bytes;
 } s_change_t;
 
@@ -23,6 +24,8 @@ void dtkv_mounts_deinit (dtkv_mounts_t *self)
 {
     dt_ranked_deinit (&self->by_group, NULL);
     dt_ranked_deinit (&self->items, free);
+    dt_ranked_deinit (&self->borders[DTKV_LEFT_AREA], free);
+    dt_ranked_deinit (&self->borders[DTKV_ENCLAVE], free);
     dt_buffer_deinit (&self->journal);
     *self = (dtkv_mounts_t){0};
 }
@@ -32,19 +35,60 @@ uint32_t dtkv_mounts_before (const dtkv_mounts_t *self, const uint8_t *path, siz
     return (uint32_t) dtkv_by_path_before (&self->items, path, bytes);
 }
 
+static const dtkv_mount_t *s_below (const dt_ranked_t *list, const uint8_t *path, size_t bytes)
+{
+    const dtkv_mount_t *next = dt_ranked_at (list, dtkv_by_path_before (list, path, bytes));
+    return next && dtkv_path_is_below (next->path, next->path_bytes, path, bytes) ? next : NULL;
+}
+
+static const dtkv_mount_t *s_above (const dt_ranked_t *list, const uint8_t *path, size_t bytes)
+{
+    void *found;
+    (void) dtkv_by_path_through (list, path, bytes, &found);
+    const dtkv_mount_t *last = found;
+    return last && dtkv_path_is_below (path, bytes, last->path, last->path_bytes) ? last : NULL;
+}
+
+const dtkv_mount_t *dtkv_borders_above (const dtkv_mounts_t *self, dtkv_border_kind_t kind,
+                                        const uint8_t *path, size_t bytes)
+{
+    return self->border_bytes > 0 ? s_above (&self->borders[kind], path, bytes) : NULL;
+}
+
+const dtkv_mount_t *dtkv_borders_below (const dtkv_mounts_t *self, dtkv_border_kind_t kind,
+                                        const uint8_t *path, size_t bytes)
+{
+    return self->border_bytes > 0 ? s_below (&self->borders[kind], path, bytes) : NULL;
+}
+
+bool dtkv_borders_enclose (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
+{
+    const dtkv_mount_t *enclave = dtkv_borders_below (self, DTKV_ENCLAVE, path, bytes);
+    return enclave && enclave->path_bytes > bytes;
+}
+
 bool dtkv_mounts_below (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    const dtkv_mount_t *next =
-        self->count > 0 ? dtkv_mounts_at (self, dtkv_mounts_before (self, path, bytes)) : NULL;
-    return next && dtkv_path_is_below (next->path, next->path_bytes, path, bytes);
+    return (self->count > 0 && s_below (&self->items, path, bytes)) ||
+           dtkv_borders_below (self, DTKV_LEFT_AREA, path, bytes);
+}
+
+const dtkv_mount_t *dtkv_mounts_node_above (const dtkv_mounts_t *self, const uint8_t *path,
+                                            size_t bytes)
+{
+    return s_above (&self->items, path, bytes);
 }
 
 const dtkv_mount_t *dtkv_mounts_above (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
-    void *found;
-    (void) dtkv_by_path_through (&self->items, path, bytes, &found);
-    const dtkv_mount_t *last = found;
-    return last && dtkv_path_is_below (path, bytes, last->path, last->path_bytes) ? last : NULL;
+    const dtkv_mount_t *mount = s_above (&self->items, path, bytes);
+    const dtkv_mount_t *area = dtkv_borders_above (self, DTKV_LEFT_AREA, path, bytes);
+    if (!area || (mount && mount->group != 0)) {
+        return mount;
+    }
+    // A client forgets only what it has cached at and below the path that it is told. If it was led
+    // here by a mount point at the area, a lower path would have it come back for ever.
+    return mount || !dtkv_borders_above (self, DTKV_ENCLAVE, path, bytes) ? area : NULL;
 }
 
 static bool s_is_before_in_group (const void *item, const void *key)
@@ -85,16 +129,25 @@ static void s_note_change (dtkv_mounts_t *self, s_change_t change, const uint8_t
     self->version += sizeof change + change.path_bytes;
 }
 
-void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, uint32_t group)
+static dtkv_mount_t *s_insert (dt_ranked_t *list, const uint8_t *path, size_t bytes, uint32_t group)
 {
-    dt_assert (!dtkv_mounts_above (self, path, bytes));
-    dt_assert (!dtkv_mounts_below (self, path, bytes));
+    dt_assert (!s_above (list, path, bytes));
+    dt_assert (!s_below (list, path, bytes));
     dtkv_mount_t *mount = dt_malloc (sizeof *mount + bytes);
     *mount = (dtkv_mount_t){(uint8_t *) (mount + 1), (uint32_t) bytes, group};
     if (bytes > 0) {
         memcpy (mount->path, path, bytes);
     }
-    dt_ranked_insert (&self->items, dtkv_mounts_before (self, path, bytes), mount);
+    dt_ranked_insert (list, dtkv_by_path_before (list, path, bytes), mount);
+    return mount;
+}
+
+void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, uint32_t group)
+{
+    if (dtkv_borders_enclose (self, path, bytes)) {
+        return;
+    }
+    dtkv_mount_t *mount = s_insert (&self->items, path, bytes, group);
     dt_ranked_insert (&self->by_group, s_position_in_group (self, mount), mount);
     self->count++;
     self->changes++;
@@ -105,6 +158,9 @@ void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, ui
 
 void dtkv_mounts_remove (dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
 {
+    if (dtkv_borders_enclose (self, path, bytes)) {
+        return;
+    }
     dtkv_mount_t *mount = dt_ranked_remove (&self->items, dtkv_mounts_before (self, path, bytes));
     dt_assert (mount->path_bytes == bytes);
     (void) dt_ranked_remove (&self->by_group, s_position_in_group (self, mount));
@@ -113,6 +169,58 @@ void dtkv_mounts_remove (dtkv_mounts_t *self, const uint8_t *path, size_t bytes)
     self->digest -= dt_hash64 (path, bytes, mount->group);
     s_note_change (self, (s_change_t){S_REMOVE, 0, (uint32_t) bytes}, path);
     free (mount);
+}
+
+void dtkv_borders_add (dtkv_mounts_t *self, dtkv_border_kind_t kind, const uint8_t *path,
+                       size_t bytes)
+{
+    (void) s_insert (&self->borders[kind], path, bytes, 0);
+    self->border_bytes += bytes + DTKV_MOUNT_MEMORY;
+    self->changes++;
+    s_note_change (self, (s_change_t){S_ADD_BORDER, kind, (uint32_t) bytes}, path);
+}
+
+void dtkv_borders_drop (dtkv_mounts_t *self, dtkv_border_kind_t kind, const uint8_t *path,
+                        size_t bytes)
+{
+    dt_ranked_t *list = &self->borders[kind];
+    if (!dtkv_borders_below (self, kind, path, bytes)) {
+        return;
+    }
+    do {
+        dtkv_mount_t *border = dt_ranked_remove (list, dtkv_by_path_before (list, path, bytes));
+        self->border_bytes -= border->path_bytes + DTKV_MOUNT_MEMORY;
+        free (border);
+    } while (s_below (list, path, bytes));
+    self->changes++; // The group no longer serves an enclave that has gone.
+    s_note_change (self, (s_change_t){S_DROP_BORDERS, kind, (uint32_t) bytes}, path);
+}
+
+void dtkv_borders_write (const dtkv_mounts_t *self, dtkv_border_kind_t kind, dt_buffer_t *run)
+{
+    const dtkv_mount_t *border;
+    for (size_t i = 0; (border = dt_ranked_at (&self->borders[kind], i)); i++) {
+        msgpack_write_bin (run, border->path, border->path_bytes);
+    }
+}
+
+bool dtkv_borders_read (dtkv_mounts_t *self, dtkv_border_kind_t kind, msgpack_slice_t run)
+{
+    const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, run.data, run.bytes);
+    while (run.bytes > 0 && msgpack_cursor_left (&cursor) > 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        if (cursor.rc != 0 || path.bytes == 0 ||
+            dtkv_path_parse (&(dtkv_path_t){0}, path.data, path.bytes, &limits) != 0 ||
+            self->border_bytes + path.bytes + DTKV_MOUNT_MEMORY > DTKV_BORDERS_BYTES_MAX ||
+            dtkv_borders_above (self, kind, path.data, path.bytes) ||
+            dtkv_borders_below (self, kind, path.data, path.bytes)) {
+            return false;
+        }
+        dtkv_borders_add (self, kind, path.data, path.bytes);
+    }
+    return true;
 }
 
 void dtkv_mounts_write_since (const dtkv_mounts_t *self, uint64_t version, dt_buffer_t *changes)
@@ -131,6 +239,13 @@ void dtkv_mounts_write_since (const dtkv_mounts_t *self, uint64_t version, dt_bu
         const dtkv_mount_t *mount = dtkv_mounts_at (self, i);
         s_write_change ((s_change_t){S_ADD, mount->group, mount->path_bytes}, mount->path, changes);
     }
+    for (uint32_t kind = 0; kind < DTKV_BORDER_KINDS; kind++) {
+        const dtkv_mount_t *border;
+        for (size_t i = 0; (border = dt_ranked_at (&self->borders[kind], i)); i++) {
+            s_write_change ((s_change_t){S_ADD_BORDER, kind, border->path_bytes}, border->path,
+                            changes);
+        }
+    }
 }
 
 void dtkv_mounts_replay (dtkv_mounts_t *self, const dt_buffer_t *changes)
@@ -143,6 +258,10 @@ void dtkv_mounts_replay (dtkv_mounts_t *self, const dt_buffer_t *changes)
             dtkv_mounts_add (self, path, change.path_bytes, change.group);
         } else if (change.kind == S_REMOVE) {
             dtkv_mounts_remove (self, path, change.path_bytes);
+        } else if (change.kind == S_ADD_BORDER) {
+            dtkv_borders_add (self, change.group, path, change.path_bytes);
+        } else if (change.kind == S_DROP_BORDERS) {
+            dtkv_borders_drop (self, change.group, path, change.path_bytes);
         } else {
             const uint64_t additions = self->changes;
             dtkv_mounts_deinit (self);

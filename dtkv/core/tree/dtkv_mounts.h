@@ -7,6 +7,11 @@
 //
 // Nothing stands below a mount point, so none is below another: of all that come before a path in
 // the order of paths only the last can be above it.
+//
+// The index also has the group's borders (ADR 0091), which are not nodes. A left area is a subtree that
+// lives elsewhere, except for the enclaves in it, which the group serves. Each enclave is strictly
+// inside a left area, and borders of one kind do not nest. Unlike mount points, borders are replicated
+// state of their own, and are saved with the migration (dtkv_migration.h).
 
 #ifndef DTKV_MOUNTS_H
 #define DTKV_MOUNTS_H
@@ -16,6 +21,7 @@
 #include <stdint.h>
 
 #include "dtkv/core/tree/dtkv_by_path.h"
+#include "transport/protocol/msgpack_cursor.h"
 
 // From DT_LEVEL_CORRECTIONS on, a group can have more mount points than its batch-items-max.
 enum {
@@ -24,7 +30,10 @@ enum {
     DTKV_MOUNTS_PATH_BYTES_MAX = 32 * 1024 * 1024,
     DTKV_MOUNT_SHORT_BYTES = 256,
     DTKV_MOUNT_MEMORY = 2 * DT_RANKED_ITEM_MEMORY + 32, // Without its path.
+    DTKV_BORDERS_BYTES_MAX = 1024 * 1024,               // Of border_bytes.
 };
+
+typedef enum { DTKV_LEFT_AREA, DTKV_ENCLAVE, DTKV_BORDER_KINDS } dtkv_border_kind_t;
 
 // The figures of `items`. Only the index of a tree has them (dtkv_quotas_note_mount).
 enum {
@@ -51,6 +60,9 @@ typedef struct {
     uint64_t changes;    // counts additions
     uint64_t version;    // It rises with each change, by the bytes that this adds to `journal`.
     dt_buffer_t journal; // The latest changes.
+
+    dt_ranked_t borders[DTKV_BORDER_KINDS]; // Owned: dtkv_mount_t with group 0, in order.
+    uint64_t border_bytes; // Their paths, and DTKV_MOUNT_MEMORY for each. 0 if there are none.
 } dtkv_mounts_t;
 
 void dtkv_mounts_deinit (dtkv_mounts_t *self);
@@ -70,18 +82,46 @@ void dtkv_mounts_write_since (const dtkv_mounts_t *self, uint64_t version, dt_bu
 void dtkv_mounts_replay (dtkv_mounts_t *self, const dt_buffer_t *changes);
 
 // Enter a path at or below which there is none; take one out that is there (both asserted).
+// Both ignore a mount point that has an enclave below it, because that one must not redirect them.
 void dtkv_mounts_add (dtkv_mounts_t *self, const uint8_t *path, size_t bytes, uint32_t group);
 void dtkv_mounts_remove (dtkv_mounts_t *self, const uint8_t *path, size_t bytes);
 
-// The mount point at a path or above it; NULL: there is none.
+// The mount point or left area that redirects a path; NULL if the group serves the path.
 const dtkv_mount_t *dtkv_mounts_above (const dtkv_mounts_t *self, const uint8_t *path,
                                        size_t bytes);
+
+// The mount point at a path or above it, whatever the borders say; NULL if there is none.
+const dtkv_mount_t *dtkv_mounts_node_above (const dtkv_mounts_t *self, const uint8_t *path,
+                                            size_t bytes);
 
 // How many come before a path in order. Those at it and below it follow one another from there on.
 uint32_t dtkv_mounts_before (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes);
 
-// Is there one at a path or below it?
+// Is there one, or a left area, at a path or below it?
 bool dtkv_mounts_below (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes);
+
+// The border at or above a path, and the first one at or below it; NULL if there is none.
+const dtkv_mount_t *dtkv_borders_above (const dtkv_mounts_t *self, dtkv_border_kind_t kind,
+                                        const uint8_t *path, size_t bytes);
+const dtkv_mount_t *dtkv_borders_below (const dtkv_mounts_t *self, dtkv_border_kind_t kind,
+                                        const uint8_t *path, size_t bytes);
+
+// Whether there is an enclave strictly below a path.
+bool dtkv_borders_enclose (const dtkv_mounts_t *self, const uint8_t *path, size_t bytes);
+
+// Add a border. None of its kind may be at, above or below the path (asserted).
+void dtkv_borders_add (dtkv_mounts_t *self, dtkv_border_kind_t kind, const uint8_t *path,
+                       size_t bytes);
+
+// Remove the borders at and below a path, which must not point into one of them.
+void dtkv_borders_drop (dtkv_mounts_t *self, dtkv_border_kind_t kind, const uint8_t *path,
+                        size_t bytes);
+
+// Append the paths of the borders as a run of msgpack bins.
+void dtkv_borders_write (const dtkv_mounts_t *self, dtkv_border_kind_t kind, dt_buffer_t *run);
+
+// Add the borders of such a run. False if it is malformed or too long, or if two paths overlap.
+bool dtkv_borders_read (dtkv_mounts_t *self, dtkv_border_kind_t kind, msgpack_slice_t run);
 
 // The value of a mount point's node, and back. False: it is none.
 void dtkv_mount_write (uint32_t group, dt_buffer_t *value);

@@ -102,6 +102,9 @@ static uint64_t s_get_64 (const uint8_t *place)
 // The oldest version that can say it all.
 static uint32_t s_version (const dtkv_header_t *header)
 {
+    if (header->is_one_tree) {
+        return DTKV_SNAPSHOT_ONE_TREE;
+    }
     if (header->remotes_bytes > 0 || header->migration_bytes > 0 ||
         header->agreed.transaction_ms_max > 0 || header->has_versions) {
         return DTKV_SNAPSHOT_VERSION;
@@ -274,7 +277,7 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return DT_ERR_CORRUPT;
     }
     uint32_t version = s_get_32 (data + 8);
-    if (version > DTKV_SNAPSHOT_VERSION) {
+    if (version > DTKV_SNAPSHOT_ONE_TREE) {
         return DT_ERR_NEWER_FORMAT;
     }
     const uint32_t header_bytes = s_header_bytes (version);
@@ -285,6 +288,7 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return 0;
     }
     header->guarded = version == DTKV_SNAPSHOT_GUARDED;
+    header->is_one_tree = version == DTKV_SNAPSHOT_ONE_TREE;
     if (version >= DTKV_SNAPSHOT_AGREED && !s_read_agreed (data + DTKV_HEADER_BYTES, header)) {
         return DT_ERR_CORRUPT;
     }

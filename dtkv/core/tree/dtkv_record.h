@@ -17,6 +17,7 @@ enum {
     DTKV_RECORD_SESSION = 2,
     DTKV_RECORD_END = 3,
 
+    DTKV_SNAPSHOT_ONE_TREE = 8, // The same layout as 6, for a state that 0.3.0 cannot hold.
     DTKV_SNAPSHOT_VERSION = 6,
     DTKV_SNAPSHOT_ATTACHED = 5, // of a state without remote records or a migration,
     DTKV_SNAPSHOT_AGREED = 4,  // with nothing attached, client-chosen or forgotten either,
@@ -47,6 +48,7 @@ typedef struct {
     dtkv_agreed_t agreed;
     bool attached;      // nodes are attached to sessions, or sessions have a client-chosen id
     bool has_versions;  // Rows of kept versions follow the sessions.
+    bool is_one_tree;   // The state needs DTKV_SNAPSHOT_ONE_TREE.
     uint64_t forgotten; // up to which entry the history was dropped for good
     uint64_t remotes_bytes; // of the remote records, which follow the header
     uint64_t migration_bytes; // of the tracks and the migration, which follow those

@@ -66,7 +66,7 @@ void dtkv_tree_check (const dtkv_tree_t *self)
         dt_assert (is_hidden || dtkv_temporary_may_nest (node) ||
                    !dtkv_tree_temporary_above (node->parent));
         if (dtkv_node_is_mount (node)) {
-            const dtkv_mount_t *mount = dtkv_mounts_above (
+            const dtkv_mount_t *mount = dtkv_mounts_node_above (
                 is_hidden ? &self->hidden.mounts : &self->mounts, walk.path.data, walk.path.bytes);
             dt_assert (mount);
             dt_assert (mount->path_bytes == walk.path.bytes);

@@ -156,7 +156,8 @@ static bool s_list_directories (void *readers, size_t group, const dt_buffer_t *
     dt_buffer_append (cursor, next.data, next.bytes);
     dt_buffer_deinit (&path);
     dt_result_free (&result);
-    return s_goes_on (reader, code);
+    // A group does not list a directory of which it serves only parts.
+    return code == DT_MOVED || s_goes_on (reader, code);
 }
 
 static void s_read_outline (const s_reader_t *reader, backup_outline_t *outline)

@@ -37,9 +37,11 @@ static bool s_follow (admin_mounts_t *self, service_caller_t *caller, client_wal
     dt_bytes_t mount;
     uint32_t next = 0;
     if (walk->result && dt_result_moved (walk->result, &mount, &next)) {
-        next = mount.bytes != walk->path.bytes ? 0
-               : next                          ? next
-                      : admin_subtree_next_group (caller, walk->group, mount, walk->result->index);
+        if (next == 0) { // The group may name a directory above, of which it holds only parts.
+            next = admin_subtree_next_group (caller, walk->group, walk->path, walk->result->index);
+        } else if (mount.bytes != walk->path.bytes) {
+            next = 0;
+        }
     }
     if (next == 0 || !service_retry_wait (retry)) {
         service_warn (caller,
