@@ -54,6 +54,7 @@ struct backup_scan {
     uint32_t mount_depth;      // Of the mount point at or above that record; 0 if there is none.
     uint32_t ends[DTKV_DEPTH_CEILING + 1]; // The length of that path up to each depth.
     dtkv_mounts_t borders;                 // The tree's. It has no mount points.
+    bool has_enclaves;                     // The last record is in a hidden subtree that has some.
 };
 
 static int s_expect (s_parser_t *parser, s_part_fn *handle, size_t bytes)
@@ -110,9 +111,17 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
                              memcmp (self->path.data, DTKV_ACCESS_PATH, self->path.bytes) == 0;
     self->depth = record->depth;
     self->ends[self->depth] = (uint32_t) self->path.bytes;
-    self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;
+    const dt_buffer_t *path = &self->path;
+    if (self->mount_depth == 0 || record->depth <= self->mount_depth) {
+        self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;
+        self->has_enclaves =
+            self->mount_depth > 0 && dtkv_borders_enclose (&self->borders, path->data, path->bytes);
+    }
     uint32_t group = 0;
-    if (self->mount_depth == 0) {
+    if (self->has_enclaves &&
+        !dtkv_borders_above (&self->borders, DTKV_ENCLAVE, path->data, path->bytes)) {
+        parser->skipped = record->flags & DTKV_NODE_MOUNT ? 0 : record->value_bytes;
+    } else if (!(record->flags & DTKV_NODE_MOUNT)) {
         if (self->consumer.on_directory && record->flags & DTKV_NODE_DIRECTORY) {
             self->consumer.on_directory (self->consumer.context, &self->path, record);
         }
@@ -136,7 +145,7 @@ static int s_on_record (backup_scan_t *self, s_parser_t *parser)
         value_bytes > MOUNT_VALUE_BYTES_MAX) {
         return s_corrupt (self, s_bad_tree);
     }
-    if (self->mount_depth > 0 && record->depth > self->mount_depth) {
+    if (self->mount_depth > 0 && record->depth > self->mount_depth && !self->has_enclaves) {
         // This is the hidden copy of a subtree that is moving. Its mount points are not the group's.
         self->depth = record->depth;
         parser->skipped = (size_t) record->name_bytes + record->value_bytes;

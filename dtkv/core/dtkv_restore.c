@@ -269,6 +269,15 @@ static void s_drop_finished (dtkv_restore_t *self, uint32_t depth)
     }
 }
 
+// Only the mount point of a hidden subtree may be above an enclave, and a left area redirects for it.
+static bool s_cuts_off_enclave (const dtkv_tree_t *tree, const dt_buffer_t *path)
+{
+    const dt_buffer_t *hidden = &tree->hidden.path;
+    return dtkv_borders_enclose (&tree->mounts, path->data, path->bytes) &&
+           (dtkv_bytes_compare (path->data, path->bytes, hidden->data, hidden->bytes) != 0 ||
+            !dtkv_mounts_above (&tree->mounts, path->data, path->bytes));
+}
+
 static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, const uint8_t *name)
 {
     dtkv_tree_t *tree = &self->store->tree;
@@ -292,7 +301,7 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
     dtkv_node_t *node =
         dtkv_record_new_node (record, name, record->name_bytes, name + record->name_bytes);
     if (!s_fits (parent, node, is_hidden) ||
-        (dtkv_node_is_mount (node) && dtkv_borders_enclose (&tree->mounts, path->data, path->bytes))) {
+        (dtkv_node_is_mount (node) && s_cuts_off_enclave (tree, path))) {
         dtkv_node_destroy (&node);
         return DT_ERR_CORRUPT;
     }

@@ -46,7 +46,8 @@ typedef struct {
     size_t page_bytes;
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
-    bool mounts_target;      // When it was last looked at, the subtree led to the target.
+    dt_buffer_t enclaves;    // Those that the target is told of (dtkv_subtree_list_enclaves).
+    bool has_other_enclaves; // When it was last looked at, the subtree did not have exactly those.
     bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
 
@@ -246,22 +247,73 @@ static void s_visit_limits (void *argument, dtkv_store_t *store)
                                    .depth_max = limits->depth_max};
 }
 
-static void s_visit_mounts (void *argument, dtkv_store_t *store)
+static void s_list_enclaves (const dtkv_tree_t *tree, dt_buffer_t *run)
 {
-    ((s_move_t *) argument)->mounts_target = dtkv_export_mounts_target (dtkv_store_tree (store));
+    const dtkv_departure_t *move = &tree->migration.departure;
+    dtkv_subtree_list_enclaves (tree, (msgpack_slice_t){move->path.data, move->path.bytes},
+                                move->target, run);
 }
 
-// The target covers the whole path with a mount point, so it could not serve a part that it holds.
-// It cannot see that itself if the part is empty.
+static bool s_has_other_enclaves (const s_move_t *self, const dtkv_tree_t *tree)
+{
+    dt_buffer_t now = {0};
+    s_list_enclaves (tree, &now);
+    const bool differs =
+        dtkv_bytes_compare (now.data, now.bytes, self->enclaves.data, self->enclaves.bytes) != 0;
+    dt_buffer_deinit (&now);
+    return differs;
+}
+
+static void s_visit_enclaves (void *argument, dtkv_store_t *store)
+{
+    s_move_t *self = argument;
+    const dtkv_tree_t *tree = dtkv_store_tree (store);
+    dt_buffer_clear (&self->enclaves);
+    if (dtkv_subtree_may_have_borders (tree)) {
+        s_list_enclaves (tree, &self->enclaves);
+    }
+    self->has_other_enclaves = s_has_other_enclaves (self, tree);
+}
+
+// Only the enclaves that the target knows of replace their mount points. With any other mount point that
+// leads to the target, it would redirect requests to itself.
 static bool s_check_mounts (s_move_t *self)
 {
-    if (self->mounts_target) {
+    if (self->has_other_enclaves && self->enclaves.bytes == 0) {
         s_fail (self,
                 "the subtree has a mount point that leads to the target, group %" PRIu32
                 "; unmount it first",
                 self->target.id);
+    } else if (self->has_other_enclaves) {
+        s_fail (self,
+                "the mount points in the subtree that lead to the target, group %" PRIu32
+                ", have changed; start the move again",
+                self->target.id);
     }
-    return !self->mounts_target;
+    return !self->has_other_enclaves;
+}
+
+// The enclaves are listed again for each try, because the target may be busy moving one of them.
+static bool s_ask_target (s_move_t *self)
+{
+    while (migrator_visit (self->job, s_visit_enclaves, self)) {
+        const dt_buffer_t *enclaves = &self->enclaves;
+        dt_buffer_t body = {0};
+        msgpack_write_array (&body, 4 + (enclaves->bytes > 0));
+        msgpack_write_bin (&body, self->seen.path.data, (uint32_t) self->seen.path.bytes);
+        msgpack_write_uint (&body, self->job->group_id);
+        msgpack_write_uint (&body, self->seen.target);
+        msgpack_write_uint (&body, self->seen.holder);
+        if (enclaves->bytes > 0) {
+            msgpack_write_bin (&body, enclaves->data, (uint32_t) enclaves->bytes);
+        }
+        const int code = migrator_call (self->job, &self->target, PROTOCOL_SUBTREE_CHECK, &body);
+        dt_buffer_deinit (&body);
+        if (code == 0 || !s_may_retry (self, &self->target, code)) {
+            return code == 0;
+        }
+    }
+    return false;
 }
 
 static bool s_check_groups (s_move_t *self)
@@ -273,14 +325,8 @@ static bool s_check_groups (s_move_t *self)
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 0);
     bool is_fit = holder.id == 0 || s_ask (self, &holder, PROTOCOL_SUBTREE_STATUS, &body);
-    dt_buffer_clear (&body);
-    msgpack_write_array (&body, 4);
-    msgpack_write_bin (&body, self->seen.path.data, (uint32_t) self->seen.path.bytes);
-    msgpack_write_uint (&body, self->job->group_id);
-    msgpack_write_uint (&body, self->seen.target);
-    msgpack_write_uint (&body, self->seen.holder);
     is_fit =
-        is_fit && s_ask (self, &self->target, PROTOCOL_SUBTREE_CHECK, &body) &&
+        is_fit && s_ask_target (self) &&
         protocol_subtree_check_read (&target, (msgpack_slice_t){answer->data, answer->bytes}) &&
         migrator_visit (self->job, s_visit_limits, &own);
     dt_buffer_deinit (&body);
@@ -313,12 +359,12 @@ static bool s_begin_attempt (s_move_t *self)
             return false;
         }
     }
-    if (!s_check_groups (self) || !migrator_visit (self->job, s_visit_mounts, self) ||
-        !s_check_mounts (self)) {
+    if (!s_check_groups (self) || !s_check_mounts (self)) {
         return false;
     }
     for (;;) {
-        const dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
+        dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
+        open.data = (msgpack_slice_t){self->enclaves.data, self->enclaves.bytes};
         const int refusal = migrator_step (self->job, &self->target, &open);
         if (refusal == 0) {
             break;
@@ -351,8 +397,8 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
     self->has_export = dtkv_export_next (dtkv_store_mover (store), self->attempt,
                                          (uint64_t) env->now_ns (env) / 1000000, bytes, &self->page,
                                          &self->progress);
-    self->mounts_target = self->has_export && self->progress.frozen_index != 0 &&
-                          dtkv_export_mounts_target (dtkv_store_tree (store));
+    self->has_other_enclaves = self->has_export && self->progress.frozen_index != 0 &&
+                               s_has_other_enclaves (self, dtkv_store_tree (store));
 }
 
 // An entry has to fit into one file of the target's log. A page cannot be made again, so the next
@@ -631,4 +677,5 @@ void migrator_send_subtree (migrator_job_t *job)
     dt_buffer_deinit (&self.seen.note);
     dt_buffer_deinit (&self.quotas);
     dt_buffer_deinit (&self.page);
+    dt_buffer_deinit (&self.enclaves);
 }

@@ -113,8 +113,15 @@ static void s_step (fake_cluster_t *self, uint32_t group, uint32_t kind)
     const fake_move_t *move = &self->move;
     const dtkv_departure_t *departure =
         &dtkv_store_tree (self->stores[move->source])->migration.departure;
+    dt_buffer_t enclaves = {0};
+    if (kind == DTKV_STEP_OPEN) {
+        dtkv_subtree_list_enclaves (dtkv_store_tree (self->stores[move->source]),
+                                    (msgpack_slice_t){(const uint8_t *) "s", 1}, move->target,
+                                    &enclaves);
+    }
     const dtkv_step_t step = {
         .kind = kind,
+        .data = {enclaves.data, enclaves.bytes},
         .token = departure->token,
         .attempt = departure->token,
         .source_index = departure->switch_index,
@@ -124,6 +131,7 @@ static void s_step (fake_cluster_t *self, uint32_t group, uint32_t kind)
         .path = {(const uint8_t *) "s", 1}};
     dt_buffer_t body = {0};
     dtkv_step_write (&step, &body);
+    dt_buffer_deinit (&enclaves);
     s_command (self->stores[group], DTKV_STEP, &body);
 }
 

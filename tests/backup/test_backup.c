@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
+#include "base/dt_level.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_reader.h"
@@ -266,6 +267,29 @@ START_TEST (a_subtree_that_moves_during_the_backup_is_saved_once)
     }
 }
 
+START_TEST (a_part_is_saved_while_its_directory_joins_it)
+{
+    const dtkv_mount_t in_part = {(uint8_t *) "s.dir.part.mount", 16, 3};
+    for (uint32_t stage = FAKE_MOVE_PLANNED; stage <= FAKE_MOVE_DONE; stage++) {
+        s_plan_move (0);
+        dtkv_store_tell_level (cluster.stores[2], DT_LEVEL_CORRECTIONS);
+        static const char *const directories[] = {"s", "s.dir", "s.dir.part", "s.dir.part.mount"};
+        for (uint32_t group = 1; group <= 3; group++) {
+            for (uint32_t depth = group == 1; depth <= group; depth++) {
+                fake_cluster_mkdir (&cluster, group, directories[depth]);
+            }
+        }
+        fake_cluster_mount (&cluster, 1, "s.dir.part", 2);
+        fake_cluster_mount (&cluster, 2, "s.dir.part.mount", 3);
+        fake_cluster_advance_move (&cluster, stage);
+        ck_assert_msg (fixture_save () == 0, "%.900s", logged);
+        s_assert_home (stage < FAKE_MOVE_SWITCHED ? 1 : 2);
+        ck_assert (backup_group_has_mount (&saved.groups[1], &in_part));
+        ck_assert_str_eq (logged, "");
+        fixture_remove ("b");
+    }
+}
+
 // 0: the target has missed the move. 1: the source has, so clients reach its old copy.
 START_TEST (a_backup_in_dispute_says_so_and_keeps_the_last_good_one)
 {
@@ -385,6 +409,7 @@ int main (void)
     tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);
     tcase_add_test (tests, groups_may_come_and_go_during_the_backup);
     tcase_add_loop_test (tests, a_subtree_that_moves_during_the_backup_is_saved_once, 0, 9);
+    tcase_add_test (tests, a_part_is_saved_while_its_directory_joins_it);
     tcase_add_loop_test (tests, a_backup_in_dispute_says_so_and_keeps_the_last_good_one, 0, 2);
     tcase_add_test (tests, a_move_that_is_copying_costs_no_second_snapshot);
     tcase_add_loop_test (tests, a_switch_that_does_not_end_fails_the_backup_and_is_named,

@@ -49,7 +49,11 @@ void kv_move_begin (kv_move_t *self)
     const int code = kv_apply_text (&self->source, PROTOCOL_SUBTREE_MOVE, "['a' 2 0 77]");
     dt_assert (code == DTKV_SUCCESS);
     s_do (&self->source, (dtkv_step_t){.kind = DTKV_STEP_RESTART});
-    s_do (&self->target, (dtkv_step_t){.kind = DTKV_STEP_OPEN});
+    dt_buffer_t run = {0};
+    dtkv_subtree_list_enclaves (dtkv_store_tree (self->source.store),
+                                (msgpack_slice_t){(const uint8_t *) "a", 1}, KV_TARGET, &run);
+    s_do (&self->target, (dtkv_step_t){.kind = DTKV_STEP_OPEN, .data = {run.data, run.bytes}});
+    dt_buffer_deinit (&run);
     dtkv_export_begin (dtkv_store_mover (self->source.store), KV_ATTEMPT);
 }
 

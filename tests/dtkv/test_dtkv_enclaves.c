@@ -17,6 +17,7 @@ static kv_fixture_t *const s_two = &s_groups[2];
 static kv_fixture_t *const s_three = &s_groups[3];
 static dtkv_step_t s_move; // What all steps of the latest move have in common.
 static dtkv_export_progress_t s_progress;
+static size_t s_page_bytes;
 
 static const dtkv_tree_t *s_tree (const kv_fixture_t *group)
 {
@@ -25,6 +26,7 @@ static const dtkv_tree_t *s_tree (const kv_fixture_t *group)
 
 static void s_setup (void)
 {
+    s_page_bytes = 200;
     for (uint32_t id = 1; id <= GROUPS; id++) {
         kv_fixture_t *group = &s_groups[id];
         kv_fixture_init (group, &DTKV_LIMITS_DEFAULT);
@@ -77,7 +79,12 @@ static int s_begin (const char *path, dtkv_subtree_groups_t groups)
     ck_assert_int_eq (kv_apply_text (source, PROTOCOL_SUBTREE_MOVE, body), DTKV_SUCCESS);
     STEP (source, RESTART);
     dtkv_export_begin (dtkv_store_mover (source->store), s_move.token);
-    return s_step (groups.target, (dtkv_step_t){.kind = DTKV_STEP_OPEN});
+    dt_buffer_t run = {0};
+    dtkv_subtree_list_enclaves (s_tree (source), s_move.path, groups.target, &run);
+    const int code = s_step (groups.target,
+                             (dtkv_step_t){.kind = DTKV_STEP_OPEN, .data = {run.data, run.bytes}});
+    dt_buffer_deinit (&run);
+    return code;
 }
 
 // Freeze the subtree and send it. Returns the code of the last page.
@@ -89,8 +96,8 @@ static int s_copy (void)
     do {
         dt_buffer_clear (&target->body);
         ck_assert (dtkv_export_next (dtkv_store_mover (s_groups[s_move.groups.source].store),
-                                     s_move.token, 0, 200, &target->body, &s_progress));
-        code = kv_apply (target, DTKV_STEP);
+                                     s_move.token, 0, s_page_bytes, &target->body, &s_progress));
+        code = s_progress.is_empty ? 0 : kv_apply (target, DTKV_STEP);
         kv_move_check_snapshot (target->store);
     } while (code == 0 && s_progress.frozen_index == 0);
     return code;
@@ -280,6 +287,173 @@ START_TEST (a_copy_of_the_index_has_the_borders)
 }
 END_TEST
 
+// --- around what the target holds ------------------------------------------------------------------
+
+// Group 2 gets a child and a grandchild of `app`, and a mark. Returns the group that has `app`.
+static uint32_t s_scatter (bool has_mark_above)
+{
+    const uint32_t home = has_mark_above ? 3 : 1;
+    if (has_mark_above) {
+        s_pass_through ();
+    }
+    kv_put (&s_groups[home], "app.old.k", "v", PROTOCOL_FLAG_PARENTS);
+    s_move_all ("app.old", home, 2, 0);
+    s_move_all ("app.old", 2, home, home);
+    s_move_all ("app.db", home, 2, 0);
+    s_move_all ("app.web.deep", home, 2, 0);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_MOUNT, "['app.db.m' 9]"), 0);
+    ck_assert_int_eq (kv_apply_text (&s_groups[home], PROTOCOL_MOUNT, "['app.m' 8]"), 0);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_TOPIC_SET, "['app.db.topic' 1 []]"), 0);
+    ck_assert_int_eq (kv_apply_text (&s_groups[home], PROTOCOL_TOPIC_SET, "['app.topic' 1 []]"), 0);
+    ck_assert_int_eq (s_begin ("app", (dtkv_subtree_groups_t){home, 2, has_mark_above}), 0);
+    return home;
+}
+
+static void s_assert_only_parts_are_served (void)
+{
+    ASSERT_SERVED (s_two, "app.db.k");
+    ASSERT_SERVED (s_two, "app.web.deep.x.k");
+    ASSERT_MOVED (s_two, "app.db.m.k", "[\"app.db.m\" 9]");
+    ASSERT_MOVED (s_two, "app.web.k", "[\"app\" 0]");
+    ASSERT_MOVED (s_two, "app.old.k", "[\"app\" 0]");
+    ASSERT_MOVED (s_two, "app.m.k", "[\"app\" 0]");
+}
+
+START_TEST (a_directory_joins_its_parts_which_are_served_throughout)
+{
+    s_scatter (_i);
+    s_assert_only_parts_are_served ();
+    ck_assert_int_eq (s_copy (), 0);
+    s_assert_only_parts_are_served ();
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_MOUNT, "['app.web.deep' 0 4]"),
+                      DTKV_MOUNT_POINT);
+    s_finish ();
+    ck_assert_int_eq (kv_batch_get (s_two, "app.k app.db.k app.web.k app.web.deep.x.k", 0), 0);
+    ASSERT_SERVED (s_two, "app.old.k");
+    ASSERT_MOVED (s_two, "app.m.k", "[\"app.m\" 8]");
+    ck_assert_uint_eq (s_tree (s_two)->mounts.border_bytes, 0);
+    ck_assert_uint_eq (s_tree (s_two)->topics->count, 2);
+    s_move_all ("app", 2, 1, 1);
+    ASSERT_SERVED (s_one, "app.db.k");
+    ASSERT_MOVED (s_two, "app.db.k", "[\"app\" 0]");
+}
+END_TEST
+
+START_TEST (a_cancelled_move_deletes_the_copy_but_not_the_parts)
+{
+    const uint32_t home = s_scatter (_i);
+    s_page_bytes = 100000;
+    for (int i = 0; i < 1500; i++) { // More than one entry deletes.
+        char path[32];
+        snprintf (path, sizeof path, "app.web.%d", i);
+        kv_put (&s_groups[home], path, "v", 0);
+    }
+    ck_assert_int_eq (s_copy (), 0);
+    s_cancel ();
+    s_assert_only_parts_are_served ();
+    ck_assert_uint_eq (s_tree (s_two)->topics->count, 1);
+    ck_assert_ptr_null (dtkv_tree_find (s_tree (s_two), (const uint8_t *) "app.web.0", 9));
+    s_move_all ("app", home, 2, (uint32_t) _i);
+}
+END_TEST
+
+START_TEST (a_cancelled_move_leaves_no_border_where_no_client_can_be_misled)
+{
+    s_move_all ("app.db", 1, 2, 0);
+    ck_assert_int_eq (s_begin ("app", (dtkv_subtree_groups_t){1, 2, 0}), 0);
+    ck_assert_int_eq (s_copy (), 0);
+    s_cancel ();
+    ck_assert_uint_eq (dtkv_store_nodes (s_two->store), 3);
+    ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_VERSION);
+}
+END_TEST
+
+START_TEST (parts_join_inside_a_left_area)
+{
+    s_pass_through ();
+    s_move_all ("app.web.deep.x", 3, 2, 0);
+    s_move_all ("app.web", 3, 2, 0);
+    ASSERT_SERVED (s_two, "app.web.k");
+    ASSERT_SERVED (s_two, "app.web.deep.x.k");
+    ASSERT_MOVED (s_two, "app.k", "[\"app\" 0]");
+}
+END_TEST
+
+START_TEST (keys_in_a_part_expire_while_the_copy_arrives)
+{
+    s_scatter (false);
+    kv_put_temp (s_two, "app.db.t", "v", 1000, 0);
+    kv_clock (s_two, 60000);
+    ck_assert_int_eq (kv_get (s_two, "app.db.t", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_part_is_not_replaced_while_the_copy_arrives)
+{
+    kv_mkdir (s_one, "app.empty", 0);
+    ck_assert_int_eq (kv_apply_text (s_one, PROTOCOL_TOPIC_SET, "['app.topic' 1 []]"), 0);
+    s_move_all ("app.empty", 1, 2, 0);
+    s_move_all ("app.topic", 1, 2, 0);
+    ck_assert_int_eq (s_begin ("app", (dtkv_subtree_groups_t){1, 2, 0}), 0);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_TOPIC_SET, "['app.empty' 1 []]"),
+                      DTKV_DIR_EXISTS);
+    ck_assert_int_eq (kv_mkdir_temp (s_two, "app.empty", 5, PROTOCOL_FLAG_CONVERT),
+                      DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_TOPIC_REMOVE, "['app.topic']"),
+                      DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_TOPIC_BEGIN, "['app.topic' 0 0 0]"),
+                      DTKV_MOUNT_POINT);
+    ck_assert_int_eq (s_copy (), 0);
+    s_finish ();
+}
+END_TEST
+
+START_TEST (a_part_keeps_its_past)
+{
+    char body[64];
+    s_scatter (false);
+    kv_put (s_two, "app.db.k", "then", 0);
+    snprintf (body, sizeof body, "['app.db.k' %d]", (int) s_two->outcome.index);
+    ck_assert_int_eq (s_copy (), 0);
+    ASSERT_SERVED (s_two, "app.db.k");
+    s_finish ();
+    ck_assert_int_eq (kv_read_text (s_two, PROTOCOL_GET_AT, body), DTKV_SUCCESS);
+    ck_assert_str_eq (kv_reply (s_two), "[0 \"then\"]");
+    snprintf (body, sizeof body, "['app.web' %d]", (int) s_progress.frozen_index);
+    ck_assert_int_eq (kv_read_text (s_two, PROTOCOL_DIFF, body), DTKV_COMPACTED);
+}
+END_TEST
+
+START_TEST (a_part_that_is_unmounted_by_force_fails_the_move_and_stays)
+{
+    s_scatter (false);
+    ck_assert_int_eq (kv_apply_text (s_one, PROTOCOL_UNMOUNT, "['app.web.deep']"), 0);
+    if (_i == 1) {
+        ck_assert_int_eq (kv_remove (s_one, "app.web", PROTOCOL_FLAG_RECURSIVE), 0);
+    }
+    ck_assert_int_eq (s_copy (), DTKV_BAD_CHANGE);
+    s_cancel ();
+    s_assert_only_parts_are_served ();
+}
+END_TEST
+
+START_TEST (only_what_the_subtree_mounts_counts_as_a_part)
+{
+    static const char *const reasons[] = {"already holds data", "no permanent directory",
+                                          "already holds data"};
+    s_move_all ("app.db", 1, 2, 0);
+    if (_i == 0) {
+        kv_put (s_two, "app.stray", "v", 0);
+    } else if (_i == 1) {
+        kv_remove (s_two, "app.db", PROTOCOL_FLAG_RECURSIVE);
+    } else {
+        dtkv_store_tell_level (s_two->store, DT_LEVEL_CORRECTIONS - 1);
+    }
+    ck_assert_int_eq (s_begin ("app", (dtkv_subtree_groups_t){1, 2, 0}), DTKV_BAD_CHANGE);
+    ck_assert_ptr_nonnull (strstr (dtkv_store_why (s_two->store), reasons[_i]));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_enclaves");
@@ -294,6 +468,15 @@ int main (void)
     tcase_add_loop_test (tcase, a_refused_part_leaves_the_mark_in_place, 0, 2);
     tcase_add_test (tcase, a_group_takes_nothing_below_a_mount_point_that_leads_elsewhere);
     tcase_add_loop_test (tcase, a_copy_of_the_index_has_the_borders, 0, 2);
+    tcase_add_loop_test (tcase, a_directory_joins_its_parts_which_are_served_throughout, 0, 2);
+    tcase_add_loop_test (tcase, a_cancelled_move_deletes_the_copy_but_not_the_parts, 0, 2);
+    tcase_add_test (tcase, a_cancelled_move_leaves_no_border_where_no_client_can_be_misled);
+    tcase_add_test (tcase, parts_join_inside_a_left_area);
+    tcase_add_test (tcase, keys_in_a_part_expire_while_the_copy_arrives);
+    tcase_add_test (tcase, a_part_is_not_replaced_while_the_copy_arrives);
+    tcase_add_test (tcase, a_part_keeps_its_past);
+    tcase_add_loop_test (tcase, a_part_that_is_unmounted_by_force_fails_the_move_and_stays, 0, 2);
+    tcase_add_loop_test (tcase, only_what_the_subtree_mounts_counts_as_a_part, 0, 3);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -406,9 +406,15 @@ START_TEST (a_subtree_that_mounts_its_target_is_noticed_before_the_switch)
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.elsewhere' 3]"), 0);
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['ab' 2]"), 0);
     kv_move_begin (&move);
-    ck_assert (!dtkv_export_mounts_target (dtkv_store_tree (move.source.store)));
+    const dtkv_tree_t *tree = dtkv_store_tree (move.source.store);
+    const msgpack_slice_t path = {(const uint8_t *) "a", 1};
+    dt_buffer_t run = {0};
+    dtkv_subtree_list_enclaves (tree, path, KV_TARGET, &run);
+    ck_assert_uint_eq (run.bytes, 0);
     ck_assert_int_eq (kv_apply_text (&move.source, PROTOCOL_MOUNT, "['a.target' 2]"), 0);
-    ck_assert (dtkv_export_mounts_target (dtkv_store_tree (move.source.store)));
+    dtkv_subtree_list_enclaves (tree, path, KV_TARGET, &run);
+    ck_assert_uint_eq (run.bytes, 2 + strlen ("a.target"));
+    dt_buffer_deinit (&run);
     kv_move_deinit (&move);
 }
 END_TEST

@@ -3,6 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
@@ -136,6 +137,31 @@ START_TEST (a_watch_gets_all_changes_and_continues_in_the_target)
 }
 END_TEST
 
+START_TEST (only_a_watch_above_a_part_that_is_joined_has_a_gap)
+{
+    dtkv_store_tell_level (s_target->store, DT_LEVEL_CORRECTIONS);
+    kv_put (s_target, "a.part.k", "v", PROTOCOL_FLAG_PARENTS);
+    const s_wanted_t in_part = {"a.part", s_target->outcome.index, 2, .resumes = false};
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['a.part' 2]"), DTKV_SUCCESS);
+    ck_assert_str_eq (s_watch (s_target, in_part), "[[1 0]]");
+    kv_move_begin (&s_move);
+    kv_put (s_target, "a.part.k", "w", 0);
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 3;");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 3, 0, .resumes = false}),
+                      "[[1 43 0 \"a\" 0]]");
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    kv_move_attach (&s_move);
+    kv_put (s_target, "a.part.k", "x", 0);
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
+    ck_assert_str_eq (s_watch (s_target, in_part), "[[1 0]]");
+    ck_assert_str_eq (s_pushes (s_target), "changes 2 to 1008;");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1005, 0, .resumes = true}), "[[1 0]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, .resumes = true}),
+                      "[[1 39 1007]]");
+}
+END_TEST
+
 START_TEST (a_watch_that_was_away_gets_what_it_missed_from_the_source)
 {
     s_change_and_move ();
@@ -199,6 +225,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, a_watch_gets_all_changes_and_continues_in_the_target);
+    tcase_add_test (tcase, only_a_watch_above_a_part_that_is_joined_has_a_gap);
     tcase_add_test (tcase, a_watch_that_was_away_gets_what_it_missed_from_the_source);
     tcase_add_test (tcase, a_watch_above_the_subtree_is_told_that_it_has_missed_changes);
     tcase_add_test (tcase, a_watch_on_the_children_of_the_parent_sees_the_mount_point);

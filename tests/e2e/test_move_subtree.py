@@ -157,6 +157,23 @@ def test_each_refusal_says_why_and_changes_nothing(workspace):
     check_equal(offered, ["new", "parent"])
 
 
+def test_a_part_returns_to_a_former_group_and_its_parent_follows(workspace):
+    world = Single(workspace, 2, 3)
+    for path in ("app.key", "app.web.key", "app.web.db.key"):
+        world.do("put", "-p", path, path)
+    before = world.do("ls", "-R", "app").text
+    for path, group in (("app", 2), ("app", 3), ("app.web.db", 2)):
+        world.do("move-subtree", path, "--to", group)
+    check_equal(_mounts(world), {"app": 3, "app.web.db": 2})
+    world.do("put", "app.web.db.key", "app.web.db.key")
+    world.do("backup", "save", os.path.join(workspace.path, "backup"))
+    world.do("rm", "app.web.db.key")
+    world.do("backup", "restore", os.path.join(workspace.path, "backup"), "app", "--yes")
+    world.do("move-subtree", "app", "--to", 2, "--dry-run")
+    world.do("move-subtree", "app", "--to", 2)
+    check_equal((_mounts(world), world.do("ls", "-R", "app").text), ({"app": 2}, before))
+
+
 def test_a_target_that_cannot_take_the_subtree_is_warned_of(workspace):
     world = Single(workspace, 2)
     world.do("put", "-p", "app.key", "x" * 100)

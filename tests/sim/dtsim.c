@@ -107,6 +107,8 @@ static void s_print_moves (const void *argument)
             totals->ends[PROTOCOL_SUBTREE_DONE], totals->ends[PROTOCOL_SUBTREE_FAILED],
             totals->ends[PROTOCOL_SUBTREE_CANCELLED], totals->refusals, totals->onward,
             totals->back, totals->aimed, totals->recovered, totals->installed);
+    printf ("arrivals: in a left area %" PRIu64 ", around a part %" PRIu64 "\n", totals->enclaves,
+            totals->joins);
     printf ("redirects %" PRIu64 "; locks and temporary keys: moved %" PRIu64
             ", taken over %" PRIu64 ", queued again %" PRIu64 "; watches: events %" PRIu64
             ", continued %" PRIu64 ", told of a gap %" PRIu64 "\n",

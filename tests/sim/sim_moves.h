@@ -15,7 +15,8 @@ typedef struct {
     uint64_t ends[PROTOCOL_SUBTREE_CANCELLED + 1]; // Moves, by the phase in which they ended.
     uint64_t refusals;                             // Moves that the source did not accept.
     uint64_t onward, back; // Accepted moves of a mounted subtree: to a third group, to its holder.
-    uint64_t aimed;        // Faults that were timed to hit a move.
+    uint64_t enclaves, joins;      // Arrivals: in a left area, and around a nested subtree.
+    uint64_t aimed;                // Faults that were timed to hit a move.
     uint64_t recovered, installed; // Snapshots of the middle of a move: at a start, from a leader.
     uint64_t redirects;            // Replies with the code MOVED.
     uint64_t claims_moved; // Locks, places in queues, owned and temporary keys that have moved.

@@ -48,6 +48,30 @@ static protocol_subtree_status_t s_status (sim_moves_t *self, const dtkv_store_t
 
 // --- always --------------------------------------------------------------------------------------
 
+// A client that was led here by the mount point of the parent forgets only what the reply names.
+static void s_look_at_redirect (sim_moves_t *self, const sim_moves_tree_t *tree, uint32_t group)
+{
+    msgpack_cursor_t cursor = sim_wire_cursor (self->reply.data, self->reply.bytes);
+    msgpack_cursor_array (&cursor);
+    const sim_wire_moved_t moved = sim_wire_read_moved (&cursor, self->cluster->groups_count);
+    if (tree->parent && (tree->parent->homes & 1U << group) && moved.group == 0 &&
+        moved.mount.bytes > strlen (tree->parent->path)) {
+        sim_fail (self, "group %u does not tell the clients of %s that %s has left it", group,
+                  tree->path, tree->parent->path);
+    }
+}
+
+static void s_count_arrival (sim_moves_t *self, const sim_moves_tree_t *tree, uint32_t group,
+                             const dtkv_store_t *store)
+{
+    self->totals->enclaves +=
+        dtkv_borders_above (&dtkv_store_tree (store)->mounts, DTKV_ENCLAVE,
+                            (const uint8_t *) tree->path, strlen (tree->path)) != NULL;
+    for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
+        self->totals->joins += self->trees[i].parent == tree && self->trees[i].home == group;
+    }
+}
+
 static void s_look_at_tree (sim_moves_t *self, sim_moves_tree_t *tree, uint32_t group,
                             const dtkv_store_t *store)
 {
@@ -58,6 +82,8 @@ static void s_look_at_tree (sim_moves_t *self, sim_moves_tree_t *tree, uint32_t 
         if (code != DTKV_MOVED && (tree->homes & 1U << group)) {
             sim_fail (self, "group %u has had %s, and now neither serves nor redirects it", group,
                       tree->path);
+        } else if (code == DTKV_MOVED) {
+            s_look_at_redirect (self, tree, group);
         }
         return;
     }
@@ -67,6 +93,7 @@ static void s_look_at_tree (sim_moves_t *self, sim_moves_tree_t *tree, uint32_t 
         sim_say (self, "group %u serves %s at %" PRIu64, group, tree->path,
                  dtkv_store_applied_index (store));
         sim_moves_tempt (self, group);
+        s_count_arrival (self, tree, group, store);
     }
     tree->home = group;
     tree->homes |= 1U << group;

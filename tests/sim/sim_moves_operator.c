@@ -138,18 +138,10 @@ static uint32_t s_find_source (const sim_moves_t *self, const sim_moves_tree_t *
     return 0;
 }
 
-// A group cannot take a subtree if it mounts another group above the path, or has data below it.
-static bool s_is_hopeless (const sim_moves_t *self, const sim_moves_tree_t *tree, uint32_t target)
+// A group cannot take a subtree if it mounts another group above the path.
+static bool s_is_hopeless (const sim_moves_tree_t *tree, uint32_t target)
 {
-    if (tree->parent) {
-        return target != tree->parent->home && target == SIM_MOVES_FIRST_GROUP;
-    }
-    for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
-        if (self->trees[i].parent == tree && self->trees[i].home == target) {
-            return true;
-        }
-    }
-    return false;
+    return tree->parent && target != tree->parent->home && target == SIM_MOVES_FIRST_GROUP;
 }
 
 // 0 if the operator does nothing this time.
@@ -159,7 +151,7 @@ static uint32_t s_draw_target (sim_moves_t *self, const sim_moves_tree_t *tree)
     dt_assert (count > 1);
     uint32_t steps = (uint32_t) dt_random_between (&self->random, 1, count - 1);
     uint32_t target = (tree->home - 1 + steps) % count + 1;
-    return s_is_hopeless (self, tree, target) && !sim_moves_chance (self, 5) ? 0 : target;
+    return s_is_hopeless (tree, target) && !sim_moves_chance (self, 5) ? 0 : target;
 }
 
 // A leader keeps its log for followers that it has heard from lately. So a follower has to go down

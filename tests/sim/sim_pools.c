@@ -63,7 +63,10 @@ sim_pools_t sim_pools_count (const dtkv_store_t *store)
 
 static const char *s_judge_directory (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
 {
-    const dtkv_directory_t *directory = dtkv_node_directory (dtkv_tree_find (tree, path, bytes));
+    // The only mount point above a topic is that of a subtree which arrives around the topic.
+    const dtkv_node_t *node = dtkv_tree_find (tree, path, bytes);
+    const dtkv_directory_t *directory =
+        dtkv_node_is_mount (node) ? tree->hidden.top : dtkv_node_directory (node);
     const sim_pools_t counted = s_count_topics (tree->topics, path, bytes);
     const uint64_t sums[PROTOCOL_POOLS] = {
         [PROTOCOL_POOL_DISK] = directory->disk_bytes,

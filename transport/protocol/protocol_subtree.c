@@ -55,7 +55,7 @@ bool protocol_subtree_status_read (protocol_subtree_status_t *self, msgpack_slic
 
 static void s_check (msgpack_codec_t codec, protocol_subtree_check_t *self)
 {
-    const uint32_t rest = msgpack_codec_enter (codec, 10, 0);
+    uint32_t rest = msgpack_codec_enter (codec, 10, self->enclaves.bytes > 0);
     msgpack_codec_u64 (codec, &self->keys);
     msgpack_codec_u64 (codec, &self->bytes);
     msgpack_codec_u32 (codec, &self->key_bytes_max);
@@ -66,6 +66,9 @@ static void s_check (msgpack_codec_t codec, protocol_subtree_check_t *self)
     msgpack_codec_u64 (codec, &self->bytes_free);
     msgpack_codec_u64 (codec, &self->disk_bytes);
     msgpack_codec_u64 (codec, &self->disk_free);
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_bin (codec, &self->enclaves);
+    }
     msgpack_codec_skip (codec, rest, MSGPACK_REQUEST_DEPTH_MAX);
 }
 
@@ -77,6 +80,7 @@ void protocol_subtree_check_write (const protocol_subtree_check_t *self, dt_buff
 bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_t body)
 {
     const msgpack_codec_t codec = MSGPACK_READING (body.data, body.bytes);
+    self->enclaves = (msgpack_slice_t){0};
     s_check (codec, self);
     return msgpack_cursor_finished (codec.in);
 }

@@ -1,6 +1,7 @@
 #include "dtkv/core/move/dtkv_enclaves.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_record.h"
 
 static dtkv_path_t s_ancestor (dtkv_path_t path, size_t bytes)
 {
@@ -49,6 +50,62 @@ void dtkv_enclaves_prepare (dtkv_tree_t *tree, const dtkv_change_t *change, cons
         dt_assert (dtkv_mounts_above (mounts, top.data, top.bytes));
     }
     dtkv_borders_drop (mounts, DTKV_ENCLAVE, path->data, path->bytes);
+}
+
+// Give a node that is in no tree the metadata of a new one.
+static void s_stamp (dtkv_node_t *node, const dtkv_change_t *change, uint64_t child_version)
+{
+    const dtkv_node_record_t record = {.flags = node->flags,
+                                       .create_index = change->index,
+                                       .modify_index = change->index,
+                                       .version = 1,
+                                       .child_version = child_version,
+                                       .create_ms = change->wall_ms,
+                                       .modify_ms = change->wall_ms,
+                                       .writer = change->writer};
+    dtkv_record_set_metadata (&record, node);
+}
+
+void dtkv_enclaves_surround (dtkv_tree_t *tree, const dtkv_change_t *change,
+                             const dtkv_path_t *path, msgpack_slice_t run)
+{
+    dtkv_mounts_t *mounts = &tree->mounts;
+    const bool had_area = dtkv_borders_above (mounts, DTKV_LEFT_AREA, path->data, path->bytes) ||
+                          dtkv_borders_below (mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+    dtkv_borders_drop (mounts, DTKV_ENCLAVE, path->data, path->bytes);
+    dtkv_borders_drop (mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+    if (!dtkv_borders_above (mounts, DTKV_LEFT_AREA, path->data, path->bytes)) {
+        dtkv_borders_add (mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+    }
+    const bool fits = dtkv_borders_read (mounts, DTKV_ENCLAVE, run);
+    dt_assert (fits);
+
+    dtkv_node_t *mark = dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0);
+    s_stamp (mark, change, 0);
+    dtkv_hidden_hide (tree, dtkv_node_directory (dtkv_tree_find (tree, path->data, path->bytes)),
+                      mark);
+    // Clients may still come for the marks that the area replaces, so it must stay then.
+    tree->migration.made_mount = !had_area && tree->hidden.mounts.count == 0;
+    uint64_t budget = UINT64_MAX; // There are only remains, which have a limit.
+    (void) dtkv_hidden_clear (tree, &budget);
+    dt_assert (dtkv_hidden_has_enclaves (&tree->hidden));
+}
+
+bool dtkv_enclaves_release (dtkv_tree_t *tree, const dtkv_change_t *change, const dtkv_path_t *path,
+                            uint64_t *budget)
+{
+    if (!dtkv_hidden_clear (tree, budget)) {
+        return false;
+    }
+    dtkv_directory_t *top = tree->hidden.top;
+    s_stamp (&top->node, change, top->children.nodes);
+    dtkv_hidden_reveal (tree);
+    if (tree->migration.made_mount) {
+        dtkv_borders_drop (&tree->mounts, DTKV_ENCLAVE, path->data, path->bytes);
+        dtkv_borders_drop (&tree->mounts, DTKV_LEFT_AREA, path->data, path->bytes);
+    }
+    tree->migration.made_mount = false;
+    return true;
 }
 
 void dtkv_enclaves_serve (dtkv_tree_t *tree, const dt_buffer_t *path)

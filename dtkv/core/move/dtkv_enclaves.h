@@ -13,6 +13,14 @@
 void dtkv_enclaves_prepare (dtkv_tree_t *tree, const dtkv_change_t *change,
                             const dtkv_path_t *path);
 
+// Begin a hidden subtree around the enclaves that a run lists. dtkv_subtree_may_arrive has allowed that.
+void dtkv_enclaves_surround (dtkv_tree_t *tree, const dtkv_change_t *change,
+                             const dtkv_path_t *path, msgpack_slice_t run);
+
+// Undo that, but remove at most *budget nodes, which is reduced. Returns true if it is done.
+bool dtkv_enclaves_release (dtkv_tree_t *tree, const dtkv_change_t *change, const dtkv_path_t *path,
+                            uint64_t *budget);
+
 // Make the group serve all of a subtree that has just been revealed.
 void dtkv_enclaves_serve (dtkv_tree_t *tree, const dt_buffer_t *path);
 

@@ -402,6 +402,11 @@ void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out)
     size_t at = dtkv_by_path_before (&quotas->items, top->data, top->bytes);
     for (const dtkv_quota_t *quota;
          (quota = dtkv_quotas_next_own (quotas, &at, top->data, top->bytes));) {
+        const dtkv_mount_t *mount =
+            dtkv_mounts_above (&tree->hidden.mounts, quota->path, quota->path_bytes);
+        if (mount && mount->group == tree->migration.departure.target) {
+            continue; // It has had no effect, and must not replace the enclave's own quota.
+        }
         dt_buffer_clear (&text);
         protocol_quota_name_write (quota->path, quota->path_bytes, &text);
         msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
@@ -410,22 +415,4 @@ void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out)
         msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
     }
     dt_buffer_deinit (&text);
-}
-
-bool dtkv_export_mounts_target (const dtkv_tree_t *tree)
-{
-    const dtkv_departure_t *move = &tree->migration.departure;
-    const dtkv_mounts_t *mounts = &tree->mounts;
-    for (uint32_t i = dtkv_mounts_before (mounts, move->path.data, move->path.bytes);
-         i < mounts->count; i++) {
-        const dtkv_mount_t *mount = dtkv_mounts_at (mounts, i);
-        if (!dtkv_path_is_below (mount->path, mount->path_bytes, move->path.data,
-                                 move->path.bytes)) {
-            return false;
-        }
-        if (mount->group == move->target) {
-            return true;
-        }
-    }
-    return false;
 }

@@ -42,8 +42,4 @@ void dtkv_export_quotas (const dtkv_tree_t *tree, dt_buffer_t *out);
 void dtkv_export_drop (dtkv_mover_t *mover);
 void dtkv_export_drop_if_stale (dtkv_mover_t *mover);
 
-// Whether the subtree that is being copied has a mount point that leads to the target. It must not switch
-// then, because the target would redirect requests to itself.
-bool dtkv_export_mounts_target (const dtkv_tree_t *tree);
-
 #endif // DTKV_EXPORT_H

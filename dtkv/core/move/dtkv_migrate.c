@@ -134,6 +134,7 @@ static void s_judge (void *context, const dtkv_place_t *place)
     if (dtkv_operation_has (place->operation, DTKV_UPROOTS) && !is_beside) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
+            dtkv_hidden_pins (&tree->hidden, path->data, path->bytes) ||
             (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
     }
     // Only a patch's own path is visited, and its items may be anywhere below that.
@@ -181,11 +182,14 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
     dt_buffer_append (&bytes, tree->hidden.path.data, tree->hidden.path.bytes);
     uint64_t budget = PURGE_NODES;
     dtkv_topic_move_purge (tree, &budget);
-    const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
-    migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;
-    if (is_gone && dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
-        const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+    const bool has_path = dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes});
+    const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+    const bool is_gone = dtkv_hidden_has_enclaves (&tree->hidden)
+                             ? dtkv_enclaves_release (tree, &change, &path, &budget)
+                             : dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
+    migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
+    if (is_gone && has_path) {
         if (migration->made_mount) {
             dtkv_tree_remove (tree, &change, dtkv_tree_find (tree, path.data, path.bytes), &path);
         }

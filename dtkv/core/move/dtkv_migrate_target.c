@@ -16,20 +16,14 @@
 // It decides results, so it is a part of the state machine.
 enum { PAGE_REMOVALS_MAX = 16384 };
 
-static int s_open (dtkv_stepping_t *self)
+// Begin an empty hidden subtree behind a mount point.
+static int s_open_empty (dtkv_stepping_t *self, const dtkv_path_t *path)
 {
     dtkv_tree_t *tree = self->mover->tree;
-    dtkv_migration_t *migration = &tree->migration;
     const dtkv_step_t *step = &self->step;
-    dtkv_request_t request = {.flags = PROTOCOL_FLAG_PARENTS, .subtree.target = 0};
-    const dtkv_path_t *path = &request.path;
-    if (!dtkv_stepping_path (&request.path, step->path) || step->groups.source == 0) {
-        return DTKV_CLIENT_REQ_ERROR;
-    }
-    int code = dtkv_subtree_may_arrive (tree, path, &step->groups, self->context.why);
-    if (code != 0) {
-        return code;
-    }
+    const dtkv_request_t request = {
+        .path = *path, .flags = PROTOCOL_FLAG_PARENTS, .subtree.target = 0};
+    int code;
     dtkv_enclaves_prepare (tree, &self->context.change, path);
     dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
     const bool makes_mount = !node || !dtkv_node_is_mount (node);
@@ -49,9 +43,32 @@ static int s_open (dtkv_stepping_t *self)
     }
     dtkv_borders_drop (&tree->mounts, DTKV_LEFT_AREA, path->data, path->bytes);
     dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
+    tree->migration.made_mount = !replaces_mounts;
+    return 0;
+}
+
+static int s_open (dtkv_stepping_t *self)
+{
+    dtkv_tree_t *tree = self->mover->tree;
+    dtkv_migration_t *migration = &tree->migration;
+    const dtkv_step_t *step = &self->step;
+    dtkv_path_t path;
+    if (!dtkv_stepping_path (&path, step->path) || step->groups.source == 0) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    const msgpack_slice_t enclaves =
+        dtkv_subtree_may_have_borders (tree) ? step->data : (msgpack_slice_t){0};
+    int code = dtkv_subtree_may_arrive (tree, &path, &step->groups, enclaves, self->context.why);
+    if (code == 0 && enclaves.bytes > 0) {
+        dtkv_enclaves_surround (tree, &self->context.change, &path, enclaves);
+    } else if (code == 0) {
+        code = s_open_empty (self, &path);
+    }
+    if (code != 0) {
+        return code;
+    }
     dtkv_hidden_check (tree);
     migration->is_used = true;
-    migration->made_mount = !replaces_mounts;
     migration->arrival.attempt = step->attempt;
     migration->arrival.source = step->groups.source;
     return DTKV_SUCCESS;
@@ -120,6 +137,19 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
     return code;
 }
 
+// Whether a record agrees with the enclaves: each is a mount point in the source, below plain directories.
+static bool s_fits_enclaves (const dtkv_hidden_t *hidden, const dtkv_path_t *path,
+                             const dtkv_node_record_t *record)
+{
+    const dtkv_mount_t *enclave =
+        dtkv_borders_above (&hidden->mounts, DTKV_ENCLAVE, path->data, path->bytes);
+    if (enclave) {
+        return enclave->path_bytes == path->bytes && (record->flags & DTKV_NODE_MOUNT);
+    }
+    return !dtkv_borders_enclose (&hidden->mounts, path->data, path->bytes) ||
+           (record->version != 0 && record->flags == DTKV_NODE_DIRECTORY);
+}
+
 // Store the first record of `rest`, and move past it.
 static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t *budget)
 {
@@ -148,10 +178,17 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
         return DTKV_CLIENT_REQ_ERROR;
     }
     *rest = (msgpack_slice_t){start + bytes, rest->bytes - bytes};
+    if (!s_fits_enclaves (&tree->hidden, &path, &record)) {
+        return dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
+                            "a mount point that leads to the target was removed during the move");
+    }
     if (path.bytes == tree->hidden.path.bytes) {
         dt_buffer_t *top = &tree->migration.arrival.top;
         dtkv_buffer_set (top, start, DTKV_NODE_BYTES);
         return 0;
+    }
+    if (!dtkv_hidden_covers (&tree->hidden, path.data, path.bytes)) {
+        return 0; // The enclave takes the place of this mount point.
     }
     if (record.version != 0) {
         return s_put (self, &path, &record, budget);
@@ -192,7 +229,6 @@ static int s_take_topics (dtkv_stepping_t *self)
 static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
     const dtkv_step_t *step = &self->step;
-    const dtkv_directory_t *top = self->mover->tree->hidden.top;
     if (step->page != arrival->pages + 1) {
         return step->page <= arrival->pages ? DTKV_SUCCESS : DTKV_NOT_FOUND;
     }
@@ -203,12 +239,12 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
         code = s_take_record (self, &rest, &budget);
     }
     code = code ? code : s_take_topics (self);
-    if (code == 0 && step->is_last &&
-        (top->descendants != step->size.keys || top->below_bytes != step->size.bytes)) {
+    const dtkv_used_t size = step->is_last ? dtkv_hidden_size (self->mover->tree) : step->size;
+    if (code == 0 && (size.keys != step->size.keys || size.bytes != step->size.bytes)) {
         code = dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
                             "the copy has %" PRIu64 " keys of %" PRIu64
                             " bytes, but the source has %" PRIu64 " of %" PRIu64,
-                            top->descendants, top->below_bytes, step->size.keys, step->size.bytes);
+                            size.keys, size.bytes, step->size.keys, step->size.bytes);
     }
     // Versions and tokens keep rising: no record that was stored has an index above the source's.
     dt_assert (self->context.change.index > step->source_index);
@@ -276,10 +312,14 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_stepping_exceed (self, self->step.source_index);
+    dt_buffer_t enclaves = {0};
+    dtkv_borders_write (&tree->hidden.mounts, DTKV_ENCLAVE, &enclaves);
     dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = self->step.frozen_index,
                                                      .path = path->data,
                                                      .path_bytes = (uint32_t) path->bytes,
-                                                     .is_arrival = true});
+                                                     .is_arrival = true,
+                                                     .enclaves = {enclaves.data, enclaves.bytes}});
+    dt_buffer_deinit (&enclaves);
     dtkv_record_set_metadata (&record, &top->node);
     top->changed_index = self->context.change.index; // A running snapshot must leave it out.
     dtkv_tree_record_begin (tree, path->data, path->bytes,

@@ -53,6 +53,7 @@ typedef struct {
 // Mount points and moves of subtrees.
 typedef struct {
     dtkv_path_t checked; // It is not the request's path, because no mount point may redirect it.
+    msgpack_slice_t enclaves; // Of subtree_check.
     uint64_t token;
     uint32_t source, target, holder; // Groups.
     bool is_any_target;              // Of unmount.

@@ -30,7 +30,9 @@ typedef enum {
     DTKV_STEP_NOTE = 7, // token, data: say what the move waits for.
 
     // In the target.
-    DTKV_STEP_OPEN = 8, // attempt, groups, path: begin an empty hidden subtree.
+    // attempt, groups, path, data: begin an empty hidden subtree. `data` lists its enclaves, and is
+    // ignored below DT_LEVEL_CORRECTIONS.
+    DTKV_STEP_OPEN = 8,
     // attempt, page, source_index, source_ms, guests, data, topics. In a last page also is_last, size
     // and topics_digest.
     // `data` holds node records (dtkv_record.h) that are named by their whole paths. Version 0 means

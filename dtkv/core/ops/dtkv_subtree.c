@@ -16,6 +16,8 @@
 
 enum { REMAINS_MAX = 10000 }; // Nodes that earlier moves may have left at the target's path.
 
+static const char s_too_many_parts[] = "would hold too many parts of subtrees that live elsewhere";
+
 static int s_is_busy (const dtkv_tree_t *tree, dt_buffer_t *why)
 {
     return dtkv_refuse (why, DTKV_CHANGE_BUSY,
@@ -62,21 +64,62 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
 
 // Whether a node is what unmounts and moves leave behind: mount points that lead to group 0, and the
 // directories above them. An empty directory further down may be a subtree that is mounted from here.
-static bool s_is_remains (const dtkv_node_t *top)
+// The enclaves in `parts` do not count.
+static bool s_is_remains (const dtkv_node_t *top, const dtkv_path_t *path,
+                          const dtkv_mounts_t *parts)
 {
-    if (top->flags != DTKV_NODE_DIRECTORY || dtkv_node_subtree_nodes (top) > REMAINS_MAX) {
+    if (top->flags != DTKV_NODE_DIRECTORY) {
         return false;
     }
     bool is_remains = true;
+    uint64_t nodes = 1;
     dtkv_walk_t walk;
-    dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+    dtkv_walk_init (&walk, dtkv_node_directory (top), path->data, path->bytes);
     for (const dtkv_node_t *node; is_remains && (node = dtkv_walk_next (&walk));) {
-        is_remains = dtkv_node_is_mount (node)
-                         ? *dtkv_node_value (node) == '0'
-                         : node->flags == DTKV_NODE_DIRECTORY && dtkv_node_subtree_nodes (node) > 1;
+        if (dtkv_borders_above (parts, DTKV_ENCLAVE, walk.path.data, walk.path.bytes)) {
+            walk.entered = NULL;
+            continue;
+        }
+        is_remains = ++nodes <= REMAINS_MAX &&
+                     (dtkv_node_is_mount (node) ? *dtkv_node_value (node) == '0'
+                                                : node->flags == DTKV_NODE_DIRECTORY &&
+                                                      dtkv_node_subtree_nodes (node) > 1);
     }
     dtkv_walk_deinit (&walk);
     return is_remains;
+}
+
+void dtkv_subtree_list_enclaves (const dtkv_tree_t *tree, msgpack_slice_t path, uint32_t target,
+                                 dt_buffer_t *run)
+{
+    const size_t end = dtkv_by_path_end (&tree->mounts.items, path.data, path.bytes);
+    // A list that is cut short here is still too long for the target.
+    for (size_t at = dtkv_mounts_before (&tree->mounts, path.data, path.bytes);
+         at < end && run->bytes < DTKV_BORDERS_BYTES_MAX; at++) {
+        const dtkv_mount_t *mount = dtkv_mounts_at (&tree->mounts, at);
+        if (mount->group == target) {
+            msgpack_write_bin (run, mount->path, mount->path_bytes);
+        }
+    }
+}
+
+// Whether the target serves each of the enclaves in `parts`, and nothing above them.
+static bool s_holds_parts (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                           const dtkv_mounts_t *parts)
+{
+    const dtkv_mount_t *part;
+    for (size_t i = 0; (part = dt_ranked_at (&parts->borders[DTKV_ENCLAVE], i)); i++) {
+        const dtkv_node_t *node = dtkv_tree_find (tree, part->path, part->path_bytes);
+        if (!node || (node->flags & ~DTKV_NODE_TOPIC) != DTKV_NODE_DIRECTORY ||
+            part->path_bytes == path->bytes ||
+            !dtkv_path_is_below (part->path, part->path_bytes, path->data, path->bytes) ||
+            dtkv_mounts_above (&tree->mounts, part->path, part->path_bytes) ||
+            dtkv_borders_below (&tree->mounts, DTKV_LEFT_AREA, part->path, part->path_bytes) ||
+            dtkv_borders_above (&tree->mounts, DTKV_ENCLAVE, path->data, path->bytes)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 // The node at a path, or else the lowest one above it.
@@ -89,39 +132,41 @@ static const dtkv_node_t *s_lowest (const dtkv_tree_t *tree, dtkv_path_t path)
     return node;
 }
 
-// Borders came with the same feature level as shares.
-static bool s_may_have_borders (const dtkv_tree_t *tree)
-{
-    return tree->has_shares;
-}
-
 // Left areas do not nest, so a mark in the middle of an enclave cannot become one.
 static bool s_may_become_area (const dtkv_tree_t *tree, const dtkv_mount_t *mount)
 {
     const dtkv_mount_t *enclave =
         dtkv_borders_above (&tree->mounts, DTKV_ENCLAVE, mount->path, mount->path_bytes);
-    return s_may_have_borders (tree) && mount->group == 0 &&
+    return dtkv_subtree_may_have_borders (tree) && mount->group == 0 &&
            !(enclave && enclave->path_bytes < mount->path_bytes);
 }
 
 // Whether there is space for the borders of an arrival. It adds at most two at or above its path.
-static bool s_borders_fit (const dtkv_tree_t *tree, const dtkv_path_t *path)
+static bool s_borders_fit (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                           const dtkv_mounts_t *parts)
 {
-    return tree->mounts.border_bytes + 2 * ((uint64_t) path->bytes + DTKV_MOUNT_MEMORY) <=
+    return tree->mounts.border_bytes + parts->border_bytes +
+               2 * ((uint64_t) path->bytes + DTKV_MOUNT_MEMORY) <=
            DTKV_BORDERS_BYTES_MAX;
 }
 
 // What is in the way at the target's path; NULL if nothing is.
 static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
-                               const dtkv_subtree_groups_t *groups)
+                               const dtkv_subtree_groups_t *groups, const dtkv_mounts_t *parts)
 {
     const dtkv_mount_t *mount = dtkv_mounts_node_above (&tree->mounts, path->data, path->bytes);
     if (mount && mount->path_bytes < path->bytes && !s_may_become_area (tree, mount)) {
         return "has a mount point above the path";
     }
     const dtkv_mount_t *above = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
-    if (above && above->path_bytes < path->bytes && !s_borders_fit (tree, path)) {
-        return "holds too many parts of subtrees that live in other groups";
+    const bool needs_borders =
+        parts->border_bytes > 0 || (above && above->path_bytes < path->bytes);
+    if (needs_borders && !s_borders_fit (tree, path, parts)) {
+        return s_too_many_parts;
+    }
+    if (!s_holds_parts (tree, path, parts)) {
+        return "is mounted in the subtree, but has no permanent directory or topic there; unmount "
+               "it first";
     }
     if (dtkv_versions_overlap (tree->versions, path)) {
         return "keeps versions at the path";
@@ -137,7 +182,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
         return mount->group == 0 ? NULL : "already has a mount point at the path";
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
-    if (node && !s_is_remains (node)) {
+    if (node && !s_is_remains (node, path, parts)) {
         return "already holds data at the path";
     }
     node = s_lowest (tree, *path);
@@ -146,8 +191,24 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
                : NULL;
 }
 
+// The same, for the enclaves that a run lists.
+static const char *s_obstacle_beside (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                                      const dtkv_subtree_groups_t *groups, msgpack_slice_t enclaves)
+{
+    if (enclaves.bytes > 0 && !dtkv_subtree_may_have_borders (tree)) {
+        return "holds a part of the subtree, and is below feature level 11; run dtctl level raise";
+    }
+    dtkv_mounts_t parts = {0};
+    const char *obstacle = dtkv_borders_read (&parts, DTKV_ENCLAVE, enclaves)
+                               ? s_obstacle (tree, path, groups, &parts)
+                               : s_too_many_parts;
+    dtkv_mounts_deinit (&parts);
+    return obstacle;
+}
+
 int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
-                             const dtkv_subtree_groups_t *groups, dt_buffer_t *why)
+                             const dtkv_subtree_groups_t *groups, msgpack_slice_t enclaves,
+                             dt_buffer_t *why)
 {
     const dtkv_departure_t *departure = &tree->migration.departure;
     if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
@@ -155,7 +216,8 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     }
     // The nodes of a hidden subtree are not data that the group holds.
     const dt_buffer_t *hidden = &tree->hidden.path;
-    if (s_may_have_borders (tree) && tree->hidden.top && !dtkv_departure_is_copying (departure) &&
+    if (dtkv_subtree_may_have_borders (tree) && tree->hidden.top &&
+        !dtkv_departure_is_copying (departure) &&
         (dtkv_path_is_below (path->data, path->bytes, hidden->data, hidden->bytes) ||
          dtkv_path_is_below (hidden->data, hidden->bytes, path->data, path->bytes))) {
         return s_is_busy (tree, why);
@@ -164,7 +226,7 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     const char *obstacle = path->bytes == 0 || *path->data == '@' ? "cannot take that path"
                            : dtkv_departure_is_copying (departure)
                                ? "is moving a subtree to another group"
-                               : s_obstacle (tree, path, groups);
+                               : s_obstacle_beside (tree, path, groups, enclaves);
     if (obstacle) {
         return dtkv_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
                             groups->target, obstacle);
@@ -286,9 +348,9 @@ static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request
 
 static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
 {
-    const dtkv_directory_t *top = tree->hidden.top;
-    const uint64_t disk = dtkv_topic_move_bytes (tree->topics, &tree->hidden.path);
-    return top ? (dtkv_used_t){top->descendants, top->below_bytes, disk} : (dtkv_used_t){0};
+    dtkv_used_t size = tree->hidden.top ? dtkv_hidden_size (tree) : (dtkv_used_t){0};
+    size.disk = dtkv_topic_move_bytes (tree->topics, &tree->hidden.path);
+    return size;
 }
 
 static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)
@@ -352,6 +414,9 @@ static void s_decode_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->subtree.source = s_read_group (decoder);
     request->subtree.target = s_read_group (decoder);
     request->subtree.holder = s_read_group (decoder);
+    request->subtree.enclaves = dtkv_decoder_more (decoder)
+                                    ? msgpack_cursor_bytes (&decoder->cursor)
+                                    : (msgpack_slice_t){0};
 }
 
 // A guest session has an id of the client-chosen kind, but need not stand for such a session.
@@ -418,7 +483,8 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
         return dtkv_reply_moved (reply, mount);
     }
     const int code = is_source ? s_may_leave (tree, path, &groups, view->why)
-                               : dtkv_subtree_may_arrive (tree, path, &groups, view->why);
+                               : dtkv_subtree_may_arrive (tree, path, &groups,
+                                                          request->subtree.enclaves, view->why);
     if (code != 0) {
         return dtkv_answer_nil (reply, code);
     }
@@ -440,7 +506,14 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     if (!is_source && groups.holder != groups.target) {
         s_find_free (tree, path, &check);
     }
+    dt_buffer_t enclaves = {0};
+    if (is_source && dtkv_subtree_may_have_borders (tree)) {
+        dtkv_subtree_list_enclaves (tree, (msgpack_slice_t){path->data, path->bytes}, groups.target,
+                                    &enclaves);
+    }
+    check.enclaves = (msgpack_slice_t){enclaves.data, enclaves.bytes};
     protocol_subtree_check_write (&check, reply);
+    dt_buffer_deinit (&enclaves);
     return DTKV_SUCCESS;
 }
 

@@ -57,7 +57,8 @@ static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
     if (dtkv_topics_find (self->tree->topics, path->data, path->bytes)) {
         return dtkv_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
     }
-    if (node && !s_is_replaceable (self->tree, node)) {
+    if (node && (!s_is_replaceable (self->tree, node) ||
+                 dtkv_hidden_pins (&self->tree->hidden, path->data, path->bytes))) {
         return dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
     }
     if (*path->data == '@' || memmem (path->data, path->bytes, ".@", 2)) {

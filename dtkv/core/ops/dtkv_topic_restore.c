@@ -23,9 +23,10 @@ int dtkv_topic_judge_restore (const dtkv_context_t *self, const dtkv_request_t *
 {
     // The target of a move may be at a level that does not know unfinished topics.
     const dtkv_departure_t *departure = &self->tree->migration.departure;
-    if (dtkv_departure_is_copying (departure) &&
-        dtkv_path_is_below (request->path.data, request->path.bytes, departure->path.data,
-                            departure->path.bytes)) {
+    if ((dtkv_departure_is_copying (departure) &&
+         dtkv_path_is_below (request->path.data, request->path.bytes, departure->path.data,
+                             departure->path.bytes)) ||
+        dtkv_hidden_pins (&self->tree->hidden, request->path.data, request->path.bytes)) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                             "the path is being moved to another group; try again when the "
                             "move has ended");

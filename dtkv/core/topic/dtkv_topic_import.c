@@ -40,7 +40,8 @@ static const dtkv_topic_t *s_read_path (s_import_t *self, msgpack_slice_t *path)
     s_end_topic (self);
     *path = msgpack_cursor_bytes (&self->cursor);
     if (path->bytes > DTKV_KEY_BYTES_CEILING ||
-        !dtkv_path_is_below (path->data, path->bytes, top->data, top->bytes)) {
+        !dtkv_path_is_below (path->data, path->bytes, top->data, top->bytes) ||
+        dtkv_borders_above (&self->tree->hidden.mounts, DTKV_ENCLAVE, path->data, path->bytes)) {
         msgpack_cursor_fail (&self->cursor);
         return NULL;
     }

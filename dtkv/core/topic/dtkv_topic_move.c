@@ -21,7 +21,8 @@ uint64_t dtkv_topic_move_bytes (const dtkv_topics_t *topics, const dt_buffer_t *
     const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
     uint64_t bytes = 0;
     for (size_t i = 0; i < span.count; i++) {
-        bytes += dtkv_topics_at (topics, span.first + i)->bytes;
+        const dtkv_topic_t *topic = dtkv_topics_at (topics, span.first + i);
+        bytes += topic->is_hidden ? topic->bytes : 0;
     }
     return bytes;
 }
@@ -46,6 +47,9 @@ uint64_t dtkv_topic_move_digest (const dtkv_topics_t *topics, const dtkv_session
     uint64_t digest = 0;
     for (size_t i = 0; i < span.count; i++) {
         const dtkv_topic_t *topic = dtkv_topics_at (topics, span.first + i);
+        if (!sessions && !topic->is_hidden) {
+            continue; // It is in an enclave of the target.
+        }
         const uint64_t words[] = {topic->id, topic->first, topic->end, topic->time_ms};
         digest = dtkv_words_hash (digest, words, sizeof words / sizeof *words);
         digest = dtkv_words_hash (digest, topic->settings, PROTOCOL_TOPIC_SETTINGS);
@@ -67,6 +71,9 @@ bool dtkv_topic_move_is_whole (const dtkv_tree_t *tree)
     bool is_whole = true;
     for (size_t i = 0; is_whole && i < span.count; i++) {
         dtkv_topic_t revealed = *dtkv_topics_at (tree->topics, span.first + i);
+        if (!revealed.is_hidden) {
+            continue;
+        }
         revealed.is_hidden = false;
         is_whole = dtkv_topic_is_sound (&revealed) &&
                    dtkv_topic_is_in_tree (dtkv_topics_at (tree->topics, span.first + i), tree);
@@ -80,9 +87,9 @@ size_t dtkv_topic_move_count_feeds (const dtkv_tree_t *tree)
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
     size_t feeds = 0;
     for (size_t i = 0; i < span.count; i++) {
-        const dtkv_directory_t *directory =
-            dtkv_topic_directory (dtkv_topics_at (tree->topics, span.first + i), tree);
-        feeds += dtkv_topic_child (directory, PROTOCOL_TOPIC_SOURCE_KEY) != NULL;
+        const dtkv_topic_t *topic = dtkv_topics_at (tree->topics, span.first + i);
+        feeds += topic->is_hidden &&
+                 dtkv_topic_child (dtkv_topic_directory (topic, tree), PROTOCOL_TOPIC_SOURCE_KEY);
     }
     return feeds;
 }
@@ -128,9 +135,11 @@ void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t
     const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, top);
     shift_ms = dt_planted (DT_PLANTED_SUBTREE_TOPIC_TIME_KEPT) ? 0 : shift_ms;
     for (size_t i = 0; i < span.count; i++) {
+        if (!dtkv_topics_at (tree->topics, span.first + i)->is_hidden) {
+            continue;
+        }
         dtkv_topic_t *topic =
             dtkv_topics_edit (tree->topics, dtkv_topics_at (tree->topics, span.first + i));
-        dt_assert (topic->is_hidden);
         topic->is_hidden = tree->topics->has_no_held_timer = false;
         topic->timers = dtkv_topic_directory (topic, tree)->sums.temporaries;
         dtkv_feeds_update (tree, topic->path, topic->path_bytes);
@@ -146,13 +155,11 @@ void dtkv_topic_move_reveal (dtkv_tree_t *tree, const dt_buffer_t *top, uint64_t
 
 void dtkv_topic_move_purge (dtkv_tree_t *tree, uint64_t *budget)
 {
-    for (; *budget > 0; --*budget) {
-        const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
-        if (span.count == 0) {
-            return;
+    const dtkv_topic_span_t span = dtkv_topic_move_span (tree->topics, &tree->hidden.path);
+    for (size_t i = span.count; i > 0 && *budget > 0; i--) {
+        if (dtkv_topics_at (tree->topics, span.first + i - 1)->is_hidden) {
+            dtkv_topics_remove (tree->topics, dtkv_topics_at (tree->topics, span.first + i - 1));
+            --*budget;
         }
-        dt_assert (dtkv_topics_at (tree->topics, span.first + span.count - 1)->is_hidden);
-        dtkv_topics_remove (tree->topics,
-                            dtkv_topics_at (tree->topics, span.first + span.count - 1));
     }
 }

@@ -10,7 +10,8 @@ bool dtkv_topic_has_hidden_path (const dtkv_topic_t *topic, const dtkv_tree_t *t
 {
     const dt_buffer_t *top = &tree->hidden.path;
     return tree->hidden.top &&
-           dtkv_path_is_below (topic->path, topic->path_bytes, top->data, top->bytes);
+           dtkv_path_is_below (topic->path, topic->path_bytes, top->data, top->bytes) &&
+           !dtkv_borders_above (&tree->hidden.mounts, DTKV_ENCLAVE, topic->path, topic->path_bytes);
 }
 
 // The top of the hidden subtree is not in the hash table, and gets its metadata when it is revealed.

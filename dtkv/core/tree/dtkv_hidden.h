@@ -6,6 +6,10 @@
 // of these, and its parent does not list it. The directories above do not count the subtree.
 //
 // A hidden subtree may be incomplete. For example, a lock in it may have no contender.
+//
+// A subtree may arrive around enclaves (dtkv_mounts.h). These hang below the top too, but they are not
+// hidden: requests reach them, and the functions below leave them alone. The directories between the top
+// and an enclave stay plain directories.
 
 #ifndef DTKV_HIDDEN_H
 #define DTKV_HIDDEN_H
@@ -13,23 +17,36 @@
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_remote.h"
 
 struct dtkv_tree;
 
 typedef struct {
     dtkv_directory_t *top; // Owned. NULL if nothing is hidden.
     dt_buffer_t path;      // Of the mount point; empty if nothing is hidden.
-    dtkv_mounts_t mounts;  // The mount points inside the subtree.
+    dtkv_mounts_t mounts;  // The mount points inside the subtree, and its enclaves as borders.
 } dtkv_hidden_t;
 
 // Free the subtree without updating the tree, which is being destroyed.
 void dtkv_hidden_deinit (dtkv_hidden_t *self);
 
-// Whether a path is strictly below the top of the hidden subtree.
+static inline bool dtkv_hidden_has_enclaves (const dtkv_hidden_t *self)
+{
+    return self->mounts.border_bytes > 0;
+}
+
+// Whether a path is strictly below the top of the hidden subtree, and not in an enclave.
 static inline bool dtkv_hidden_covers (const dtkv_hidden_t *self, const uint8_t *path, size_t bytes)
 {
     return self->top && bytes > self->path.bytes &&
-           dtkv_path_is_below (path, bytes, self->path.data, self->path.bytes);
+           dtkv_path_is_below (path, bytes, self->path.data, self->path.bytes) &&
+           !dtkv_borders_above (&self->mounts, DTKV_ENCLAVE, path, bytes);
+}
+
+// Whether a path is at or above an enclave of the hidden subtree. No request may replace such a node.
+static inline bool dtkv_hidden_pins (const dtkv_hidden_t *self, const uint8_t *path, size_t bytes)
+{
+    return dtkv_borders_below (&self->mounts, DTKV_ENCLAVE, path, bytes) != NULL;
 }
 
 // Whether a node of the tree is in the hidden subtree.
@@ -55,5 +72,11 @@ void dtkv_hidden_put (struct dtkv_tree *tree, dtkv_directory_t *parent, const dt
 // Remove a hidden node with all that is below it, but at most *budget nodes, which is reduced.
 // Returns true if the node is gone. Removing the top ends the hidden subtree.
 bool dtkv_hidden_remove (struct dtkv_tree *tree, dtkv_node_t *node, uint64_t *budget);
+
+// The same for all hidden nodes except the top and the directories that lead to enclaves.
+bool dtkv_hidden_clear (struct dtkv_tree *tree, uint64_t *budget);
+
+// The size of the hidden subtree in its source, where each enclave is a mount point that leads here.
+dtkv_used_t dtkv_hidden_size (const struct dtkv_tree *tree);
 
 #endif // DTKV_HIDDEN_H

@@ -26,6 +26,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
+// Version 8 has the same layout, and allows borders in the migration.
+//
 // Flag 8 of the header needs version 6, and says that rows (dtkv_rows.h) follow the sessions.
 //
 // Version 7 adds topics around this stream (dtkv_topic_record.h).

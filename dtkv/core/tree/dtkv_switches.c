@@ -6,10 +6,16 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
+static void s_release (dtkv_switch_t *item)
+{
+    free (item->path);
+    free ((void *) item->enclaves.data);
+}
+
 void dtkv_switches_deinit (dtkv_switches_t *self)
 {
     for (uint32_t i = 0; i < self->count; i++) {
-        free (self->items[i].path);
+        s_release (&self->items[i]);
     }
     free (self->items);
     *self = (dtkv_switches_t){0};
@@ -21,7 +27,7 @@ void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint6
     uint32_t kept = 0;
     for (uint32_t i = 0; i < self->count; i++) {
         if (self->items[i].index < floor) {
-            free (self->items[i].path);
+            s_release (&self->items[i]);
         } else {
             self->items[kept++] = self->items[i];
         }
@@ -29,12 +35,42 @@ void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint6
     self->items = dt_realloc (self->items, (kept + 1) * sizeof *self->items);
     self->items[kept] = *added;
     self->items[kept].path = dt_memdup (added->path, added->path_bytes);
+    self->items[kept].enclaves.data =
+        added->enclaves.bytes > 0 ? dt_memdup (added->enclaves.data, added->enclaves.bytes) : NULL;
     self->count = kept + 1;
+}
+
+// The length of an enclave that is at, above or below a path; 0 if there is none.
+static size_t s_find_enclave (const dtkv_switch_t *self, const uint8_t *path, size_t bytes)
+{
+    if (self->enclaves.bytes == 0) {
+        return 0;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->enclaves.data, self->enclaves.bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        const msgpack_slice_t enclave = msgpack_cursor_bytes (&cursor);
+        dt_assert (cursor.rc == 0);
+        if (dtkv_path_is_below (path, bytes, enclave.data, enclave.bytes) ||
+            dtkv_path_is_below (enclave.data, enclave.bytes, path, bytes)) {
+            return enclave.bytes;
+        }
+    }
+    return 0;
+}
+
+bool dtkv_switch_joins (const dtkv_switch_t *self, const uint8_t *path, size_t bytes)
+{
+    return s_find_enclave (self, path, bytes) > bytes;
 }
 
 bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t bytes)
 {
-    return dtkv_path_is_below (path, bytes, self->path, self->path_bytes);
+    if (!dtkv_path_is_below (path, bytes, self->path, self->path_bytes)) {
+        return false;
+    }
+    const size_t enclave_bytes = s_find_enclave (self, path, bytes);
+    return enclave_bytes == 0 || enclave_bytes > bytes;
 }
 
 bool dtkv_switch_is_below (const dtkv_switch_t *self, const uint8_t *path, size_t bytes)
@@ -51,7 +87,8 @@ bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, 
         if (later->index <= *index) {
             continue;
         }
-        if (is_recursive && dtkv_switch_is_below (later, path, bytes)) {
+        if (is_recursive &&
+            (dtkv_switch_is_below (later, path, bytes) || dtkv_switch_joins (later, path, bytes))) {
             return false;
         }
         if (dtkv_switch_covers (later, path, bytes)) {

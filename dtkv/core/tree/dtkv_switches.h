@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "transport/protocol/msgpack_cursor.h"
+
 typedef struct {
     uint64_t index;        // The entry that made the switch.
     uint64_t frozen_index; // The subtree did not change between this index and `index`.
@@ -17,6 +19,7 @@ typedef struct {
     uint32_t path_bytes;
     uint32_t group; // Where a subtree that has left continues; 0 if clients must resolve the path.
     bool is_arrival;
+    msgpack_slice_t enclaves; // Owned: the parts that were here before (dtkv_borders_write).
 } dtkv_switch_t;
 
 typedef struct {
@@ -29,8 +32,11 @@ void dtkv_switches_deinit (dtkv_switches_t *self);
 // Append a copy of `added`, and drop the switches before `floor`, which the history no longer has.
 void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor);
 
-// Whether a path is in the subtree that was switched.
+// Whether a path is in the subtree that was switched, and not in one of its enclaves.
 bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);
+
+// Whether a path has gained data by the switch, because an enclave is strictly below it.
+bool dtkv_switch_joins (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);
 
 // Whether the subtree that was switched is strictly below a path.
 bool dtkv_switch_is_below (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);

@@ -65,7 +65,8 @@ void dtkv_tree_check (const dtkv_tree_t *self)
         const bool is_hidden = dtkv_hidden_has (&self->hidden, node);
         dt_assert (is_hidden || dtkv_temporary_may_nest (node) ||
                    !dtkv_tree_temporary_above (node->parent));
-        if (dtkv_node_is_mount (node)) {
+        if (dtkv_node_is_mount (node) &&
+            !dtkv_borders_enclose (&self->mounts, walk.path.data, walk.path.bytes)) {
             const dtkv_mount_t *mount = dtkv_mounts_node_above (
                 is_hidden ? &self->hidden.mounts : &self->mounts, walk.path.data, walk.path.bytes);
             dt_assert (mount);

@@ -25,6 +25,7 @@ void admin_move_deinit (admin_move_t *self)
 {
     dt_result_free (&self->result);
     dt_buffer_deinit (&self->warning);
+    dt_buffer_deinit (&self->enclaves);
     admin_reconciler_deinit (&self->reconciler);
 }
 
@@ -59,12 +60,16 @@ static int s_fail (const admin_move_t *self, int code)
 static int s_ask_check (admin_move_t *self, uint32_t group, const cluster_subtree_t *subtree,
                         protocol_subtree_check_t *check)
 {
+    const bool has_enclaves = group != subtree->source && self->enclaves.bytes > 0;
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, 4);
+    msgpack_write_array (&body, 4 + has_enclaves);
     msgpack_write_bin (&body, subtree->path, subtree->path_bytes);
     msgpack_write_uint (&body, subtree->source);
     msgpack_write_uint (&body, subtree->target);
     msgpack_write_uint (&body, subtree->holder);
+    if (has_enclaves) {
+        msgpack_write_bin (&body, self->enclaves.data, (uint32_t) self->enclaves.bytes);
+    }
     const int code = admin_subtree_ask (self->reconciler.caller->client, s_options (self, group),
                                         DT_ADMIN_SUBTREE_CHECK, &body, &self->result);
     if (code != DT_SUCCESS) {
@@ -255,7 +260,8 @@ static bool s_is_outdated (admin_move_t *self, const cluster_mount_t *mount)
     dt_bytes_t path;
     uint32_t group;
     const int code = s_ask_check (self, mount->parent, &trial, &check);
-    return code == DT_MOVED ? dt_result_moved (self->result, &path, &group) && group != mount->group
+    return code == DT_MOVED ? dt_result_moved (self->result, &path, &group) &&
+                                  (group != mount->group || path.bytes < mount->path_bytes)
                             : code != DT_UNKNOWN_GROUP && !service_may_pass (code);
 }
 
@@ -449,6 +455,10 @@ static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_c
                                  "; create it with dtctl group add, or give --to new",
                                  group);
     }
+    // A source that is busy has not said which parts the target holds. It asks the target itself later.
+    if (code == DT_BAD_CHANGE && check == &self->room && self->check.depth_max == 0) {
+        return 0;
+    }
     return code == DT_CHANGE_BUSY && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
 }
 
@@ -459,6 +469,7 @@ static int s_check (admin_move_t *self)
     if (rc != 0 || (self->destination == ADMIN_MOVE_TO_NEW && self->reconciler.is_dry_run)) {
         return rc;
     }
+    dt_buffer_append (&self->enclaves, self->check.enclaves.data, self->check.enclaves.bytes);
     rc = s_check_group (self, subtree->target, &self->room);
     const char *limit = rc == 0 && self->room.depth_max != 0
                             ? protocol_subtree_lower_limit (&self->check, &self->room)

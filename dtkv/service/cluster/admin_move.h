@@ -27,6 +27,7 @@ typedef struct {
     int catalog_code;               // Of reading the catalog. DT_UNKNOWN_OPERATION: there is none.
     protocol_subtree_check_t check; // The source's.
     protocol_subtree_check_t room;  // The target's. All zero if it has not been checked.
+    dt_buffer_t enclaves;           // From the source's check, for the target's.
     dt_buffer_t warning;            // The consequences of the move, each after a blank.
     dt_result_t *result;            // Of the last request to a group.
 } admin_move_t;
