@@ -151,7 +151,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     dtkv_remotes_deinit (&remotes);
     if (!has_sound_remotes ||
         !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
-        !dtkv_migration_read (&tree->migration, &tree->hidden.path, rest) ||
+        !dtkv_migration_read (&tree->migration, &tree->hidden.path, &tree->mounts, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
@@ -269,6 +269,15 @@ static void s_drop_finished (dtkv_restore_t *self, uint32_t depth)
     }
 }
 
+// Only the mount point of a hidden subtree may be above an enclave, and a left area redirects for it.
+static bool s_cuts_off_enclave (const dtkv_tree_t *tree, const dt_buffer_t *path)
+{
+    const dt_buffer_t *hidden = &tree->hidden.path;
+    return dtkv_borders_enclose (&tree->mounts, path->data, path->bytes) &&
+           (dtkv_bytes_compare (path->data, path->bytes, hidden->data, hidden->bytes) != 0 ||
+            !dtkv_mounts_above (&tree->mounts, path->data, path->bytes));
+}
+
 static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, const uint8_t *name)
 {
     dtkv_tree_t *tree = &self->store->tree;
@@ -291,7 +300,8 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
     const bool is_hidden = dtkv_hidden_covers (&tree->hidden, path->data, path->bytes);
     dtkv_node_t *node =
         dtkv_record_new_node (record, name, record->name_bytes, name + record->name_bytes);
-    if (!s_fits (parent, node, is_hidden)) {
+    if (!s_fits (parent, node, is_hidden) ||
+        (dtkv_node_is_mount (node) && s_cuts_off_enclave (tree, path))) {
         dtkv_node_destroy (&node);
         return DT_ERR_CORRUPT;
     }

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/move/dtkv_enclaves.h"
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -169,6 +170,7 @@ static void s_judge (void *context, const dtkv_place_t *place)
     if (dtkv_operation_has (place->operation, DTKV_UPROOTS) && !is_beside) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
+            dtkv_hidden_pins (&tree->hidden, path->data, path->bytes) ||
             (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
     }
     // Only a patch's own path is visited, and its items may be anywhere below that.
@@ -208,29 +210,34 @@ int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_
 // --- after each entry ------------------------------------------------------------------------------
 
 // Remove the mount point of a deleted copy, and leave the path as the move has found it.
-static void s_clear_path (dtkv_mover_t *self, const dt_entry_t *entry, dtkv_path_t path)
+static void s_remove_mount (dtkv_mover_t *self, const dtkv_change_t *change,
+                            const dtkv_path_t *path)
 {
     dtkv_tree_t *tree = self->tree;
-    const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
-    dtkv_node_t *mount = dtkv_tree_find (tree, path.data, path.bytes);
+    dtkv_node_t *mount = dtkv_tree_find (tree, path->data, path->bytes);
     dtkv_directory_t *parent = mount->parent;
     const bool was_directory = !s_is_made_by_move (mount);
-    dtkv_tree_remove (tree, &change, mount, &path);
-    if (!self->agreed->has_corrections) {
-        return;
-    }
-    if (was_directory) {
+    dtkv_tree_remove (tree, change, mount, path);
+    if (was_directory && self->agreed->has_corrections) {
         dtkv_tree_create (
-            tree, &change, parent, &path,
-            dtkv_node_new_directory (dtkv_path_name (&path), dtkv_path_name_bytes (&path)));
+            tree, change, parent, path,
+            dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path)));
     }
+}
+
+// Remove the empty directories above a path that a move has made. Those in a left area may be gone.
+static void s_remove_parents (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_path_t path)
+{
     for (path = dtkv_path_parent (&path); path.bytes > 0; path = dtkv_path_parent (&path)) {
         dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+        if (!node) {
+            continue;
+        }
         if (!s_is_made_by_move (node) || node->flags != DTKV_NODE_DIRECTORY ||
             dtkv_node_subtree_nodes (node) > 1 || dtkv_migration_overlaps (tree, &path)) {
             return;
         }
-        dtkv_tree_remove (tree, &change, node, &path);
+        dtkv_tree_remove (tree, change, node, &path);
     }
 }
 
@@ -244,13 +251,23 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
     uint64_t budget = PURGE_NODES;
     dtkv_topic_move_purge (tree, &budget);
     dtkv_versions_move_purge (tree, &budget);
-    const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
-    migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
     dtkv_path_t path;
-    if (is_gone && migration->made_mount &&
-        dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
-        s_clear_path (self, entry, path);
+    const bool has_path = dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes});
+    const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+    const bool is_gone = dtkv_hidden_has_enclaves (&tree->hidden)
+                             ? dtkv_enclaves_release (tree, &change, &path, &budget)
+                             : dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
+    migration->purge_ms = is_gone ? 0 : *self->cluster_time_ms + PURGE_PAUSE_MS;
+    if (is_gone && has_path) {
+        const bool has_made = migration->made_mount;
+        if (has_made) {
+            s_remove_mount (self, &change, &path);
+        }
         migration->made_mount = false;
+        dtkv_enclaves_tidy (tree, &change, &path);
+        if (has_made && self->agreed->has_corrections) {
+            s_remove_parents (tree, &change, path);
+        }
     }
     if (is_gone && self->agreed->has_corrections) {
         dtkv_guests_close_idle (self);

@@ -103,7 +103,11 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     }
     const bool moves_whole =
         self->has_corrections && path->bytes >= tree->migration.departure.path.bytes;
-    if (dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
+    // A directory that arrives around this path would hide the versions along with its own.
+    const dt_buffer_t *hidden = &tree->hidden.path;
+    const bool is_surrounded = tree->hidden.top && dtkv_path_is_below (path->data, path->bytes,
+                                                                       hidden->data, hidden->bytes);
+    if (is_surrounded || dtkv_mounts_below (&tree->mounts, path->data, path->bytes) ||
         (dtkv_migration_overlaps (tree, path) && !moves_whole)) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
                             "a subtree that keeps versions must be in one group, but this one "

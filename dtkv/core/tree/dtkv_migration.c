@@ -93,7 +93,8 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (!self->is_used) {
         return;
     }
-    msgpack_write_array (out, ELEMENTS + (self->line.bytes > 0));
+    const uint32_t lists = tree->mounts.border_bytes > 0 ? DTKV_BORDER_KINDS : 0;
+    msgpack_write_array (out, ELEMENTS + (self->line.bytes > 0) + lists);
     msgpack_write_uint (out, self->index_offset);
     msgpack_write_uint (out, self->switch_index);
     msgpack_write_uint (out, self->purge_ms);
@@ -117,6 +118,12 @@ void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
     if (self->line.bytes > 0) {
         s_write_bytes (out, &self->line);
     }
+    for (uint32_t kind = 0; kind < lists; kind++) {
+        dt_buffer_t run = {0};
+        dtkv_borders_write (&tree->mounts, kind, &run);
+        s_write_bytes (out, &run);
+        dt_buffer_deinit (&run);
+    }
 }
 
 static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
@@ -134,7 +141,21 @@ static void s_read_bytes (msgpack_cursor_t *cursor, size_t bytes_max, dt_buffer_
     }
 }
 
-bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgpack_slice_t encoded)
+static bool s_enclaves_are_enclosed (const dtkv_mounts_t *mounts)
+{
+    const dtkv_mount_t *enclave;
+    for (size_t i = 0; (enclave = dt_ranked_at (&mounts->borders[DTKV_ENCLAVE], i)); i++) {
+        const dtkv_mount_t *area =
+            dtkv_borders_above (mounts, DTKV_LEFT_AREA, enclave->path, enclave->path_bytes);
+        if (!area || area->path_bytes == enclave->path_bytes) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, dtkv_mounts_t *mounts,
+                          msgpack_slice_t encoded)
 {
     dtkv_departure_t *departure = &self->departure;
     dt_assert (!self->is_used);
@@ -166,13 +187,21 @@ bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgp
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
-    if (elements > ELEMENTS) {
+    // The line is one optional element, and the borders are two.
+    const uint32_t more = elements > ELEMENTS ? elements - ELEMENTS : 0;
+    if (more % 2 == 1) {
         s_read_bytes (&cursor, DTKV_MIGRATION_BYTES_MAX / 2, &self->line);
     }
     msgpack_slice_t rest = {self->line.data, self->line.bytes};
     for (protocol_waiting_t move; protocol_waiting_next (&move, &rest);) {
     }
-    return elements == (uint32_t) ELEMENTS + (self->line.bytes > 0) && rest.bytes == 0 &&
+    const uint32_t without_borders = (uint32_t) ELEMENTS + (self->line.bytes > 0);
+    const bool has_borders =
+        elements == without_borders + DTKV_BORDER_KINDS &&
+        dtkv_borders_read (mounts, DTKV_LEFT_AREA, msgpack_cursor_bytes (&cursor)) &&
+        dtkv_borders_read (mounts, DTKV_ENCLAVE, msgpack_cursor_bytes (&cursor)) &&
+        mounts->border_bytes > 0 && s_enclaves_are_enclosed (mounts);
+    return (elements == without_borders || has_borders) && rest.bytes == 0 &&
            msgpack_cursor_finished (&cursor);
 }
 
@@ -205,7 +234,8 @@ static bool s_departure_is_sound (const dtkv_tree_t *tree)
 
 bool dtkv_migration_is_sound (const dtkv_tree_t *tree)
 {
-    return s_hiding_is_sound (tree) && s_departure_is_sound (tree);
+    return s_hiding_is_sound (tree) && s_departure_is_sound (tree) &&
+           s_enclaves_are_enclosed (&tree->mounts);
 }
 
 bool dtkv_migration_overlaps (const dtkv_tree_t *tree, const dtkv_path_t *path)

@@ -26,6 +26,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
+// Version 8 has the same layout, and allows borders and a line of waiting moves in the migration.
+//
 // Flag 8 of the header needs version 6, and says that rows (dtkv_rows.h) follow the sessions.
 //
 // Version 7 adds topics around this stream (dtkv_topic_record.h).
@@ -102,6 +104,9 @@ static uint64_t s_get_64 (const uint8_t *place)
 // The oldest version that can say it all.
 static uint32_t s_version (const dtkv_header_t *header)
 {
+    if (header->is_one_tree) {
+        return DTKV_SNAPSHOT_ONE_TREE;
+    }
     if (header->remotes_bytes > 0 || header->migration_bytes > 0 ||
         header->agreed.transaction_ms_max > 0 || header->has_versions) {
         return DTKV_SNAPSHOT_VERSION;
@@ -274,7 +279,7 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return DT_ERR_CORRUPT;
     }
     uint32_t version = s_get_32 (data + 8);
-    if (version > DTKV_SNAPSHOT_VERSION) {
+    if (version > DTKV_SNAPSHOT_ONE_TREE) {
         return DT_ERR_NEWER_FORMAT;
     }
     const uint32_t header_bytes = s_header_bytes (version);
@@ -285,6 +290,7 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return 0;
     }
     header->guarded = version == DTKV_SNAPSHOT_GUARDED;
+    header->is_one_tree = version == DTKV_SNAPSHOT_ONE_TREE;
     if (version >= DTKV_SNAPSHOT_AGREED && !s_read_agreed (data + DTKV_HEADER_BYTES, header)) {
         return DT_ERR_CORRUPT;
     }
