@@ -160,13 +160,14 @@ typedef struct {
     const dtkv_topic_t *topic;
     const dtkv_directory_t *directory;
     uint64_t now_ms;
+    const dtkv_access_t *rules;
 } s_side_t;
 
 static s_side_t s_side (const s_job_t *self, const dtkv_store_t *store)
 {
     const dtkv_topic_t *topic = s_find (self, store);
     return (s_side_t){topic, dtkv_topic_directory (topic, dtkv_store_tree (store)),
-                      dtkv_store_cluster_time_ms (store)};
+                      dtkv_store_cluster_time_ms (store), dtkv_store_tree (store)->rules};
 }
 
 static const dtkv_queue_t *s_queue (s_side_t side, const dtkv_node_t *node)
@@ -223,6 +224,13 @@ static bool s_is_on_time (const s_job_t *self, s_side_t live, const dtkv_node_t 
                  : self->began_ms + left_ms <= live.now_ms;
 }
 
+// Whether a timer has become due, and is held because its owner lacks a permission.
+static bool s_is_held (s_side_t live, const dtkv_node_t *timer)
+{
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (timer);
+    return dtkv_timer_is_held (&lifetime, live.now_ms) && dtkv_timer_lacks (live.rules, timer);
+}
+
 // Each timer is still there, or its messages follow the saved ones.
 static bool s_has_timers (const s_job_t *self, s_side_t live, s_side_t saved)
 {
@@ -239,7 +247,7 @@ static bool s_has_timers (const s_job_t *self, s_side_t live, s_side_t saved)
         end += timer ? 0 : dtkv_timer_messages (old, &messages);
         is_same =
             (!timer || s_has_same_value (timer, old)) &&
-            s_is_on_time (self, live, timer,
+            s_is_on_time (self, live, timer && !s_is_held (live, timer) ? timer : NULL,
                           dtkv_timer_is_held (&lifetime, saved.now_ms) ? saved.now_ms + 1
                                                                        : lifetime.deadline_ms);
     }
