@@ -403,8 +403,10 @@ START_TEST (a_part_is_not_replaced_while_the_copy_arrives)
                       DTKV_MOUNT_POINT);
     ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_TOPIC_BEGIN, "['app.topic' 0 0 0]"),
                       DTKV_MOUNT_POINT);
+    ck_assert_int_ne (kv_apply_text (s_two, PROTOCOL_VERSIONS_SET, "['app.empty' 5 0]"), 0);
     ck_assert_int_eq (s_copy (), 0);
     s_finish ();
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_VERSIONS_SET, "['app.empty' 5 0]"), 0);
 }
 END_TEST
 
