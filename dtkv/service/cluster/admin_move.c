@@ -443,11 +443,11 @@ int admin_move_make_target (admin_move_t *self)
     // A caller that may not open sessions, or whose first group takes no writes, goes on unprotected.
     const int lock = roster.work.is_dry_run ? DT_NOT_FOUND : admin_move_lock_ids (caller);
     admin_cluster_t view = {0};
-    int rc = lock == DT_SESSION_EXISTS
-                 ? service_complain (caller, SERVICE_UNSTEADY,
-                                     "move-subtree: another command is still creating a group; "
-                                     "try again")
-                 : admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    if (lock == DT_SESSION_EXISTS) { // Any principal can take the lock, so it must not stop a move.
+        service_warn (caller, "warning: another client seems to be creating a group too, and may "
+                              "choose the same id; check with dtctl mounts afterwards");
+    }
+    int rc = admin_cluster_see (&view, caller, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
     char why[CLUSTER_TEXT_BYTES];
     if (rc == 0 && unknown != 0) {
         rc = cluster_guard_node (&view.catalog, unknown, why)
