@@ -405,6 +405,7 @@ START_TEST (a_damaged_page_leaves_no_row_behind)
     ck_assert (dtkv_step_read (&step, (msgpack_slice_t){page.data, page.bytes}));
     uint8_t *records = page.data + (step.data.data - page.data);
     for (size_t bit = 0; bit < 8 * step.data.bytes; bit++) {
+        ck_assert_ptr_nonnull (records);
         records[bit / 8] ^= (uint8_t) (1 << bit % 8);
         (void) s_step (s_to, step);
         records[bit / 8] ^= (uint8_t) (1 << bit % 8);

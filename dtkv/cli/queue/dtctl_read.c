@@ -82,7 +82,7 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
     const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
     const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
                            client_result_is_hidden_outage (result);
-    const bool is_switching = client_result_is_switching (result);
+    const bool is_switching = result && client_result_is_switching (result);
     if (!self->what.follow || !self->position.topic_id || !is_outage) {
         code = is_switching ? DT_MOVED : code; // A following reader calls it a timeout.
         return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
