@@ -99,6 +99,16 @@ def _cluster_says(node: Node, words: str) -> lib.Ran:
     return until(ask, f"dtctl cluster says: {words}", period_s=0.3)
 
 
+def _await_replicas(group: int, *nodes: Node) -> None:
+    """Each group holds its own first election, and is rightly called unavailable until then."""
+
+    def is_ready(node: Node) -> bool:
+        ran = node.ctl("--group", str(group), "-t", "1s", "status", "-o", "json", code=None)
+        return ran.code == 0 and bool(ran.record()["ready"])
+
+    until(lambda: all(map(is_ready, nodes)), f"the replicas of group {group} are ready")
+
+
 def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Workspace) -> None:
     backup = _sharded_backup(workspace)
     new = _new_cluster(workspace, 3)
@@ -107,6 +117,8 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
         _restore(node, backup)
     for node in (first, last, empty):
         node.start(wait=False)
+    _await_replicas(1, first, empty)
+    _await_replicas(5, first, last)
     said = _cluster_says(first, "too few voters of group 6 have a replica").err
     check("node 2 is a member of groups 5 and 6, but has no replica" in said, said)
     check("dtctl --group 5 member add 2" in said and "lost for good" not in said, said)
@@ -114,7 +126,7 @@ def test_nodes_that_missed_a_sharded_restore_are_named_and_mended(workspace: Wor
     first.ctl("--group", "5", "member", "add", "2", "--dry-run")
     check_equal(_voters(new, 5), [1, 2, 3], "voters after the dry run")
     first.ctl("--group", "5", "member", "add", "2")
-    until(lambda: last.log().count("has generation 1") == 2, "the new catalog has the last node")
+    last.wait_log("has generation 1 of the catalog", last.log_start)
     said = first.ctl("group", "revive", "6", "--yes").err
     check("dtctl --group 6 member add 2" in said and "node remove" not in said, said)
     first.ctl("--group", "6", "member", "add", "2")
