@@ -246,7 +246,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     self->applied = applied->index;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
     uint64_t wall_due_ms = applied->wall_due_ms == UINT64_MAX ? 0 : applied->wall_due_ms;
-    self->wall.has_timers = wall_due_ms != 0;
+    raft_group_note_wall_timers (self, applied);
     raft_group_step (
         self, &(raft_event_t){
                   .kind = RAFT_EVENT_APPLIED,

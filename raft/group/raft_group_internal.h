@@ -66,13 +66,13 @@ typedef struct {
     uint64_t held_bytes;        // Its size; 0 if there is none.
 } raft_group_backups_t;
 
-// The wall clock of a voter that has reported that this node's is ahead.
 // The comparison of wall clocks (raft_group_wall.c).
 typedef struct {
     bool has_timers;       // The group has timers for a time of day.
     bool is_ahead;         // The last event had the time of the other voters.
     raft_term_t told_term; // Of the log when the other replicas were last told the wall time,
     int64_t told_ns;       // and when that was.
+    int64_t until_ns;      // Timers may have fired lately, so clocks are compared until then; or 0.
     raft_clocks_t clocks;
 } raft_group_wall_t;
 
@@ -207,9 +207,13 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why);
 // Tell raft_times what has changed: after each round of events, and when the actor has ended.
 void raft_group_tell_time (raft_group_t *self, bool has_ended);
 
-// raft_group_wall.c. Tell the other replicas the wall time, if the group has timers for a time of day
-// and they were not told lately. Call it after entries were applied.
+// raft_group_wall.c. Tell the other replicas the wall time, if the group has or recently had timers
+// for a time of day, and they were not told lately. Call it after entries were applied.
 void raft_group_tell_wall_time (raft_group_t *self);
+// Note what the machine reports about such timers. Call it before the core gets that report.
+void raft_group_note_wall_timers (raft_group_t *self, const machine_applied_t *applied);
+// Tell a node that has just become reachable, because it has missed what was sent before.
+void raft_group_retell_wall_time (raft_group_t *self, raft_node_id_t node_id);
 // Replace the event's wall time by that of most voters, if this node's is known to be ahead of it.
 void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event);
 // When a leader that does so has to call raft_group_tell_wall_time; otherwise RAFT_NEVER_NS.

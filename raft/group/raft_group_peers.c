@@ -147,6 +147,7 @@ void raft_group_on_reached (raft_group_t *self, const peer_reached_t *reached)
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_PEER_REACHED,
                                                .peer_reached = {.node = reached->node_id,
                                                                 .restarted = reached->restarted}});
+        raft_group_retell_wall_time (self, reached->node_id);
     }
 }
 

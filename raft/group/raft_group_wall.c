@@ -4,8 +4,14 @@
 // tells all others, and the node whose clock is behind raises the alarm. Such timers need feature
 // level 11, so no older node gets this message.
 //
-// That node also answers with its own time. If most voters have answered so, the leader goes by their
-// clocks, and keeps asking them until the difference is gone. A delayed answer only makes timers late.
+// The receiver answers with its own time. If most voters have answered that the leader's clock is ahead,
+// the leader goes by their clocks, and keeps asking them until the difference is gone. A delayed answer
+// only makes timers late.
+//
+// A message is lost unless both nodes have reached each other, and a quiet group does not repeat it. So
+// a replica also asks each node that it reaches. Whichever of two replicas asks last gets through, and
+// the answer completes the comparison. A wrong clock may have fired all timers by then, so the
+// comparing outlasts them.
 
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -16,7 +22,7 @@
 #define ASK_AGAIN_NS (2000 * MS)
 
 typedef enum {
-    PURPOSE_TELL = 0,
+    PURPOSE_TELL = 0, // The answer to a time that was not ahead.
     PURPOSE_ASK = 1,  // The receiver answers in any case.
     PURPOSE_WARN = 2, // The answer to a time that was ahead.
 } s_purpose_t;
@@ -42,10 +48,33 @@ int64_t raft_group_wall_due_ns (const raft_group_t *self)
     return asks ? self->wall.told_ns + ASK_AGAIN_NS : RAFT_NEVER_NS;
 }
 
+void raft_group_note_wall_timers (raft_group_t *self, const machine_applied_t *applied)
+{
+    self->wall.has_timers = applied->wall_due_ms != UINT64_MAX;
+    if (applied->used_wall_time) {
+        self->wall.until_ns = self->env->now_ns (self->env) + RAFT_WALL_ALARM_MS * MS;
+    }
+}
+
+static bool s_compares (const raft_group_t *self)
+{
+    const raft_group_wall_t *wall = &self->wall;
+    return self->peers && (wall->has_timers ||
+                           (wall->until_ns != 0 && self->env->now_ns (self->env) < wall->until_ns));
+}
+
+void raft_group_retell_wall_time (raft_group_t *self, raft_node_id_t node_id)
+{
+    const raft_config_at_t *at = raft_core_config (self->core);
+    if (s_compares (self) && at && raft_config_is_member (&at->config, node_id)) {
+        s_send (self, node_id, PURPOSE_ASK);
+    }
+}
+
 void raft_group_tell_wall_time (raft_group_t *self)
 {
     raft_group_wall_t *wall = &self->wall;
-    if (!self->peers || !wall->has_timers) {
+    if (!s_compares (self)) {
         return;
     }
     const int64_t now_ns = self->env->now_ns (self->env);
@@ -58,7 +87,7 @@ void raft_group_tell_wall_time (raft_group_t *self)
     wall->told_ns = now_ns;
     for (uint32_t i = 0; i < self->nodes.count; i++) {
         if (self->nodes.items[i].id != self->options.node_id) {
-            s_send (self, self->nodes.items[i].id, wall->is_ahead ? PURPOSE_ASK : PURPOSE_TELL);
+            s_send (self, self->nodes.items[i].id, PURPOSE_ASK);
         }
     }
 }

@@ -130,6 +130,11 @@ static void s_rest (raft_machine_host_t *self)
     }
 }
 
+static uint64_t s_wall_due_ms (const raft_machine_host_t *self)
+{
+    return self->talk.wall_due_ms ? self->talk.wall_due_ms (self->machine) : UINT64_MAX;
+}
+
 static void s_tell_applied (raft_machine_host_t *self, bool stopped)
 {
     if (self->applied == self->applied_told && self->mark_told && !stopped) {
@@ -142,8 +147,9 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     machine_applied_t *applied = raft_machine_message_new (MACHINE_APPLIED);
     applied->index = self->applied;
     applied->due_ms = self->machine->ops->due_ms (self->machine);
-    applied->wall_due_ms =
-        self->talk.wall_due_ms ? self->talk.wall_due_ms (self->machine) : UINT64_MAX;
+    applied->wall_due_ms = s_wall_due_ms (self);
+    applied->used_wall_time = self->used_wall_time;
+    self->used_wall_time = false;
     applied->index_offset = s_index_offset (self);
     applied->stopped = stopped;
     applied->may_want_copies =
@@ -414,6 +420,9 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
                 (void) raft_machine_end_timing (self);
             }
         } else {
+            // A deadline can be set and pass between two reports to the group.
+            self->used_wall_time |=
+                entry.type == DT_ENTRY_CLOCK && s_wall_due_ms (self) != UINT64_MAX;
             raft_machine_begin_timing (self);
             code = ops->apply (self->machine, &entry, &self->body);
             timed_ns = raft_machine_end_timing (self);

@@ -259,6 +259,14 @@ static void s_set_clock (uint32_t id, int64_t ahead_ms)
     s_world.lan.nodes[id].env.wall_ms = s_own_wall_ms;
 }
 
+static void s_hand_over_to_node_3 (void)
+{
+    const few_request_t transfer = {1, GROUP, PROTOCOL_TRANSFER_LEADER, few_nodes_numbers (3, 0),
+                                    false};
+    ck_assert_uint_eq (few_nodes_ask (&s_world, transfer), 0);
+    few_nodes_pass (&s_world, 5000);
+}
+
 // In the second run, its clock is corrected while it leads.
 START_TEST (a_leader_whose_clock_is_ahead_goes_by_most_voters)
 {
@@ -266,13 +274,50 @@ START_TEST (a_leader_whose_clock_is_ahead_goes_by_most_voters)
     s_set_clock (3, DAY_MS);
     s_set_timer_for (TTL_MS);
     few_nodes_pass (&s_world, 5000);
-    const few_request_t transfer = {1, GROUP, PROTOCOL_TRANSFER_LEADER, few_nodes_numbers (3, 0),
-                                    false};
-    ck_assert_uint_eq (few_nodes_ask (&s_world, transfer), 0);
-    few_nodes_pass (&s_world, 5000);
+    s_hand_over_to_node_3 ();
     s_set_clock (3, _i == 0 ? DAY_MS : 0);
     s_expect_firing (TTL_MS, 100);
     ck_assert_int_eq (few_nodes_status (&s_world, 3, GROUP).role, RAFT_LEADER);
+}
+END_TEST
+
+static void s_cut_node_2_from_node_3 (bool is_cut)
+{
+    sim_net_cut (s_world.lan.net, 2, 3, is_cut);
+    sim_net_cut (s_world.lan.net, 3, 2, is_cut);
+}
+
+// Node 3 starts with a clock that is a day ahead, and applies the timer before it reaches node 2.
+static void s_restart_ahead_and_apart (void)
+{
+    s_setup (true);
+    s_set_timer_for (TTL_MS);
+    few_nodes_pass (&s_world, 1000);
+    few_nodes_crash (&s_world, 3);
+    s_set_clock (3, DAY_MS);
+    s_cut_node_2_from_node_3 (true);
+    few_nodes_start (&s_world, 3);
+    few_nodes_pass (&s_world, 5000);
+}
+
+START_TEST (nodes_compare_clocks_when_they_reach_each_other)
+{
+    s_restart_ahead_and_apart ();
+    s_cut_node_2_from_node_3 (false);
+    few_nodes_pass (&s_world, 5000);
+    s_hand_over_to_node_3 ();
+    s_expect_firing (TTL_MS, 100);
+}
+END_TEST
+
+START_TEST (nodes_compare_clocks_although_the_last_timer_has_fired)
+{
+    s_restart_ahead_and_apart ();
+    s_hand_over_to_node_3 (); // One warning is too few to hold the timer back.
+    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_store (3)), UINT64_MAX);
+    s_cut_node_2_from_node_3 (false);
+    few_nodes_pass (&s_world, 5000);
+    ck_assert (few_nodes_logged (&s_world, "2 warn clock: the wall clock of node 3 is"));
 }
 END_TEST
 
@@ -339,6 +384,8 @@ int main (void)
     tcase_add_loop_test (tests, a_jump_of_the_wall_clock_moves_a_timer_for_a_time_of_day, 0, 2);
     tcase_add_test (tests, a_jump_of_the_wall_clock_raises_an_alarm_and_ends_no_key);
     tcase_add_loop_test (tests, a_leader_whose_clock_is_ahead_goes_by_most_voters, 0, 2);
+    tcase_add_test (tests, nodes_compare_clocks_when_they_reach_each_other);
+    tcase_add_test (tests, nodes_compare_clocks_although_the_last_timer_has_fired);
     tcase_add_loop_test (tests, a_timer_waits_only_while_most_clocks_are_behind, 0, 2);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
