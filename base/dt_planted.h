@@ -281,7 +281,19 @@
     X (JOBS_NOT_CHARGED, "jobs-not-charged", "the directories above a topic miss its jobs")        \
     X (TYPE_OUTLIVES_KEY, "type-outlives-key", "a removed key leaves its type behind")             \
     X (TYPE_STAYS_BEHIND, "type-stays-behind", "a moved key becomes text")                         \
-    X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")
+    X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")       \
+    X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \
+       "conditions and reads ignore the holds of transactions across groups")                      \
+    X (CROSS_GRANTS_TWICE, "cross-grants-twice", "two transactions hold one path")                 \
+    X (CROSS_WRITES_PASS, "cross-writes-pass", "a write in one group ignores a hold")              \
+    X (CROSS_HELD_EXPIRES, "cross-held-expires", "a key or a lock expires while it is held")       \
+    X (CROSS_FENCE_IGNORED, "cross-fence-ignored",                                                 \
+       "a transaction commits although a group was told that it is aborted")                       \
+    X (CROSS_DECISION_UNRECORDED, "cross-decision-unrecorded",                                     \
+       "the home keeps no record of a commit")                                                     \
+    X (CROSS_ANY_TICKET, "cross-any-ticket", "a part that was prepared late is committed again")   \
+    X (CROSS_HOLDS_UNSAVED, "cross-holds-unsaved", "a loaded snapshot loses the holds")            \
+    X (CROSS_SWITCH_IGNORES, "cross-switch-ignores", "a subtree moves away while it is held")
 
 #ifdef DT_PLANTED_BUGS
 

@@ -162,9 +162,12 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
     dt_buffer_t hidden_path = {0};
     dtkv_tracks_t *tracks = NULL;
     msgpack_slice_t rest = {parser->part.data, parser->part.bytes};
+    dtkv_holds_t holds = {0};
     const bool is_valid = dtkv_tracks_read (&tracks, &rest, UINT64_MAX) &&
+                          dtkv_holds_read (&holds, &rest, UINT64_MAX) &&
                           dtkv_migration_read (&migration, &hidden_path, &self->borders, rest);
     dtkv_tracks_destroy (&tracks);
+    dtkv_holds_deinit (&holds);
     self->group.index_offset = migration.index_offset;
     self->group.switch_index = migration.switch_index;
     self->group.is_switching = migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED;
@@ -193,7 +196,8 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         parser->wanted++;
         return 0;
     }
-    if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX) {
+    if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
+                              (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
         return s_corrupt (self, s_bad_tree);
     }
     self->group.is_tree = true;

@@ -137,7 +137,8 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     const uint64_t remotes_bytes = self->header.remotes_bytes;
     const uint64_t migration_bytes = self->header.migration_bytes;
     if (remotes_bytes > (self->header.agreed.quotas ? DTKV_LINKS_BYTES_MAX : 0) ||
-        migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX) {
+        migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
+                              (self->header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
         return DT_ERR_CORRUPT;
     }
     if (bytes - (size_t) taken < remotes_bytes + migration_bytes) {
@@ -151,6 +152,8 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     dtkv_remotes_deinit (&remotes);
     if (!has_sound_remotes ||
         !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
+        (self->header.is_one_tree &&
+         !dtkv_holds_read (&tree->holds, &rest, self->header.applied_index)) ||
         !dtkv_migration_read (&tree->migration, &tree->hidden.path, &tree->mounts, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
@@ -417,7 +420,8 @@ static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t 
     bool sound = reply.seq > self->seq &&
                  reply.seq - self->session->ack < DTKV_SESSION_REPLIES_CEILING &&
                  reply.index <= self->header.applied_index &&
-                 (reply.code < DTKV_RESULT_COUNT || reply.code == DTKV_DENIED) &&
+                 (reply.code < DTKV_RESULT_COUNT || reply.code == DTKV_DENIED ||
+                  (reply.code == DTKV_OUTCOME_UNKNOWN && self->header.is_one_tree)) &&
                  reply.bytes <= DTKV_REPLY_BODY_CEILING;
     if (!sound) {
         return DT_ERR_CORRUPT;
@@ -714,6 +718,10 @@ int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p)
         audit->skip (audit, dtkv_store_log_index (self->store));
     }
     dtkv_migrate_settle (&self->store->mover, NULL);
+    if (dt_planted (DT_PLANTED_CROSS_HOLDS_UNSAVED)) {
+        dtkv_holds_deinit (&self->store->tree.holds);
+    }
+    dtkv_store_report_holds (self->store);
     *store_p = self->store;
     self->store = NULL;
     return 0;

@@ -6,6 +6,7 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_share.h"
@@ -131,7 +132,8 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     if (there && there->deadline_ms > self->cluster_time_ms) {
         return DTKV_SESSION_EXISTS;
     }
-    if (there && dtkv_migrate_is_frozen (&self->mover)) {
+    if (there && (dtkv_migrate_is_frozen (&self->mover) ||
+                  dtkv_claims_keep_session (&self->tree, there->id))) {
         return DTKV_BUSY;
     }
     if (there) { // its time has come, but not its turn
@@ -190,9 +192,10 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return dtkv_refuse (self->why, DTKV_BUSY,
                             "the session owns keys that are being moved; try again");
     }
-    if (dtkv_migrate_is_frozen (&self->mover) &&
-        dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) {
-        // A client that is leaving does not try again. Its keys go when the freeze is over.
+    if ((dtkv_migrate_is_frozen (&self->mover) &&
+         dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) ||
+        dtkv_claims_keep_session (&self->tree, session->id)) {
+        // A client that is leaving does not try again. Its keys go when the freeze or the hold is over.
         dtkv_sessions_set_deadline (&self->sessions, session, self->cluster_time_ms);
         return DTKV_SUCCESS;
     }
@@ -364,9 +367,10 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     }
     size_t start = body->bytes;
     outcome->code = dtkv_store_write (self, entry, body);
-    // A refusal because of a move has changed nothing, and the client repeats the write.
-    const bool is_final =
-        outcome->code < DTKV_BUSY || outcome->code == DTKV_DENIED || self->command;
+    // A refusal because of a move or an obstacle has changed nothing, and the write is repeated.
+    const bool is_final = (outcome->code < DTKV_BUSY && self->obstacle == RAFT_OBSTACLE_NONE) ||
+                          outcome->code == DTKV_DENIED || outcome->code == DTKV_OUTCOME_UNKNOWN ||
+                          self->command;
     if (entry->session_seq && !kept && is_final) {
         dtkv_sessions_keep (&self->sessions, session, entry->session_seq, entry->index,
                             outcome->code, body->data + start, body->bytes - start);

@@ -9,12 +9,12 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/topic/dtkv_job_copy.h"
 #include "dtkv/core/topic/dtkv_queues.h"
@@ -69,6 +69,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->act_argument = options->act_argument;
     self->on_spans = options->on_spans;
     self->spans_argument = options->spans_argument;
+    self->on_holds = options->on_holds;
+    self->holds_argument = options->holds_argument;
     self->why = dt_zalloc (1, sizeof *self->why);
     self->mover = (dtkv_mover_t){
         .tree = &self->tree,
@@ -98,6 +100,9 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     dt_assert (!self->snapshot);
     if (self->on_spans && self->tree.quotas.spans) {
         self->on_spans (self->spans_argument, false);
+    }
+    if (self->has_reported_holds) {
+        self->on_holds (self->holds_argument, -1);
     }
     dtkv_mover_deinit (&self->mover);
     dtkv_topics_deinit (&self->topics);
@@ -250,8 +255,9 @@ static int s_take_remotes (dtkv_store_t *self, const dt_entry_t *entry, dt_buffe
 
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
-    if (self->command) {
-        return s_command (self, entry, body);
+    if (__builtin_expect (self->command || self->crossing, 0)) {
+        return self->command ? s_command (self, entry, body)
+                             : dtkv_store_write_crossing (self, entry, body);
     }
     dtkv_request_t request;
     uint16_t operation = entry->operation;
@@ -262,39 +268,17 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         code = dtkv_permit (&permit, operation, &request);
     }
     if (!code && !dt_planted (DT_PLANTED_MOUNT_NOT_CHECKED)) {
-        int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, body);
+        int elsewhere = dtkv_store_route (self, operation, &request, body);
         if (elsewhere) {
             return elsewhere;
         }
     }
-    if (__builtin_expect (self->tree.migration.is_used, 0) && !code) {
-        code = dtkv_migrate_admit (&self->mover, entry, &request);
-    }
+    code = code ? code : dtkv_store_admit (self, entry, &request);
     if (code) {
         msgpack_write_nil (body);
         return code;
     }
-    dtkv_context_t context = {
-        .tree = &self->tree,
-        .limits = &self->limits,
-        .change = {entry->index, entry->wall_ms, entry->principal},
-        .body = body,
-        .why = self->why,
-        .body_bytes_max = SIZE_MAX,
-        .parents_left = self->limits.batch_items_max,
-        .removals_left = self->limits.batch_items_max,
-        .ranged_left = self->limits.range_items_max,
-        .work_ms_max = dtkv_store_work_ms_max (self, self->who),
-        .removes_any_number = self->agreed.large_removals,
-        .has_wall_timers = self->agreed.wall_timers,
-        .has_corrections = self->agreed.has_corrections,
-        .types = dtkv_store_types (self),
-        .session = entry->session_id,
-        .now_ms = self->cluster_time_ms,
-        .sessions = &self->sessions,
-        .who = self->who,
-        .access = &self->access,
-    };
+    dtkv_context_t context = dtkv_store_context (self, entry, body);
     code = dtkv_run_write (&context, operation, &request);
     if (code == DTKV_BATCH_TOO_LARGE) {
         dtkv_explain_full_reply (&context);
@@ -467,7 +451,8 @@ static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
                               dtkv_outcome_t *outcome)
 {
     const bool is_step = entry->operation == DTKV_STEP && !self->command;
-    outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
+    outcome->code = self->crossing ? dtkv_store_write_crossing (self, entry, body)
+                    : entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
                     : entry->operation == DTKV_JOB_COPY ? s_take_copies (self, entry, body)
                     : is_step ? dtkv_migrate_step (&self->mover, entry, body)
                               : s_take_remotes (self, entry, body);
@@ -493,6 +478,15 @@ static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, co
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
+    return __builtin_expect (entry->operation == DTKV_CROSS, 0) && entry->type == DT_ENTRY_COMMAND
+               ? dtkv_store_apply_crossing (self, entry, body, outcome)
+               : dtkv_store_apply_entry (self, entry, body, outcome);
+}
+
+int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
+                            dtkv_outcome_t *outcome)
+{
+    self->obstacle = RAFT_OBSTACLE_NONE;
     const size_t start = body->bytes;
     const dt_entry_t *const sent = entry;
     dt_entry_t resolved;
@@ -563,11 +557,13 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (__builtin_expect (self->tree.versions != NULL, 0)) {
         s_settle_versions (self, entry);
     }
-    if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0)) {
+    // A request that has met an obstacle comes again, and is recorded then.
+    if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0) &&
+        self->obstacle == RAFT_OBSTACLE_NONE) {
         dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
                              outcome);
     }
-    if (__builtin_expect (self->tree.audit != NULL, 0)) {
+    if (__builtin_expect (self->tree.audit != NULL, 0) && self->obstacle == RAFT_OBSTACLE_NONE) {
         s_tell_audit (self, entry, outcome,
                       (msgpack_slice_t){body->data + start, body->bytes - start});
     }
@@ -663,7 +659,8 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
     if (dtkv_migrate_is_frozen (&self->mover)) {
         return migration->departure.thaw_ms;
     }
-    uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
+    uint64_t due_ms =
+        dtkv_most (dtkv_expire_due_ms (&self->tree, &self->sessions), self->tree.holds.retry_ms);
     const uint64_t queues_ms = dtkv_queues_due_ms (&self->topics);
     due_ms = queues_ms < due_ms ? queues_ms : due_ms;
     due_ms = self->topics.due_ms < due_ms ? self->topics.due_ms : due_ms;
@@ -750,6 +747,7 @@ void dtkv_store_check (const dtkv_store_t *self)
     dtkv_tree_check (&self->tree);
     dtkv_topics_check (&self->topics, &self->tree);
     dtkv_sessions_check (&self->sessions);
+    dtkv_holds_check (&self->tree.holds);
     dt_assert ((self->snapshot != NULL) == (self->tree.capture != NULL));
     dt_assert ((self->snapshot != NULL) == self->sessions.snapshot);
     dtkv_history_check (&self->history);

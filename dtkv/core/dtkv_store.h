@@ -26,6 +26,7 @@
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_relay.h"
 #include "transport/protocol/protocol_changed.h"
 
 typedef struct dtkv_store dtkv_store_t;
@@ -59,6 +60,8 @@ typedef struct {
     void *spans_argument;
     dtkv_migrator_fn *on_migration; // may be NULL
     void *migration_argument;
+    dtkv_migrator_fn *on_holds; // The same for dtkv_store_visit_holds; may be NULL.
+    void *holds_argument;
     struct raft_topic_outbox *outbox; // Borrowed: it gets the messages of topics. May be NULL.
 } dtkv_store_options_t;
 
@@ -169,6 +172,22 @@ void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer);
 
 // For the leader that carries out moves of subtrees (dtkv/core/move).
 struct dtkv_mover *dtkv_store_mover (dtkv_store_t *self);
+
+// The holds of transactions across groups, for the node to look for orphans. The store calls `on_holds`
+// with 1 when it gets one, and with -1 only when this function finds none.
+dtkv_holds_t *dtkv_store_visit_holds (dtkv_store_t *self);
+
+// Why the last request was answered with DTKV_BUSY or DTKV_SPANS_GROUPS.
+raft_obstacle_t dtkv_store_obstacle (const dtkv_store_t *self);
+
+// A number that changes whenever a read that has met a hold may get another answer.
+uint64_t dtkv_store_releases (const dtkv_store_t *self);
+
+// How many parts of transactions have failed here after the vote for them. Anything but 0 is a bug.
+uint64_t dtkv_store_broken_promises (const dtkv_store_t *self);
+
+// Say whether the next reads may be stale. Those do not wait for holds.
+void dtkv_store_tell_stale (dtkv_store_t *self, bool is_stale);
 
 // The highest cluster time of the applied entries, in ms.
 uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self);

@@ -59,6 +59,15 @@ struct dtkv_store {
 
     uint64_t history_awake_ms; // The history does not rest before this cluster time.
     dtkv_mover_t mover;
+
+    // For transactions across groups. None of this is replicated.
+    struct dtkv_crossing *crossing; // The step that is being applied; or NULL.
+    raft_obstacle_t obstacle;
+    uint64_t releases, broken_promises;
+    dtkv_migrator_fn *on_holds; // As the options say.
+    void *holds_argument;
+    bool has_reported_holds;
+    bool reads_stale;
 };
 
 // What keeps the types of keys right; NULL if the group's level is too low for that.
@@ -89,6 +98,20 @@ int dtkv_store_permit_anything (const dtkv_store_t *self);
 // Carry out a write: the tree's, or the command's in its place. Appends the reply's body, returns
 // its code.
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
+
+// dtkv_store_apply calls the second function for DTKV_CROSS, and the first for all else. The second calls
+// the first with `crossing` set, and dtkv_store_write then calls the third.
+int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
+                            dtkv_outcome_t *outcome);
+int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
+                               dtkv_outcome_t *outcome);
+int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *reply);
+
+// Call `on_holds` if there are holds that it has not been told of.
+void dtkv_store_report_holds (dtkv_store_t *self);
+
+// 0, or DTKV_BUSY if a hold is in the way of a request. It sets `obstacle`.
+int dtkv_store_check_holds (dtkv_store_t *self, uint16_t operation, const dtkv_request_t *request);
 
 // Carry out a write on behalf of a session: with a seq at most once, and its reply is kept
 // (dtkv_session_apply.c).

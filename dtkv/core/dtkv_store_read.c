@@ -4,7 +4,6 @@
 #include "dtkv/core/dtkv_long_read.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
-#include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 
@@ -118,9 +117,14 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
-    int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, reply);
+    dtkv_store_t *noting = (dtkv_store_t *) self; // Only its obstacle is set.
+    int elsewhere = dtkv_store_route (noting, operation, &request, reply);
     if (elsewhere) {
         return elsewhere;
+    }
+    if (__builtin_expect (self->tree.holds.granted > 0, 0) && !self->reads_stale &&
+        dtkv_store_check_holds (noting, operation, &request)) {
+        return dtkv_answer_nil (reply, DTKV_BUSY);
     }
     if (operation == PROTOCOL_TRANSACTION) {
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);

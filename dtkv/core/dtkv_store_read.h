@@ -5,6 +5,7 @@
 
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_work.h"
 
 // The history does not rest for so long after a move or a long page.
@@ -32,6 +33,57 @@ static inline uint64_t dtkv_store_work_ms_max (const dtkv_store_t *self,
     const bool has_own = who && who->limits && self->agreed.has_corrections;
     return dtkv_work_limit (self->limits.transaction_ms_max,
                             has_own ? who->limits->values[PROTOCOL_POOL_WORK_MS] : 0);
+}
+
+// As dtkv_route. From feature level 11 on, the node takes over a request that spans groups.
+static inline int dtkv_store_route (dtkv_store_t *self, uint16_t operation,
+                                    const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const int code = dtkv_route (&self->tree, operation, request, &self->limits, reply);
+    if (code == DTKV_SPANS_GROUPS) {
+        self->obstacle = self->agreed.has_corrections ? RAFT_OBSTACLE_SPANS : RAFT_OBSTACLE_NONE;
+    }
+    return code;
+}
+
+// Whether holds and moves allow a write that belongs to this group: 0, or the code of the refusal.
+static inline int dtkv_store_admit (dtkv_store_t *self, const dt_entry_t *entry,
+                                    const dtkv_request_t *request)
+{
+    if (__builtin_expect (self->tree.holds.granted > 0, 0) &&
+        dtkv_store_check_holds (self, entry->operation, request)) {
+        return DTKV_BUSY;
+    }
+    return __builtin_expect (self->tree.migration.is_used, 0)
+               ? dtkv_migrate_admit (&self->mover, entry, request)
+               : 0;
+}
+
+// What the write of an entry works on.
+static inline dtkv_context_t dtkv_store_context (dtkv_store_t *self, const dt_entry_t *entry,
+                                                 dt_buffer_t *body)
+{
+    return (dtkv_context_t){
+        .tree = &self->tree,
+        .limits = &self->limits,
+        .change = {entry->index, entry->wall_ms, entry->principal},
+        .body = body,
+        .why = self->why,
+        .body_bytes_max = SIZE_MAX,
+        .parents_left = self->limits.batch_items_max,
+        .removals_left = self->limits.batch_items_max,
+        .ranged_left = self->limits.range_items_max,
+        .work_ms_max = dtkv_store_work_ms_max (self, self->who),
+        .removes_any_number = self->agreed.large_removals,
+        .has_wall_timers = self->agreed.wall_timers,
+        .has_corrections = self->agreed.has_corrections,
+        .types = dtkv_store_types (self),
+        .session = entry->session_id,
+        .now_ms = self->cluster_time_ms,
+        .sessions = &self->sessions,
+        .who = self->who,
+        .access = &self->access,
+    };
 }
 
 // A client that gets a long page of a range is likely to ask for the next one at the same index.

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/crossing/home_internal.h"
@@ -257,6 +258,21 @@ static void s_judge_write (s_judge_t *self, const net_request_t *write)
     }
 }
 
+// A part of a transaction across groups is judged as if its client had sent it.
+static void s_judge_step (s_judge_t *self, const net_request_t *entry)
+{
+    dtkv_cross_step_t step;
+    if (dtkv_cross_step_read (&step, (msgpack_slice_t){entry->body, entry->body_bytes}) &&
+        step.kind == DTKV_CROSS_PREPARE && step.needs != RAFT_ROOM_NONE &&
+        step.home != self->writes->group_id) {
+        s_judge_write (self, &(net_request_t){.principal = step.principal,
+                                              .proven = step.flags & DTKV_CROSS_PROVEN,
+                                              .operation = (uint16_t) step.operation,
+                                              .body = step.body.data,
+                                              .body_bytes = (uint32_t) step.body.bytes});
+    }
+}
+
 uint32_t home_writes_judge (void *argument, const net_requests_t *writes, uint32_t from,
                             raft_refusal_t *refusal)
 {
@@ -275,7 +291,8 @@ uint32_t home_writes_judge (void *argument, const net_requests_t *writes, uint32
         };
         refusal->rc = 0;
         for (at = from; at < writes->count; at++) {
-            s_judge_write (&judge, &writes->items[at]);
+            const net_request_t *write = &writes->items[at];
+            (write->operation == DTKV_CROSS ? s_judge_step : s_judge_write) (&judge, write);
             if (refusal->rc != 0) {
                 break;
             }

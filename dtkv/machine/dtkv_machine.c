@@ -43,6 +43,7 @@ typedef struct {
     bool is_history_inherited;     // Kept for a store that is restored.
     uint64_t reply_index;          // of the entry applied last
     uint64_t cluster_ms;           // the group's time, told before reads; 0: never
+    bool reads_stale;              // See dtkv_store_tell_stale.
     uint64_t who;                  // asks what is read next
     uint64_t sender;               // see dtkv_store_tell_sender
     rules_reader_t rules;          // of the node
@@ -278,6 +279,7 @@ static int s_restore_finish (dt_machine_t *self)
         dtkv_store_retire (store, &machine->store);
         machine->store = store;
         dtkv_store_tell_sender (store, machine->sender);
+        dtkv_store_tell_stale (store, machine->reads_stale);
         dtkv_store_tell_history_inherited (store, machine->is_history_inherited);
         s_follow_limits (machine);
         rules_reader_note (&machine->rules, store, NULL);
@@ -518,6 +520,25 @@ void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id)
     if (dtkv_machine_is (self)) {
         s_of (self)->sender = client_id;
         dtkv_store_tell_sender (s_of (self)->store, client_id);
+    }
+}
+
+raft_obstacle_t dtkv_machine_obstacle (const dt_machine_t *self)
+{
+    return dtkv_machine_is (self) ? dtkv_store_obstacle (s_of_const (self)->store)
+                                  : RAFT_OBSTACLE_NONE;
+}
+
+uint64_t dtkv_machine_releases (const dt_machine_t *self)
+{
+    return dtkv_store_releases (s_of_const (self)->store);
+}
+
+void dtkv_machine_tell_stale (dt_machine_t *self, bool is_stale)
+{
+    if (dtkv_machine_is (self)) {
+        s_of (self)->reads_stale = is_stale;
+        dtkv_store_tell_stale (s_of (self)->store, is_stale);
     }
 }
 

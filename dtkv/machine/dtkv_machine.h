@@ -73,6 +73,9 @@ void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 
 // For raft_machine_talk_t. They accept machines of every kind.
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
+raft_obstacle_t dtkv_machine_obstacle (const dt_machine_t *self);
+uint64_t dtkv_machine_releases (const dt_machine_t *self);
+void dtkv_machine_tell_stale (dt_machine_t *self, bool is_stale);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest);

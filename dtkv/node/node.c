@@ -70,6 +70,7 @@ struct node {
     quota_sync_t *quotas; // counts quotas across groups
     home_guard_t *homes;  // keeps writes where their quotas count them
     migrator_t *migrator; // moves subtrees between groups
+    cross_service_t *crossing; // coordinates transactions across groups
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     uint32_t group_changes;       // Those for which a trim has been planned.
     int64_t changes_trim_ns;      // When that trim is due; 0 if it is done.
@@ -242,7 +243,7 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     return node_machine_new (self->config, group_id, settings, self->env,
                              &(node_machine_shares_t){&self->history, &self->memory, audit,
                                                       self->rules.board, self->acts, self->quotas,
-                                                      self->migrator, self->watches});
+                                                      self->migrator, self->watches, self->crossing});
 }
 
 // Any thread.
@@ -403,6 +404,7 @@ static void s_new_node (node_t *self)
     options.guard.shuts_out = rules_board_shuts_out;
     quota_sync_serve (self->quotas, self->cluster, &options);
     migrator_serve (self->migrator, self->cluster, &options);
+    cross_service_serve (self->crossing, self->cluster, &options);
     home_guard_serve (self->homes, self->rules.board, self->cluster, &options);
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
@@ -473,6 +475,7 @@ static int s_start (node_t *self, const char **why)
     self->acts = node_acts_new (self->env, self->audit, self->rules.board);
     self->quotas = quota_sync_new (self->env);
     self->migrator = migrator_new (self->env);
+    self->crossing = cross_service_new (self->env);
     self->homes = home_guard_new (self->env);
     s_new_node (self);
     node_shares_renew (self->shares, self->rules.board, raft_node_net (self->node));
@@ -491,6 +494,7 @@ static void s_free (node_t **self_p)
     cluster_actor_destroy (&self->cluster);
     quota_sync_destroy (&self->quotas);
     migrator_destroy (&self->migrator);
+    cross_service_destroy (&self->crossing);
     home_guard_destroy (&self->homes);
     node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);

@@ -143,6 +143,8 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     store.spans_argument = shares ? shares->quotas : NULL;
     store.on_migration = shares && shares->migrator ? migrator_on_migration : NULL;
     store.migration_argument = shares ? shares->migrator : NULL;
+    store.on_holds = shares && shares->crossing ? cross_service_on_holds : NULL;
+    store.holds_argument = shares ? shares->crossing : NULL;
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted, env);
     if (custom) {
         dt_machine_t *inner = custom->create (custom->argument);
@@ -276,6 +278,9 @@ const raft_machine_talk_t node_machine_talk = {
     .orphans = s_orphans,
     .wants_rules = dtkv_machine_wants_rules,
     .tell_sender = dtkv_machine_tell_sender,
+    .obstacle = dtkv_machine_obstacle,
+    .releases = dtkv_machine_releases,
+    .tell_stale = dtkv_machine_tell_stale,
     .restores_aside = dtkv_machine_is,
     .restores_other_digest = dtkv_machine_restores_other_digest,
     .snapshot_check = s_snapshot_check,

@@ -9,6 +9,7 @@
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/audit/node_acts.h"
 #include "dtkv/node/node_config.h"
+#include "dtkv/crossing/cross_service.h"
 #include "dtkv/crossing/migrator.h"
 #include "dtkv/crossing/quota_sync.h"
 #include "raft/group/raft_memory.h"
@@ -25,6 +26,7 @@ typedef struct {
     quota_sync_t *quotas;  // hears of quotas that span groups; may be NULL
     migrator_t *migrator;  // hears of subtrees that move; may be NULL
     dtkv_watch_pool_t *watches; // The memory for watches; may be NULL.
+    cross_service_t *crossing;  // It hears of transactions across groups; may be NULL.
 } node_machine_shares_t;
 
 // Are the application's machines sound? DT_ERR_USAGE: *why says what is wrong.

@@ -49,6 +49,8 @@ typedef enum {
         9, // To the leader of a group, with a step of a subtree's move (dtkv_step.h).
 
     CLUSTER_HOME = 10, // To the leader of a group: see home_internal.h.
+
+    CLUSTER_CROSS = 11, // To the leader of a group, or to a coordinator: see cross_links.c.
 } cluster_message_t;
 
 typedef struct {

@@ -61,7 +61,7 @@ static void s_bound_by_memory (const raft_core_t *self, raft_bound_t *bound)
         }
     }
     if (room > bound->room) {
-        *bound = (raft_bound_t){room, DT_ERR_NO_MEMORY, node};
+        *bound = (raft_bound_t){room, DT_ERR_NO_MEMORY, node, bound->is_read_only};
     }
 }
 
@@ -111,13 +111,13 @@ static void s_bound_by_disks (const raft_core_t *self, raft_bound_t *bound)
         room++;
     }
     if (room > bound->room) {
-        *bound = (raft_bound_t){room, DT_ERR_NO_SPACE, node};
+        *bound = (raft_bound_t){room, DT_ERR_NO_SPACE, node, bound->is_read_only};
     }
 }
 
 void raft_core_bound (const raft_core_t *self, raft_bound_t *bound)
 {
-    *bound = (raft_bound_t){0};
+    *bound = (raft_bound_t){.is_read_only = self->settings.values[GROUP_SETTING_READ_ONLY] != 0};
     if (self->role == RAFT_LEADER) {
         s_bound_by_memory (self, bound);
         s_bound_by_disks (self, bound);

@@ -22,6 +22,7 @@ typedef struct {
     raft_room_t room;    // what there is room for
     int rc;              // of ANY: 0; else NO_MEMORY or NO_SPACE
     raft_node_id_t node; // who lacks it
+    bool is_read_only;   // The group takes only entries that need RAFT_ROOM_NONE.
 } raft_bound_t;
 
 // The name of a room: "any", "small", "removals", "none".

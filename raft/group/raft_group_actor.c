@@ -133,6 +133,9 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
     }
     raft_group_refuse_large_rules (self, requests);
     raft_group_admit (self, requests);
+    if (self->options.relay.divert && self->leader == self->options.node_id) {
+        self->options.relay.divert (self->options.relay.argument, requests);
+    }
     raft_group_hold_publishes (self, requests);
     if (requests->count == 0) {
         net_requests_free (requests);
@@ -140,6 +143,7 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
     }
     raft_bound_t bound;
     raft_core_bound (self->core, &bound);
+    bound.room = bound.is_read_only ? RAFT_ROOM_NONE : bound.room;
     if (bound.room != RAFT_ROOM_ANY && self->options.needs) {
         s_wanted_t wanted = {self->options.needs, bound.room};
         net_requests_t *content = net_requests_split (requests, s_is_content, &wanted);

@@ -15,6 +15,7 @@
 #include "raft/core/raft_core.h"
 #include "raft/core/raft_pace.h"
 #include "raft/group/raft_admission.h"
+#include "raft/machine/raft_relay.h"
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
 #include "raft/group/raft_veto.h"
@@ -78,6 +79,7 @@ typedef struct {
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
     raft_admission_t admission;    // of the node
+    raft_relay_t relay;            // of the node
     raft_veto_t veto;                // Is asked about new members and voters.
     struct peer_book *book; // Borrowed: the node's address book. May be NULL.
     actor_t *ttl;        // The ttl actor of the group's lane.

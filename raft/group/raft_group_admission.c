@@ -59,22 +59,27 @@ static void s_let_wait (raft_group_t *self, net_requests_t *requests, uint32_t a
 void raft_group_admit (raft_group_t *self, net_requests_t *requests)
 {
     const raft_admission_t *admission = &self->options.admission;
-    if (!admission->judge || requests->by_node != 0) {
+    // A node's own entries may have a client's write in them. They never wait, because others in their
+    // batch may be what the wait is for.
+    const bool is_own = requests->by_node != 0;
+    if (!admission->judge || (is_own && requests->count > 0 && requests->items->operation < PROTOCOL_ROWS)) {
         return;
     }
     const dt_buffer_t *principals = &self->waiting.principals;
-    for (size_t at = 0; at < principals->bytes && requests->count > 0; at += sizeof (uint64_t)) {
+    for (size_t at = 0; at < principals->bytes && requests->count > 0 && !is_own;
+         at += sizeof (uint64_t)) {
         s_keep (self, net_requests_split (requests, s_must_follow, principals->data + at));
     }
     raft_refusal_t refusal;
     uint32_t at = 0;
     while ((at = admission->judge (admission->argument, requests, at, &refusal)) <
            requests->count) {
-        if (refusal.rc == DT_ERR_AGAIN) {
+        if (refusal.rc == DT_ERR_AGAIN && !is_own) {
             s_let_wait (self, requests, at, refusal.text);
             continue;
         }
-        raft_group_refuse (self, requests, at, at + 1, refusal.rc, refusal.text);
+        raft_group_refuse (self, requests, at, at + 1,
+                           refusal.rc == DT_ERR_AGAIN ? DT_ERR_BUSY : refusal.rc, refusal.text);
         net_request_t *refused = &requests->items[at];
         memmove (refused, refused + 1, (--requests->count - at) * sizeof *refused);
     }

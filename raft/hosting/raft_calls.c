@@ -12,6 +12,7 @@
 #include "transport/net/net_calls.h"
 #include "transport/peer/peer_protocol.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 
 #define EARLY_RETRY_NS RAFT_CALLS_MS (20)
@@ -28,6 +29,7 @@ struct raft_calls_waiter {
     uint32_t node_id;          // Only this node's reply counts.
     raft_call_reply_t *reply;  // Where the reply goes.
     fiber_condition_t *done;   // Signalled when it has come, and when the node begins to stop.
+    uint32_t entries;          // Of raft_calls_propose: those that have no reply yet.
     bool is_done;              // The reply has come.
     bool is_early;             // It says that the call was not looked at.
 };
@@ -138,12 +140,59 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
     return s_await (self, &waiter, call->deadline_ns);
 }
 
+// The ids of a batch are even, and differ only in these bits.
+#define ENTRY_BITS (2 * (uint64_t) RAFT_CALL_ENTRIES_MAX - 1)
+
+static int s_propose (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
+{
+    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, reply);
+    waiter.id *= ENTRY_BITS + 1;
+    net_call_t *message = net_call_new (self->actor, self->options->node_id);
+    message->is_own = true;
+    protocol_request_t request = {.operation = call->operation,
+                                  .group = call->group_id,
+                                  .timeout_ms = s_timeout_ms (call->deadline_ns)};
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, call->body, call->bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        dt_assert (waiter.entries < RAFT_CALL_ENTRIES_MAX);
+        request.id = waiter.id + 2 * (uint64_t) waiter.entries++;
+        request.body = msgpack_cursor_object (&cursor, 1);
+        protocol_request_write (&message->frame, &request);
+    }
+    dt_assert (cursor.rc == 0 && waiter.entries > 0);
+    s_clear (reply);
+    actor_answer (self->actor, self->net, &message->message);
+    return s_await (self, &waiter, call->deadline_ns);
+}
+
+static void s_complete_entry (raft_calls_t *self, protocol_reply_t *reply)
+{
+    raft_calls_waiter_t *waiter = self->waiters;
+    while (waiter && waiter->id != (reply->id & ~ENTRY_BITS)) {
+        waiter = waiter->next;
+    }
+    if (!waiter || waiter->is_done) {
+        return;
+    }
+    reply->id = (reply->id & ENTRY_BITS) / 2;
+    protocol_reply_write (&waiter->reply->body, reply);
+    if (--waiter->entries == 0) {
+        waiter->is_done = true;
+        fiber_condition_signal_later (waiter->done);
+    }
+}
+
 static void s_on_replies (raft_calls_t *self, const net_replies_t *replies)
 {
     dt_assert (replies->count == 1);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, replies->frames[0].frame.data, replies->frames[0].frame.bytes);
     for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1;) {
+        if (reply.id % 2 == 0) {
+            s_complete_entry (self, &reply);
+            continue;
+        }
         msgpack_cursor_t body;
         msgpack_cursor_init (&body, reply.body.data, reply.body.bytes);
         const raft_wire_reply_t got = {
@@ -240,7 +289,9 @@ static int s_call_other (raft_calls_t *self, const raft_call_t *call, bool is_me
     }
 }
 
-static int s_call (raft_calls_t *self, const raft_call_t *call, bool is_message,
+typedef enum { S_REQUEST, S_MESSAGE, S_ENTRIES } s_kind_t;
+
+static int s_call (raft_calls_t *self, const raft_call_t *call, s_kind_t kind,
                    raft_call_reply_t *reply)
 {
     dt_assert (fiber_group_of (fiber_self ()) == actor_group (self->actor));
@@ -258,8 +309,10 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, bool is_message,
     }
     self->waiting.count++;
     self->waiting.bytes += bytes;
-    int rc = call->node_id == self->options->node_id ? s_call_self (self, call, is_message, reply)
-                                                     : s_call_other (self, call, is_message, reply);
+    const bool is_message = kind == S_MESSAGE;
+    int rc = kind == S_ENTRIES                         ? s_propose (self, call, reply)
+             : call->node_id == self->options->node_id ? s_call_self (self, call, is_message, reply)
+                                                       : s_call_other (self, call, is_message, reply);
     self->waiting.count--;
     self->waiting.bytes -= bytes;
     return rc;
@@ -267,12 +320,19 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, bool is_message,
 
 int raft_calls_request (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
-    return s_call (self, call, false, reply);
+    return s_call (self, call, S_REQUEST, reply);
 }
 
 int raft_calls_message (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
-    return s_call (self, call, true, reply);
+    return s_call (self, call, S_MESSAGE, reply);
+}
+
+int raft_calls_propose (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
+{
+    dt_assert (call->node_id == self->options->node_id);
+    dt_assert (call->operation >= PROTOCOL_ROWS);
+    return s_call (self, call, S_ENTRIES, reply);
 }
 
 // --- the actor -----------------------------------------------------------------------------------

@@ -33,6 +33,7 @@ struct raft_node;
 enum {
     RAFT_CALL_BYTES_MAX = 8 * 1024 * 1024, // Largest body of a call or of a reply.
     RAFT_CALL_TEXT_BYTES = 256,            // Includes the terminating NUL.
+    RAFT_CALL_ENTRIES_MAX = 2048,          // See raft_calls_propose.
     RAFT_CALLS_PENDING_MAX = 1024,         // Most calls of this node that wait for a reply.
     RAFT_CALLS_LINKS_MAX = 128,            // Most links that raft_calls_set_nodes opens.
 };
@@ -130,6 +131,11 @@ typedef struct {
 // DT_ERR_BUSY: too many calls or bytes are waiting. DT_ERR_TOO_BIG. Nothing was sent in these cases.
 int raft_calls_request (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply);
 int raft_calls_message (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply);
+
+// Propose several entries of the node's own in one batch. `call` is a request to this node, and its body a
+// run of from 1 to RAFT_CALL_ENTRIES_MAX msgpack arrays. The reply's body is then a run of replies of the client
+// protocol, in any order. Each has the position of its entry as its id. Results as above.
+int raft_calls_propose (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply);
 
 typedef enum {
     RAFT_CALL_TRUST_IF_MEMBER, // Like a node that is not listed: see raft_call_sender_t.is_member.

@@ -233,6 +233,7 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
     }
     const int64_t topics_ns = raft_machine_topics_due_ns (self);
     wake_at_ns = topics_ns < wake_at_ns ? topics_ns : wake_at_ns;
+    wake_at_ns = self->held_due_ns < wake_at_ns ? self->held_due_ns : wake_at_ns;
     for (size_t i = 0; i < self->waiting_count; i++) {
         if (self->waiting[i]->deadline_ns < wake_at_ns) {
             wake_at_ns = self->waiting[i]->deadline_ns;
@@ -248,6 +249,9 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
 // Pass on the results of the work so far.
 static void s_settle (raft_machine_host_t *self)
 {
+    if (__builtin_expect (self->held.bytes > 0, 0)) {
+        raft_machine_retry_held (self);
+    }
     raft_machine_send_replies (self);
     s_tell_applied (self, false);
     raft_machine_settle_topics (self);
@@ -435,6 +439,9 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         if (requests) {
             uint64_t index = ops->reply_index ? ops->reply_index (self->machine) : entry.index;
             uint32_t at = (uint32_t) (logged - apply->batch->entries);
+            if (raft_machine_may_pass_on (code) && raft_machine_pass_on (self, requests, at)) {
+                continue;
+            }
             s_reply (self, requests, at, code, index);
             if (timed_ns >= 0 && requests->items[at].weight.is_open_ended) {
                 net_replies_note_work (self->replies, timed_ns);
@@ -483,6 +490,9 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
     s_heaviest_t heaviest = {0};
     uint32_t waiting = 0;
     self->passed = &requests->passed;
+    if (self->reads_stale != (requests->read_mode == PROTOCOL_READ_STALE) && self->talk.tell_stale) {
+        self->talk.tell_stale (self->machine, self->reads_stale = !self->reads_stale);
+    }
     uint32_t i = from;
     for (; i < to && self->spent_ns < limit_ns; i++) {
         if (i % AHEAD == 0 && ops->foresee && i + 1 < to) {
@@ -510,6 +520,10 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
                 continue;
             }
         }
+        if (raft_machine_may_pass_on (code) && raft_machine_pass_on (self, requests, i)) {
+            waiting++;
+            continue;
+        }
         if (code == DT_MACHINE_LATER) {
             if (s_let_wait (self, requests, i)) {
                 waiting++;
@@ -526,8 +540,7 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
     return i;
 }
 
-// Takes the requests. They run at once unless other reads wait or the slice is used up.
-static void s_on_reads (raft_machine_host_t *self, net_requests_t *requests)
+void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests)
 {
     // Deferred reads get this time too, so no read sees a key that an earlier one saw expired.
     if (self->talk.tell_time) {
@@ -585,7 +598,7 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         s_apply (self, (machine_apply_t *) message);
         break;
     case NET_READ:
-        s_on_reads (self, (net_requests_t *) message);
+        raft_machine_on_reads (self, (net_requests_t *) message);
         return;
     case MACHINE_STATUS:
         s_status (self, (machine_status_t *) message);
@@ -688,6 +701,7 @@ static void s_run (void *argument)
     }
     raft_machine_end_topic_waits (self);
     raft_machine_refuse_reads (self, DT_ERR_STOPPING, NULL);
+    raft_machine_refuse_held (self, DT_ERR_STOPPING);
     raft_machine_send_replies (self);
     raft_machine_close_streams (self);
 }
@@ -699,6 +713,8 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->env = options->env ? options->env : actor_host_env (host);
     self->machine = options->machine;
     self->talk = options->talk;
+    self->relay = options->relay;
+    self->held_due_ns = FIBER_FOREVER;
     self->watch = options->watch;
     self->topic_gate = options->topic_gate;
     self->outbox = self->topic_gate ? self->talk.outbox (self->machine) : NULL;

@@ -151,6 +151,7 @@ typedef struct {
     const char *name;      // of the actor
     dt_machine_t *machine; // owned from here on
     raft_machine_talk_t talk;
+    raft_relay_t relay;
     actor_t *watch;            // Serves the streams of machines that have a feed; may be NULL.
     raft_side_effects_t trail; // of its group
     uint32_t group_id;

@@ -4,6 +4,7 @@
 #ifndef RAFT_MACHINE_INTERNAL_H
 #define RAFT_MACHINE_INTERNAL_H
 
+#include "base/dt_error.h"
 #include "raft/machine/raft_machine_actor.h"
 #include "raft/machine/raft_stream_routes.h"
 #include "raft/machine/raft_topic_outbox.h"
@@ -80,6 +81,12 @@ struct raft_machine_host {
     int64_t slice_begun_ns;         // When that request began or continued.
     int64_t earlier_slices_ns;      // Its work before then.
 
+    raft_relay_t relay;     // As in the options.
+    dt_buffer_t held;       // Owned: net_requests_t pointers, each with a read that waits for a release.
+    uint64_t held_releases; // What talk.releases said when the first of them began to wait.
+    int64_t held_due_ns;    // When they run again in any case; FIBER_FOREVER if there are none.
+    bool reads_stale;       // What talk.tell_stale was told last.
+
     const raft_topic_gate_t *topic_gate; // As in the options.
     raft_topic_outbox_t *outbox;         // The machine's, if there is a gate.
     raft_topic_waiters_t *topic_waiters; // Owned: the reads that wait for messages; or NULL.
@@ -133,6 +140,23 @@ void raft_machine_drop_progress (raft_machine_host_t *self, raft_progress_t *pro
 // Returns the position of the first request that is left.
 uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *requests,
                             uint32_t from, uint32_t to, int64_t limit_ns);
+
+// Takes the requests. They run at once unless other reads wait or the slice is used up.
+void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests);
+
+// Whether the code of a refusal may stand for an obstacle (raft_relay.h). If so, call the next function,
+// which returns true if the request has been taken over, and must not be answered.
+static inline bool raft_machine_may_pass_on (int code)
+{
+    enum { SPANS_GROUPS = 45 };
+    return __builtin_expect (code >= SPANS_GROUPS, 0) && (code == SPANS_GROUPS || code == -DT_ERR_BUSY);
+}
+
+bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at);
+
+// Run the reads that wait for a release again, if there has been one or their time has come.
+void raft_machine_retry_held (raft_machine_host_t *self);
+void raft_machine_refuse_held (raft_machine_host_t *self, int rc);
 
 // Queue the reads from position `from` on, of which there must be one. Takes the requests, and
 // self->progress.

@@ -11,6 +11,7 @@
 #include "raft/machine/raft_feed.h"
 #include "raft/machine/raft_history.h"
 #include "raft/machine/raft_pacer.h"
+#include "raft/machine/raft_relay.h"
 #include "storage/snapshot/snapshot_check.h"
 #include "transport/net/net_actor.h"
 
@@ -50,6 +51,12 @@ typedef struct {
     // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node
     // did not receive them from a client. It must not change any result.
     void (*tell_sender) (dt_machine_t *machine, uint64_t client_id);
+    // Why the request answered last got BUSY or SPANS_GROUPS. The next two are set if this is.
+    raft_obstacle_t (*obstacle) (const dt_machine_t *machine);
+    // A number that changes when such a read may get another answer. Asked only after an obstacle.
+    uint64_t (*releases) (const dt_machine_t *machine);
+    // Whether the next reads may be stale. At first they may not.
+    void (*tell_stale) (dt_machine_t *machine, bool is_stale);
     // Whether the machine's state stays as it is until restore_finish, and restore_begin forgets a
     // restore that was not finished. Asked once, before the machine is used.
     bool (*restores_aside) (const dt_machine_t *machine);

@@ -111,6 +111,7 @@ static void s_hide (const raft_node_t *node, raft_group_options_t *options)
     options->guard = (net_guard_t){0};
     options->veto = (raft_veto_t){0};
     options->admission = (raft_admission_t){0};
+    options->relay = (raft_relay_t){0};
     options->closes_orphans = false;
     options->measures = NULL;
     options->memory = NULL;
@@ -160,6 +161,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;
     wanted.admission = options->admission;
+    wanted.relay = options->relay;
     wanted.veto = options->cluster_view.veto;
     wanted.book = options->book;
     wanted.memory = options->memory;
@@ -249,6 +251,7 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
                                                                     .name = name,
                                                                     .machine = machine,
                                                                     .talk = node->options.talk,
+                                                                    .relay = node->options.relay,
                                                                     .watch = watch,
                                                                     .topic_gate = self->topic_gate,
                                                                     .grow_heap = node->options.grow_heap,

@@ -14,6 +14,7 @@
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_rules.h"
+#include "dtkv/crossing/cross_service.h"
 #include "dtkv/crossing/migrator.h"
 #include "dtkv/crossing/quota_sync.h"
 #include "raft/hosting/raft_calls_actor.h"
@@ -54,6 +55,7 @@ struct sim_node {
     peer_book_t *book;                        // of the cluster actor
     quota_sync_t *quotas;                     // NULL: it has no migrator
     migrator_t *migrator;                     // NULL: it has none
+    cross_service_t *crossing;                // The same.
     int failure;                              // why, or the error an actor died of
     bool stopping;                            // see sim_node_stop_begin
 };
@@ -121,6 +123,8 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
         store.spans_argument = self->quotas;
         store.on_migration = migrator_on_migration;
         store.migration_argument = self->migrator;
+        store.on_holds = cross_service_on_holds;
+        store.holds_argument = self->crossing;
     }
     dt_machine_t *machine = dtkv_machine_new (&store);
     dtkv_machine_count_memory (machine, &self->memory);
@@ -264,6 +268,7 @@ static void s_start_node (sim_node_t *self)
     if (self->options.has_migrator) {
         self->quotas = quota_sync_new (self->options.env);
         self->migrator = migrator_new (self->options.env);
+        self->crossing = cross_service_new (self->options.env);
     }
     self->system = actor_system_new (self->options.env);
     actor_host_t *net;
@@ -340,6 +345,7 @@ static void s_start_node (sim_node_t *self)
     if (self->migrator) {
         quota_sync_serve (self->quotas, self->cluster, &options);
         migrator_serve (self->migrator, self->cluster, &options);
+        cross_service_serve (self->crossing, self->cluster, &options);
     }
     self->node = raft_node_new (&options);
     free (groups);
@@ -575,6 +581,7 @@ static void s_wind_down (sim_node_t **self_p)
         raft_node_destroy (&self->node);
         quota_sync_destroy (&self->quotas);
         migrator_destroy (&self->migrator);
+        cross_service_destroy (&self->crossing);
         actor_system_destroy (&self->system);
     }
     fiber_dispatcher_destroy (&self->dispatcher);

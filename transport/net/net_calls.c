@@ -31,40 +31,51 @@ net_call_t *net_call_new (actor_t *from, uint32_t node_id)
     return self;
 }
 
-// The batch holds nothing else and has no received_ns, so its duration is not measured.
-static void s_hand_on (net_t *self, net_served_t *group, uint16_t kind,
-                       const protocol_request_t *request)
+static void s_add (net_t *self, net_served_t *group, uint16_t kind,
+                   const protocol_request_t *request, net_batch_t *batch)
 {
     if (group->closing || atomic_load (&self->draining)) {
         net_refuse (self, &s_caller, request->id, DT_ERR_STOPPING, NULL);
         return;
     }
-    net_batch_t batch = {0};
     uint32_t group_id = group->group.group_id ? group->group.group_id : request->group;
-    net_batch_add (&batch, &(net_batch_place_t){kind, group_id, NULL}, &s_caller, request);
-    batch.requests->by_node = self->call->node_id;
+    net_batch_add (batch, &(net_batch_place_t){kind, group_id, NULL}, &s_caller, request);
+    batch->requests->by_node = self->call->node_id;
     net_count_in_flight (self, group, 1);
+}
+
+// The batch holds nothing else and has no received_ns, so its duration is not measured.
+static void s_hand_on (net_t *self, net_served_t *group, uint16_t kind,
+                       const protocol_request_t *request)
+{
+    net_batch_t batch = {0};
+    s_add (self, group, kind, request, &batch);
     net_seal (self, group, &batch);
     net_batch_deinit (&batch);
 }
 
-// An entry that the node proposes for itself. It has no row, so neither clients nor other nodes can
-// send it.
-static void s_on_own_entry (net_t *self, const protocol_request_t *request)
+// Entries that the node proposes for itself, all for one group. They have no row, so neither clients nor
+// other nodes can send them.
+static void s_on_own_entries (net_t *self, protocol_frame_t *frame, protocol_request_t *request)
 {
     net_served_t *group = net_find_any_group (self, request->group);
-    if (!group) {
-        net_refuse (self, &s_caller, request->id, DT_ERR_UNKNOWN_GROUP, NULL);
-    } else {
-        s_hand_on (self, group, NET_WRITE, request);
-    }
+    net_batch_t batch = {0};
+    do {
+        if (group) {
+            s_add (self, group, NET_WRITE, request, &batch);
+        } else {
+            net_refuse (self, &s_caller, request->id, DT_ERR_UNKNOWN_GROUP, NULL);
+        }
+    } while (protocol_frame_next (frame, request) == 1);
+    net_seal (self, group, &batch);
+    net_batch_deinit (&batch);
 }
 
-static void s_on_request (net_t *self, const protocol_request_t *request)
+static void s_on_request (net_t *self, protocol_frame_t *frame, protocol_request_t *request)
 {
     if (self->call->is_own && request->operation >= PROTOCOL_ROWS &&
         request->operation <= UINT16_MAX) {
-        s_on_own_entry (self, request);
+        s_on_own_entries (self, frame, request);
         return;
     }
     const protocol_row_t *row = protocol_row (request->operation);
@@ -110,7 +121,7 @@ void net_on_call (net_t *self, const net_call_t *call)
     self->strict = false;
     if (protocol_frame_next (&frame, &request) == 1) {
         self->request = &request;
-        s_on_request (self, &request);
+        s_on_request (self, &frame, &request);
     } else {
         net_refuse (self, &s_caller, request.id, DT_ERR_MALFORMED,
                     "the body of a request must be one msgpack array or nil");

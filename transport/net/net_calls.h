@@ -17,7 +17,8 @@ typedef struct {
     actor_t *from;           // Gets the reply. It is the same actor for all calls.
     uint32_t node_id;        // The node that calls.
     bool is_own;             // That is this node.
-    dt_buffer_t frame; // Owned: a frame of the client protocol. Only its first request counts.
+    dt_buffer_t frame; // Owned: a frame of the client protocol. Only its first request counts,
+                       // unless they are the entries of raft_calls_propose.
 } net_call_t;
 
 // Create an empty call, which is freed with actor_message_free.

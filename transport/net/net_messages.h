@@ -122,7 +122,7 @@ typedef struct {
     int64_t abandoned_ns;  // When the group stopped waiting and refused them.
 } net_passed_t;
 
-typedef struct {
+typedef struct net_requests {
     actor_message_t message; // NET_WRITE, NET_READ or NET_ADMIN
     actor_t *net;            // who sent it, and is to be answered; NULL: not said
     int64_t deadline_ns;     // env's clock: the earliest of its requests

@@ -1,6 +1,7 @@
 // The steps of a move in the source, and in the group that mounts the source.
 
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_route.h"
@@ -53,6 +54,12 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     if (departure->phase != PROTOCOL_SUBTREE_FROZEN ||
         departure->frozen_index != self->step.frozen_index || tree->hidden.top) {
         return DTKV_NOT_FOUND; // Writes may have come in since the last page.
+    }
+    if (dtkv_holds_against (&tree->holds,
+                            (msgpack_slice_t){departure->path.data, departure->path.bytes}, true,
+                            DTKV_HOLD_GRANTED) &&
+        !dt_planted (DT_PLANTED_CROSS_SWITCH_IGNORES)) {
+        return DTKV_NOT_FOUND; // The freeze lets no new transaction in, so these end soon.
     }
     dt_buffer_t quotas = {0};
     dtkv_export_quotas (tree, &quotas);

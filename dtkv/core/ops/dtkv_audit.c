@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_rules.h"
@@ -475,7 +476,8 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
         s_end (self, applied, false, false);
     } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied) &&
                !s_is_empty_write (applied) && entry->operation != DTKV_REMOTE_SET &&
-               entry->operation != DTKV_STEP && entry->operation != DTKV_JOB_COPY) {
+               entry->operation != DTKV_STEP && entry->operation != DTKV_JOB_COPY &&
+               entry->operation != DTKV_CROSS) {
         s_tell_write (self, applied, limits);
     }
     dt_buffer_clear (&self->gone);

@@ -30,6 +30,27 @@ static bool s_failed (int code)
     return code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE;
 }
 
+// An item of a promised part is refused if the trial has refused it, even if it would succeed by now.
+static int s_run_in_part (dtkv_context_t *self, dtkv_request_t *request, s_item_fn *run_item)
+{
+    dtkv_part_t *part = self->part;
+    const uint64_t number = ++part->items;
+    msgpack_cursor_t next = part->next;
+    if (msgpack_cursor_uint (&next) == number) {
+        const int code = (int) msgpack_cursor_uint_max (&next, DTKV_RESULT_COUNT - 1);
+        part->next = next;
+        msgpack_cursor_skip (&request->items, DTKV_INNER_DEPTH);
+        return dtkv_reply_nil (self, code);
+    }
+    const int code = run_item (self, request);
+    if (part->is_trial && s_failed (code)) {
+        msgpack_write_uint (&part->refusals, number);
+        msgpack_write_uint (&part->refusals, (uint64_t) code);
+        part->is_over_quota |= code == DTKV_OVER_QUOTA;
+    }
+    return code;
+}
+
 // Fetch the places of the next few items in the hash table together, so that the processor does not
 // wait for them one after the other.
 static void s_foresee (const dtkv_context_t *self, dtkv_request_t items)
@@ -63,7 +84,7 @@ static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn
         size_t place = self->body->bytes;
         msgpack_write_uint (self->body, 0);
         const size_t bytes_left = msgpack_cursor_left (&items.items);
-        int code = run_item (self, &items);
+        int code = self->part ? s_run_in_part (self, &items, run_item) : run_item (self, &items);
         raft_pacer_charge (self->tree->pacer,
                            dtkv_cost_of_item (bytes_left - msgpack_cursor_left (&items.items)));
         dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
@@ -93,11 +114,16 @@ static int s_batch (dtkv_context_t *self, const dtkv_request_t *request, s_item_
     if (!(request->flags & PROTOCOL_FLAG_ATOMIC)) {
         return s_run (self, request, run_item, false, &failed);
     }
+    size_t start = self->body->bytes;
     if (self->tree->undo) {
         // Inside a transaction, which takes everything back if this fails.
-        return s_run (self, request, run_item, true, &failed);
+        const int code = s_run (self, request, run_item, true, &failed);
+        if (code != DTKV_SUCCESS && self->part) { // The batch may be the whole part.
+            self->body->bytes = start;
+            dtkv_reply_aborted (self, request->item_count, failed, code);
+        }
+        return code;
     }
-    size_t start = self->body->bytes;
     dtkv_undo_t undo = {0};
     self->tree->undo = &undo;
     int code = s_run (self, request, run_item, true, &failed);

@@ -50,7 +50,8 @@ static bool s_holds (const dtkv_request_t *request, const dtkv_node_t *node)
 int dtkv_compare_and_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
-    if (!s_holds (request, dtkv_tree_find (self->tree, path->data, path->bytes))) {
+    if (!s_holds (request, dtkv_tree_find (self->tree, path->data, path->bytes)) &&
+        !dtkv_part_is_promised (self->part)) {
         return dtkv_reply_nil (self, DTKV_CAS_MISMATCH);
     }
     // A condition is about one node: what is below it does not go with it.

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "dtkv/core/topic/dtkv_timer.h"
@@ -96,12 +97,14 @@ static void s_renew (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *
     dt_buffer_deinit (&bytes);
 }
 
-// Only the source of a move knows whether a hidden node has expired or was renewed.
+// Only the source of a move knows whether a hidden node has expired or was renewed. A node that a
+// transaction holds must stay as its trial has found it.
 static void s_postpone (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *change,
                         uint64_t now_ms)
 {
     dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    lifetime.deadline_ms = now_ms + HIDDEN_DELAY_MS;
+    lifetime.deadline_ms =
+        now_ms + (dtkv_claims_keep_node (tree, node) ? DTKV_HOLDS_RETRY_MS : HIDDEN_DELAY_MS);
     s_renew (tree, node, change, lifetime);
 }
 
@@ -139,7 +142,8 @@ static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
         if (!node) {
             return;
         }
-        if (dtkv_hidden_has (&tree->hidden, node) || dtkv_timer_awaits_rules (tree->rules, node)) {
+        if (dtkv_hidden_has (&tree->hidden, node) || dtkv_timer_awaits_rules (tree->rules, node) ||
+            dtkv_claims_keep_node (tree, node)) {
             s_postpone (tree, node, change, now_ms);
         } else if (dtkv_timer_lacks (tree->rules, node) &&
                    !dt_planted (DT_PLANTED_TIMER_OUTLIVES_RIGHT)) {
@@ -152,11 +156,28 @@ static void s_fire_timers (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
     }
 }
 
+// A session that has expired, but cannot be removed yet because a transaction holds one of its nodes.
+typedef struct {
+    dtkv_session_t *session;
+    uint64_t deadline_ms;
+} s_spared_t;
+
+// The sessions are out of the way only during the entry, so they stay expired.
+static void s_restore_spared (dtkv_sessions_t *sessions, dt_buffer_t *run)
+{
+    const s_spared_t *spared = (const void *) run->data;
+    for (size_t i = 0; i < run->bytes / sizeof *spared; i++) {
+        dtkv_sessions_set_deadline (sessions, spared[i].session, spared[i].deadline_ms);
+    }
+    dt_buffer_deinit (run);
+}
+
 void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_change_t *change,
                   uint64_t now_ms, dtkv_types_t *types)
 {
     uint64_t work = 0;
     uint64_t until_ms = now_ms + (dt_planted (DT_PLANTED_TTL_EARLY) ? 1000 : 0);
+    dt_buffer_t spared = {0};
     s_fire_timers (tree, change, now_ms);
     while (work < EXPIRE_MAX && !dtkv_types_is_exhausted (types) &&
            dtkv_expire_due_ms (tree, sessions) <= until_ms) {
@@ -164,17 +185,24 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
             dtkv_temporaries_first_due (&tree->temporaries, DTKV_EXPIRY_KEYS, until_ms, tree->pacer);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
         if (!node && (!session || session->deadline_ms > until_ms)) {
-            return; // Only timers and removed nodes were due.
+            break; // Only timers and removed nodes were due.
         }
-        if (!node || (session && !s_node_first (node, session))) {
+        const bool is_session = !node || (session && !s_node_first (node, session));
+        if (is_session && dtkv_claims_keep_session (tree, session->id)) {
+            const s_spared_t one = {session, session->deadline_ms};
+            dt_buffer_append (&spared, &one, sizeof one);
+            dtkv_sessions_set_deadline (sessions, session, UINT64_MAX);
+        } else if (is_session) {
             work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms, types);
-        } else if (dtkv_hidden_has (&tree->hidden, node)) {
+        } else if (dtkv_hidden_has (&tree->hidden, node) || dtkv_claims_keep_node (tree, node)) {
             s_postpone (tree, node, change, now_ms);
             work++;
         } else {
             work += s_remove (tree, sessions, node, change, now_ms, types);
         }
     }
+    tree->holds.retry_ms = spared.bytes > 0 && work < EXPIRE_MAX ? now_ms + DTKV_HOLDS_RETRY_MS : 0;
+    s_restore_spared (sessions, &spared);
 }
 
 uint64_t dtkv_expire_due_ms (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions)

@@ -156,5 +156,5 @@ int dtkv_job_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
     return DTKV_SUCCESS;
 }
 
-DTKV_READ (take_read, 2, s_decode_take_read, .traits = DTKV_READS_PARENT);
+DTKV_READ (take_read, 2, s_decode_take_read, .traits = DTKV_READS_PARENT | DTKV_CLAIMS_NOTHING);
 DTKV_READ (job_list, 1, s_decode_job_list);

@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_level.h"
 
 #include "base/dt_level.h"
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_step.h"
@@ -118,6 +119,9 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
     }
     if (operation == DTKV_STEP) {
         return DT_LEVEL_SUBTREES;
+    }
+    if (operation == DTKV_CROSS) {
+        return DT_LEVEL_CORRECTIONS;
     }
     uint32_t level = dtkv_operation_level (operation, body, bytes);
     const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;

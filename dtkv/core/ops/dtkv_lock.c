@@ -609,6 +609,10 @@ int dtkv_guarded (dtkv_context_t *self, const dtkv_request_t *request)
             return dtkv_reply_nil (self, DTKV_FENCED);
         }
     }
+    if (self->part && self->part->is_trial && !dtkv_part_can_try (request->guarded.operation)) {
+        self->part->is_untried = true;
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
     dtkv_request_t inner;
     int code = dtkv_request_decode (&inner, request->guarded.operation, request->guarded.body.data,
                                     request->guarded.body.bytes, self->limits);
@@ -618,5 +622,5 @@ int dtkv_guarded (dtkv_context_t *self, const dtkv_request_t *request)
 
 DTKV_WRITE (lock, 3, s_decode_lock, .traits = DTKV_MAKES_PARENTS | DTKV_CONTENDS);
 DTKV_WRITE (unlock, 2, s_decode_unlock, .traits = DTKV_CONTENDS);
-DTKV_WRITE (lock_renew, 2, s_decode_renew, .traits = DTKV_CONTENDS);
+DTKV_WRITE (lock_renew, 2, s_decode_renew, .traits = DTKV_CONTENDS | DTKV_CLAIMS_NOTHING);
 DTKV_WRITE (guarded, 3, s_decode_guarded);

@@ -9,6 +9,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_part.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_topic_lookup.h"
@@ -45,6 +46,7 @@ typedef struct {
     bool is_reply_full; // The current operation has hit body_bytes_max.
     uint32_t unnamed_timers; // How many names the request has made up for timers.
     uint32_t fallbacks;      // The request's DTKV_FALLBACK_* bits (dtkv_level.h).
+    dtkv_part_t *part;       // NULL unless it is a part of a transaction across groups.
 } dtkv_context_t;
 
 // What a read works on.

@@ -92,7 +92,7 @@ int dtkv_publish_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
         return dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
                             "the topic is a change feed, so only its source can add messages");
     }
-    if (request->publish.count == 0) {
+    if (request->publish.count == 0 || dtkv_part_is_promised (self->part)) {
         return 0;
     }
     const int code = s_judge_space (topic, request, self->why);
@@ -194,7 +194,7 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
 }
 
 DTKV_WRITE (publish, 2, s_decode_publish,
-            .traits = DTKV_PUBLISHES | DTKV_BYPASSES_TREE | DTKV_FOR_PUBLISHERS,
+            .traits = DTKV_PUBLISHES | DTKV_BYPASSES_TREE | DTKV_FOR_PUBLISHERS | DTKV_CLAIMS_END,
             .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh, .estimate = dtkv_publish_estimate,
             .size_reply = s_size_reply);
 DTKV_WRITE (position_set, 2, s_decode_position_set);

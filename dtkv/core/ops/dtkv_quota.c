@@ -183,6 +183,9 @@ int dtkv_quota_judge_versions (const dtkv_context_t *self, const dtkv_path_t *pa
 {
     const dtkv_tree_t *tree = self->tree;
     dtkv_scope_t scope;
+    if (dtkv_part_is_promised (self->part)) {
+        return 0;
+    }
     for (bool has = dtkv_scope_first (tree->versions, path->data, path->bytes, &scope); has;
          has = dtkv_scope_next (tree->versions, path->bytes, &scope)) {
         const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, scope.path, scope.path_bytes);
@@ -221,7 +224,7 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
                           size_t directory_bytes, const dtkv_path_t *path, const dtkv_load_t *load)
 {
     const dtkv_quotas_t *quotas = &self->tree->quotas;
-    if (quotas->count == 0) {
+    if (quotas->count == 0 || dtkv_part_is_promised (self->part)) {
         return 0;
     }
     if (s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
@@ -235,7 +238,8 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, path->parent_bytes);
     for (; quota; quota = quota->above) {
         dtkv_used_t used = dtkv_quota_elsewhere (quota, self->tree);
-        used.bytes += s_kept (self, quota);
+        used.keys += dtkv_part_margin (self->part).keys;
+        used.bytes += s_kept (self, quota) + dtkv_part_margin (self->part).bytes;
         if (quota->path_bytes <= there) {
             directory = s_climb (directory, &directory_bytes, quota->path_bytes);
             used.keys += directory->descendants;
@@ -258,7 +262,7 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
                             const dtkv_path_t *path, size_t value_bytes)
 {
     const dtkv_quotas_t *quotas = &self->tree->quotas;
-    if (quotas->count == 0) {
+    if (quotas->count == 0 || dtkv_part_is_promised (self->part)) {
         return 0;
     }
     if ((self->tree->versions && dtkv_state_of_node (node).kind == DTKV_STATE_KEY &&
@@ -283,7 +287,7 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
         const dtkv_used_t used = {directory->descendants + elsewhere.keys,
                                   directory->below_bytes +
                                       dtkv_tree_copied (self->tree, directory) + elsewhere.bytes +
-                                      s_kept (self, quota),
+                                      s_kept (self, quota) + dtkv_part_margin (self->part).bytes,
                                   0};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
@@ -297,7 +301,8 @@ int dtkv_quota_judge_publish (const dtkv_context_t *self, const dtkv_path_t *top
     const dtkv_quota_t *quota = dtkv_quotas_above (&self->tree->quotas, topic->data, topic->bytes);
     for (; quota; quota = quota->above) {
         const dtkv_used_t used = dtkv_quota_used (quota, self->tree);
-        if (used.disk > quota->limits.disk_max || quota->limits.disk_max == 0) {
+        if (used.disk + dtkv_part_margin (self->part).bytes > quota->limits.disk_max ||
+            quota->limits.disk_max == 0) {
             return s_refuse (self, quota, &used, true);
         }
     }

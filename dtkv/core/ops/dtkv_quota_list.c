@@ -63,4 +63,4 @@ int dtkv_quota_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     return DTKV_SUCCESS;
 }
 
-DTKV_READ (quota_list, 1, dtkv_decode_page);
+DTKV_READ (quota_list, 1, dtkv_decode_page, .traits = DTKV_CLAIMS_NOTHING);

@@ -1,5 +1,6 @@
 #include "dtkv/core/ops/dtkv_room.h"
 
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
@@ -44,6 +45,10 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
         const bool adds = step.kind == DTKV_STEP_OPEN || step.kind == DTKV_STEP_PAGE;
         return adds ? RAFT_ROOM_ANY : RAFT_ROOM_REMOVALS;
     }
+    dtkv_cross_step_t cross;
+    if (operation == DTKV_CROSS && dtkv_cross_step_read (&cross, (msgpack_slice_t){body, bytes})) {
+        return (raft_room_t) cross.needs;
+    }
     switch (row ? row->space : PROTOCOL_SPACE_ANY) {
     case PROTOCOL_SPACE_NONE:
         return RAFT_ROOM_REMOVALS;
@@ -61,6 +66,11 @@ bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
     if (operation == DTKV_STEP) {
         dtkv_step_t step;
         return dtkv_step_read (&step, (msgpack_slice_t){body, bytes}) && step.topics.bytes > 0;
+    }
+    if (operation == DTKV_CROSS) {
+        dtkv_cross_step_t step;
+        return dtkv_cross_step_read (&step, (msgpack_slice_t){body, bytes}) &&
+               (step.flags & DTKV_CROSS_PUBLISHES);
     }
     msgpack_slice_t write = {body, bytes};
     dtkv_request_unguard (&operation, &write);

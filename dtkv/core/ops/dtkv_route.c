@@ -20,6 +20,9 @@ typedef struct {
     s_place_t other; // in another group than the first
     bool any;        // first is known
     bool spans;      // so is other
+    const dtkv_mount_t *mark; // One of the mount points names group 0; or NULL.
+    const dtkv_mount_t *last; // The one that was listed last,
+    dt_buffer_t *list;        // if they are listed.
 } s_route_t;
 
 static bool s_same_group (const dtkv_mount_t *a, const dtkv_mount_t *b)
@@ -46,6 +49,14 @@ static void s_add (void *context, const dtkv_place_t *place)
                              s_replaces_enclave (self->mounts, place)
                                  ? NULL
                                  : dtkv_mounts_above (self->mounts, path->data, place->home_bytes)};
+    if (found.mount && found.mount->group == 0) {
+        self->mark = found.mount;
+    }
+    if (self->list && found.mount && found.mount != self->last) {
+        msgpack_write_bin (self->list, found.mount->path, found.mount->path_bytes);
+        msgpack_write_uint (self->list, found.mount->group);
+        self->last = found.mount;
+    }
     if (!self->any) {
         self->first = found;
         self->any = true;
@@ -82,6 +93,9 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
     }
     s_route_t route = {.mounts = &tree->mounts};
     dtkv_visit (operation, request, limits, s_add, &route);
+    if (route.spans && route.mark && tree->has_shares) {
+        return dtkv_reply_moved (reply, route.mark); // This group does not know where that is.
+    }
     if (route.spans) {
         msgpack_write_array (reply, 2);
         s_reply_place (reply, &route.first);
@@ -89,4 +103,14 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
         return DTKV_SPANS_GROUPS;
     }
     return route.first.mount ? dtkv_reply_moved (reply, route.first.mount) : 0;
+}
+
+bool dtkv_route_list (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
+                      const dtkv_limits_t *limits, dt_buffer_t *list)
+{
+    s_route_t route = {.mounts = &tree->mounts, .list = list};
+    if ((tree->mounts.count | tree->mounts.border_bytes) != 0) {
+        dtkv_visit (operation, request, limits, s_add, &route);
+    }
+    return route.last != NULL;
 }

@@ -207,6 +207,28 @@ static const char *s_objection (const dtkv_context_t *self, const dtkv_job_t *jo
     return job->is_settling ? "the transaction settles it twice" : NULL;
 }
 
+// A job may have come back since the trial, because its lease or its session has ended. The transaction's
+// other writes stand, so an acknowledgement finishes the job all the same, whoever holds it now.
+static int s_settle_promised (dtkv_context_t *self, const dtkv_found_queue_t *found,
+                              dtkv_settlement_t settlement, uint64_t token)
+{
+    dtkv_topic_t *topic = dtkv_topics_open (self->tree->topics, found->topic);
+    dtkv_queue_t *queue = dtkv_topic_open_queue (topic, found->at);
+    const uint64_t end = settlement.offset + settlement.count;
+    uint64_t dead = 0;
+    for (settlement.count = 1; settlement.offset < end; settlement.offset++) {
+        const dtkv_job_t *job = dtkv_jobs_from (&queue->jobs, settlement.offset);
+        if (job && job->offset == settlement.offset &&
+            (settlement.action == PROTOCOL_SETTLE_ACK ||
+             (job->state == PROTOCOL_JOB_HELD && job->token == token))) {
+            dead += dtkv_queue_is_fatal (queue, job, settlement.action);
+            dtkv_queues_stage (self->tree->topics, topic, queue, &settlement);
+        }
+    }
+    msgpack_write_uint (self->body, dead);
+    return DTKV_SUCCESS;
+}
+
 int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_found_queue_t found;
@@ -217,6 +239,9 @@ int dtkv_settle (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_settlement_t settlement = {request->queue.offset, request->queue.count,
                                           request->queue.delay_ms, request->queue.reason,
                                           (protocol_settle_t) request->queue.action};
+    if (dtkv_part_is_promised (self->part)) {
+        return s_settle_promised (self, &found, settlement, request->queue.token);
+    }
     dtkv_job_t *job = dtkv_jobs_from (&found.queue->jobs, settlement.offset);
     uint64_t dead = 0;
     for (uint64_t offset = settlement.offset; offset < settlement.offset + settlement.count;
@@ -245,6 +270,6 @@ static uint64_t s_estimate_settle (const dtkv_context_t *context, const dtkv_req
 }
 
 DTKV_WRITE (take, 2, s_decode_take, .traits = DTKV_OPEN_ENDED | DTKV_READS_PARENT);
-DTKV_WRITE (take_extend, 2, s_decode_extend, .traits = DTKV_OPEN_ENDED);
-DTKV_WRITE (take_end, 2, s_decode_token, .traits = DTKV_OPEN_ENDED);
+DTKV_WRITE (take_extend, 2, s_decode_extend, .traits = DTKV_OPEN_ENDED | DTKV_CLAIMS_NOTHING);
+DTKV_WRITE (take_end, 2, s_decode_token, .traits = DTKV_OPEN_ENDED | DTKV_CLAIMS_NOTHING);
 DTKV_WRITE (settle, 4, s_decode_settle, .traits = DTKV_OPEN_ENDED, .estimate = s_estimate_settle);

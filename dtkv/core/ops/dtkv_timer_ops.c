@@ -134,13 +134,15 @@ static int s_set (dtkv_context_t *self, dtkv_member_t *timer, const dtkv_request
 int dtkv_timer_set (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_request_t named = *request;
+    const uint64_t index =
+        dtkv_part_is_promised (self->part) ? self->part->tried_index : self->change.index;
     char name[40];
     dtkv_member_t timer = {0};
     int code;
     do { // A timer that was restored from another group may have the name that is made up here.
         if (!request->publish.name.data) {
             const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
-                                        self->change.index, self->unnamed_timers++);
+                                        index, self->unnamed_timers++);
             named.publish.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
         }
         dtkv_member_deinit (&timer);
@@ -230,10 +232,11 @@ static void s_size_reply (const dtkv_request_t *request, dtkv_reply_size_t *size
     *size = (dtkv_reply_size_t){request->publish.name.bytes, request->publish.bytes, false};
 }
 
-DTKV_WRITE (timer_set, 4, s_decode_set, .traits = DTKV_PUBLISHES | DTKV_FOR_PUBLISHERS,
+DTKV_WRITE (timer_set, 4, s_decode_set,
+            .traits = DTKV_PUBLISHES | DTKV_FOR_PUBLISHERS | DTKV_CLAIMS_END,
             .members = PROTOCOL_TOPIC_TIMERS, .too_long = DTKV_MESSAGE_TOO_LONG, .weigh = s_weigh,
             .estimate = dtkv_publish_estimate, .size_reply = s_size_reply);
-DTKV_WRITE (timer_cancel, 2, dtkv_member_decode, .traits = DTKV_FOR_PUBLISHERS,
+DTKV_WRITE (timer_cancel, 2, dtkv_member_decode, .traits = DTKV_FOR_PUBLISHERS | DTKV_CLAIMS_END,
             .members = PROTOCOL_TOPIC_TIMERS);
-DTKV_READ (timer_get, 2, dtkv_member_decode);
-DTKV_READ (timer_list, 1, dtkv_member_decode_list);
+DTKV_READ (timer_get, 2, dtkv_member_decode, .traits = DTKV_CLAIMS_END);
+DTKV_READ (timer_list, 1, dtkv_member_decode_list, .traits = DTKV_CLAIMS_END);

@@ -213,4 +213,4 @@ static uint64_t s_estimate_get (const dtkv_context_t *context, const dtkv_reques
 DTKV_READ (topic_get, 1, NULL, .traits = DTKV_OPEN_ENDED | DTKV_READS_TOPIC,
            .estimate = s_estimate_get);
 DTKV_READ (topic_list, 1, dtkv_decode_page);
-DTKV_READ (topic_read, 3, s_decode_read);
+DTKV_READ (topic_read, 3, s_decode_read, .traits = DTKV_CLAIMS_END);

@@ -320,8 +320,30 @@ static bool s_is_restore_step (msgpack_cursor_t conditions)
     return fits && left == 0;
 }
 
+void dtkv_transact_take_back (dtkv_tree_t *tree, dtkv_undo_t *undo)
+{
+    dtkv_undo_rollback (undo, tree);
+    dtkv_topics_unstage (tree->topics);
+    dtkv_queues_unstage (tree->topics);
+}
+
+// The caller has an undo log, and decides whether the writes stand.
+static int s_run_part (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_transact_t transact;
+    dtkv_transact_init (&transact, request, self->limits);
+    const int code = dtkv_transact_continue (&transact, self);
+    dt_assert (code != RAFT_READ_SUSPENDED);
+    dt_buffer_append (&self->part->answers, transact.hold.data, transact.hold.bytes);
+    dtkv_transact_deinit (&transact);
+    return code;
+}
+
 int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
 {
+    if (self->part && self->tree->undo) {
+        return s_run_part (self, request);
+    }
     struct dtkv_types *const types = self->types;
     self->types = types && s_is_restore_step (request->items) ? NULL : types;
     dtkv_transact_t transact;
@@ -338,9 +360,7 @@ int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
     if (code == DTKV_SUCCESS) {
         dtkv_undo_commit (&undo);
     } else {
-        dtkv_undo_rollback (&undo, self->tree);
-        dtkv_topics_unstage (self->tree->topics);
-        dtkv_queues_unstage (self->tree->topics);
+        dtkv_transact_take_back (self->tree, &undo);
     }
     dtkv_transact_deinit (&transact);
     self->types = types;

@@ -45,6 +45,9 @@ void dtkv_transact_deinit (dtkv_transact_t *self);
 // has written.
 int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context);
 
+// Take back what has been written under an undo log, with the messages and jobs that are staged.
+void dtkv_transact_take_back (dtkv_tree_t *tree, dtkv_undo_t *undo);
+
 // Refuse a transaction or patch whose work exceeds the context's limit, and name that limit.
 int dtkv_transact_refuse_work (const dtkv_context_t *context, const char *whose,
                                const char *advice);

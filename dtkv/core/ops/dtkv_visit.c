@@ -41,6 +41,7 @@ static void s_visit_path (const s_visit_t *self, uint16_t operation, const dtkv_
         .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO &&
                    row->paths != PROTOCOL_PATHS_SOURCE,
         .value = value,
+        .request = request,
     };
     self->place (self->context, &place);
 }
@@ -56,6 +57,7 @@ static void s_visit_target (const s_visit_t *self, uint16_t operation,
         .rights = PROTOCOL_RIGHT_WRITE,
         .right_bytes = request->to.bytes,
         .creates = true,
+        .request = request,
     };
     self->place (self->context, &place);
 }

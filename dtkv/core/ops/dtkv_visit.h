@@ -22,6 +22,7 @@ typedef struct {
     uint32_t right_bytes;         // and on which part of the path
     bool creates;                 // something may come to be there, with PARENTS also above it
     const msgpack_slice_t *value; // to be put there; NULL: none is
+    const dtkv_request_t *request; // Of the operation; NULL for a guard, a condition or a source.
 } dtkv_place_t;
 
 typedef void (dtkv_place_fn) (void *context, const dtkv_place_t *place);

@@ -59,7 +59,7 @@ void dtkv_queue_settle (dtkv_queue_t *self, const dtkv_settlement_t *settlement,
     dtkv_job_t *job = dtkv_jobs_from (&self->jobs, settlement->offset);
     for (uint64_t i = 0; i < settlement->count; i++, job++) {
         dt_assert (job->offset == settlement->offset + i);
-        dt_assert (job->state == PROTOCOL_JOB_HELD);
+        dt_assert (job->state == PROTOCOL_JOB_HELD || settlement->action == PROTOCOL_SETTLE_ACK);
         if (settlement->action == PROTOCOL_SETTLE_ACK) {
             dtkv_jobs_edit (&self->jobs, job);
             dtkv_jobs_drop (&self->jobs, job);

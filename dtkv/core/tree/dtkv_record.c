@@ -9,6 +9,7 @@
 //              the migration together
 //     remotes  as dtkv_remote.h encodes them
 //     tracks   as dtkv_tracks.h encodes them
+//     holds    as dtkv_holds.h encodes them. The header counts their bytes with the tracks
 //     migration  as dtkv_migration.h encodes it. The applied index includes its offset
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
@@ -26,7 +27,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
-// Version 8 has the same layout, and allows borders and a line of waiting moves in the migration.
+// Version 8 has the same layout, and allows holds, and borders and a line of waiting moves in the
+// migration.
 //
 // Flag 8 of the header needs version 6, and says that rows (dtkv_rows.h) follow the sessions.
 //

@@ -24,6 +24,9 @@
 // Client-chosen ids begin here: no log has so many entries.
 #define DTKV_SESSION_CLIENT_CHOSEN (1ull << 63)
 
+// The kept code of a write whose result only another group knows (dtkv_cross.h).
+enum { DTKV_OUTCOME_UNKNOWN = 77 };
+
 typedef struct {
     uint64_t seq;
     uint64_t index; // entry that carried it out

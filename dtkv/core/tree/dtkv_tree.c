@@ -87,6 +87,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_quotas_deinit (&self->quotas);
     dtkv_links_deinit (&self->remotes);
     dtkv_migration_deinit (&self->migration);
+    dtkv_holds_deinit (&self->holds);
     dtkv_hidden_deinit (&self->hidden);
     dtkv_versions_destroy (&self->versions);
     dtkv_tracks_destroy (&self->tracks);

@@ -12,6 +12,7 @@
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_holds.h"
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
@@ -84,6 +85,7 @@ typedef struct dtkv_tree {
     void *observe_context;
     dtkv_hidden_t hidden;
     dtkv_migration_t migration;
+    dtkv_holds_t holds;      // Of transactions across groups.
     dtkv_remains_t *remains; // Owned list, newest first: removed nodes that are not freed yet.
     uint64_t unswept;        // How many removed nodes are still in the table.
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.

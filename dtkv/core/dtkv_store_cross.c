@@ -1,0 +1,762 @@
+// Applies the steps of transactions across groups (dtkv_cross.h).
+//
+// A step that writes is applied as an entry of the client's own, so sessions, the audit file and kept
+// versions treat it like any other. dtkv_store_write then hands the work back to this file.
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/dtkv_store_read.h"
+#include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_claims.h"
+#include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/ops/dtkv_split.h"
+#include "dtkv/core/ops/dtkv_transact.h"
+
+struct dtkv_crossing {
+    dtkv_store_t *store;
+    dtkv_holds_t *holds;
+    dtkv_cross_step_t step;
+    const dt_entry_t *entry; // As it is being applied.
+    dtkv_hold_t *taken;      // Owned: the hold that the step has released; or NULL.
+    dtkv_verdict_t verdict;
+    dt_buffer_t freed, list, vote; // For the verdict.
+    dt_buffer_t part;              // The body of the home's part. Staged messages point into it.
+};
+
+typedef struct dtkv_crossing s_self_t;
+
+static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
+{
+    return (msgpack_slice_t){buffer->data, buffer->bytes};
+}
+
+// Nothing has changed, and a session does not keep the reply.
+static int s_postpone (s_self_t *self, dtkv_verdict_kind_t kind, dt_buffer_t *reply)
+{
+    self->verdict.kind = kind;
+    self->store->obstacle = RAFT_OBSTACLE_SPANS;
+    return dtkv_answer_nil (reply, DTKV_BUSY);
+}
+
+static void s_release (s_self_t *self)
+{
+    const dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
+    if (hold && hold->state != DTKV_HOLD_DECIDED) {
+        dt_assert (!self->taken);
+        self->taken = dtkv_holds_take (self->holds, hold->id, &self->freed);
+        self->store->releases++;
+    }
+}
+
+static int s_decode (const s_self_t *self, dtkv_request_t *request, uint16_t operation,
+                     msgpack_slice_t body)
+{
+    const dtkv_store_t *store = self->store;
+    const int code = dtkv_request_decode (request, operation, body.data, body.bytes, &store->limits);
+    if (code || !store->who) {
+        return code;
+    }
+    const dtkv_permit_t permit = dtkv_store_permit (store, &store->access, store->who);
+    return dtkv_permit (&permit, operation, request);
+}
+
+// --- running a part --------------------------------------------------------------------------------
+
+// The caller ends the undo log, unless it is NULL.
+static int s_run (dtkv_context_t *context, uint16_t operation, const dtkv_request_t *request,
+                  dtkv_undo_t *undo)
+{
+    const dtkv_view_t view = {.tree = context->tree, .limits = context->limits};
+    context->tree->undo = undo;
+    const int code = dtkv_definition (operation)->write
+                         ? dtkv_run_write (context, operation, request)
+                         : dtkv_run_read (&view, operation, request, context->body);
+    context->tree->undo = NULL;
+    if (code == DTKV_BATCH_TOO_LARGE) {
+        dtkv_explain_full_reply (context);
+    }
+    return code;
+}
+
+static void s_take_back (dtkv_store_t *store, dtkv_undo_t *undo)
+{
+    dtkv_transact_take_back (&store->tree, undo);
+    if (store->types.work > 0) {
+        dtkv_types_discard (&store->types);
+    }
+    if (store->tree.audit) {
+        dt_buffer_clear (&store->tree.audit->gone);
+        dt_buffer_clear (&store->tree.audit->ranges);
+    }
+}
+
+static void s_part_deinit (dtkv_part_t *part)
+{
+    dt_buffer_deinit (&part->answers);
+    dt_buffer_deinit (&part->refusals);
+}
+
+// --- PREPARE ---------------------------------------------------------------------------------------
+
+static int s_vote (s_self_t *self, dtkv_vote_t vote, dt_buffer_t *reply)
+{
+    vote.group = self->store->group_id;
+    dtkv_vote_write (&vote, &self->vote);
+    self->verdict.kind = DTKV_VERDICT_VOTED;
+    return dtkv_answer_nil (reply, (int) vote.code);
+}
+
+// Whether a reply has the metadata of a key that the trial has written. A wrong yes costs only time.
+static bool s_names_index (const dt_buffer_t *reply, uint64_t index)
+{
+    uint8_t bytes[MSGPACK_HEADER_BYTES_MAX];
+    const size_t length = (size_t) (msgpack_put_uint (bytes, index) - bytes);
+    return memmem (reply->data, reply->bytes, bytes, length) != NULL;
+}
+
+static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *request, bool wants_meta,
+                  dt_buffer_t *reply)
+{
+    static const uint8_t nil = 0xc0;
+    dtkv_store_t *store = self->store;
+    const uint16_t operation = (uint16_t) self->step.operation;
+    dt_buffer_t tried = {0};
+    dtkv_undo_t undo = {0};
+    dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold->writer)};
+    dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
+    context.part = &part;
+    part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
+    int code = part.is_untried ? dtkv_answer_nil (&tried, 0)
+                               : s_run (&context, operation, request, &undo);
+    s_take_back (store, &undo);
+    if ((code == DTKV_OVER_QUOTA || part.is_over_quota) && part.margin.keys > 0) {
+        s_release (self); // The answer depends on transactions that are not decided yet.
+        self->verdict.kind = DTKV_VERDICT_ENDED;
+        code = dtkv_answer_nil (reply, dtkv_refuse (store->why, DTKV_BUSY,
+                                                    "unfinished transactions may use up a quota; "
+                                                    "try again"));
+    } else {
+        const bool writes = dtkv_operation_writes (operation, self->step.body.data,
+                                                   self->step.body.bytes);
+        hold->body = writes ? self->step.body : (msgpack_slice_t){0};
+        hold->refusals = s_slice (&part.refusals);
+        hold->tried_index = part.is_untried ? 0 : self->entry->index;
+        dtkv_holds_put (self->holds, hold);
+        code = s_vote (self,
+                       (dtkv_vote_t){.code = (uint32_t) code,
+                                     .ticket = hold->ticket,
+                                     .is_provisional = part.is_untried ||
+                                                       (writes && wants_meta &&
+                                                        s_names_index (&tried, self->entry->index)),
+                                     .answers = s_slice (&part.answers),
+                                     .reply = part.is_untried ? (msgpack_slice_t){&nil, 1}
+                                                              : s_slice (&tried)},
+                       reply);
+    }
+    s_part_deinit (&part);
+    dt_buffer_deinit (&tried);
+    return code;
+}
+
+// Returns DTKV_BUSY if a hold may neither be granted nor wait.
+static int s_judge_hold (const s_self_t *self, const dtkv_hold_t *hold)
+{
+    const dtkv_hold_t *doubtful =
+        hold->state == DTKV_HOLD_WAITING
+            ? dtkv_holds_against_any (self->holds, hold->claims, DTKV_HOLD_DOUBTFUL)
+            : NULL;
+    if (doubtful) { // Others would have to wait behind this one, although their paths are free.
+        return dtkv_claims_refuse (doubtful, self->store->why);
+    }
+    return self->holds->memory < DTKV_HOLDS_BYTES_MAX
+               ? 0
+               : dtkv_refuse (self->store->why, DTKV_BUSY,
+                              "unfinished transactions across groups take %d MiB in group %" PRIu32
+                              "; try again",
+                              DTKV_HOLDS_BYTES_MAX >> 20, self->store->group_id);
+}
+
+static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_t *request,
+                   dt_buffer_t *reply)
+{
+    const dtkv_cross_step_t *step = &self->step;
+    dt_buffer_t claims = {0};
+    const bool wants_meta =
+        dtkv_claims_of ((uint16_t) step->operation, request, &self->store->limits, &claims);
+    dtkv_hold_t hold = {
+        .id = step->id,
+        .ticket = known ? known->ticket : self->entry->index,
+        .since = step->since,
+        .began_ms = known ? known->began_ms : self->entry->wall_ms,
+        .key = step->principal,
+        .writer = self->entry->principal,
+        .home = (uint32_t) step->home,
+        .node = (uint32_t) step->node,
+        .round = (uint32_t) step->round,
+        .operation = (uint32_t) step->operation,
+        .is_proven = step->flags & DTKV_CROSS_PROVEN,
+        .claims = s_slice (&claims),
+    };
+    const bool is_turn = dtkv_holds_is_turn (self->holds, hold.claims, hold.ticket) ||
+                         dt_planted (DT_PLANTED_CROSS_GRANTS_TWICE);
+    hold.state = is_turn ? DTKV_HOLD_GRANTED : DTKV_HOLD_WAITING;
+    int code = s_judge_hold (self, &hold);
+    if (code || (!is_turn && !(step->flags & DTKV_CROSS_WAITS))) {
+        s_release (self);
+        self->verdict.kind = code ? DTKV_VERDICT_ENDED : DTKV_VERDICT_BLOCKED;
+        msgpack_write_nil (reply);
+    } else if (!is_turn) {
+        dtkv_holds_put (self->holds, &hold);
+        self->verdict.kind = DTKV_VERDICT_QUEUED;
+        msgpack_write_nil (reply);
+    } else if (step->flags & DTKV_CROSS_ONLY_HOLDS) {
+        dtkv_holds_put (self->holds, &hold);
+        code = s_vote (self, (dtkv_vote_t){.ticket = hold.ticket}, reply);
+    } else {
+        code = s_try (self, &hold, request, wants_meta, reply);
+    }
+    dt_buffer_deinit (&claims);
+    return code;
+}
+
+static int s_prepare (s_self_t *self, dt_buffer_t *reply)
+{
+    static const uint8_t nil = 0xc0;
+    dtkv_store_t *store = self->store;
+    const uint16_t operation = (uint16_t) self->step.operation;
+    const dtkv_hold_t *known = dtkv_holds_find (self->holds, self->step.id);
+    // A step that comes late must not change or release what the home may have relied on.
+    if (known && known->state != DTKV_HOLD_WAITING &&
+        (known->round >= self->step.round || known->state != DTKV_HOLD_GRANTED)) {
+        return dtkv_answer_nil (reply, 0);
+    }
+    dtkv_request_t request;
+    int code = s_decode (self, &request, operation, self->step.body);
+    if (code) {
+        s_release (self);
+        return s_vote (self, (dtkv_vote_t){.code = (uint32_t) code, .reply = {&nil, 1}}, reply);
+    }
+    if (dtkv_route_list (&store->tree, operation, &request, &store->limits, &self->list)) {
+        s_release (self);
+        return s_postpone (self, DTKV_VERDICT_REDIRECTED, reply);
+    }
+    if (store->tree.migration.is_used && !(self->step.flags & DTKV_CROSS_ONLY_HOLDS)) {
+        dt_entry_t write = *self->entry;
+        write.operation = operation;
+        code = dtkv_migrate_admit (&store->mover, &write, &request);
+    }
+    if (code == 0) {
+        return s_hold (self, known, &request, reply);
+    }
+    s_release (self);
+    self->verdict.kind = DTKV_VERDICT_ENDED;
+    return code == DTKV_BUSY
+               ? dtkv_answer_nil (reply, code)
+               : s_vote (self, (dtkv_vote_t){.code = (uint32_t) code, .reply = {&nil, 1}}, reply);
+}
+
+// --- DECIDE ----------------------------------------------------------------------------------------
+
+typedef struct {
+    dtkv_split_t split;
+    dtkv_vote_t *votes; // Owned. The first is the home's.
+    size_t parts;
+    const dtkv_mounts_t *mounts;
+    msgpack_slice_t places; // Those that have not been used yet.
+    bool is_misplaced;      // A path is given to the home although it is mounted, or the reverse.
+    dt_buffer_t outcome, tried, reply;
+    dtkv_part_t part;
+    dtkv_undo_t undo;
+} s_decision_t;
+
+static uint8_t s_next_place (void *context, msgpack_slice_t path)
+{
+    s_decision_t *decision = context;
+    if (decision->places.bytes == 0 || *decision->places.data >= decision->parts) {
+        return DTKV_PARTS_MAX;
+    }
+    decision->is_misplaced |=
+        (*decision->places.data == 0) != !dtkv_mounts_above (decision->mounts, path.data, path.bytes);
+    decision->places.bytes--;
+    return *decision->places.data++;
+}
+
+static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.votes.data, self->step.votes.bytes);
+    dt_buffer_t votes = {0};
+    dtkv_vote_t vote = {.group = self->store->group_id};
+    bool is_sound = true;
+    do {
+        msgpack_cursor_t reply = dtkv_cursor_of (vote.reply.data, vote.reply.bytes);
+        msgpack_cursor_skip (&reply, MSGPACK_DEPTH_MAX);
+        is_sound &= votes.bytes == 0 || (msgpack_cursor_finished (&reply) &&
+                                         (vote.code < DTKV_RESULT_COUNT || vote.code == DTKV_DENIED));
+        dt_buffer_append (&votes, &vote, sizeof vote);
+    } while (msgpack_cursor_left (&cursor) > 0 && dtkv_vote_read (&vote, &cursor));
+    decision->parts = votes.bytes / sizeof vote;
+    decision->votes = (dtkv_vote_t *) (void *) votes.data;
+    decision->places = self->step.places;
+    return is_sound && cursor.rc == 0 && decision->parts <= DTKV_PARTS_MAX &&
+           dtkv_split_init (&decision->split, (uint16_t) self->step.operation, self->step.body,
+                            s_next_place, decision);
+}
+
+// Carry out the home's part for the outcome, and make that its vote. Returns false if the transaction
+// cannot be decided now, with the verdict set and `code` in the vote.
+static bool s_run_own (s_self_t *self, s_decision_t *decision)
+{
+    dtkv_store_t *store = self->store;
+    dtkv_vote_t *vote = &decision->votes[0];
+    dt_buffer_clear (&self->part);
+    dt_buffer_clear (&decision->reply);
+    dt_buffer_clear (&decision->part.answers);
+    dtkv_buffer_set (&decision->tried, decision->outcome.data, decision->outcome.bytes);
+    const uint16_t operation =
+        dtkv_split_write (&decision->split, 0, decision->tried.data, &self->part);
+    dt_entry_t write = *self->entry;
+    write.operation = operation;
+    dtkv_request_t request;
+    int code =
+        dtkv_request_decode (&request, operation, self->part.data, self->part.bytes, &store->limits);
+    code = code ? code : dtkv_store_admit (store, &write, &request);
+    if (code == DTKV_BUSY) {
+        self->verdict.kind =
+            store->obstacle == RAFT_OBSTACLE_HELD ? DTKV_VERDICT_BLOCKED : DTKV_VERDICT_ENDED;
+        return false;
+    }
+    dtkv_context_t context = dtkv_store_context (store, self->entry, &decision->reply);
+    context.part = &decision->part;
+    // A write that cannot be taken back is the only one in its request, and the votes allow it.
+    code = code ? dtkv_answer_nil (&decision->reply, code)
+                : s_run (&context, operation, &request,
+                         dtkv_part_can_try (decision->split.number) ? &decision->undo : NULL);
+    *vote = (dtkv_vote_t){.group = store->group_id,
+                          .code = (uint32_t) code,
+                          .outcome = s_slice (&decision->tried),
+                          .answers = s_slice (&decision->part.answers),
+                          .reply = s_slice (&decision->reply)};
+    dtkv_split_judge (&decision->split, decision->votes, decision->parts, &decision->outcome);
+    return true;
+}
+
+static bool s_is_refused (const s_decision_t *decision)
+{
+    return dtkv_split_refusal (&decision->split, decision->votes, decision->parts) < decision->parts;
+}
+
+// Whether all votes are there for the outcome.
+static bool s_complete_votes (s_self_t *self, s_decision_t *decision)
+{
+    const dtkv_split_t *split = &decision->split;
+    dtkv_split_judge (split, decision->votes, decision->parts, &decision->outcome);
+    while (!s_is_refused (decision) &&
+           (decision->votes[0].reply.bytes == 0 ||
+            !dtkv_split_fits (split, 0, &decision->votes[0], decision->outcome.data))) {
+        s_take_back (self->store, &decision->undo); // The home's conditions do not all hold.
+        if (!s_run_own (self, decision)) {
+            return false;
+        }
+    }
+    self->verdict.kind = DTKV_VERDICT_BLOCKED;
+    for (size_t part = 1; part < decision->parts && !s_is_refused (decision); part++) {
+        if (!dtkv_split_fits (split, (uint8_t) part, &decision->votes[part], decision->outcome.data) &&
+            dtkv_split_role (split, (uint8_t) part, decision->outcome.data) != DTKV_PART_IDLE) {
+            self->store->obstacle = RAFT_OBSTACLE_HELD;
+            return false;
+        }
+    }
+    return true;
+}
+
+// Record the decision until the other groups have written. Returns whether one of them has not tried.
+static bool s_record (s_self_t *self, const s_decision_t *decision)
+{
+    bool is_provisional = false;
+    for (size_t part = 1; part < decision->parts; part++) {
+        const dtkv_vote_t *vote = &decision->votes[part];
+        if (dtkv_split_role (&decision->split, (uint8_t) part, decision->outcome.data) ==
+            DTKV_PART_WRITES) {
+            msgpack_write_uint (&self->list, vote->group);
+            msgpack_write_uint (&self->list, vote->ticket);
+            is_provisional |= vote->is_provisional;
+        }
+    }
+    if (is_provisional) {
+        dtkv_vote_write (&decision->votes[0], &self->vote);
+    }
+    if (self->list.bytes > 0 && !dt_planted (DT_PLANTED_CROSS_DECISION_UNRECORDED)) {
+        dtkv_holds_put (self->holds, &(dtkv_hold_t){.id = self->step.id,
+                                                    .ticket = self->entry->index,
+                                                    .began_ms = self->entry->wall_ms,
+                                                    .writer = self->entry->principal,
+                                                    .state = DTKV_HOLD_DECIDED,
+                                                    .home = self->store->group_id,
+                                                    .node = (uint32_t) self->step.node,
+                                                    .body = s_slice (&self->list)});
+    }
+    const bool is_unknown = is_provisional && !dtkv_part_can_try (decision->split.number);
+    if (is_unknown) { // Snapshots keep such a reply only in the version that they have with a fence.
+        self->holds->fence = dtkv_most (self->holds->fence, 1);
+    }
+    return is_unknown;
+}
+
+static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *reply)
+{
+    dtkv_store_t *store = self->store;
+    if (!s_complete_votes (self, decision)) {
+        s_take_back (store, &decision->undo);
+        return dtkv_answer_nil (reply, DTKV_BUSY);
+    }
+    if (self->entry->operation == DTKV_CROSS) { // It only reads, and the coordinator has the replies.
+        s_take_back (store, &decision->undo);
+        dtkv_vote_write (&decision->votes[0], &self->vote);
+        self->verdict.kind = DTKV_VERDICT_ENDED;
+        return dtkv_answer_nil (reply, (int) decision->votes[0].code);
+    }
+    const dtkv_joined_t joined = dtkv_split_join (&decision->split, decision->votes, decision->parts,
+                                                  decision->outcome.data, true, reply);
+    if (joined.blamed == SIZE_MAX) {
+        (void) dtkv_refuse (store->why, PROTOCOL_REASON_REPLY_TOO_LARGE, DTKV_JOINED_TOO_LARGE);
+    }
+    self->verdict.kind = joined.is_done ? DTKV_VERDICT_COMMITTED : DTKV_VERDICT_ENDED;
+    if (!joined.is_done) {
+        self->verdict.blamed = joined.blamed;
+        s_take_back (store, &decision->undo);
+        return joined.code;
+    }
+    dtkv_undo_commit (&decision->undo);
+    return s_record (self, decision) ? DTKV_OUTCOME_UNKNOWN : joined.code;
+}
+
+// The coordinator's routes are out of date, or it has none yet.
+static int s_redirect (s_self_t *self, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_store_t *store = self->store;
+    const uint16_t operation = (uint16_t) self->step.operation;
+    const size_t start = reply->bytes;
+    if (dtkv_store_route (self->store, operation, request, reply) == DTKV_MOVED) {
+        self->verdict.kind = DTKV_VERDICT_ENDED;
+        return DTKV_MOVED;
+    }
+    reply->bytes = start;
+    (void) dtkv_route_list (&store->tree, operation, request, &store->limits, &self->list);
+    return s_postpone (self, DTKV_VERDICT_REDIRECTED, reply);
+}
+
+static int s_decide_whole (s_self_t *self, dt_buffer_t *reply)
+{
+    dtkv_store_t *store = self->store;
+    const size_t start = reply->bytes;
+    dt_entry_t write = *self->entry;
+    write.operation = (uint16_t) self->step.operation;
+    write.payload = self->step.body.data;
+    write.payload_bytes = (uint32_t) self->step.body.bytes;
+    store->crossing = NULL;
+    const int code = dtkv_store_write (store, &write, reply);
+    store->crossing = self;
+    if (store->obstacle == RAFT_OBSTACLE_HELD) {
+        self->verdict.kind = DTKV_VERDICT_BLOCKED;
+    } else if (store->obstacle == RAFT_OBSTACLE_SPANS && (self->step.flags & DTKV_CROSS_GIVES_UP)) {
+        store->obstacle = RAFT_OBSTACLE_NONE;
+    } else if (store->obstacle == RAFT_OBSTACLE_SPANS) {
+        dtkv_request_t request;
+        (void) s_decode (self, &request, write.operation, self->step.body);
+        reply->bytes = start;
+        return s_redirect (self, &request, reply);
+    } else if (protocol_is (write.operation, PROTOCOL_KIND_READ) && code == DTKV_CLIENT_REQ_ERROR) {
+        reply->bytes = start; // It no longer spans groups.
+        return s_postpone (self, DTKV_VERDICT_FENCED, reply);
+    }
+    return code;
+}
+
+static int s_decide (s_self_t *self, dt_buffer_t *reply)
+{
+    const dtkv_store_t *store = self->store;
+    const dtkv_cross_step_t *step = &self->step;
+    if (step->flags & DTKV_CROSS_WHOLE) {
+        return s_decide_whole (self, reply);
+    }
+    dtkv_request_t request;
+    int code = s_decode (self, &request, (uint16_t) step->operation, step->body);
+    if (code) {
+        return dtkv_answer_nil (reply, code);
+    }
+    if (step->mounts != store->tree.mounts.digest) {
+        return s_redirect (self, &request, reply);
+    }
+    if ((step->since < self->holds->fence && !dt_planted (DT_PLANTED_CROSS_FENCE_IGNORED)) ||
+        step->since >= self->entry->index || dtkv_holds_find (self->holds, step->id)) {
+        return s_postpone (self, DTKV_VERDICT_FENCED, reply);
+    }
+    s_decision_t decision = {.mounts = &store->tree.mounts};
+    if (!s_read_decision (self, &decision)) {
+        code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
+    } else if (decision.is_misplaced) {
+        code = s_redirect (self, &request, reply);
+    } else {
+        code = s_conclude (self, &decision, reply);
+    }
+    dtkv_split_deinit (&decision.split);
+    free (decision.votes);
+    dt_buffer_deinit (&decision.outcome);
+    dt_buffer_deinit (&decision.tried);
+    dt_buffer_deinit (&decision.reply);
+    s_part_deinit (&decision.part);
+    return code;
+}
+
+// --- the other steps -------------------------------------------------------------------------------
+
+// Limits that have been lowered since the trial do not apply.
+static int s_commit (s_self_t *self, dt_buffer_t *reply)
+{
+    dtkv_store_t *store = self->store;
+    const dtkv_hold_t *hold = self->taken;
+    dtkv_limits_t limits = store->limits;
+    dtkv_part_t part = {.is_promised = hold->tried_index != 0,
+                        .tried_index = hold->tried_index,
+                        .next = dtkv_cursor_of (hold->refusals.data, hold->refusals.bytes)};
+    dtkv_context_t context = dtkv_store_context (store, self->entry, reply);
+    context.part = &part;
+    context.change.writer = hold->writer;
+    if (part.is_promised) {
+        limits.key_bytes_max = DTKV_KEY_BYTES_CEILING;
+        limits.value_bytes_max = DTKV_VALUE_BYTES_CEILING;
+        limits.depth_max = DTKV_DEPTH_CEILING;
+        limits.batch_items_max = limits.session_nodes_max = limits.reply_bytes_max = UINT32_MAX;
+        context.limits = &limits;
+        context.parents_left = context.removals_left = context.ranged_left = UINT64_MAX;
+        context.work_ms_max = 0;
+        context.who = NULL;
+    }
+    uint16_t operation = (uint16_t) hold->operation;
+    msgpack_slice_t body = hold->body;
+    dtkv_request_unguard (&operation, &body);
+    dtkv_request_t request;
+    int code = dtkv_request_decode (&request, operation, body.data, body.bytes, &limits);
+    code = code ? dtkv_answer_nil (reply, code) : s_run (&context, operation, &request, NULL);
+    if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE && store->types.work > 0) {
+        dtkv_types_discard (&store->types);
+    }
+    if (part.is_promised && code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE &&
+        code != dtkv_definition (operation)->harmless_code) {
+        store->broken_promises++;
+    }
+    dtkv_departure_t *departure = &store->tree.migration.departure;
+    if (dtkv_migrate_is_frozen (&store->mover)) {
+        departure->frozen_index = self->entry->index; // The switch needs another page.
+    }
+    self->verdict.kind = DTKV_VERDICT_COMMITTED;
+    s_part_deinit (&part);
+    return code;
+}
+
+static void s_ask (s_self_t *self)
+{
+    const dtkv_hold_t *record = dtkv_holds_find (self->holds, self->step.id);
+    if (record && record->state == DTKV_HOLD_DECIDED) {
+        dt_buffer_append (&self->list, record->body.data, record->body.bytes);
+        self->verdict.kind = DTKV_VERDICT_COMMITTED;
+        return;
+    }
+    const uint64_t fence = dtkv_least (self->step.since, self->entry->index - 1) + 1;
+    self->holds->fence = dtkv_most (self->holds->fence, fence);
+    self->verdict.kind = DTKV_VERDICT_FENCED;
+}
+
+static void s_touch (s_self_t *self, dtkv_hold_t *hold)
+{
+    hold->quiet_rounds = 0;
+    const bool waits =
+        hold->state == DTKV_HOLD_WAITING &&
+        !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
+        !dtkv_holds_against_any (self->holds, hold->claims, DTKV_HOLD_DOUBTFUL);
+    self->verdict.kind = waits ? DTKV_VERDICT_QUEUED : DTKV_VERDICT_VOTED;
+}
+
+static void s_doubt (s_self_t *self, const dtkv_hold_t *known)
+{
+    if (known->state == DTKV_HOLD_WAITING) {
+        s_release (self);
+    } else if (known->state == DTKV_HOLD_GRANTED) {
+        dtkv_hold_t hold = *known;
+        hold.state = DTKV_HOLD_DOUBTFUL;
+        dtkv_holds_put (self->holds, &hold);
+        self->store->releases++; // The reads that wait for it are refused now.
+    }
+}
+
+static void s_forget (s_self_t *self)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.forgotten.data, self->step.forgotten.bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        const dtkv_hold_t *record = dtkv_holds_find (self->holds, msgpack_cursor_uint (&cursor));
+        if (record && record->state == DTKV_HOLD_DECIDED && cursor.rc == 0) {
+            free (dtkv_holds_take (self->holds, record->id, &self->freed));
+        }
+    }
+}
+
+int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *reply)
+{
+    s_self_t *self = store->crossing;
+    dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
+    self->entry = entry;
+    switch (self->step.kind) {
+    case DTKV_CROSS_PREPARE:
+        return s_prepare (self, reply);
+    case DTKV_CROSS_DECIDE:
+        return s_decide (self, reply);
+    case DTKV_CROSS_COMMIT:
+        if (self->taken && self->taken->body.bytes > 0) {
+            return s_commit (self, reply);
+        }
+        break;
+    case DTKV_CROSS_ASK:
+        s_ask (self);
+        break;
+    case DTKV_CROSS_TOUCH:
+        if (hold) {
+            s_touch (self, hold);
+        }
+        break;
+    case DTKV_CROSS_DOUBT:
+        if (hold) {
+            s_doubt (self, hold);
+        }
+        break;
+    default:
+        break;
+    }
+    return dtkv_answer_nil (reply, 0);
+}
+
+// --- the entry -------------------------------------------------------------------------------------
+
+// Release the hold that the step ends, and make the entry that of the client.
+static void s_unwrap (s_self_t *self, dt_entry_t *entry)
+{
+    const dtkv_cross_step_t *step = &self->step;
+    const dtkv_hold_t *hold = dtkv_holds_find (self->holds, step->id);
+    const bool is_meant = hold && (step->ticket == 0 || hold->ticket == step->ticket ||
+                                   dt_planted (DT_PLANTED_CROSS_ANY_TICKET));
+    const bool commits = is_meant && step->kind == DTKV_CROSS_COMMIT;
+    if (commits ||
+        (is_meant && (step->kind == DTKV_CROSS_DECIDE || step->kind == DTKV_CROSS_RELEASE))) {
+        s_release (self);
+    }
+    uint16_t operation = (uint16_t) step->operation;
+    msgpack_slice_t body = step->kind == DTKV_CROSS_DECIDE ? step->body : (msgpack_slice_t){0};
+    entry->principal = step->principal;
+    entry->proven = (step->flags & DTKV_CROSS_PROVEN) != 0;
+    if (commits && self->taken) {
+        entry->principal = self->taken->key;
+        entry->proven = self->taken->is_proven;
+        operation = (uint16_t) self->taken->operation;
+        body = self->taken->body;
+    }
+    if (body.bytes > 0 && dtkv_definition (operation)->write &&
+        dtkv_operation_writes (operation, body.data, body.bytes)) {
+        entry->operation = operation;
+        entry->payload = body.data;
+        entry->payload_bytes = (uint32_t) body.bytes;
+    }
+    if (step->kind == DTKV_CROSS_DECIDE) {
+        self->verdict.kind = DTKV_VERDICT_ENDED;
+        entry->session_id = step->session_id;
+        entry->session_seq = step->session_seq;
+        entry->session_ack = step->session_ack;
+    }
+}
+
+int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
+                               dtkv_outcome_t *outcome)
+{
+    s_self_t self = {.store = store, .holds = &store->tree.holds};
+    if (store->command || !store->agreed.has_corrections ||
+        !dtkv_cross_step_read (&self.step, (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
+        return dtkv_store_apply_entry (store, entry, body, outcome); // It refuses the operation.
+    }
+    dt_entry_t inner = *entry;
+    s_forget (&self);
+    s_unwrap (&self, &inner);
+    const uint64_t sender = store->mover.sender;
+    dt_buffer_t reply = {0};
+    store->mover.sender = self.step.client_id;
+    store->crossing = &self;
+    const int code = dtkv_store_apply_entry (store, &inner, &reply, outcome);
+    store->crossing = NULL;
+    store->mover.sender = sender;
+    store->obstacle = RAFT_OBSTACLE_NONE;
+    self.verdict.index = store->applied_index;
+    self.verdict.mounts = store->tree.mounts.digest;
+    self.verdict.freed = s_slice (&self.freed);
+    self.verdict.list = s_slice (&self.list);
+    self.verdict.vote = s_slice (&self.vote);
+    self.verdict.reply = s_slice (&reply);
+    dtkv_verdict_write (&self.verdict, body);
+    dtkv_store_report_holds (store);
+    free (self.taken);
+    dt_buffer_deinit (&reply);
+    dt_buffer_deinit (&self.freed);
+    dt_buffer_deinit (&self.list);
+    dt_buffer_deinit (&self.vote);
+    dt_buffer_deinit (&self.part);
+    return code;
+}
+
+int dtkv_store_check_holds (dtkv_store_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    if (dt_planted (DT_PLANTED_CROSS_WRITES_PASS) && protocol_is (operation, PROTOCOL_KIND_WRITE)) {
+        return 0;
+    }
+    const dtkv_hold_t *hold = dtkv_claims_obstacle (&self->tree, operation, request, &self->limits);
+    self->obstacle =
+        hold && hold->state == DTKV_HOLD_GRANTED ? RAFT_OBSTACLE_HELD : RAFT_OBSTACLE_NONE;
+    return hold ? dtkv_claims_refuse (hold, self->why) : 0;
+}
+
+void dtkv_store_report_holds (dtkv_store_t *self)
+{
+    if (self->tree.holds.memory > 0 && !self->has_reported_holds && self->on_holds) {
+        self->has_reported_holds = true;
+        self->on_holds (self->holds_argument, 1);
+    }
+}
+
+dtkv_holds_t *dtkv_store_visit_holds (dtkv_store_t *self)
+{
+    if (self->tree.holds.memory == 0 && self->has_reported_holds) {
+        self->has_reported_holds = false;
+        self->on_holds (self->holds_argument, -1);
+    }
+    return &self->tree.holds;
+}
+
+raft_obstacle_t dtkv_store_obstacle (const dtkv_store_t *self)
+{
+    return self->obstacle;
+}
+
+uint64_t dtkv_store_releases (const dtkv_store_t *self)
+{
+    return self->releases;
+}
+
+uint64_t dtkv_store_broken_promises (const dtkv_store_t *self)
+{
+    return self->broken_promises;
+}
+
+void dtkv_store_tell_stale (dtkv_store_t *self, bool is_stale)
+{
+    self->reads_stale = is_stale;
+}

@@ -1,0 +1,101 @@
+// dtkv_cross - the log entries of a transaction across groups, and the replies to them (ADR 0092).
+//
+// The *home* is the group to which the client has sent its request. Each other group prepares its part:
+// it holds the part's paths, tries the part out, takes it back, and votes. One entry in the home then
+// decides, carries out the home's part and keeps the whole reply. The other groups finish afterwards.
+//
+// The operation has no row in the protocol, so no client can send it. A step is one msgpack array of the
+// fields of dtkv_cross_step_t. All steps but DECIDE are safe to repeat, and may arrive in any order.
+
+#ifndef DTKV_CROSS_H
+#define DTKV_CROSS_H
+
+#include "base/dt_buffer.h"
+#include "transport/protocol/msgpack_cursor.h"
+
+enum { DTKV_CROSS = 260 }; // The operation.
+
+// The numbers are stored.
+typedef enum {
+    DTKV_CROSS_PREPARE = 1, // Hold the paths of `body`, and try it out. A higher round replaces it.
+    DTKV_CROSS_TOUCH = 2,   // The coordinator is still at work.
+    DTKV_CROSS_DECIDE = 3,  // In the home. `body` is the client's whole request.
+    DTKV_CROSS_COMMIT = 4,  // Carry out the write of the hold with this ticket, and release it.
+    DTKV_CROSS_RELEASE = 5, // Release the hold with this ticket, or with any if that is 0.
+    DTKV_CROSS_ASK = 6,     // In the home: tell whether it has committed, and if not, prevent that.
+    DTKV_CROSS_DOUBT = 7,   // The home does not answer. A hold that is still waiting is released.
+    DTKV_CROSS_FORGET = 8,  // In the home: only `forgotten`.
+    DTKV_CROSS_KINDS,
+} dtkv_cross_kind_t;
+
+// The flags of a step.
+enum {
+    DTKV_CROSS_PROVEN = 1,     // As in dt_entry_t.
+    DTKV_CROSS_WAITS = 2,      // PREPARE: if it is not the hold's turn, it joins the line.
+    DTKV_CROSS_ONLY_HOLDS = 4, // PREPARE: nothing is tried out.
+    DTKV_CROSS_PUBLISHES = 8,  // This group's part may append messages.
+    DTKV_CROSS_WHOLE = 16,     // DECIDE: the request is applied as if the client had sent it.
+    DTKV_CROSS_GIVES_UP = 32,  // With the flag before: SPANS_GROUPS is the client's answer.
+};
+
+// A step leaves the fields that it does not need zero.
+typedef struct {
+    uint64_t kind; // A dtkv_cross_kind_t.
+    uint64_t flags;
+    uint64_t needs; // The raft_room_t of this group's part.
+    uint64_t id;    // Of the transaction. Each attempt has its own.
+    uint64_t home, node, since, round, ticket;                  // As in dtkv_hold_t.
+    uint64_t mounts;                                            // The digest of the home's.
+    uint64_t principal, client_id;                              // Of the client's request,
+    uint64_t session_id, session_seq, session_ack;              // and its session in the home.
+    uint64_t operation;
+    msgpack_slice_t body;
+    msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
+    msgpack_slice_t votes;     // DECIDE: those of the other groups, in the order of their parts.
+    msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
+} dtkv_cross_step_t;
+
+// What a group has found when it tried its part out.
+typedef struct {
+    uint32_t group;
+    uint32_t code;           // Of the part.
+    uint64_t ticket;         // Of its hold; 0 if the part was refused without one.
+    bool is_provisional;     // The reply to COMMIT will differ from `reply`, and is the true one.
+    msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
+    msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.
+    msgpack_slice_t reply;
+} dtkv_vote_t;
+
+typedef enum {
+    DTKV_VERDICT_DONE,       // The step has no more to say, or no hold has its id.
+    DTKV_VERDICT_VOTED,      // See `vote`. After TOUCH: it is the hold's turn.
+    DTKV_VERDICT_QUEUED,     // The hold waits.
+    DTKV_VERDICT_BLOCKED,    // A hold is in the way, or the home's conditions change another part.
+    DTKV_VERDICT_REDIRECTED, // `list` is a run of the paths and groups of mount points.
+    DTKV_VERDICT_FENCED,     // The transaction has been aborted, and may start again.
+    DTKV_VERDICT_ENDED,      // Nothing is to be committed. The entry's code and `reply` are the answer.
+    DTKV_VERDICT_COMMITTED,  // The same, but `list` is a run of the groups and tickets to commit.
+    DTKV_VERDICT_KINDS,
+} dtkv_verdict_kind_t;
+
+// The reply to a step: one msgpack array of these fields.
+typedef struct {
+    uint64_t kind;   // A dtkv_verdict_kind_t.
+    uint64_t index;  // Of the entry.
+    uint64_t mounts; // The digest of the group's mount points.
+    uint64_t blamed; // The part whose failure is the answer.
+    msgpack_slice_t freed; // See dtkv_holds_take.
+    msgpack_slice_t list;
+    msgpack_slice_t vote; // After DECIDE, the home's own, if the coordinator has to join the replies.
+    msgpack_slice_t reply;
+} dtkv_verdict_t;
+
+// Reading returns false if the bytes are malformed. The slices point into them.
+void dtkv_cross_step_write (const dtkv_cross_step_t *self, dt_buffer_t *out);
+bool dtkv_cross_step_read (dtkv_cross_step_t *self, msgpack_slice_t payload);
+void dtkv_verdict_write (const dtkv_verdict_t *self, dt_buffer_t *out);
+bool dtkv_verdict_read (dtkv_verdict_t *self, msgpack_slice_t body);
+void dtkv_vote_write (const dtkv_vote_t *self, dt_buffer_t *out);
+bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor);
+
+#endif // DTKV_CROSS_H

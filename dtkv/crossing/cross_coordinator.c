@@ -1,0 +1,804 @@
+// An attempt goes through these phases:
+//
+//     PREPARING --> DECIDING --> COMMITTING
+//
+// The first attempt prepares all other groups at once, and lets the home decide without a hold. It waits for
+// its turn only if it needs no other hold meanwhile. If a hold is in its way, it releases all, and the next
+// attempt is *ordered*: it queues in one group after the other, by their ids, and also in the home. So there is
+// no deadlock, and nobody is overtaken twice.
+//
+// Only the home's log knows whether the client's request has been applied before. So every answer comes from
+// there, except those that say that this attempt did nothing.
+
+#include "dtkv/crossing/cross_coordinator.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_room.h"
+#include "dtkv/core/ops/dtkv_split.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "storage/log/log_entry.h"
+
+enum {
+    ATTEMPTS_MAX = 12, // Mount points that are nested deeper are learnt over the client's retries.
+    TOUCH_TICKS = 4,
+    STEP_BYTES_MAX = LOG_ENTRY_PAYLOAD_BYTES_MAX - 64 * 1024,
+    FORGOTTEN_BYTES_MAX = 16 * 1024, // In one step.
+};
+
+typedef enum { PREPARING, DECIDING, COMMITTING } s_phase_t;
+typedef enum { NEW, ASKED, QUEUED, VOTED } s_state_t;
+
+typedef struct {
+    uint32_t group;
+    s_state_t state;
+    uint32_t round;
+    uint16_t reason;     // Of its refusal,
+    dt_buffer_t text;    // and the message, with a NUL.
+    dt_buffer_t outcome; // The vote points into these two.
+    dt_buffer_t vote;
+    bool is_nudged; // Its turn has come before the answer that it has to wait.
+} s_part_t;
+
+typedef struct {
+    uint64_t id; // First, as in s_home_t.
+    net_requests_t *request; // Owned.
+    struct s_home *home;
+    uint32_t attempts;
+    bool only_makes_way, is_read, is_ordered;
+    bool is_spanning;    // The home has said so.
+    bool is_unsupported; // A group cannot take part.
+
+    // Of the attempt.
+    s_phase_t phase;
+    bool is_whole; // The home gets the request undivided.
+    bool gives_up; // It cannot be divided.
+    bool is_answered;
+    uint32_t ticks;
+    uint32_t uncommitted; // Parts that have not answered their COMMIT.
+    bool has_lost_commit;
+    uint64_t since, mounts;
+    dtkv_split_t split;
+    dt_buffer_t outcome;
+    size_t count;       // Of the parts. The first is the home's.
+    s_part_t *parts;    // Owned.
+    dtkv_vote_t *votes; // Owned.
+    net_answer_t kept;  // What the home has recorded, while the true reply is awaited.
+    dt_buffer_t kept_body;
+} s_transaction_t;
+
+typedef struct s_home {
+    uint64_t group;
+    uint64_t index;        // The latest that this node has heard of.
+    uint64_t mounts;       // The digest under which the routes were learnt.
+    dt_buffer_t forgotten; // The ids of finished transactions that it still has records of.
+} s_home_t;
+
+struct cross_coordinator {
+    cross_port_t port;
+    cross_routes_t *routes;
+    uint32_t node_id;
+    uint64_t next_id;
+    dt_ranked_t transactions; // Owned, by id.
+    dt_ranked_t homes;        // Owned, by group.
+    bool has_forgotten;
+    dt_buffer_t body, votes; // Scratch.
+};
+
+static void s_on_heard (void *argument, const cross_heard_t *heard);
+
+static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
+{
+    return (msgpack_slice_t){buffer->data, buffer->bytes};
+}
+
+// --- tables ----------------------------------------------------------------------------------------
+
+static bool s_is_before (const void *item, const void *key)
+{
+    return *(const uint64_t *) item < *(const uint64_t *) key;
+}
+
+static size_t s_position (const dt_ranked_t *list, uint64_t key)
+{
+    return dt_ranked_search (list, s_is_before, &key, NULL);
+}
+
+static void *s_find (const dt_ranked_t *list, uint64_t key)
+{
+    uint64_t *item = dt_ranked_at (list, s_position (list, key));
+    return item && *item == key ? item : NULL;
+}
+
+static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
+{
+    s_home_t *home = s_find (&self->homes, group);
+    if (!home) {
+        home = dt_zalloc (1, sizeof *home);
+        home->group = group;
+        dt_ranked_insert (&self->homes, s_position (&self->homes, group), home);
+    }
+    return home;
+}
+
+static size_t s_part_in (const s_transaction_t *transaction, uint32_t group)
+{
+    size_t at = 0;
+    while (at < transaction->count && transaction->parts[at].group != group) {
+        at++;
+    }
+    return at;
+}
+
+static void s_drop_parts (s_transaction_t *transaction, size_t kept)
+{
+    while (transaction->count > kept) {
+        s_part_t *part = &transaction->parts[--transaction->count];
+        dt_buffer_deinit (&part->text);
+        dt_buffer_deinit (&part->outcome);
+        dt_buffer_deinit (&part->vote);
+    }
+}
+
+static void s_free (void *argument)
+{
+    s_transaction_t *transaction = argument;
+    s_drop_parts (transaction, 0);
+    dtkv_split_deinit (&transaction->split);
+    dt_buffer_deinit (&transaction->outcome);
+    dt_buffer_deinit (&transaction->kept_body);
+    net_requests_free (transaction->request);
+    free (transaction->parts);
+    free (transaction->votes);
+    free (transaction);
+}
+
+static void s_unlist (cross_coordinator_t *self, const s_transaction_t *transaction)
+{
+    const void *removed =
+        dt_ranked_remove (&self->transactions, s_position (&self->transactions, transaction->id));
+    dt_assert (removed == transaction);
+}
+
+// --- ending an attempt -----------------------------------------------------------------------------
+
+static void s_send_short (cross_coordinator_t *self, uint32_t group, dtkv_cross_step_t step)
+{
+    const bool is_heard = step.kind == DTKV_CROSS_COMMIT || step.kind == DTKV_CROSS_TOUCH;
+    step.needs = RAFT_ROOM_NONE;
+    self->port.send (self->port.argument, group, &step, is_heard ? s_on_heard : NULL, self);
+}
+
+static bool s_has_hold (const s_transaction_t *transaction, size_t at)
+{
+    const s_state_t state = transaction->parts[at].state;
+    return state == QUEUED || (state == VOTED && transaction->votes[at].ticket != 0);
+}
+
+// A part that has not answered yet is released when it does.
+static void s_release (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    for (size_t at = 0; at < transaction->count; at++) {
+        if (s_has_hold (transaction, at)) {
+            s_send_short (self, transaction->parts[at].group,
+                          (dtkv_cross_step_t){.kind = DTKV_CROSS_RELEASE, .id = transaction->id});
+        }
+    }
+}
+
+static void s_answer (cross_coordinator_t *self, s_transaction_t *transaction,
+                      const net_answer_t *answer)
+{
+    if (!transaction->only_makes_way && !transaction->is_answered) {
+        self->port.answer (self->port.argument, transaction->request, answer);
+    }
+    transaction->is_answered = true;
+}
+
+static void s_end (cross_coordinator_t *self, s_transaction_t *transaction, const net_answer_t *answer)
+{
+    s_answer (self, transaction, answer);
+    s_unlist (self, transaction);
+    s_free (transaction);
+}
+
+static void s_refuse (cross_coordinator_t *self, s_transaction_t *transaction, net_answer_t answer)
+{
+    s_release (self, transaction);
+    s_end (self, transaction, &answer);
+}
+
+static void s_keep_text (s_part_t *part, const protocol_reply_t *reply)
+{
+    dtkv_buffer_set (&part->text, reply->message.data, reply->message.bytes);
+    dt_buffer_append (&part->text, "", reply->message.bytes > 0);
+    part->reason = reply->reason;
+}
+
+static net_answer_t s_with_text (net_answer_t answer, const s_part_t *part)
+{
+    answer.text = part->text.bytes > 0 ? (const char *) part->text.data : NULL;
+    answer.reason = answer.text ? part->reason : 0;
+    return answer;
+}
+
+// --- preparing -------------------------------------------------------------------------------------
+
+static dtkv_cross_step_t s_step (const cross_coordinator_t *self, const s_transaction_t *transaction,
+                                 dtkv_cross_kind_t kind)
+{
+    const net_request_t *request = transaction->request->items;
+    return (dtkv_cross_step_t){.kind = kind,
+                               .flags = request->proven ? DTKV_CROSS_PROVEN : 0,
+                               .needs = RAFT_ROOM_NONE,
+                               .id = transaction->id,
+                               .home = transaction->home->group,
+                               .node = self->node_id,
+                               .since = transaction->since,
+                               .principal = request->principal,
+                               .operation = request->operation,
+                               .body = {request->body, request->body_bytes}};
+}
+
+static void s_set_needs (dtkv_cross_step_t *step, uint16_t operation, msgpack_slice_t body)
+{
+    step->needs = dtkv_room_needed (operation, body.data, body.bytes);
+    step->flags |= dtkv_room_publishes (operation, body.data, body.bytes) ? DTKV_CROSS_PUBLISHES : 0;
+}
+
+static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *transaction, size_t at)
+{
+    dt_buffer_clear (&self->body);
+    return dtkv_split_write (&transaction->split, (uint8_t) at, transaction->outcome.data,
+                             &self->body);
+}
+
+static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, size_t at)
+{
+    s_part_t *part = &transaction->parts[at];
+    dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_PREPARE);
+    step.round = ++part->round;
+    step.flags |= transaction->is_ordered || transaction->count == 2 ? DTKV_CROSS_WAITS : 0;
+    if (transaction->is_whole) {
+        step.flags |= DTKV_CROSS_ONLY_HOLDS;
+    } else {
+        step.operation = s_write_part (self, transaction, at);
+        step.body = s_slice (&self->body);
+        dtkv_buffer_set (&part->outcome, transaction->outcome.data, transaction->outcome.bytes);
+        if (dtkv_split_role (&transaction->split, (uint8_t) at, transaction->outcome.data) ==
+            DTKV_PART_WRITES) {
+            s_set_needs (&step, (uint16_t) step.operation, step.body);
+        }
+    }
+    part->state = ASKED;
+    part->is_nudged = false;
+    self->port.send (self->port.argument, part->group, &step, s_on_heard, self);
+}
+
+// The home joins the replies of a write, because it has to keep the result. Those of a read stay here.
+static void s_write_votes (cross_coordinator_t *self, const s_transaction_t *transaction, bool fits)
+{
+    static const uint8_t nil = 0xc0, empty = 0x90;
+    dt_buffer_clear (&self->votes);
+    for (size_t at = 1; at < transaction->count; at++) {
+        dtkv_vote_t vote = transaction->votes[at];
+        if (!fits) {
+            vote.code = DTKV_BATCH_TOO_LARGE;
+            vote.reply = (msgpack_slice_t){&nil, 1};
+        } else if (transaction->is_read && vote.reply.bytes > 1) {
+            vote.reply = (msgpack_slice_t){&empty, 1};
+        }
+        dtkv_vote_write (&vote, &self->votes);
+    }
+}
+
+static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    const net_request_t *request = transaction->request->items;
+    dt_buffer_t *forgotten = &transaction->home->forgotten;
+    dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DECIDE);
+    step.mounts = transaction->mounts;
+    if (transaction->is_whole) {
+        step.flags |= DTKV_CROSS_WHOLE | (transaction->gives_up ? DTKV_CROSS_GIVES_UP : 0);
+    } else {
+        step.places = s_slice (&transaction->split.places);
+        s_write_votes (self, transaction, true);
+        if (step.body.bytes + step.places.bytes + self->votes.bytes > STEP_BYTES_MAX) {
+            s_write_votes (self, transaction, false);
+        }
+        step.votes = s_slice (&self->votes);
+    }
+    if (!transaction->is_read) {
+        const bool is_whole = transaction->is_whole;
+        const uint16_t own = is_whole ? request->operation : s_write_part (self, transaction, 0);
+        s_set_needs (&step, own, is_whole ? step.body : s_slice (&self->body));
+        step.client_id = request->client_id;
+        step.session_id = request->session_id;
+        step.session_seq = request->session_seq;
+        step.session_ack = request->session_ack;
+    }
+    if (forgotten->bytes <= FORGOTTEN_BYTES_MAX) {
+        step.forgotten = s_slice (forgotten);
+        forgotten->bytes = 0;
+    }
+    transaction->phase = DECIDING;
+    self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
+}
+
+// Whether the conditions have chosen other operations for a part than those that it has tried.
+static bool s_has_tried_others (const s_transaction_t *transaction, size_t at)
+{
+    const dtkv_split_t *split = &transaction->split;
+    const uint8_t *outcome = transaction->outcome.data;
+    return !dtkv_split_fits (split, (uint8_t) at, &transaction->votes[at], outcome) &&
+           dtkv_split_role (split, (uint8_t) at, outcome) != DTKV_PART_IDLE &&
+           dtkv_split_refusal (split, transaction->votes, transaction->count) == transaction->count;
+}
+
+// Take the next step, unless an answer is awaited.
+static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    const s_part_t *parts = transaction->parts;
+    size_t next = SIZE_MAX; // The new part with the lowest group.
+    for (size_t at = transaction->is_ordered ? 0 : 1; at < transaction->count; at++) {
+        if (parts[at].state == ASKED || parts[at].state == QUEUED) {
+            return;
+        }
+        if (parts[at].state == NEW && (next == SIZE_MAX || parts[at].group < parts[next].group)) {
+            next = at;
+        }
+    }
+    if (!transaction->is_whole) {
+        dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
+                          &transaction->outcome);
+    }
+    if (next != SIZE_MAX && transaction->is_ordered) {
+        s_prepare (self, transaction, next);
+        return;
+    }
+    bool is_ready = true;
+    for (size_t at = 1; at < transaction->count; at++) {
+        if (parts[at].state == NEW || s_has_tried_others (transaction, at)) {
+            s_prepare (self, transaction, at);
+            is_ready = false;
+        }
+    }
+    if (transaction->only_makes_way) {
+        s_refuse (self, transaction, (net_answer_t){0});
+    } else if (is_ready) {
+        s_decide (self, transaction);
+    }
+}
+
+typedef struct {
+    const cross_routes_t *routes;
+    s_transaction_t *transaction;
+} s_routing_t;
+
+static uint8_t s_add_part (s_transaction_t *transaction, uint32_t group)
+{
+    const size_t at = s_part_in (transaction, group);
+    if (at == transaction->count && at < DTKV_PARTS_MAX) {
+        transaction->parts = dt_realloc (transaction->parts, (at + 1) * sizeof *transaction->parts);
+        transaction->votes = dt_realloc (transaction->votes, (at + 1) * sizeof *transaction->votes);
+        transaction->parts[at] = (s_part_t){.group = group};
+        transaction->votes[at] = (dtkv_vote_t){0};
+        transaction->count++;
+    }
+    return (uint8_t) at;
+}
+
+static uint8_t s_part_of (void *context, msgpack_slice_t path)
+{
+    const s_routing_t *routing = context;
+    const uint32_t home = (uint32_t) routing->transaction->home->group;
+    return s_add_part (routing->transaction, cross_routes_find (routing->routes, home, path));
+}
+
+// A write that seems to belong to one group goes to the home as it is, which may answer MOVED.
+static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    const net_request_t *request = transaction->request->items;
+    const dtkv_split_t *split = &transaction->split;
+    (void) s_add_part (transaction, (uint32_t) transaction->home->group);
+    const bool divides = !transaction->only_makes_way && !transaction->is_unsupported &&
+                         dtkv_split_init (&transaction->split, request->operation,
+                                          (msgpack_slice_t){request->body, request->body_bytes},
+                                          s_part_of, &(s_routing_t){self->routes, transaction});
+    const bool is_elsewhere = divides && transaction->count == 2 && !transaction->is_spanning &&
+                              !memchr (split->places.data, 0, split->places.bytes);
+    transaction->gives_up = !divides && (transaction->is_spanning || transaction->is_unsupported);
+    transaction->is_whole =
+        !divides || (!transaction->is_read && (transaction->count == 1 || is_elsewhere));
+    s_drop_parts (transaction, transaction->is_whole ? 1 : transaction->count);
+}
+
+static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    transaction->id = self->next_id++;
+    transaction->phase = PREPARING;
+    transaction->since = transaction->home->index;
+    transaction->mounts = transaction->home->mounts;
+    dt_ranked_insert (&self->transactions, s_position (&self->transactions, transaction->id),
+                      transaction);
+    s_divide (self, transaction);
+    s_advance (self, transaction);
+}
+
+static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    if (transaction->only_makes_way || ++transaction->attempts == ATTEMPTS_MAX) {
+        s_refuse (self, transaction,
+                  (net_answer_t){.code = DT_ERR_BUSY,
+                                 .text = "a subtree is switching to another group; try again"});
+        return;
+    }
+    s_release (self, transaction);
+    s_unlist (self, transaction);
+    s_drop_parts (transaction, 0);
+    dtkv_split_deinit (&transaction->split);
+    s_begin (self, transaction);
+}
+
+// --- what the groups say ---------------------------------------------------------------------------
+
+static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction, const cross_heard_t *heard)
+{
+    s_home_t *home = transaction->home;
+    const uint32_t group = (uint32_t) home->group;
+    const bool is_home = heard->group == group;
+    if (is_home && heard->verdict->mounts != home->mounts) {
+        home->mounts = heard->verdict->mounts;
+        cross_routes_forget (self->routes, group, 0);
+    }
+    // If this is no news, a route that was used is wrong, unless another request has just corrected it.
+    if (!cross_routes_learn (self->routes, group, heard->verdict->list) && transaction->attempts > 1) {
+        cross_routes_forget (self->routes, group, is_home ? 0 : heard->group);
+        (void) cross_routes_learn (self->routes, group, is_home ? heard->verdict->list : (msgpack_slice_t){0});
+    }
+    transaction->is_spanning |= is_home && heard->kind == DTKV_CROSS_DECIDE;
+}
+
+// The verdicts after which the request has still to be carried out. Returns false for the others.
+static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction, const cross_heard_t *heard)
+{
+    const uint64_t kind = heard->verdict->kind;
+    if (kind == DTKV_VERDICT_REDIRECTED) {
+        s_learn (self, transaction, heard);
+        // Only the home's decision can say that the request belongs elsewhere.
+        transaction->is_ordered &= heard->group != transaction->home->group;
+    } else if (kind == DTKV_VERDICT_BLOCKED) {
+        transaction->is_ordered = true;
+    } else if (kind != DTKV_VERDICT_FENCED) {
+        return false;
+    }
+    s_begin_again (self, transaction);
+    return true;
+}
+
+// A group has not applied a step, or nobody knows whether it has.
+static void s_on_trouble (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
+                          const protocol_reply_t *reply)
+{
+    const int rc = -(int) reply->code;
+    const uint32_t group = transaction->parts[at].group;
+    if (at > 0 && (rc == DT_ERR_UNKNOWN_OPERATION || rc == -DTKV_CLIENT_REQ_ERROR)) {
+        transaction->is_unsupported = true; // It has an old node, or no tree.
+        s_begin_again (self, transaction);
+        return;
+    }
+    const bool is_refusal = rc == DT_ERR_BUSY || rc == DT_ERR_NO_SPACE || rc == DT_ERR_NO_MEMORY ||
+                            rc == DT_ERR_READ_ONLY || rc == DT_ERR_TOO_BIG || rc == DT_ERR_DENIED;
+    if (!is_refusal) {
+        cross_routes_forget (self->routes, (uint32_t) transaction->home->group, group);
+    }
+    const msgpack_slice_t cause = reply->message;
+    char text[640];
+    snprintf (text, sizeof text, "the request needs group %" PRIu32 "%s: %.*s", group,
+              is_refusal ? "" : ", which is unavailable", cause.bytes ? (int) cause.bytes : 200,
+              cause.bytes ? (const char *) cause.data : dt_error_text (rc));
+    s_refuse (self, transaction,
+              (net_answer_t){.code = is_refusal ? rc : DT_ERR_BUSY,
+                             .reason = is_refusal ? reply->reason : 0,
+                             .text = text});
+}
+
+static bool s_is_unknown (const cross_heard_t *heard)
+{
+    const int rc = -(int) heard->reply->code;
+    return !heard->verdict && (rc == DT_ERR_OUTCOME_UNKNOWN || rc == DT_ERR_DISK_FAILED);
+}
+
+static bool s_take_vote (s_transaction_t *transaction, size_t at, msgpack_slice_t encoded)
+{
+    s_part_t *part = &transaction->parts[at];
+    dtkv_buffer_set (&part->vote, encoded.data, encoded.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (part->vote.data, part->vote.bytes);
+    return dtkv_vote_read (&transaction->votes[at], &cursor);
+}
+
+static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
+                           const cross_heard_t *heard)
+{
+    s_part_t *part = &transaction->parts[at];
+    const dtkv_verdict_t *verdict = heard->verdict;
+    // A step that was not applied leaves the hold of an earlier round.
+    part->state = !verdict && (part->round > 1 || s_is_unknown (heard)) ? QUEUED : NEW;
+    s_keep_text (part, heard->reply);
+    if (!verdict) {
+        s_on_trouble (self, transaction, at, heard->reply);
+    } else if (verdict->kind == DTKV_VERDICT_QUEUED) {
+        part->state = QUEUED;
+        if (part->is_nudged) {
+            s_prepare (self, transaction, at);
+        }
+    } else if (verdict->kind == DTKV_VERDICT_VOTED && s_take_vote (transaction, at, verdict->vote)) {
+        transaction->votes[at].outcome = s_slice (&part->outcome);
+        part->state = VOTED;
+        s_advance (self, transaction);
+    } else if (!s_follow (self, transaction, heard)) {
+        part->state = verdict->kind == DTKV_VERDICT_DONE ? QUEUED : NEW;
+        s_refuse (self, transaction, s_with_text ((net_answer_t){.code = DT_ERR_BUSY}, part));
+    }
+}
+
+// Answer from the votes, of which the home's has come with its verdict.
+static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transaction, uint64_t index)
+{
+    dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
+                      &transaction->outcome);
+    dt_buffer_t reply = {0};
+    const dtkv_joined_t joined =
+        dtkv_split_join (&transaction->split, transaction->votes, transaction->count,
+                         transaction->outcome.data, transaction->is_read, &reply);
+    net_answer_t answer = {
+        .code = joined.code, .index = index, .body = reply.data, .body_bytes = reply.bytes};
+    if (joined.blamed < transaction->count) {
+        answer = s_with_text (answer, &transaction->parts[joined.blamed]);
+    } else if (!joined.is_done) {
+        answer.text = DTKV_JOINED_TOO_LARGE;
+        answer.reason = PROTOCOL_REASON_REPLY_TOO_LARGE;
+    }
+    s_answer (self, transaction, &answer);
+    dt_buffer_deinit (&reply);
+}
+
+static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction, msgpack_slice_t list)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (list.data, list.bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);
+        const size_t at = s_part_in (transaction, group);
+        const dtkv_cross_step_t step = {
+            .kind = DTKV_CROSS_COMMIT, .id = transaction->id, .ticket = msgpack_cursor_uint (&cursor)};
+        if (at < transaction->count) {
+            transaction->parts[at].state = ASKED;
+            transaction->uncommitted++;
+            s_send_short (self, group, step);
+        }
+    }
+    transaction->phase = COMMITTING;
+}
+
+static void s_on_decided (cross_coordinator_t *self, s_transaction_t *transaction,
+                          const cross_heard_t *heard)
+{
+    const dtkv_verdict_t *verdict = heard->verdict;
+    if (s_is_unknown (heard) && !transaction->is_read) { // The groups will ask the home.
+        s_end (self, transaction, &(net_answer_t){.code = DT_ERR_OUTCOME_UNKNOWN});
+        return;
+    }
+    if (!verdict) {
+        s_on_trouble (self, transaction, 0, heard->reply);
+        return;
+    }
+    transaction->parts[0].state = NEW; // The entry has released the home's hold.
+    if (s_follow (self, transaction, heard)) {
+        return;
+    }
+    s_keep_text (&transaction->parts[0], heard->reply);
+    if (verdict->kind == DTKV_VERDICT_COMMITTED) {
+        s_commit (self, transaction, verdict->list);
+    }
+    s_release (self, transaction);
+    net_answer_t answer = {.code = (int) heard->reply->code,
+                           .index = heard->reply->index,
+                           .body = verdict->reply.data,
+                           .body_bytes = verdict->reply.bytes};
+    if (verdict->vote.bytes == 0 || !s_take_vote (transaction, 0, verdict->vote)) {
+        const size_t blamed = verdict->blamed < transaction->count ? verdict->blamed : 0;
+        answer = s_with_text (answer, &transaction->parts[blamed]);
+        s_answer (self, transaction, &answer);
+    } else if (transaction->uncommitted == 0) {
+        s_answer_joined (self, transaction, answer.index);
+    } else {
+        dtkv_buffer_set (&transaction->kept_body, answer.body, answer.body_bytes);
+        transaction->kept = answer;
+        transaction->kept.body = transaction->kept_body.data;
+    }
+    if (transaction->uncommitted == 0) {
+        s_end (self, transaction, &answer);
+    }
+}
+
+static void s_on_committed (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
+                            const cross_heard_t *heard)
+{
+    s_part_t *part = &transaction->parts[at];
+    dtkv_vote_t *vote = &transaction->votes[at];
+    transaction->has_lost_commit |= !heard->verdict; // The home's record sees to it.
+    if (vote->is_provisional && heard->verdict && heard->verdict->kind == DTKV_VERDICT_COMMITTED) {
+        const msgpack_slice_t reply = heard->verdict->reply;
+        dtkv_vote_t true_vote = *vote;
+        true_vote.code = heard->reply->code;
+        true_vote.is_provisional = false;
+        true_vote.reply = reply;
+        dt_buffer_clear (&self->votes);
+        dtkv_vote_write (&true_vote, &self->votes);
+        (void) s_take_vote (transaction, at, s_slice (&self->votes));
+        s_keep_text (part, heard->reply);
+    }
+    // Only a part that writes is committed, and others have nothing provisional to say.
+    if (vote->is_provisional) {
+        s_answer (self, transaction, &transaction->kept);
+    }
+    if (--transaction->uncommitted > 0) {
+        return;
+    }
+    if (!transaction->is_answered) {
+        s_answer_joined (self, transaction, transaction->kept.index);
+    }
+    if (!transaction->has_lost_commit) {
+        msgpack_write_uint (&transaction->home->forgotten, transaction->id);
+        self->has_forgotten = true;
+    }
+    s_end (self, transaction, NULL);
+}
+
+static void s_on_heard (void *argument, const cross_heard_t *heard)
+{
+    cross_coordinator_t *self = argument;
+    s_home_t *home = heard->verdict ? s_find (&self->homes, heard->group) : NULL;
+    if (home) {
+        home->index = heard->verdict->index;
+    }
+    s_transaction_t *transaction = s_find (&self->transactions, heard->id);
+    if (!transaction) {
+        if (heard->kind == DTKV_CROSS_PREPARE) { // The attempt has been given up meanwhile.
+            s_send_short (self, heard->group,
+                          (dtkv_cross_step_t){.kind = DTKV_CROSS_RELEASE, .id = heard->id});
+        }
+        return;
+    }
+    const size_t at = s_part_in (transaction, heard->group);
+    dt_assert (at < transaction->count);
+    if (heard->kind == DTKV_CROSS_PREPARE) {
+        s_on_prepared (self, transaction, at, heard);
+    } else if (heard->kind == DTKV_CROSS_DECIDE) {
+        s_on_decided (self, transaction, heard);
+    } else if (heard->kind == DTKV_CROSS_COMMIT) {
+        s_on_committed (self, transaction, at, heard);
+    } else if (transaction->parts[at].state == QUEUED &&
+               (!heard->verdict || heard->verdict->kind != DTKV_VERDICT_QUEUED)) {
+        cross_coordinator_nudge (self, heard->group, heard->id);
+    }
+}
+
+// --- the whole -------------------------------------------------------------------------------------
+
+void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, cross_cause_t cause)
+{
+    dt_assert (request->count == 1);
+    s_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);
+    transaction->request = request;
+    transaction->home = s_home (self, request->group_id);
+    transaction->is_read = request->message.type == NET_READ;
+    transaction->only_makes_way = cause == CROSS_MAKE_WAY;
+    transaction->is_ordered = cause != CROSS_SPANS;
+    s_begin (self, transaction);
+}
+
+void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id)
+{
+    s_transaction_t *transaction = s_find (&self->transactions, id);
+    const size_t at = transaction ? s_part_in (transaction, group) : 0;
+    if (!transaction || transaction->phase != PREPARING || at == transaction->count) {
+        return;
+    }
+    transaction->parts[at].is_nudged = true;
+    if (transaction->parts[at].state == QUEUED) {
+        s_prepare (self, transaction, at);
+    }
+}
+
+static void s_tick (cross_coordinator_t *self, s_transaction_t *transaction, int64_t now_ns)
+{
+    if (transaction->phase == PREPARING && now_ns >= transaction->request->deadline_ns) {
+        size_t at = 0;
+        while (transaction->parts[at].state != ASKED && transaction->parts[at].state != QUEUED) {
+            at++;
+        }
+        char text[128];
+        snprintf (text, sizeof text, "the request has waited in vain for %s %" PRIu32 "; try again",
+                  transaction->parts[at].state == ASKED ? "group" : "other transactions in group",
+                  transaction->parts[at].group);
+        s_refuse (self, transaction, (net_answer_t){.code = DT_ERR_BUSY, .text = text});
+        return;
+    }
+    if (transaction->phase == COMMITTING || ++transaction->ticks % TOUCH_TICKS != 0) {
+        return;
+    }
+    for (size_t at = 0; at < transaction->count; at++) {
+        if (s_has_hold (transaction, at)) {
+            s_send_short (self, transaction->parts[at].group,
+                          (dtkv_cross_step_t){.kind = DTKV_CROSS_TOUCH, .id = transaction->id});
+        }
+    }
+}
+
+void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
+{
+    for (size_t at = dt_ranked_count (&self->transactions); at-- > 0;) {
+        s_tick (self, dt_ranked_at (&self->transactions, at), now_ns);
+    }
+    s_home_t *home;
+    for (size_t at = 0; self->has_forgotten && (home = dt_ranked_at (&self->homes, at)); at++) {
+        if (home->forgotten.bytes > 0) {
+            s_send_short (self, (uint32_t) home->group,
+                          (dtkv_cross_step_t){.kind = DTKV_CROSS_FORGET,
+                                              .forgotten = s_slice (&home->forgotten)});
+        }
+        dt_buffer_deinit (&home->forgotten);
+    }
+    self->has_forgotten = false;
+}
+
+bool cross_coordinator_has_work (const cross_coordinator_t *self)
+{
+    return self->has_forgotten || dt_ranked_count (&self->transactions) > 0;
+}
+
+void cross_coordinator_stop (cross_coordinator_t *self)
+{
+    for (s_transaction_t *transaction; (transaction = dt_ranked_at (&self->transactions, 0));) {
+        const bool may_commit = transaction->phase != PREPARING && !transaction->is_read;
+        s_end (self, transaction,
+               &(net_answer_t){.code = may_commit ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_STOPPING,
+                               .text = "this node is stopping"});
+    }
+}
+
+cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_routes_t *routes,
+                                            uint32_t node_id, uint64_t seed)
+{
+    cross_coordinator_t *self = dt_zalloc (1, sizeof *self);
+    self->port = *port;
+    self->routes = routes;
+    self->node_id = node_id;
+    self->next_id = seed >> 1 | 1;
+    return self;
+}
+
+static void s_free_home (void *home)
+{
+    dt_buffer_deinit (&((s_home_t *) home)->forgotten);
+    free (home);
+}
+
+void cross_coordinator_destroy (cross_coordinator_t **self_p)
+{
+    cross_coordinator_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        dt_ranked_deinit (&self->transactions, s_free);
+        dt_ranked_deinit (&self->homes, s_free_home);
+        dt_buffer_deinit (&self->body);
+        dt_buffer_deinit (&self->votes);
+        free (self);
+    }
+}

@@ -1,0 +1,21 @@
+// cross_orphans - ends the transactions across groups whose coordinator has fallen silent (ADR 0092).
+//
+// A group's leader asks the home about each such hold. The home answers from its record, or else makes sure
+// that the transaction never commits. In the home, the leader has the other groups commit, and then drops the
+// record. All of this is safe while the coordinator still lives. Pure, like the coordinator.
+
+#ifndef CROSS_ORPHANS_H
+#define CROSS_ORPHANS_H
+
+#include "dtkv/core/tree/dtkv_holds.h"
+#include "dtkv/crossing/cross_port.h"
+
+#define CROSS_ORPHANS_ROUND_NS (250 * INT64_C (1000000))
+
+// Call this once in each round, on the store's thread. It appends the holds that have been quiet for too long.
+void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans);
+
+// Begin to resolve those of a group. The port must outlive the work.
+void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_buffer_t *orphans);
+
+#endif // CROSS_ORPHANS_H

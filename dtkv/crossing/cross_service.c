@@ -1,0 +1,290 @@
+#include "dtkv/crossing/cross_service.h"
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/crossing/cross_coordinator.h"
+#include "dtkv/crossing/cross_links.h"
+#include "dtkv/crossing/cross_orphans.h"
+#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/reconciler/cluster_messages.h"
+#include "raft/hosting/raft_calls_actor.h"
+#include "raft/node/raft_node_inspect.h"
+#include "transport/protocol/protocol_operation.h"
+
+typedef struct {
+    net_requests_t *request;
+    cross_cause_t cause;
+} s_arrival_t;
+
+struct cross_service {
+    group_service_t service; // It counts the stores that have holds.
+    cross_port_t port;
+    cross_routes_t routes;
+    cross_links_t links;
+    cross_coordinator_t *coordinator;
+    net_replies_t *replies; // Not sent yet; or NULL.
+    bool is_searching;      // For orphans.
+
+    pthread_mutex_t lock; // Guards the next two.
+    dt_buffer_t inbox;    // A run of s_arrival_t.
+    bool has_stopped;
+};
+
+// --- the port --------------------------------------------------------------------------------------
+
+static void s_send (void *self, uint32_t group, const dtkv_cross_step_t *step, cross_heard_fn *fn,
+                    void *argument)
+{
+    cross_links_send (&((cross_service_t *) self)->links, group, step, fn, argument);
+}
+
+static void s_send_replies (void *argument)
+{
+    cross_service_t *self = argument;
+    if (self->replies) {
+        net_replies_send (&self->replies, raft_calls_actor (self->service.calls), NULL);
+    }
+}
+
+static void s_answer (void *argument, const net_requests_t *request, const net_answer_t *answer)
+{
+    cross_service_t *self = argument;
+    const net_replies_t *open = self->replies;
+    if (open && (open->net != request->net || open->group_id != request->group_id ||
+                 open->group_life != request->group_life)) {
+        s_send_replies (self);
+    }
+    if (!self->replies) {
+        self->replies = net_replies_new ();
+    }
+    net_replies_add (self->replies, request, 0, answer);
+    // The work was done in other entries. Without a figure, a worker could have only one commit in flight.
+    if (request->items->weight.is_open_ended) {
+        net_replies_note_work (self->replies, 0);
+    }
+}
+
+static bool s_is_abandoned (void *argument, uint32_t group)
+{
+    const cross_service_t *self = argument;
+    const cluster_actor_t *cluster = self->service.cluster;
+    return !self->service.is_stopping &&
+           (cluster ? cluster_catalog_is_abandoned (&cluster->copy, group)
+                    : group_service_is_absent (&self->service, group));
+}
+
+static void s_nudge (void *self, uint32_t group, uint64_t id)
+{
+    cross_coordinator_nudge (((cross_service_t *) self)->coordinator, group, id);
+}
+
+static void s_on_message (void *self, const raft_call_asked_t *asked, raft_call_reply_t *reply)
+{
+    cross_links_answer (&((cross_service_t *) self)->links, asked, reply);
+}
+
+// --- the relay, on the threads of the groups ---------------------------------------------------------
+
+static bool s_receive (cross_service_t *self, const net_requests_t *requests, uint32_t at,
+                       cross_cause_t cause)
+{
+    const s_arrival_t arrival = {net_requests_copy (requests, at), cause};
+    arrival.request->received_ns = requests->received_ns;
+    pthread_mutex_lock (&self->lock);
+    const bool is_taken = !self->has_stopped;
+    const bool is_first = self->inbox.bytes == 0;
+    dt_buffer_append (&self->inbox, &arrival, is_taken ? sizeof arrival : 0);
+    pthread_mutex_unlock (&self->lock);
+    if (!is_taken) {
+        net_requests_free (arrival.request);
+    } else if (is_first) {
+        group_service_count (&self->service, 0);
+    }
+    return is_taken;
+}
+
+static bool s_take (void *self, const net_requests_t *requests, uint32_t at, raft_obstacle_t obstacle)
+{
+    return s_receive (self, requests, at,
+                      obstacle == RAFT_OBSTACLE_HELD ? CROSS_IS_HELD : CROSS_SPANS);
+}
+
+static void s_make_way (void *self, const net_requests_t *read)
+{
+    (void) s_receive (self, read, 0, CROSS_MAKE_WAY);
+}
+
+static bool s_spans (cross_service_t *self, uint32_t group, const net_request_t *write)
+{
+    const protocol_row_t *row = protocol_row (write->operation);
+    return row && row->paths > PROTOCOL_PATHS_ONE &&
+           cross_routes_span (&self->routes, group, write->operation,
+                              (msgpack_slice_t){write->body, write->body_bytes});
+}
+
+static void s_divert (void *argument, net_requests_t *writes)
+{
+    cross_service_t *self = argument;
+    if (atomic_load_explicit (&self->routes.bytes, memory_order_relaxed) == 0) {
+        return;
+    }
+    uint32_t kept = 0;
+    for (uint32_t at = 0; at < writes->count; at++) {
+        if (!s_spans (self, writes->group_id, &writes->items[at]) ||
+            !s_receive (self, writes, at, CROSS_SPANS)) {
+            writes->items[kept++] = writes->items[at];
+        }
+    }
+    writes->count = kept;
+}
+
+// --- orphans ---------------------------------------------------------------------------------------
+
+typedef struct {
+    uint32_t group;
+    dt_buffer_t orphans;
+} s_found_t;
+
+// On the thread of the state machine.
+static void s_visit_machine (void *found, const raft_inspected_t *seen)
+{
+    s_found_t one = {seen->group_id, {0}};
+    if (dtkv_machine_is (seen->machine)) {
+        cross_orphans_find (dtkv_store_visit_holds (dtkv_machine_store (seen->machine)), &one.orphans);
+    }
+    dt_buffer_append (found, &one, one.orphans.bytes > 0 ? sizeof one : 0);
+}
+
+static void s_visit_core (void *leads, const raft_inspected_t *seen)
+{
+    raft_status_t status = {0};
+    if (seen->core) {
+        raft_core_status (seen->core, &status);
+    }
+    *(bool *) leads = status.caught_up;
+}
+
+static void s_search (void *argument)
+{
+    cross_service_t *self = argument;
+    raft_node_t *node = raft_calls_node (self->service.calls);
+    dt_buffer_t run = {0};
+    raft_node_inspect (node, &(raft_inspection_t){RAFT_INSPECT_MACHINES, 0, s_visit_machine, &run});
+    s_found_t *found = (s_found_t *) (void *) run.data;
+    for (size_t i = 0; i < run.bytes / sizeof *found; i++) {
+        bool leads = false;
+        if (!self->service.is_stopping) {
+            raft_node_inspect (
+                node, &(raft_inspection_t){RAFT_INSPECT_CORES, found[i].group, s_visit_core, &leads});
+        }
+        if (leads) {
+            cross_orphans_resolve (&self->port, found[i].group, &found[i].orphans);
+        }
+        dt_buffer_deinit (&found[i].orphans);
+    }
+    dt_buffer_deinit (&run);
+    self->is_searching = false;
+}
+
+// --- the main fiber --------------------------------------------------------------------------------
+
+static void s_empty_inbox (cross_service_t *self, bool is_last)
+{
+    pthread_mutex_lock (&self->lock);
+    dt_buffer_t inbox = self->inbox;
+    self->inbox = (dt_buffer_t){0};
+    self->has_stopped = is_last;
+    pthread_mutex_unlock (&self->lock);
+    const s_arrival_t *arrivals = (const void *) inbox.data;
+    for (size_t i = 0; i < inbox.bytes / sizeof *arrivals; i++) {
+        cross_coordinator_add (self->coordinator, arrivals[i].request, arrivals[i].cause);
+    }
+    dt_buffer_deinit (&inbox);
+}
+
+// The time of a periodic job's next run; FIBER_FOREVER while it has nothing to do.
+static int64_t s_schedule (int64_t due_ns, bool has_work, int64_t period_ns)
+{
+    return !has_work ? FIBER_FOREVER : due_ns == FIBER_FOREVER ? fiber_now_ns () + period_ns : due_ns;
+}
+
+static void s_run (void *argument)
+{
+    cross_service_t *self = argument;
+    group_service_t *service = &self->service;
+    int64_t tick_ns = FIBER_FOREVER, search_ns = FIBER_FOREVER;
+    bool has_unsent = false;
+    while (!service->is_stopping) {
+        service->is_woken = false;
+        s_empty_inbox (self, false);
+        if (fiber_now_ns () >= tick_ns) {
+            tick_ns = FIBER_FOREVER;
+            cross_coordinator_tick (self->coordinator, service->env->now_ns (service->env));
+            has_unsent = cross_links_resume (&self->links);
+        }
+        if (fiber_now_ns () >= search_ns) {
+            search_ns = FIBER_FOREVER;
+            has_unsent = cross_links_resume (&self->links);
+            self->is_searching =
+                self->is_searching || cluster_actor_spawn ("cross-orphans", s_search, self);
+        }
+        s_send_replies (self);
+        tick_ns = s_schedule (tick_ns, has_unsent || cross_coordinator_has_work (self->coordinator),
+                              CROSS_TICK_NS);
+        search_ns = s_schedule (search_ns, atomic_load (&service->stores) > 0, CROSS_ORPHANS_ROUND_NS);
+        if (!service->is_woken) {
+            (void) fiber_condition_wait (service->wanted, tick_ns < search_ns ? tick_ns : search_ns);
+        }
+    }
+    s_empty_inbox (self, true);
+    cross_coordinator_stop (self->coordinator);
+    s_send_replies (self);
+}
+
+void cross_service_on_holds (void *self, int change)
+{
+    group_service_count (&((cross_service_t *) self)->service, change);
+}
+
+void cross_service_serve (cross_service_t *self, cluster_actor_t *cluster, raft_node_options_t *node)
+{
+    const dt_env_t *env = self->service.env;
+    self->coordinator =
+        cross_coordinator_new (&self->port, &self->routes, node->node_id, env->entropy (env));
+    node->relay = (raft_relay_t){self, s_divert, s_take, s_make_way};
+    group_service_serve (&self->service, cluster, node);
+}
+
+cross_service_t *cross_service_new (const dt_env_t *env)
+{
+    cross_service_t *self = dt_zalloc (1, sizeof *self);
+    const group_service_options_t options = {"cross", self, s_run, s_on_message, CLUSTER_CROSS};
+    group_service_init (&self->service, env, &options);
+    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned};
+    self->links = (cross_links_t){
+        .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_send_replies};
+    cross_routes_init (&self->routes);
+    pthread_mutex_init (&self->lock, NULL);
+    return self;
+}
+
+void cross_service_destroy (cross_service_t **self_p)
+{
+    cross_service_t *self = *self_p;
+    *self_p = NULL;
+    if (!self) {
+        return;
+    }
+    cross_links_deinit (&self->links);
+    cross_coordinator_destroy (&self->coordinator);
+    const s_arrival_t *arrivals = (const void *) self->inbox.data;
+    for (size_t i = 0; i < self->inbox.bytes / sizeof *arrivals; i++) {
+        net_requests_free (arrivals[i].request);
+    }
+    dt_buffer_deinit (&self->inbox);
+    cross_routes_deinit (&self->routes);
+    pthread_mutex_destroy (&self->lock);
+    group_service_deinit (&self->service);
+    free (self);
+}
