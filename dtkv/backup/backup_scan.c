@@ -197,7 +197,7 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         return 0;
     }
     if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
-                              (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
+                                     (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
         return s_corrupt (self, s_bad_tree);
     }
     self->group.is_tree = true;

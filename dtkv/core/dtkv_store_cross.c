@@ -57,7 +57,8 @@ static int s_decode (const s_self_t *self, dtkv_request_t *request, uint16_t ope
                      msgpack_slice_t body)
 {
     const dtkv_store_t *store = self->store;
-    const int code = dtkv_request_decode (request, operation, body.data, body.bytes, &store->limits);
+    const int code =
+        dtkv_request_decode (request, operation, body.data, body.bytes, &store->limits);
     if (code || !store->who) {
         return code;
     }
@@ -127,12 +128,13 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     const uint16_t operation = (uint16_t) self->step.operation;
     dt_buffer_t tried = {0};
     dtkv_undo_t undo = {0};
-    dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold->writer)};
+    dtkv_part_t part = {.is_trial = true,
+                        .margin = dtkv_holds_promised (self->holds, hold->writer)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
-    int code = part.is_untried ? dtkv_answer_nil (&tried, 0)
-                               : s_run (&context, operation, request, &undo);
+    int code =
+        part.is_untried ? dtkv_answer_nil (&tried, 0) : s_run (&context, operation, request, &undo);
     s_take_back (store, &undo);
     if ((code == DTKV_OVER_QUOTA || part.is_over_quota) && part.margin.keys > 0) {
         s_release (self); // The answer depends on transactions that are not decided yet.
@@ -141,22 +143,22 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                                                     "unfinished transactions may use up a quota; "
                                                     "try again"));
     } else {
-        const bool writes = dtkv_operation_writes (operation, self->step.body.data,
-                                                   self->step.body.bytes);
+        const bool writes =
+            dtkv_operation_writes (operation, self->step.body.data, self->step.body.bytes);
         hold->body = writes ? self->step.body : (msgpack_slice_t){0};
         hold->refusals = s_slice (&part.refusals);
         hold->tried_index = part.is_untried ? 0 : self->entry->index;
         dtkv_holds_put (self->holds, hold);
-        code = s_vote (self,
-                       (dtkv_vote_t){.code = (uint32_t) code,
-                                     .ticket = hold->ticket,
-                                     .is_provisional = part.is_untried ||
-                                                       (writes && wants_meta &&
-                                                        s_names_index (&tried, self->entry->index)),
-                                     .answers = s_slice (&part.answers),
-                                     .reply = part.is_untried ? (msgpack_slice_t){&nil, 1}
-                                                              : s_slice (&tried)},
-                       reply);
+        code = s_vote (
+            self,
+            (dtkv_vote_t){.code = (uint32_t) code,
+                          .ticket = hold->ticket,
+                          .is_provisional =
+                              part.is_untried ||
+                              (writes && wants_meta && s_names_index (&tried, self->entry->index)),
+                          .answers = s_slice (&part.answers),
+                          .reply = part.is_untried ? (msgpack_slice_t){&nil, 1} : s_slice (&tried)},
+            reply);
     }
     s_part_deinit (&part);
     dt_buffer_deinit (&tried);
@@ -280,8 +282,8 @@ static uint8_t s_next_place (void *context, msgpack_slice_t path)
     if (decision->places.bytes == 0 || *decision->places.data >= decision->parts) {
         return DTKV_PARTS_MAX;
     }
-    decision->is_misplaced |=
-        (*decision->places.data == 0) != !dtkv_mounts_above (decision->mounts, path.data, path.bytes);
+    decision->is_misplaced |= (*decision->places.data == 0) !=
+                              !dtkv_mounts_above (decision->mounts, path.data, path.bytes);
     decision->places.bytes--;
     return *decision->places.data++;
 }
@@ -295,8 +297,9 @@ static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
     do {
         msgpack_cursor_t reply = dtkv_cursor_of (vote.reply.data, vote.reply.bytes);
         msgpack_cursor_skip (&reply, MSGPACK_DEPTH_MAX);
-        is_sound &= votes.bytes == 0 || (msgpack_cursor_finished (&reply) &&
-                                         (vote.code < DTKV_RESULT_COUNT || vote.code == DTKV_DENIED));
+        is_sound &=
+            votes.bytes == 0 || (msgpack_cursor_finished (&reply) &&
+                                 (vote.code < DTKV_RESULT_COUNT || vote.code == DTKV_DENIED));
         dt_buffer_append (&votes, &vote, sizeof vote);
     } while (msgpack_cursor_left (&cursor) > 0 && dtkv_vote_read (&vote, &cursor));
     decision->parts = votes.bytes / sizeof vote;
@@ -322,8 +325,8 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
     dt_entry_t write = *self->entry;
     write.operation = operation;
     dtkv_request_t request;
-    int code =
-        dtkv_request_decode (&request, operation, self->part.data, self->part.bytes, &store->limits);
+    int code = dtkv_request_decode (&request, operation, self->part.data, self->part.bytes,
+                                    &store->limits);
     code = code ? code : dtkv_store_admit (store, &write, &request);
     if (code == DTKV_BUSY) {
         self->verdict.kind =
@@ -347,7 +350,8 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
 
 static bool s_is_refused (const s_decision_t *decision)
 {
-    return dtkv_split_refusal (&decision->split, decision->votes, decision->parts) < decision->parts;
+    return dtkv_split_refusal (&decision->split, decision->votes, decision->parts) <
+           decision->parts;
 }
 
 // Whether all votes are there for the outcome.
@@ -365,7 +369,8 @@ static bool s_complete_votes (s_self_t *self, s_decision_t *decision)
     }
     self->verdict.kind = DTKV_VERDICT_BLOCKED;
     for (size_t part = 1; part < decision->parts && !s_is_refused (decision); part++) {
-        if (!dtkv_split_fits (split, (uint8_t) part, &decision->votes[part], decision->outcome.data) &&
+        if (!dtkv_split_fits (split, (uint8_t) part, &decision->votes[part],
+                              decision->outcome.data) &&
             dtkv_split_role (split, (uint8_t) part, decision->outcome.data) != DTKV_PART_IDLE) {
             self->store->obstacle = RAFT_OBSTACLE_HELD;
             return false;
@@ -414,14 +419,15 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         s_take_back (store, &decision->undo);
         return dtkv_answer_nil (reply, DTKV_BUSY);
     }
-    if (self->entry->operation == DTKV_CROSS) { // It only reads, and the coordinator has the replies.
+    if (self->entry->operation ==
+        DTKV_CROSS) { // It only reads, and the coordinator has the replies.
         s_take_back (store, &decision->undo);
         dtkv_vote_write (&decision->votes[0], &self->vote);
         self->verdict.kind = DTKV_VERDICT_ENDED;
         return dtkv_answer_nil (reply, (int) decision->votes[0].code);
     }
-    const dtkv_joined_t joined = dtkv_split_join (&decision->split, decision->votes, decision->parts,
-                                                  decision->outcome.data, true, reply);
+    const dtkv_joined_t joined = dtkv_split_join (
+        &decision->split, decision->votes, decision->parts, decision->outcome.data, true, reply);
     if (joined.blamed == SIZE_MAX) {
         (void) dtkv_refuse (store->why, PROTOCOL_REASON_REPLY_TOO_LARGE, DTKV_JOINED_TOO_LARGE);
     }
@@ -575,10 +581,9 @@ static void s_ask (s_self_t *self)
 static void s_touch (s_self_t *self, dtkv_hold_t *hold)
 {
     hold->quiet_rounds = 0;
-    const bool waits =
-        hold->state == DTKV_HOLD_WAITING &&
-        !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
-        !dtkv_holds_against_any (self->holds, hold->claims, DTKV_HOLD_DOUBTFUL);
+    const bool waits = hold->state == DTKV_HOLD_WAITING &&
+                       !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
+                       !dtkv_holds_against_any (self->holds, hold->claims, DTKV_HOLD_DOUBTFUL);
     self->verdict.kind = waits ? DTKV_VERDICT_QUEUED : DTKV_VERDICT_VOTED;
 }
 
@@ -596,7 +601,8 @@ static void s_doubt (s_self_t *self, const dtkv_hold_t *known)
 
 static void s_forget (s_self_t *self)
 {
-    msgpack_cursor_t cursor = dtkv_cursor_of (self->step.forgotten.data, self->step.forgotten.bytes);
+    msgpack_cursor_t cursor =
+        dtkv_cursor_of (self->step.forgotten.data, self->step.forgotten.bytes);
     while (msgpack_cursor_left (&cursor) > 0) {
         const dtkv_hold_t *record = dtkv_holds_find (self->holds, msgpack_cursor_uint (&cursor));
         if (record && record->state == DTKV_HOLD_DECIDED && cursor.rc == 0) {
@@ -682,7 +688,8 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
 {
     s_self_t self = {.store = store, .holds = &store->tree.holds};
     if (store->command || !store->agreed.has_corrections ||
-        !dtkv_cross_step_read (&self.step, (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
+        !dtkv_cross_step_read (&self.step,
+                               (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
         return dtkv_store_apply_entry (store, entry, body, outcome); // It refuses the operation.
     }
     dt_entry_t inner = *entry;

@@ -46,7 +46,7 @@ typedef struct {
 } s_part_t;
 
 typedef struct {
-    uint64_t id; // First, as in s_home_t.
+    uint64_t id;             // First, as in s_home_t.
     net_requests_t *request; // Owned.
     struct s_home *home;
     uint32_t attempts;
@@ -200,7 +200,8 @@ static void s_answer (cross_coordinator_t *self, s_transaction_t *transaction,
     transaction->is_answered = true;
 }
 
-static void s_end (cross_coordinator_t *self, s_transaction_t *transaction, const net_answer_t *answer)
+static void s_end (cross_coordinator_t *self, s_transaction_t *transaction,
+                   const net_answer_t *answer)
 {
     s_answer (self, transaction, answer);
     s_unlist (self, transaction);
@@ -229,8 +230,8 @@ static net_answer_t s_with_text (net_answer_t answer, const s_part_t *part)
 
 // --- preparing -------------------------------------------------------------------------------------
 
-static dtkv_cross_step_t s_step (const cross_coordinator_t *self, const s_transaction_t *transaction,
-                                 dtkv_cross_kind_t kind)
+static dtkv_cross_step_t s_step (const cross_coordinator_t *self,
+                                 const s_transaction_t *transaction, dtkv_cross_kind_t kind)
 {
     const net_request_t *request = transaction->request->items;
     return (dtkv_cross_step_t){.kind = kind,
@@ -248,10 +249,12 @@ static dtkv_cross_step_t s_step (const cross_coordinator_t *self, const s_transa
 static void s_set_needs (dtkv_cross_step_t *step, uint16_t operation, msgpack_slice_t body)
 {
     step->needs = dtkv_room_needed (operation, body.data, body.bytes);
-    step->flags |= dtkv_room_publishes (operation, body.data, body.bytes) ? DTKV_CROSS_PUBLISHES : 0;
+    step->flags |=
+        dtkv_room_publishes (operation, body.data, body.bytes) ? DTKV_CROSS_PUBLISHES : 0;
 }
 
-static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *transaction, size_t at)
+static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *transaction,
+                              size_t at)
 {
     dt_buffer_clear (&self->body);
     return dtkv_split_write (&transaction->split, (uint8_t) at, transaction->outcome.data,
@@ -447,7 +450,8 @@ static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transacti
 
 // --- what the groups say ---------------------------------------------------------------------------
 
-static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction, const cross_heard_t *heard)
+static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction,
+                     const cross_heard_t *heard)
 {
     s_home_t *home = transaction->home;
     const uint32_t group = (uint32_t) home->group;
@@ -457,15 +461,18 @@ static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction, co
         cross_routes_forget (self->routes, group, 0);
     }
     // If this is no news, a route that was used is wrong, unless another request has just corrected it.
-    if (!cross_routes_learn (self->routes, group, heard->verdict->list) && transaction->attempts > 1) {
+    if (!cross_routes_learn (self->routes, group, heard->verdict->list) &&
+        transaction->attempts > 1) {
         cross_routes_forget (self->routes, group, is_home ? 0 : heard->group);
-        (void) cross_routes_learn (self->routes, group, is_home ? heard->verdict->list : (msgpack_slice_t){0});
+        (void) cross_routes_learn (self->routes, group,
+                                   is_home ? heard->verdict->list : (msgpack_slice_t){0});
     }
     transaction->is_spanning |= is_home && heard->kind == DTKV_CROSS_DECIDE;
 }
 
 // The verdicts after which the request has still to be carried out. Returns false for the others.
-static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction, const cross_heard_t *heard)
+static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
+                      const cross_heard_t *heard)
 {
     const uint64_t kind = heard->verdict->kind;
     if (kind == DTKV_VERDICT_REDIRECTED) {
@@ -537,7 +544,8 @@ static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transacti
         if (part->is_nudged) {
             s_prepare (self, transaction, at);
         }
-    } else if (verdict->kind == DTKV_VERDICT_VOTED && s_take_vote (transaction, at, verdict->vote)) {
+    } else if (verdict->kind == DTKV_VERDICT_VOTED &&
+               s_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = s_slice (&part->outcome);
         part->state = VOTED;
         s_advance (self, transaction);
@@ -548,7 +556,8 @@ static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transacti
 }
 
 // Answer from the votes, of which the home's has come with its verdict.
-static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transaction, uint64_t index)
+static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transaction,
+                             uint64_t index)
 {
     dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
                       &transaction->outcome);
@@ -574,8 +583,9 @@ static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction, m
     while (msgpack_cursor_left (&cursor) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);
         const size_t at = s_part_in (transaction, group);
-        const dtkv_cross_step_t step = {
-            .kind = DTKV_CROSS_COMMIT, .id = transaction->id, .ticket = msgpack_cursor_uint (&cursor)};
+        const dtkv_cross_step_t step = {.kind = DTKV_CROSS_COMMIT,
+                                        .id = transaction->id,
+                                        .ticket = msgpack_cursor_uint (&cursor)};
         if (at < transaction->count) {
             transaction->parts[at].state = ASKED;
             transaction->uncommitted++;

@@ -27,7 +27,8 @@ cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_rout
 void cross_coordinator_destroy (cross_coordinator_t **self_p);
 
 // Takes a batch of one request. Its group is the home.
-void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, cross_cause_t cause);
+void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request,
+                            cross_cause_t cause);
 
 // It is the turn of a hold that has waited.
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id);

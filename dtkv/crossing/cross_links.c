@@ -90,8 +90,8 @@ static void s_nudge (cross_links_t *self, uint32_t group, msgpack_slice_t freed)
         } else if (service->cluster && self->senders < SENDERS_MAX / 2) {
             s_nudge_t *nudge = dt_malloc (sizeof *nudge);
             *nudge = (s_nudge_t){.links = self, .node = node};
-            nudge->bytes =
-                (size_t) (msgpack_put_uint (msgpack_put_uint (nudge->body, group), id) - nudge->body);
+            nudge->bytes = (size_t) (msgpack_put_uint (msgpack_put_uint (nudge->body, group), id) -
+                                     nudge->body);
             if (cluster_actor_spawn ("cross-nudge", s_send_nudge, nudge)) {
                 self->senders++;
             } else {
@@ -140,7 +140,8 @@ static void s_refuse_queued (s_link_t *link, int rc)
 {
     s_steps_t steps = link->queued;
     link->queued = (s_steps_t){0};
-    s_hand_out_all (link, &steps, (msgpack_slice_t){0}, &(protocol_reply_t){.code = (uint32_t) -rc});
+    s_hand_out_all (link, &steps, (msgpack_slice_t){0},
+                    &(protocol_reply_t){.code = (uint32_t) -rc});
 }
 
 // --- sending ---------------------------------------------------------------------------------------
@@ -202,7 +203,8 @@ static void s_call (s_link_t *link, uint32_t node, const s_steps_t *batch, raft_
     if (!is_own) {
         cluster_actor_want_link (service->cluster, node);
     }
-    const int rc = (is_own ? raft_calls_propose : raft_calls_message) (service->calls, &call, reply);
+    const int rc =
+        (is_own ? raft_calls_propose : raft_calls_message) (service->calls, &call, reply);
     link->timeouts = rc != DT_ERR_TIMEOUT ? 0 : link->timeouts + (link->timeouts < DOUBLINGS_MAX);
     if (rc != 0) { // The replies that have come before the deadline still count.
         const bool is_unsent = rc == DT_ERR_BUSY || rc == DT_ERR_TOO_BIG;
@@ -228,12 +230,13 @@ static void s_send_batch (s_link_t *link, s_steps_t *batch)
             route->node = reply.leader_id != node ? reply.leader_id : 0;
         }
     }
-    const char *text = reply.code == DT_ERR_OUTCOME_UNKNOWN ? "its leader does not answer" : reply.text;
+    const char *text =
+        reply.code == DT_ERR_OUTCOME_UNKNOWN ? "its leader does not answer" : reply.text;
     s_hand_out_all (link, batch, (msgpack_slice_t){reply.body.data, reply.body.bytes},
-                    &(protocol_reply_t){.code = (uint32_t) abs (reply.code ? reply.code
-                                                                           : DT_ERR_OUTCOME_UNKNOWN),
-                                        .reason = reply.reason,
-                                        .message = {(const uint8_t *) text, strlen (text)}});
+                    &(protocol_reply_t){
+                        .code = (uint32_t) abs (reply.code ? reply.code : DT_ERR_OUTCOME_UNKNOWN),
+                        .reason = reply.reason,
+                        .message = {(const uint8_t *) text, strlen (text)}});
     dt_buffer_deinit (&reply.body);
 }
 
@@ -281,8 +284,8 @@ void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_ste
     }
     const size_t before = link->queued.payloads.bytes;
     dtkv_cross_step_write (step, &link->queued.payloads);
-    const s_item_t item = {step->id, fn, argument, link->queued.payloads.bytes - before,
-                           (uint8_t) step->kind, false};
+    const s_item_t item = {
+        step->id, fn, argument, link->queued.payloads.bytes - before, (uint8_t) step->kind, false};
     dt_buffer_append (&link->queued.items, &item, sizeof item);
     s_start (link);
 }

@@ -22,13 +22,13 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
     for (size_t at = 0; (hold = dtkv_holds_at (holds, at)); at++) {
         if (++hold->quiet_rounds >= (hold->state == DTKV_HOLD_DOUBTFUL ? 1 : QUIET_ROUNDS)) {
             hold->quiet_rounds = 0;
-            const dtkv_hold_t copy = {
-                .id = hold->id,
-                .ticket = hold->ticket,
-                .since = hold->since,
-                .state = hold->state,
-                .home = hold->home,
-                .body.bytes = hold->state == DTKV_HOLD_DECIDED ? hold->body.bytes : 0};
+            const dtkv_hold_t copy = {.id = hold->id,
+                                      .ticket = hold->ticket,
+                                      .since = hold->since,
+                                      .state = hold->state,
+                                      .home = hold->home,
+                                      .body.bytes =
+                                          hold->state == DTKV_HOLD_DECIDED ? hold->body.bytes : 0};
             dt_buffer_append (orphans, &copy, sizeof copy);
             dt_buffer_append (orphans, hold->body.data, copy.body.bytes);
         }
@@ -116,7 +116,8 @@ void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_b
             free (self);
         } else {
             s_send (self, self->hold.home,
-                    (dtkv_cross_step_t){.kind = DTKV_CROSS_ASK, .since = self->hold.since}, s_on_answer);
+                    (dtkv_cross_step_t){.kind = DTKV_CROSS_ASK, .since = self->hold.since},
+                    s_on_answer);
         }
     }
 }

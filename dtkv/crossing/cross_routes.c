@@ -100,7 +100,8 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
     while (msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const uint32_t group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-        has_changed |= cursor.rc == 0 && path.bytes > 0 && s_learn (self, (s_route_t){home, group, path});
+        has_changed |=
+            cursor.rc == 0 && path.bytes > 0 && s_learn (self, (s_route_t){home, group, path});
     }
     pthread_mutex_unlock (&self->lock);
     return has_changed;
@@ -111,7 +112,8 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group)
     size_t at;
     pthread_mutex_lock (&self->lock);
     (void) s_search (self, home, (msgpack_slice_t){0}, &at);
-    for (const s_route_t *route; (route = dt_ranked_at (&self->items, at)) && route->home == home;) {
+    for (const s_route_t *route;
+         (route = dt_ranked_at (&self->items, at)) && route->home == home;) {
         if (group == 0 || route->group == group) {
             s_remove (self, at);
         } else {
@@ -149,7 +151,8 @@ bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
     (void) s_search (self, home, (msgpack_slice_t){0}, &at);
     const s_route_t *first = dt_ranked_at (&self->items, at);
     if (first && first->home == home &&
-        dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) == 0) {
+        dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) ==
+            0) {
         dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_on_place, &span);
     }
     pthread_mutex_unlock (&self->lock);

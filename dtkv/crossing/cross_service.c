@@ -104,7 +104,8 @@ static bool s_receive (cross_service_t *self, const net_requests_t *requests, ui
     return is_taken;
 }
 
-static bool s_take (void *self, const net_requests_t *requests, uint32_t at, raft_obstacle_t obstacle)
+static bool s_take (void *self, const net_requests_t *requests, uint32_t at,
+                    raft_obstacle_t obstacle)
 {
     return s_receive (self, requests, at,
                       obstacle == RAFT_OBSTACLE_HELD ? CROSS_IS_HELD : CROSS_SPANS);
@@ -151,7 +152,8 @@ static void s_visit_machine (void *found, const raft_inspected_t *seen)
 {
     s_found_t one = {seen->group_id, {0}};
     if (dtkv_machine_is (seen->machine)) {
-        cross_orphans_find (dtkv_store_visit_holds (dtkv_machine_store (seen->machine)), &one.orphans);
+        cross_orphans_find (dtkv_store_visit_holds (dtkv_machine_store (seen->machine)),
+                            &one.orphans);
     }
     dt_buffer_append (found, &one, one.orphans.bytes > 0 ? sizeof one : 0);
 }
@@ -175,8 +177,8 @@ static void s_search (void *argument)
     for (size_t i = 0; i < run.bytes / sizeof *found; i++) {
         bool leads = false;
         if (!self->service.is_stopping) {
-            raft_node_inspect (
-                node, &(raft_inspection_t){RAFT_INSPECT_CORES, found[i].group, s_visit_core, &leads});
+            raft_node_inspect (node, &(raft_inspection_t){RAFT_INSPECT_CORES, found[i].group,
+                                                          s_visit_core, &leads});
         }
         if (leads) {
             cross_orphans_resolve (&self->port, found[i].group, &found[i].orphans);
@@ -206,7 +208,9 @@ static void s_empty_inbox (cross_service_t *self, bool is_last)
 // The time of a periodic job's next run; FIBER_FOREVER while it has nothing to do.
 static int64_t s_schedule (int64_t due_ns, bool has_work, int64_t period_ns)
 {
-    return !has_work ? FIBER_FOREVER : due_ns == FIBER_FOREVER ? fiber_now_ns () + period_ns : due_ns;
+    return !has_work                 ? FIBER_FOREVER
+           : due_ns == FIBER_FOREVER ? fiber_now_ns () + period_ns
+                                     : due_ns;
 }
 
 static void s_run (void *argument)
@@ -232,9 +236,11 @@ static void s_run (void *argument)
         s_send_replies (self);
         tick_ns = s_schedule (tick_ns, has_unsent || cross_coordinator_has_work (self->coordinator),
                               CROSS_TICK_NS);
-        search_ns = s_schedule (search_ns, atomic_load (&service->stores) > 0, CROSS_ORPHANS_ROUND_NS);
+        search_ns =
+            s_schedule (search_ns, atomic_load (&service->stores) > 0, CROSS_ORPHANS_ROUND_NS);
         if (!service->is_woken) {
-            (void) fiber_condition_wait (service->wanted, tick_ns < search_ns ? tick_ns : search_ns);
+            (void) fiber_condition_wait (service->wanted,
+                                         tick_ns < search_ns ? tick_ns : search_ns);
         }
     }
     s_empty_inbox (self, true);
@@ -247,7 +253,8 @@ void cross_service_on_holds (void *self, int change)
     group_service_count (&((cross_service_t *) self)->service, change);
 }
 
-void cross_service_serve (cross_service_t *self, cluster_actor_t *cluster, raft_node_options_t *node)
+void cross_service_serve (cross_service_t *self, cluster_actor_t *cluster,
+                          raft_node_options_t *node)
 {
     const dt_env_t *env = self->service.env;
     self->coordinator =

@@ -18,7 +18,8 @@ void cross_service_destroy (cross_service_t **self_p);
 
 // Enter the service in `node->cluster` and `node->relay`. `cluster` is the node's cluster actor, or NULL if
 // it has no peer endpoint.
-void cross_service_serve (cross_service_t *self, cluster_actor_t *cluster, raft_node_options_t *node);
+void cross_service_serve (cross_service_t *self, cluster_actor_t *cluster,
+                          raft_node_options_t *node);
 
 // The option `on_holds` of all stores of the node. Any thread.
 void cross_service_on_holds (void *self, int change);

@@ -62,7 +62,8 @@ void raft_group_admit (raft_group_t *self, net_requests_t *requests)
     // A node's own entries may have a client's write in them. They never wait, because others in their
     // batch may be what the wait is for.
     const bool is_own = requests->by_node != 0;
-    if (!admission->judge || (is_own && requests->count > 0 && requests->items->operation < PROTOCOL_ROWS)) {
+    if (!admission->judge ||
+        (is_own && requests->count > 0 && requests->items->operation < PROTOCOL_ROWS)) {
         return;
     }
     const dt_buffer_t *principals = &self->waiting.principals;

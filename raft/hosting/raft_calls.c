@@ -310,9 +310,10 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, s_kind_t kind,
     self->waiting.count++;
     self->waiting.bytes += bytes;
     const bool is_message = kind == S_MESSAGE;
-    int rc = kind == S_ENTRIES                         ? s_propose (self, call, reply)
-             : call->node_id == self->options->node_id ? s_call_self (self, call, is_message, reply)
-                                                       : s_call_other (self, call, is_message, reply);
+    int rc = kind == S_ENTRIES ? s_propose (self, call, reply)
+             : call->node_id == self->options->node_id
+                 ? s_call_self (self, call, is_message, reply)
+                 : s_call_other (self, call, is_message, reply);
     self->waiting.count--;
     self->waiting.bytes -= bytes;
     return rc;

@@ -81,8 +81,8 @@ struct raft_machine_host {
     int64_t slice_begun_ns;         // When that request began or continued.
     int64_t earlier_slices_ns;      // Its work before then.
 
-    raft_relay_t relay;     // As in the options.
-    dt_buffer_t held;       // Owned: net_requests_t pointers, each with a read that waits for a release.
+    raft_relay_t relay; // As in the options.
+    dt_buffer_t held; // Owned: net_requests_t pointers, each with a read that waits for a release.
     uint64_t held_releases; // What talk.releases said when the first of them began to wait.
     int64_t held_due_ns;    // When they run again in any case; FIBER_FOREVER if there are none.
     bool reads_stale;       // What talk.tell_stale was told last.
@@ -149,7 +149,8 @@ void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests)
 static inline bool raft_machine_may_pass_on (int code)
 {
     enum { SPANS_GROUPS = 45 };
-    return __builtin_expect (code >= SPANS_GROUPS, 0) && (code == SPANS_GROUPS || code == -DT_ERR_BUSY);
+    return __builtin_expect (code >= SPANS_GROUPS, 0) &&
+           (code == SPANS_GROUPS || code == -DT_ERR_BUSY);
 }
 
 bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at);

@@ -100,7 +100,8 @@ int dtkv_claims_refuse (const dtkv_hold_t *hold, dt_buffer_t *why)
     return dtkv_refuse (why, is_doubtful ? PROTOCOL_REASON_IN_DOUBT : DTKV_BUSY,
                         "transaction %016" PRIx64 " holds the path until group %" PRIu32
                         " has decided it%s; try again",
-                        hold->id, hold->home, is_doubtful ? ", and that group does not answer" : "");
+                        hold->id, hold->home,
+                        is_doubtful ? ", and that group does not answer" : "");
 }
 
 bool dtkv_claims_keep_node (const dtkv_tree_t *tree, const dtkv_node_t *node)

@@ -15,7 +15,8 @@ bool dtkv_claims_of (uint16_t operation, const dtkv_request_t *request, const dt
 
 // The granted hold that is in the way of a request, and preferably a doubtful one; or NULL.
 const dtkv_hold_t *dtkv_claims_obstacle (const dtkv_tree_t *tree, uint16_t operation,
-                                         const dtkv_request_t *request, const dtkv_limits_t *limits);
+                                         const dtkv_request_t *request,
+                                         const dtkv_limits_t *limits);
 
 // Say in `why` that a hold is in the way. Returns DTKV_BUSY.
 int dtkv_claims_refuse (const dtkv_hold_t *hold, dt_buffer_t *why);

@@ -42,12 +42,12 @@ enum {
 typedef struct {
     uint64_t kind; // A dtkv_cross_kind_t.
     uint64_t flags;
-    uint64_t needs; // The raft_room_t of this group's part.
-    uint64_t id;    // Of the transaction. Each attempt has its own.
-    uint64_t home, node, since, round, ticket;                  // As in dtkv_hold_t.
-    uint64_t mounts;                                            // The digest of the home's.
-    uint64_t principal, client_id;                              // Of the client's request,
-    uint64_t session_id, session_seq, session_ack;              // and its session in the home.
+    uint64_t needs;                                // The raft_room_t of this group's part.
+    uint64_t id;                                   // Of the transaction. Each attempt has its own.
+    uint64_t home, node, since, round, ticket;     // As in dtkv_hold_t.
+    uint64_t mounts;                               // The digest of the home's.
+    uint64_t principal, client_id;                 // Of the client's request,
+    uint64_t session_id, session_seq, session_ack; // and its session in the home.
     uint64_t operation;
     msgpack_slice_t body;
     msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
@@ -73,20 +73,21 @@ typedef enum {
     DTKV_VERDICT_BLOCKED,    // A hold is in the way, or the home's conditions change another part.
     DTKV_VERDICT_REDIRECTED, // `list` is a run of the paths and groups of mount points.
     DTKV_VERDICT_FENCED,     // The transaction has been aborted, and may start again.
-    DTKV_VERDICT_ENDED,      // Nothing is to be committed. The entry's code and `reply` are the answer.
-    DTKV_VERDICT_COMMITTED,  // The same, but `list` is a run of the groups and tickets to commit.
+    DTKV_VERDICT_ENDED, // Nothing is to be committed. The entry's code and `reply` are the answer.
+    DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 
 // The reply to a step: one msgpack array of these fields.
 typedef struct {
-    uint64_t kind;   // A dtkv_verdict_kind_t.
-    uint64_t index;  // Of the entry.
-    uint64_t mounts; // The digest of the group's mount points.
-    uint64_t blamed; // The part whose failure is the answer.
+    uint64_t kind;         // A dtkv_verdict_kind_t.
+    uint64_t index;        // Of the entry.
+    uint64_t mounts;       // The digest of the group's mount points.
+    uint64_t blamed;       // The part whose failure is the answer.
     msgpack_slice_t freed; // See dtkv_holds_take.
     msgpack_slice_t list;
-    msgpack_slice_t vote; // After DECIDE, the home's own, if the coordinator has to join the replies.
+    msgpack_slice_t
+        vote; // After DECIDE, the home's own, if the coordinator has to join the replies.
     msgpack_slice_t reply;
 } dtkv_verdict_t;
 

@@ -33,7 +33,7 @@ enum {
     DTKV_UPROOTS = 1 << 10,       // It may remove, rename or replace the directory at its path.
     DTKV_REACHES_BELOW = 1 << 11, // It may do that to any directory below its path.
     DTKV_CONTENDS = 1 << 12,      // It is about its session's contender in the lock at its path.
-    DTKV_CLAIMS_END = 1 << 13,    // Of the topic at its path, it holds only the end (dtkv_claims.h).
+    DTKV_CLAIMS_END = 1 << 13, // Of the topic at its path, it holds only the end (dtkv_claims.h).
     DTKV_CLAIMS_NOTHING = 1 << 14, // It changes nothing that a transaction relies on.
 };
 

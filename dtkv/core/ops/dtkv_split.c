@@ -78,7 +78,8 @@ static void s_add_operation (s_dividing_t *self, dtkv_split_operation_t operatio
         }
         for (size_t at = operation.place; at < split->places.bytes; at++) {
             const uint8_t part = split->places.data[at];
-            operation.part = at == operation.place || part == operation.part ? part : DTKV_PARTS_MAX;
+            operation.part =
+                at == operation.place || part == operation.part ? part : DTKV_PARTS_MAX;
         }
         split->is_whole &= operation.part < DTKV_PARTS_MAX || s_is_batch (operation.number);
     }
@@ -128,7 +129,8 @@ bool dtkv_split_init (dtkv_split_t *self, uint16_t operation, msgpack_slice_t bo
     *self = (dtkv_split_t){.is_whole = true};
     s_dividing_t dividing = {self, part_of, context};
     dtkv_request_t request;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) != 0) {
+    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) !=
+        0) {
         return false;
     }
     if (operation == PROTOCOL_GUARDED) {
@@ -271,8 +273,8 @@ bool dtkv_split_fits (const dtkv_split_t *self, uint8_t part, const dtkv_vote_t 
 // --- writing a part --------------------------------------------------------------------------------
 
 // Append an array of those of the next objects whose places belong to the part.
-static void s_copy (const dtkv_split_t *self, msgpack_cursor_t *cursor, size_t place, uint32_t count,
-                    uint8_t part, dt_buffer_t *out)
+static void s_copy (const dtkv_split_t *self, msgpack_cursor_t *cursor, size_t place,
+                    uint32_t count, uint8_t part, dt_buffer_t *out)
 {
     msgpack_write_array (out, s_count (self, place, count, part));
     for (uint32_t i = 0; i < count; i++) {
@@ -310,7 +312,8 @@ static void s_write_questions (const dtkv_split_t *self, uint8_t part, dt_buffer
         msgpack_write_array (out, 2);
         s_copy (self, &block.conditions, block.place, block.count, part, out);
         msgpack_write_array (out, 0);
-        (void) msgpack_put_fix_bin (out->data + bin_at, (uint32_t) (out->bytes - bin_at - BIN_BYTES));
+        (void) msgpack_put_fix_bin (out->data + bin_at,
+                                    (uint32_t) (out->bytes - bin_at - BIN_BYTES));
     }
 }
 

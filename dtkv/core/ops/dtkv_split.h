@@ -44,8 +44,8 @@ typedef struct {
 
 // It borrows the request's body.
 typedef struct {
-    dtkv_request_t guards; // The request, if it is guarded; otherwise its item_count is 0.
-    uint16_t number;       // The operation behind the guards.
+    dtkv_request_t guards;  // The request, if it is guarded; otherwise its item_count is 0.
+    uint16_t number;        // The operation behind the guards.
     dt_buffer_t blocks;     // Empty unless that is a transaction.
     dt_buffer_t operations; // Those in the transaction, or else that one alone.
     dt_buffer_t places;     // All results of the dtkv_part_fn, in order.
@@ -107,7 +107,8 @@ static inline size_t dtkv_split_blocks (const dtkv_split_t *self)
     return self->blocks.bytes / sizeof (dtkv_split_block_t);
 }
 
-static inline const dtkv_split_operation_t *dtkv_split_operation (const dtkv_split_t *self, size_t at)
+static inline const dtkv_split_operation_t *dtkv_split_operation (const dtkv_split_t *self,
+                                                                  size_t at)
 {
     return (const dtkv_split_operation_t *) (const void *) self->operations.data + at;
 }

@@ -11,7 +11,7 @@ typedef struct {
     const dtkv_vote_t *votes;
     const uint8_t *outcome;
     dt_buffer_t *reply;
-    size_t bytes_max; // Of the buffer.
+    size_t bytes_max;                         // Of the buffer.
     msgpack_cursor_t results[DTKV_PARTS_MAX]; // At the next result of each part.
 } s_joining_t;
 
@@ -37,9 +37,9 @@ size_t dtkv_split_refusal (const dtkv_split_t *self, const dtkv_vote_t *votes, s
         msgpack_cursor_t reply = dtkv_cursor_of (votes[part].reply.data, votes[part].reply.bytes);
         const int rank = !s_has_failed (self, &votes[part]) ? 0
                          : votes[part].code == DTKV_DENIED  ? 3
-                         : votes[part].code == DTKV_FENCED  ? 2
-                                                            : !s_is_list (self) ||
-                                                                 msgpack_cursor_take_nil (&reply);
+                         : votes[part].code == DTKV_FENCED
+                             ? 2
+                             : !s_is_list (self) || msgpack_cursor_take_nil (&reply);
         found = rank > highest ? part : found;
         highest = rank > highest ? rank : highest;
     }
@@ -169,9 +169,10 @@ static size_t s_find_failure (s_joining_t *self, uint8_t part)
     const size_t end = is_batch ? dtkv_split_items (batch, &items) : dtkv_split_operations (split);
     for (size_t at = 0; at < end; at++) {
         const bool is_own =
-            is_batch ? split->places.data[batch->place + at] == part
-                     : dtkv_split_applies (split, dtkv_split_operation (split, at), self->outcome) &&
-                           dtkv_split_share (split, dtkv_split_operation (split, at), part) > 0;
+            is_batch
+                ? split->places.data[batch->place + at] == part
+                : dtkv_split_applies (split, dtkv_split_operation (split, at), self->outcome) &&
+                      dtkv_split_share (split, dtkv_split_operation (split, at), part) > 0;
         if (is_own && !s_is_aborted (&self->results[part])) {
             return at;
         }
@@ -201,7 +202,8 @@ dtkv_joined_t dtkv_split_join (const dtkv_split_t *self, const dtkv_vote_t *vote
 {
     size_t blamed = dtkv_split_refusal (self, votes, parts);
     if (blamed < parts || !s_is_list (self)) {
-        const dtkv_vote_t *vote = &votes[blamed < parts ? blamed : dtkv_split_operation (self, 0)->part];
+        const dtkv_vote_t *vote =
+            &votes[blamed < parts ? blamed : dtkv_split_operation (self, 0)->part];
         dt_buffer_append (reply, vote->reply.data, vote->reply.bytes);
         return (dtkv_joined_t){(int) vote->code, blamed == parts, blamed};
     }

@@ -141,8 +141,8 @@ int dtkv_timer_set (dtkv_context_t *self, const dtkv_request_t *request)
     int code;
     do { // A timer that was restored from another group may have the name that is made up here.
         if (!request->publish.name.data) {
-            const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32,
-                                        index, self->unnamed_timers++);
+            const int bytes = snprintf (name, sizeof name, "@%" PRIu64 "-%06" PRIu32, index,
+                                        self->unnamed_timers++);
             named.publish.name = (msgpack_slice_t){(const uint8_t *) name, (size_t) bytes};
         }
         dtkv_member_deinit (&timer);

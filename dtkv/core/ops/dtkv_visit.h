@@ -13,15 +13,15 @@
 #include "dtkv/core/ops/dtkv_request.h"
 
 typedef struct {
-    uint16_t operation;           // whose place it is: the innermost
-    uint32_t flags;               // of that
-    uint32_t item;                // of a batch: which one, from 0
-    dtkv_path_t path;             // of guards and conditions only data and bytes are set
-    uint32_t home_bytes;          // of the path: what tells where it lives
-    uint32_t rights;              // protocol_right_t that doing it takes,
-    uint32_t right_bytes;         // and on which part of the path
-    bool creates;                 // something may come to be there, with PARENTS also above it
-    const msgpack_slice_t *value; // to be put there; NULL: none is
+    uint16_t operation;            // whose place it is: the innermost
+    uint32_t flags;                // of that
+    uint32_t item;                 // of a batch: which one, from 0
+    dtkv_path_t path;              // of guards and conditions only data and bytes are set
+    uint32_t home_bytes;           // of the path: what tells where it lives
+    uint32_t rights;               // protocol_right_t that doing it takes,
+    uint32_t right_bytes;          // and on which part of the path
+    bool creates;                  // something may come to be there, with PARENTS also above it
+    const msgpack_slice_t *value;  // to be put there; NULL: none is
     const dtkv_request_t *request; // Of the operation; NULL for a guard, a condition or a source.
 } dtkv_place_t;
 

@@ -260,6 +260,10 @@ static void s_clear (dt_buffer_t *scratch)
 
 void dtkv_topics_unstage (dtkv_topics_t *self)
 {
+    const dtkv_publish_t *staged = (const void *) self->staged.data;
+    for (size_t i = 0; i < self->staged.bytes / sizeof *staged; i++) {
+        staged[i].topic->staged_count = staged[i].topic->staged_bytes = 0;
+    }
     if (!dt_planted (DT_PLANTED_TOPIC_ABORT_PUBLISHES)) {
         s_clear (&self->staged);
     }

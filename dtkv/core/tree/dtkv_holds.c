@@ -49,9 +49,9 @@ static void s_write_bytes (dt_buffer_t *out, msgpack_slice_t bytes)
 
 static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
 {
-    const uint64_t numbers[] = {hold->id,     hold->ticket, hold->since,       hold->began_ms,
-                                hold->key,    hold->writer, hold->tried_index, hold->state,
-                                hold->home,   hold->node,   hold->round,       hold->operation};
+    const uint64_t numbers[] = {hold->id,   hold->ticket, hold->since,       hold->began_ms,
+                                hold->key,  hold->writer, hold->tried_index, hold->state,
+                                hold->home, hold->node,   hold->round,       hold->operation};
     msgpack_write_array (out, ELEMENTS);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         msgpack_write_uint (out, numbers[i]);
@@ -119,8 +119,8 @@ static s_record_t *s_record_new (const dtkv_hold_t *hold)
     const size_t count = s_count_claims (hold->claims);
     dt_assert (count != SIZE_MAX);
     s_record_t *self = dt_malloc (sizeof *self + count * sizeof (s_claim_t) + encoded.bytes);
-    self->encoded =
-        (msgpack_slice_t){memcpy (self->claims + count, encoded.data, encoded.bytes), encoded.bytes};
+    self->encoded = (msgpack_slice_t){memcpy (self->claims + count, encoded.data, encoded.bytes),
+                                      encoded.bytes};
     self->digest = dt_hash64 (encoded.data, encoded.bytes, 0);
     self->count = count;
     dt_buffer_deinit (&encoded);
@@ -152,7 +152,8 @@ static size_t s_position (const dtkv_holds_t *self, uint64_t id)
 static bool s_claim_is_before (const void *item, const void *key)
 {
     const s_claim_t *one = item, *other = key;
-    const int order = dtkv_path_compare (one->path, one->path_bytes, other->path, other->path_bytes);
+    const int order =
+        dtkv_path_compare (one->path, one->path_bytes, other->path, other->path_bytes);
     if (order != 0) {
         return order < 0;
     }
@@ -264,7 +265,8 @@ static size_t s_next_related (const dtkv_holds_t *self, size_t from, msgpack_sli
         if (dtkv_path_compare (claim->path, claim->path_bytes, path.data, path.bytes) > 0) {
             return SIZE_MAX;
         }
-        const size_t shared = dtkv_path_shared (claim->path, claim->path_bytes, path.data, path.bytes);
+        const size_t shared =
+            dtkv_path_shared (claim->path, claim->path_bytes, path.data, path.bytes);
         const uint8_t *dot = memchr (path.data + shared, '.', path.bytes - shared);
         from = dtkv_by_path_before (&self->claims, path.data,
                                     dot ? (size_t) (dot - path.data) : path.bytes);
@@ -314,8 +316,8 @@ static void s_find_freed (const dtkv_holds_t *self, const s_record_t *gone, dt_b
     for (const s_claim_t *own = gone->claims; own < gone->claims + gone->count; own++) {
         const msgpack_slice_t path = {own->path, own->path_bytes};
         const dt_ranked_filter_t conflicting = {EARLIEST + !own->writes, 1};
-        for (size_t at = 0; looks < FREED_MAX &&
-                            (at = s_next_related (self, at, path, conflicting)) != SIZE_MAX;
+        for (size_t at = 0;
+             looks < FREED_MAX && (at = s_next_related (self, at, path, conflicting)) != SIZE_MAX;
              looks++) {
             const s_claim_t *claim = dt_ranked_at (&self->claims, at);
             const dtkv_hold_t *hold = &claim->record->hold;

@@ -19,8 +19,9 @@
 
 // These decide results, so they are a part of the state machine.
 enum {
-    DTKV_HOLDS_BYTES_MAX = 64 * 1024 * 1024, // Of `memory`, beyond which no hold is added or granted.
-    DTKV_HOLDS_RETRY_MS = 20,                // An expiry that meets a hold waits so long.
+    DTKV_HOLDS_BYTES_MAX =
+        64 * 1024 * 1024,     // Of `memory`, beyond which no hold is added or granted.
+    DTKV_HOLDS_RETRY_MS = 20, // An expiry that meets a hold waits so long.
     DTKV_HOLDS_WRITERS = 64,
 };
 
@@ -35,21 +36,21 @@ typedef enum {
 } dtkv_hold_state_t;
 
 typedef struct {
-    uint64_t id;          // Of the transaction.
-    uint64_t ticket;      // The index of the entry that added the hold.
-    uint64_t since;       // An index that the home had reached when the transaction began.
-    uint64_t began_ms;    // The wall time of that entry.
-    uint64_t key;         // The principal of the client's request, as in dt_entry_t.
-    uint64_t writer;      // The principal's number.
-    uint64_t tried_index; // The entry that has tried the write out; 0 if none has.
-    uint32_t state;       // A dtkv_hold_state_t.
-    uint32_t home;        // The group that decides.
-    uint32_t node;        // The node that coordinates.
-    uint32_t round;       // Of the latest PREPARE.
-    uint32_t operation;   // Of the write.
-    bool is_proven;       // As in dt_entry_t.
-    msgpack_slice_t claims;   // A run of paths, each followed by whether it is written.
-    msgpack_slice_t body;     // Of the write, if there is one. DECIDED: a run of groups and tickets.
+    uint64_t id;            // Of the transaction.
+    uint64_t ticket;        // The index of the entry that added the hold.
+    uint64_t since;         // An index that the home had reached when the transaction began.
+    uint64_t began_ms;      // The wall time of that entry.
+    uint64_t key;           // The principal of the client's request, as in dt_entry_t.
+    uint64_t writer;        // The principal's number.
+    uint64_t tried_index;   // The entry that has tried the write out; 0 if none has.
+    uint32_t state;         // A dtkv_hold_state_t.
+    uint32_t home;          // The group that decides.
+    uint32_t node;          // The node that coordinates.
+    uint32_t round;         // Of the latest PREPARE.
+    uint32_t operation;     // Of the write.
+    bool is_proven;         // As in dt_entry_t.
+    msgpack_slice_t claims; // A run of paths, each followed by whether it is written.
+    msgpack_slice_t body;   // Of the write, if there is one. DECIDED: a run of groups and tickets.
     msgpack_slice_t refusals; // See dtkv_part_t.
     uint32_t quiet_rounds;    // The node counts them to find orphans. It is not replicated.
 } dtkv_hold_t;

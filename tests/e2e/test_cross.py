@@ -1,0 +1,74 @@
+"""Transactions across groups, with real nodes. The groups have different leaders."""
+
+import os
+import random
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import lib
+from lib import Cluster, Workspace, check_equal, until
+
+sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
+
+import dongting  # noqa: E402  after the path
+from dongting import do  # noqa: E402
+
+ACCOUNTS = [f"bank.{branch}.{n}" for branch in ("east", "west", "west.hill") for n in range(2)]
+
+
+def _lead(cluster: Cluster, group: int, node: int) -> None:
+    words = ("--group", str(group), "transfer-leader", str(node))
+    until(lambda: cluster.ctl(*words, code=None).code == 0, "it leads")
+
+
+def _sharded(workspace: Workspace) -> Cluster:
+    cluster = Cluster(workspace).start()
+    for group in (2, 3):
+        cluster.ctl("group", "add", str(group))
+    for group, path in ((2, "bank.west"), (3, "bank.west.hill")):
+        cluster.ctl("mount", "-p", path, str(group))
+    for group in (1, 2, 3):
+        _lead(cluster, group, group)
+    return cluster
+
+
+def test_transfers_count_once_and_keep_the_total_when_the_coordinator_dies(
+    workspace: Workspace,
+) -> None:
+    cluster, stop = _sharded(workspace), threading.Event()
+    done = [0] * 4
+
+    def transfer(number: int) -> None:
+        chance = random.Random(number)
+        with dongting.connect(cluster.endpoints, timeout=60) as own:
+            while not stop.is_set():
+                source, target = chance.sample(ACCOUNTS, 2)
+                moves = [do.increment(source, -7), do.increment(target, 7)]
+                own.transaction([], [*moves, do.increment(f"bank.west.done{number}", 1)])
+                done[number] += 1
+
+    with dongting.connect(cluster.endpoints, timeout=60) as store, ThreadPoolExecutor(4) as pool:
+        store.put_many(dict.fromkeys(ACCOUNTS, "100"), parents=True)
+
+        def audit_until(transfers: int) -> None:
+            def audit() -> bool:
+                check_equal(sum(int(value) for value in store.get_many(ACCOUNTS)), 600, "the total")
+                return min(done) >= transfers or any(worker.done() for worker in workers)
+
+            until(audit, "every client makes progress")
+
+        workers = [pool.submit(transfer, number) for number in range(4)]
+        try:
+            audit_until(20)
+            cluster.nodes[1].kill()
+            audit_until(max(done) + 20)
+        finally:
+            stop.set()
+        for number, worker in enumerate(workers):
+            worker.result()
+            check_equal(int(store.get(f"bank.west.done{number}")), done[number], "transfers")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
