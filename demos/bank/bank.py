@@ -19,7 +19,8 @@ import dongting  # noqa: E402  not needed where the package is installed
 from dongting import do  # noqa: E402
 
 TRANSFERS, RECEIPTS, CONSUMER = "bank.transfers", "bank.receipts", "tellers"
-LETTERS, LEDGER = "bank.letters", "bank.ledger"
+LETTERS, LEDGER, ACCOUNTS = "bank.letters", "bank.books.ledger", "bank.books.accounts"
+DESK = "bank.locks.orders"
 OPENING = dict.fromkeys(["ann", "bob", "eve", "joe"], 10000)
 POISONED = 5  # the number of the transfer that no teller can book
 
@@ -34,11 +35,12 @@ def number_of(message: dongting.Message) -> int:
 
 
 def open_bank(store: dongting.Store) -> None:
-    store.put_many({f"bank.accounts.{name}": str(money) for name, money in OPENING.items()})
+    store.put_many({f"{ACCOUNTS}.{name}": str(money) for name, money in OPENING.items()})
     store.put("bank.booked", "0")
+    store.mkdir("bank.locks")
     for topic in TRANSFERS, RECEIPTS, LETTERS, LEDGER:
         store.topic_add(topic)
-    store.topic_source(LEDGER, "bank.accounts")
+    store.topic_source(LEDGER, ACCOUNTS)
     store.queue_add(
         TRANSFERS,
         CONSUMER,
@@ -65,7 +67,8 @@ def order(store: dongting.Store) -> None:
         )
         if number % 5 == 0:  # in bursts, so that every teller gets some
             time.sleep(0.1)
-    store.put("bank.ordered", str(producer.sequence))
+    with store.lock(DESK) as desk:
+        desk.guarded.put("bank.ordered", str(producer.sequence))
 
 
 def book(store: dongting.Store) -> None:
@@ -87,8 +90,8 @@ def book(store: dongting.Store) -> None:
                     [],
                     [
                         do.ack(job),
-                        do.increment(f"bank.accounts.{payer}", -amount),
-                        do.increment(f"bank.accounts.{payee}", amount),
+                        do.increment(f"{ACCOUNTS}.{payer}", -amount),
+                        do.increment(f"{ACCOUNTS}.{payee}", amount),
                         do.increment(f"bank.bookings.{job.offset}"),
                         do.publish(RECEIPTS, job.value, key=job.key),
                         do.timer_set(LETTERS, str(job.offset), [job.value], delay=0.5),
@@ -138,10 +141,10 @@ def audit(store: dongting.Store) -> None:
     for payer, payee, amount in map(parse, receipts):
         for name, change in (payer, -amount), (payee, amount):
             expected[name] += change
-            steps.append((f"bank.accounts.{name}".encode(), expected[name]))
+            steps.append((f"{ACCOUNTS}.{name}".encode(), expected[name]))
     ledger = [(entry.key, int(entry.value or 0)) for entry in store.read(LEDGER)]
     expect("the change feed has every change of a balance, in order", ledger, steps)
-    found = {node.name: int(node.value or 0) for node in store.list("bank.accounts")}
+    found = {node.name: int(node.value or 0) for node in store.list(ACCOUNTS)}
     expect(f"the balances still add up to {total}", sum(found.values()), total)
     expect(f"the balances are {expected}", found, expected)
 

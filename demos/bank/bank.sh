@@ -40,6 +40,10 @@ all_but () { seq 3 | grep -vx "$1" | paste -sd ,; }
 say "Three nodes, a customer that orders transfers, and three tellers that compete to book them"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
 "${bank[@]}" open || fail "cannot open the bank"
+for part in books transfers receipts locks; do
+    ask 1,2,3 move-subtree "bank.$part" --to new > /dev/null 2>&1 || fail "cannot move bank.$part"
+done
+ask 1,2,3 mounts
 start customer order
 for id in 1 2 3; do start teller$id book; done
 book_more 1,2,3

@@ -25,12 +25,11 @@ tree tree 2> "$place/note"
 cat "$place/note"
 grep -q "3 groups" "$place/note" || fail "nobody said where it came from"
 
-say "One request cannot change two groups"
-printf 'put orders.4712 paid\nput sensors.last 4712\n' | tree batch --atomic - 2> "$place/refused" && fail "it was carried out"
-cat "$place/refused"
-grep -q "lives in group" "$place/refused" || fail "it does not say why"
-tree get orders.4712 > /dev/null 2>&1 && fail "half of it was carried out"
-printf 'put orders.4712 paid\nput sensors.last 4712\n' | tree batch - || fail "what need not be atomic goes in two"
+say "One transaction changes two groups, or neither"
+tree txn 'put orders.4712 paid' 'put sensors.last 4712' > /dev/null
+expect "read from group 102" "$(tree --group 102 get sensors.last)" 4712
+tree txn 'put orders.4713 paid' 'rm sensors.missing' 2> /dev/null && fail "it was carried out"
+tree get orders.4713 > /dev/null 2>&1 && fail "half of it was carried out"
 
 say "sensors comes back to the first group, with its data"
 tree unmount sensors 2> /dev/null && fail "it was not empty"

@@ -120,6 +120,10 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     dtkv_store_t *noting = (dtkv_store_t *) self; // Only its obstacle is set.
     int elsewhere = dtkv_store_route (noting, operation, &request, reply);
     if (elsewhere) {
+        // A stale read must not need a quorum, so its client asks each group by itself.
+        if (self->reads_stale && operation == PROTOCOL_BATCH_GET) {
+            noting->obstacle = RAFT_OBSTACLE_NONE;
+        }
         return elsewhere;
     }
     if (__builtin_expect (self->tree.holds.granted > 0, 0) && !self->reads_stale &&

@@ -155,12 +155,27 @@ START_TEST (put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key)
 }
 END_TEST
 
-START_TEST (a_request_of_several_groups_is_refused_and_names_them)
+START_TEST (a_request_of_several_groups_is_carried_out_in_each)
+{
+    for (int i = 0; i < 2; i++) { // the second time the client knows where m.a lives
+        const char *value = i ? "2" : "1";
+        const dt_pair_t pairs[] = {{dt_text ("m.a"), dt_text (value)},
+                                   {dt_text ("b"), dt_text (value)}};
+        ck_assert_int_eq (dt_client_batch_put (client, pairs, 2, NULL, NULL), DT_SUCCESS);
+        ck_assert (s_holds (5, "m.a", value) && s_holds (1, "b", value));
+        ck_assert (!s_holds (5, "b", value));
+        ck_assert_int_eq (dt_client_get (client, dt_text ("m.a"), NULL, NULL), DT_SUCCESS);
+    }
+}
+END_TEST
+
+START_TEST (a_stale_read_of_several_groups_is_refused_and_names_them)
 {
     dt_result_t *result;
-    const dt_pair_t pairs[] = {{dt_text ("m.a"), dt_text ("1")}, {dt_text ("b"), dt_text ("1")}};
+    const dt_bytes_t paths[] = {dt_text ("m.a"), dt_text ("b")};
+    const dt_call_options_t stale = {.read_mode = DT_READ_STALE};
     for (int i = 0; i < 2; i++) { // the second time the client knows where m.a lives
-        ck_assert_int_eq (dt_client_batch_put (client, pairs, 2, NULL, &result), DT_SPANS_GROUPS);
+        ck_assert_int_eq (dt_client_batch_get (client, paths, 2, &stale, &result), DT_SPANS_GROUPS);
         ck_assert_int_eq (result->outcome, DT_OUTCOME_NOT_DONE);
         const char expected[] = "m.a lives in group 5, b lives in the client's group";
         ck_assert_uint_eq (result->message.bytes, strlen (expected));
@@ -170,10 +185,6 @@ START_TEST (a_request_of_several_groups_is_refused_and_names_them)
         dt_result_free (&result);
         ck_assert_int_eq (dt_client_get (client, dt_text ("m.a"), NULL, NULL), DT_NOT_FOUND);
     }
-    ck_assert_int_eq (dt_client_move (client, dt_text ("m.a"), dt_text ("b"), NULL, NULL),
-                      DT_SPANS_GROUPS);
-    ck_assert (!s_holds (1, "b", "1"));
-    ck_assert (!s_holds (5, "b", "1"));
 }
 END_TEST
 
@@ -262,7 +273,7 @@ START_TEST (a_mount_left_half_way_is_told_in_time)
 }
 END_TEST
 
-START_TEST (a_lock_lives_with_its_subtree_and_guards_there)
+START_TEST (a_lock_lives_with_its_subtree_and_guards_everywhere)
 {
     dt_lock_t *lock;
     dt_guard_t guard;
@@ -274,12 +285,14 @@ START_TEST (a_lock_lives_with_its_subtree_and_guards_there)
     ck_assert_int_eq (dt_client_put (client, dt_text ("m.a"), dt_text ("1"), &guarded, NULL),
                       DT_SUCCESS);
     ck_assert_int_eq (dt_client_put (client, dt_text ("a"), dt_text ("1"), &guarded, NULL),
-                      DT_SPANS_GROUPS);
+                      DT_SUCCESS);
     dt_lock_t *second;
     ck_assert_int_eq (dt_lock_new (&second, other, &options), DT_SUCCESS);
     ck_assert_int_eq (dt_lock_acquire (second, 0), DT_LOCK_BY_OTHER);
     ck_assert_int_eq (dt_lock_release (lock), DT_SUCCESS);
     ck_assert_int_eq (dt_lock_acquire (second, WAIT_MS), DT_SUCCESS);
+    ck_assert_int_eq (dt_client_put (client, dt_text ("a"), dt_text ("2"), &guarded, NULL),
+                      DT_FENCED);
     dt_lock_destroy (&lock);
     dt_lock_destroy (&second);
 }
@@ -346,20 +359,15 @@ START_TEST (mount_points_below_each_other_are_followed)
 }
 END_TEST
 
-START_TEST (a_request_that_spans_mount_points_below_each_other_is_refused_at_once)
+START_TEST (a_request_that_spans_mount_points_below_each_other_finds_its_groups)
 {
     ck_assert_int_eq (dt_client_mount (other, dt_text ("m.n"), 6, NULL, NULL), DT_SUCCESS);
     const dt_pair_t pairs[] = {{dt_text ("m.n.a"), dt_text ("1")},
                                {dt_text ("m.b"), dt_text ("1")}};
     const dt_call_options_t patient = {.timeout_ms = 600000}; // far more than the test may take
     for (int i = 0; i < 2; i++) { // the second time the client knows where m.b lives
-        dt_result_t *result;
-        ck_assert_int_eq (dt_client_batch_put (client, pairs, 2, &patient, &result),
-                          DT_SPANS_GROUPS);
-        const char expected[] = "m.n.a lives in group 6, m.b lives in group 5";
-        ck_assert_uint_eq (result->message.bytes, strlen (expected));
-        ck_assert_mem_eq (result->message.data, expected, strlen (expected));
-        dt_result_free (&result);
+        ck_assert_int_eq (dt_client_batch_put (client, pairs, 2, &patient, NULL), DT_SUCCESS);
+        ck_assert (s_holds (6, "m.n.a", "1") && s_holds (5, "m.b", "1"));
         ck_assert_int_eq (s_put ("m.c", "1"), i ? DT_SUCCESS_OVERWRITE : DT_SUCCESS);
     }
 }
@@ -691,17 +699,18 @@ int main (void)
     tcase_add_test (tcase, keys_are_found_where_they_live_and_the_way_is_remembered);
     tcase_add_test (tcase, each_group_has_a_session_of_its_own);
     tcase_add_test (tcase, put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key);
-    tcase_add_test (tcase, a_request_of_several_groups_is_refused_and_names_them);
+    tcase_add_test (tcase, a_request_of_several_groups_is_carried_out_in_each);
+    tcase_add_test (tcase, a_stale_read_of_several_groups_is_refused_and_names_them);
     tcase_add_test (tcase, a_request_of_many_paths_in_one_group_goes_there);
     tcase_add_test (tcase, the_name_of_a_mount_point_belongs_to_its_directory);
     tcase_add_test (tcase, a_client_that_remembers_too_much_is_set_right);
     tcase_add_test (tcase, a_write_does_not_wait_for_a_group_that_is_gone);
     tcase_add_test (tcase, a_mount_left_half_way_is_told_in_time);
-    tcase_add_test (tcase, a_lock_lives_with_its_subtree_and_guards_there);
+    tcase_add_test (tcase, a_lock_lives_with_its_subtree_and_guards_everywhere);
     tcase_add_test (tcase, a_watch_goes_where_its_path_lives);
     tcase_add_test (tcase, a_watch_that_may_not_begin_anew_is_told_that_it_moved);
     tcase_add_test (tcase, mount_points_below_each_other_are_followed);
-    tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_is_refused_at_once);
+    tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_finds_its_groups);
     tcase_add_test (tcase, a_subtree_is_listed_through_its_mount_points);
     tcase_add_test (tcase, a_listing_fails_at_a_mount_point_that_leads_to_a_key);
     tcase_add_test (tcase, a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails);

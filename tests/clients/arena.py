@@ -207,6 +207,9 @@ class Arena(lib.Cluster):
         self.ctl("rm", "-r", home, code=None)
         self.ctl("mkdir", home)
 
+    def before_step(self) -> None:
+        """For arenas that rearrange the tree."""
+
     def fault(self, name: str) -> None:
         self.ill = True
         self.faults[name]()

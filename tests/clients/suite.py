@@ -266,6 +266,7 @@ class Case:
         self.kept = dict(variant)
         try:
             for step in self.case["steps"]:
+                self.arena.before_step()
                 self._step(step)
             for name in self.later:
                 self._wait(name)
@@ -288,11 +289,15 @@ class Case:
                     self._ask(do="close", client=client)
 
 
+def has_faults(case: dict[str, Any]) -> bool:
+    return any("fault" in step for step in case["steps"])
+
+
 def fits(case: dict[str, Any], guarded: bool) -> bool:
     """Is it run with such rights? Faults take long, and are left to the run without a key unless they need one."""
     if "rights" in case:
         return bool(case["rights"] == ("subtree" if guarded else "all"))
-    return not guarded or not any("fault" in step for step in case["steps"])
+    return not guarded or not has_faults(case)
 
 
 def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
@@ -327,13 +332,25 @@ def main() -> int:
         action="store_true",
         help="encrypted, with a key that has rights to one subtree only",
     )
+    parser.add_argument(
+        "--sharded",
+        action="store_true",
+        help="with a mount point at every directory, and moves running",
+    )
     parser.add_argument("runner", nargs=argparse.REMAINDER, help="the runner, with its arguments")
     arguments = parser.parse_args()
     if not arguments.runner:
         parser.error("which runner?")
     chosen = cases(arguments.case, arguments.guarded)
     workspace = lib.Workspace(os.path.abspath(arguments.build))
-    arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
+    arena: Arena
+    if arguments.sharded:
+        from sharded import ShardedArena  # It needs pyzmq.
+
+        arena = ShardedArena(workspace)
+        chosen = [case for case in chosen if not has_faults(case)]
+    else:
+        arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
     passed = failed = 0
     try:
         arena.start()

@@ -180,7 +180,7 @@ START_TEST (a_group_takes_back_a_part_and_redirects_the_rest)
     ASSERT_MOVED (s_two, "app.k", "[\"app\" 0]");
     ASSERT_MOVED (s_two, "app.web.deeper.k", "[\"app\" 0]");
     ck_assert_int_eq (kv_list (s_two, "app.web", 0, 0, 0, NULL), DTKV_MOVED);
-    ck_assert_int_eq (kv_batch_put (s_two, "app.web.deep.y=1 app.y=1", 0), DTKV_SPANS_GROUPS);
+    ck_assert_int_eq (kv_batch_put (s_two, "app.web.deep.y=1 app.y=1", 0), DTKV_MOVED);
     ck_assert_int_eq (kv_remove (s_two, "app.web.deep", PROTOCOL_FLAG_RECURSIVE), DTKV_MOVED);
     ck_assert_int_eq (kv_remove (s_two, "app", PROTOCOL_FLAG_RECURSIVE), DTKV_MOUNT_POINT);
     ck_assert_uint_eq (s_snapshot_version (s_two), DTKV_SNAPSHOT_ONE_TREE);

@@ -121,7 +121,7 @@ CASES = {
     "do: null is no value": transaction("", {"then": [do("put", "$/a", value=None)]}, INVALID),
     "do: a field of verb": transaction("", {"then": [do("put", "$/a", value="", parents=False)]}, INVALID),
     "do: two groups": transaction(
-        "mount $.far 2", {"then": [do("put", "$/a", value=""), do("put", "$/far/a", value="")]}, CONFLICT),
+        "mount $.far 2", {"then": [do("put", "$/a", value=""), do("put", "$/far/a", value="")]}),
     "do: topics": transaction(f"{QUEUE}; take", {"then": [
         do("ack", "$/t/q", token="<n>", offset=0), do("publish", "$/t", messages=MESSAGES),
         do("position", "$/t/c", offset=1), do("timer_set", "$/t/@timers/n", delay_ms=3600000, messages=MESSAGES)]}),

@@ -274,7 +274,7 @@ def test_a_subtree_in_another_group_is_followed(workspace: lib.Workspace) -> Non
           if (path === 'far.z') break;
         }}
         console.log(missed, seen['far.x'], seen['far.y'], seen['far.z']);
-        console.log(await store.get('far.x'), await store.getMany(['near', 'far.x']).catch((error) => error.code));
+        console.log(await store.get('far.x'), (await store.getMany(['near', 'far.x']))[1]);
         await store.close();
     """
     process = subprocess.Popen(
@@ -289,7 +289,7 @@ def test_a_subtree_in_another_group_is_followed(workspace: lib.Workspace) -> Non
     cluster.ctl("rm", "-r", "far")
     cluster.ctl("mount", "far", "5")
     out = process.communicate("go\n", timeout=60)[0].splitlines()
-    check_equal(out, ["1 3 4 5", "3 SPANS_GROUPS"])
+    check_equal(out, ["1 3 4 5", "3 3"])
     check_equal(process.returncode, 0, "exit code")
 
 

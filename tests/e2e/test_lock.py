@@ -84,16 +84,16 @@ def test_what_dtctl_writes_under_a_lock_is_refused_once_it_has_passed_on(workspa
     node.ctl("put", "k", "2", "--guard", "jobs.lock", code=2)
 
 
-def test_a_guard_in_another_group_is_named_as_the_cause(workspace):
+def test_a_lock_guards_writes_in_another_group(workspace):
     node = workspace.node()
     node.ctl("group", "add", "2")
     node.ctl("mount", "far", "2")
     put = [workspace.program("dtctl"), "-e", node.endpoint, "put", "far.k", "1"]
-    said = node.ctl("lock", "jobs.lock", "-p", "--", *put, code=4).err
-    check("different groups" in said and "guarded by the lock jobs.lock=" in said, said)
-    node.ctl("lock", "jobs.lock", "--", "env", "-u", "DTCTL_GUARD", *put)
-    said = node.ctl("mv", "far.k", "k", code=4).err
-    check("guard" not in said, said)
+    node.ctl("lock", "jobs.lock", "-p", "--", *put)
+    guard = node.ctl("lock", "jobs.lock", "--", "printenv", "DTCTL_GUARD").text.strip()
+    said = node.ctl("put", "far.k", "2", "--guard", guard, code=4).err
+    check(f"guarded by the lock {guard}" in said, said)
+    check_equal(node.ctl("get", "far.k").out, b"1", "value")
 
 
 def test_a_lock_that_cannot_be_reached_is_not_said_to_be_held(workspace):

@@ -90,7 +90,6 @@ def test_every_operation_and_condition_works_in_a_mounted_group(workspace: Works
         for status, operand in (200, true), (412, false):
             commit(api, status, do("increment", "m/n"), when=[{"path": path, field: operand}])
     for error, operation in (
-        ("SPANS_GROUPS", do("increment", "n")),
         ("HAS_CHILDREN", do("delete", "m/d", recursive=False)),
         ("NOT_A_COUNTER", do("increment", "m/d/%FF")),
         ("IS_TOPIC", do("delete", "m/t/@timers/a")),

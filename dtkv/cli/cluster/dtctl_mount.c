@@ -257,7 +257,7 @@ const dtctl_command_t dtctl_command_mount = {
     "The keys keep their paths, and clients find the right group automatically. PATH must not exist\n"
     "or must be an empty directory, unless you give --replace. Keys that GROUP already has under PATH\n"
     "become visible. If mount fails partway, run the same command again to finish it.\n"
-    "One request cannot change keys in two groups. For a directory that has keys, use move-subtree.\n"
+    "For a directory that has keys, use move-subtree.\n"
     "\n"
     "Use --repair when `dtctl mounts` advises it after a revival or a restore. It removes the other\n"
     "copy with its topics and locks, redirects running clients to GROUP, and keeps tokens rising.\n"

@@ -635,7 +635,7 @@ export interface Store<V = Buffer> {
   get(path: PathLike, options?: ReadOptions): Promise<V | null | undefined>;
   /** The value of a key at a past index, which must be within the node's history. */
   getAt(path: PathLike, index: number, options?: ReadOptions): Promise<V | null | undefined>;
-  /** The values of several keys, as one consistent snapshot. The keys must be in one group (otherwise SPANS_GROUPS). */
+  /** The values of several keys, as one consistent snapshot. With `stale`, they must be in one group (otherwise SPANS_GROUPS). */
   getMany(paths: PathLike[], options?: ReadOptions): Promise<(V | null | undefined)[]>;
   /** A key or directory with its metadata, or undefined if it does not exist. */
   stat(path: PathLike, options?: ReadOptions): Promise<Stat<V> | undefined>;

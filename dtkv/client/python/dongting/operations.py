@@ -560,7 +560,7 @@ def _value_of_item(key: bytes, code: int, found: Any, applied: bool) -> Any:
 def get_many(paths: Iterable[Path]) -> Request[List[Optional[bytes]]]:
     """Return the values of several keys, with None for each key that does not exist.
 
-    The values are a consistent snapshot only if all keys are in one group.
+    The values are a consistent snapshot, unless the read is stale and the keys are in several groups.
 
     Raises if a key cannot be read, such as BatchTooLarge if the values exceed 4 MiB. In a transaction that contains a
     write, the exception takes the place of the value instead, because the transaction has been applied.

@@ -1,0 +1,153 @@
+#!/usr/bin/python3
+"""Measure transactions over two groups beside the same transactions in one group, on three nodes.
+
+Each transaction increments two counters. Both kinds take turns, and the medians of the turns are printed. Requests go
+through bare sockets without a session, and all counters are checked afterwards.
+"""
+
+import argparse
+import collections
+import os
+import pathlib
+import random
+import statistics
+import sys
+import time
+
+import msgpack
+import zmq
+
+sys.dont_write_bytecode = True
+ROOT = os.path.join(os.path.dirname(os.path.realpath(__file__)), "..", "..")
+sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client/python")]
+
+import dongting  # noqa: E402
+import lib  # noqa: E402
+
+INCREMENT, TRANSACTION = 88, 89
+NEAR, FAR = "top.near", "top.far"  # The second one is mounted.
+Turn = collections.namedtuple("Turn", "rate latency_ms longest_ms processor_us fewest most")
+
+
+class Bench:
+    def __init__(self, workspace, far_leader, seconds):
+        self.cluster = cluster = lib.Cluster(workspace).start()
+        self.seconds = seconds
+        self.expected = collections.Counter()
+        self.context = zmq.Context()
+        for directory in ("top", "top.own", NEAR):
+            cluster.ctl("mkdir", directory)
+        cluster.ctl("group", "add", "2")
+        cluster.ctl("mount", FAR, "2")
+        for group, node in ((1, 1), (2, far_leader)):
+            words = ("--group", str(group), "transfer-leader", str(node))
+            lib.until(lambda words=words: cluster.ctl(*words, code=None).code == 0, "it leads")
+
+    def processor_us(self):
+        pids = (node.process.pid for node in self.cluster.nodes.values())
+        files = (f for pid in pids for f in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
+        return sum(int(file.read_text().split()[0]) for file in files) / 1e3
+
+    def turn(self, other, clients, window, names):
+        """Keep `window` requests in flight on each socket. names(slot) gives a request's two counters."""
+        sockets = {self.context.socket(zmq.DEALER): n for n in range(clients)}
+        poller, sent, waits, done = zmq.Poller(), {}, [], [0] * clients
+        unpacker = msgpack.Unpacker(strict_map_key=False)
+
+        def request(slot):
+            first, second = names(slot)
+            paths = f"top.own.{first}", f"{other}.{second}"
+            self.expected.update(paths)
+            sent[slot] = time.perf_counter()
+            body = [[], [[INCREMENT, [path, 1]] for path in paths]]
+            return msgpack.packb([slot, TRANSACTION, 1, 60000, body])
+
+        before, start = self.processor_us(), time.perf_counter()
+        for socket, n in sockets.items():
+            socket.connect(self.cluster.service[1])
+            poller.register(socket, zmq.POLLIN)
+            socket.send(b"".join(request(n * window + slot) for slot in range(window)))
+        while sent:
+            ready = poller.poll(60000)
+            lib.check(ready, "a node answers")
+            for socket, _ in ready:
+                unpacker.feed(socket.recv())
+                now, slots = time.perf_counter(), []
+                for reply in unpacker:
+                    lib.check(reply[1] == 0, f"the transaction has succeeded: {reply}")
+                    waits.append(1000 * (now - sent.pop(reply[0])))
+                    slots.append(reply[0])
+                done[sockets[socket]] += len(slots)
+                if now < start + self.seconds:
+                    socket.send(b"".join(map(request, slots)))
+        rate = len(waits) / (time.perf_counter() - start)
+        each_us = (self.processor_us() - before) / len(waits)
+        for socket in sockets:
+            socket.close()
+        return Turn(rate, statistics.median(waits), max(waits), each_us, min(done), max(done))
+
+    def watch_ms(self, directory):
+        """The median time from the start of a put until a watcher of `top` has it."""
+        endpoints, waits = self.cluster.endpoints, []
+        with dongting.connect(endpoints) as writer, dongting.connect(endpoints) as reader:
+            with reader.watch("top") as changes:
+                for n in range(200):
+                    start = time.perf_counter()
+                    writer.put(f"{directory}.watched", str(n))
+                    change = changes.next(10)
+                    waits.append(1000 * (time.perf_counter() - start))
+                    lib.check(change and change.value == b"%d" % n, f"put {n} arrives: {change}")
+        return statistics.median(waits)
+
+    def check_counters(self):
+        with dongting.connect(self.cluster.endpoints) as store:
+            found = store.get_many(self.expected)
+        lib.check_equal(list(map(int, found)), list(self.expected.values()), "the counters")
+
+
+def compare(bench, turns, title, field, unit, *shape):
+    runs = [[bench.turn(other, *shape) for other in (NEAR, FAR)] for _ in range(turns)]
+    near, far = (Turn(*map(statistics.median, zip(*kind))) for kind in zip(*runs))
+    one, two = getattr(near, field), getattr(far, field)
+    digits = 2 if unit == "ms" else 0
+    print(
+        f"| {title} | {one:,.{digits}f} {unit} | {two:,.{digits}f} {unit} | {two / one:.2f} "
+        f"| {near.processor_us:.0f} us, {far.processor_us:.0f} us |",
+        flush=True,
+    )
+    return far
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--build", default=os.path.join(ROOT, "build/release"))
+    parser.add_argument("--turns", type=int, default=5)
+    parser.add_argument("--seconds", type=float, default=1, help="of each turn")
+    parser.add_argument("--far-leader", type=int, default=2, help="node 1 leads the first group")
+    options = parser.parse_args()
+    workspace, chance, turns = lib.Workspace(options.build), random.Random(1), options.turns
+
+    def hot(_):
+        return f"hot{chance.randrange(5)}", f"hot{chance.randrange(5)}"
+
+    try:
+        bench = Bench(workspace, options.far_leader, options.seconds)
+        print("| work | one group | two groups | ratio | processor time of all nodes for each |")
+        print("|---|---|---|---|---|")
+        compare(bench, turns, "one at a time", "latency_ms", "ms", 1, 1, lambda _: (0, 0))
+        compare(bench, turns, "1,000 in flight", "rate", "/s", 4, 250, lambda slot: (slot, slot))
+        far = compare(bench, turns, "100 clients on 10 hot keys", "rate", "/s", 100, 1, hot)
+        bench.check_counters()
+        runs = [[bench.watch_ms(directory) for directory in (NEAR, FAR)] for _ in range(turns)]
+        one, two = map(statistics.median, zip(*runs))
+        print(f"| from a put to a watcher above | {one:.2f} ms | {two:.2f} ms | {two / one:.2f} | |")
+        print(
+            f"\nOn hot keys in two groups, each client finished {far.fewest:.0f} to {far.most:.0f} "
+            f"transactions in a turn, and the longest took {far.longest_ms:.0f} ms."
+        )
+    finally:
+        workspace.close(sys.exc_info()[0] is not None)
+
+
+if __name__ == "__main__":
+    main()
