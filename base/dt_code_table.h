@@ -214,6 +214,8 @@
     X (NODE_REMOVED, 278, BAD_CHANGE, "the node was removed from the cluster", SAME, NULL)         \
     X (GROUP_GIVEN_UP, 279, BAD_CHANGE, "the group with this id was given up", SAME, NULL)         \
     X (OVER_SHARE, 280, OVER_QUOTA, "the client has used up its share of a pool", SAME,            \
-       "dtctl usage shows who uses what")
+       "dtctl usage shows who uses what")                                                          \
+    X (FOREIGN_INDEX, 281, COMPACTED, "the index belongs to another group", SAME, "")              \
+    X (BEFORE_MOVE, 282, COMPACTED, "the subtree has changed groups since that index", SAME, NULL)
 
 #endif // DT_CODE_TABLE_H

@@ -15,7 +15,7 @@ add_library (dt_client_objects OBJECT
     request/client_refuse.c request/client_reply.c request/client_route.c request/client_session.c
     request/client_ack.c request/client_pacer.c request/client_submit.c request/client_word.c
     calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c
-    calls/client_handover.c calls/client_patch.c calls/client_send.c
+    calls/client_count.c calls/client_diff.c calls/client_handover.c calls/client_patch.c calls/client_send.c
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
     calls/client_path.c calls/client_seek.c calls/client_track.c calls/client_walk.c
     calls/client_sync.c calls/client_temp.c calls/client_topic.c calls/client_topic_list.c calls/client_txn.c

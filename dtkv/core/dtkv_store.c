@@ -589,6 +589,8 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
                 dtkv_history_dates_add (&self->dates, self->applied_index, entry->wall_ms);
             }
             dtkv_history_dates_trim (&self->dates, self->history.floor);
+        } else if (entry->type == DT_ENTRY_NOOP && dtkv_history_dates_first (&self->dates) == 0) {
+            dtkv_history_dates_add (&self->dates, self->applied_index, entry->wall_ms);
         }
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {

@@ -2,11 +2,13 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_long_read.h"
+#include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };
 
@@ -33,8 +35,34 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
                           const dtkv_request_t *request)
 {
     bool at = operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST;
-    return (at && request->scan.index > self->applied_index) ||
-           (operation == PROTOCOL_DIFF && request->scan.to_index > self->applied_index);
+    if (operation != PROTOCOL_DIFF) {
+        return at && request->scan.index > self->applied_index;
+    }
+    // A diff from a later index is empty, unless that index looks like one of another group.
+    const bool is_sharded = self->tree.mounts.count > 0 || self->tree.migration.is_used;
+    return request->scan.to_index > self->applied_index ||
+           (is_sharded && request->scan.index > self->applied_index + PROTOCOL_INDEX_DISTANCE / 16);
+}
+
+// Refuse a read of the past at an index that another group has given out. Returns 0 or the code.
+static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
+                          const dtkv_request_t *request)
+{
+    uint64_t indexes[2] = {0};
+    if (operation == PROTOCOL_VERSIONS_DIFF) {
+        indexes[0] = request->versions.index;
+    } else if (operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST ||
+               operation == PROTOCOL_DIFF) {
+        indexes[0] = request->scan.index;
+        indexes[1] = request->scan.to_index;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (indexes[i] != 0 && dtkv_switches_is_foreign (&self->mover.switches, request->path.data,
+                                                         request->path.bytes, indexes[i])) {
+            return dtkv_refuse_foreign_index (self->why, indexes[i]);
+        }
+    }
+    return 0;
 }
 
 // Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
@@ -44,7 +72,8 @@ static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_requ
     const dtkv_switches_t *switches = &self->mover.switches;
     const dtkv_path_t *path = &request->path;
     if (operation == PROTOCOL_DIFF) {
-        return dtkv_switches_look_back (switches, path->data, path->bytes, true,
+        return request->scan.ticket.data || // It follows the moves.
+               dtkv_switches_look_back (switches, path->data, path->bytes, true,
                                         &request->scan.index);
     }
     const bool is_past = operation == PROTOCOL_GET_AT ||
@@ -118,7 +147,10 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
-    int elsewhere = dtkv_route (&self->tree, operation, &request, &self->limits, reply);
+    // A ticket may ask for the past of a subtree that has left.
+    const bool has_ticket = operation == PROTOCOL_DIFF && request.scan.ticket.bytes > 0;
+    int elsewhere =
+        has_ticket ? 0 : dtkv_route (&self->tree, operation, &request, &self->limits, reply);
     if (elsewhere) {
         return elsewhere;
     }
@@ -126,12 +158,17 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
     }
+    if (__builtin_expect (self->tree.migration.is_used, 0) &&
+        (code = s_judge_index (self, operation, &request)) != 0) {
+        return dtkv_answer_nil (reply, code);
+    }
     if (operation == PROTOCOL_GET_AT && dtkv_versions_get_at (&self->tree, &request, reply)) {
         return DTKV_SUCCESS;
     }
     if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {
-        return dtkv_answer_nil (reply, DTKV_COMPACTED);
+        return dtkv_answer_nil (reply, dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_MOVE,
+                                                    "the subtree has changed groups since then"));
     }
     if (__builtin_expect (self->tree.tracks != NULL, 0)) {
         operation = s_skip_quiet_past (self, operation, &request);
@@ -147,6 +184,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .wall_ms = self->read_wall_ms,
         .dates = &self->dates,
+        .switches = &self->mover.switches,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,
         .own_access = &self->access,

@@ -32,7 +32,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               unloadable
               recovery
               spread
-              wall_clock
+              wall_clock tree_reads
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
               restore_topics backup_time

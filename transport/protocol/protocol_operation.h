@@ -242,7 +242,7 @@ typedef enum {
     X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        PORT, "[ path, index, flags ? ]", .more_flags = PROTOCOL_FLAG_NO_VALUES) \
     X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       PORT, "[ path, from-index, to-index ?, flags ?, items-max ?, after ? ]") \
+       PORT, "[ path, from-index, to-index ?, flags ?, items-max ?, after ?, ticket ?, margin-ms ? ]") \
     X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    SMALL,   \
        MOUNT, "[ path, group, flags ? ]", .labels = "path,group,flags") \
     X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    NONE,    \

@@ -89,10 +89,14 @@ static int dtctl_diff (dtctl_t *self)
     }
     uint32_t flags = dtctl_args_has (&self->args, "keys-only") ? DT_KEYS_ONLY : 0u;
     dtctl_caller_t caller = dtctl_caller (self);
-    rc = rc ? rc : document_diff_each_known (&caller.base, path, flags, &range, s_print, self);
+    document_reach_t reach = {0};
+    rc = rc ? rc
+            : document_diff_each_known (&caller.base, path, flags, &range, &reach, s_print, self);
     if (rc == 0) {
         (void) dtctl_note_topic (self, path, "messages and settings of topics are not compared");
+        rc = document_reach_say (&reach, &caller.base) ? DTCTL_EXIT_OK : DTCTL_EXIT_ERROR;
     }
+    json_decref (reach.left_out);
     return rc;
 }
 
@@ -114,6 +118,7 @@ const dtctl_command_t dtctl_command_diff = {
     "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
     "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
     "created and removed again between the two indexes is not shown.\n"
+    "Mounted subtrees are included. If one has to be left out, a note says why and the exit code is 1.\n"
     "\n"
     "With --file, diff shows what apply --prune would change, and exits with 4 if anything differs.\n"
     "\n"

@@ -61,12 +61,13 @@ void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt
 {
     dtctl_output_t *out = self->out;
     dtctl_output_text (out, "kind", s_kind (top, name, node));
-    if (with_value && node->has_value) {
+    const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
+    if (with_value && has_value) {
         dtctl_output_bytes (out, "value", node->value.data, node->value.bytes);
     } else if (with_value) {
         dtctl_output_null (out, "value");
     }
-    if (node->has_value) {
+    if (has_value) {
         dtctl_output_number (out, "bytes", node->value.bytes);
     } else {
         dtctl_output_null (out, "bytes");
@@ -551,7 +552,7 @@ const dtctl_command_t dtctl_command_ls = {
     "  dtctl ls\n"
     "  dtctl ls -lR app\n"
     "  dtctl ls -Rv app                   print names and values, separated by a tab\n"
-    "  dtctl ls -R --count-only app       count the entries; a mount point counts as one entry\n"
+    "  dtctl ls -R --count-only app       count the entries\n"
     "  dtctl ls -o json app | jq -r .name.text\n"
     "  dtctl ls app.users --prefix adm\n"
     "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",

@@ -16,6 +16,7 @@
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -191,7 +192,7 @@ static int s_count_below (dtctl_t *self, dt_bytes_t path, uint64_t *count)
     dt_result_t *result;
     dt_iterator_t iterator;
     int rc = 0;
-    int code = dt_client_list (self->client, path, NULL, &options, &result);
+    int code = client_list_page (self->client, path, NULL, &options, &result);
     if (code == DT_PARENT_NOT_DIR) {
         *count = 0;
     } else if (!dt_code_is_success (code)) {

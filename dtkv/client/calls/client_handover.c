@@ -3,7 +3,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "transport/protocol/protocol_index.h"
 
 #define RISK "fencing tokens and indexes at this path may now be lower than earlier ones"
 
@@ -65,4 +67,37 @@ void client_handover_raise (const client_handover_t *self,
                        "feature level 10, and no running move",
                   dt_code_text (code), self->to, wanted);
     }
+}
+
+// Below this level, a raise would end the way back to an older version.
+static bool s_has_level (const client_handover_t *self, const dt_call_options_t *options)
+{
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    uint64_t level = 0;
+    const bool is_read = dt_client_status (self->client, options, &result) == DT_SUCCESS &&
+                         dt_result_status (result, &items);
+    for (dt_status_item_t item; is_read && dt_status_item_next (&items, &item);) {
+        if (item.name.bytes == 5 && memcmp (item.name.data, "level", 5) == 0) {
+            level = item.number;
+        }
+    }
+    dt_result_free (&result);
+    return level >= DT_LEVEL_CORRECTIONS;
+}
+
+void client_handover_separate (const client_handover_t *self, uint64_t from_index)
+{
+    dt_call_options_t options = s_options (self, self->to);
+    options.flags = DT_META;
+    dt_result_t *result = NULL;
+    dt_node_t root;
+    const bool is_unused = dt_client_get (self->client, dt_text (""), &options, &result) == DT_SUCCESS &&
+                           dt_result_node (result, &root) && root.meta.child_version == 0;
+    const uint64_t index = is_unused ? protocol_index_apart (self->to, result->index, from_index) : 0;
+    options.flags = 0;
+    if (is_unused && index > result->index && s_has_level (self, &options)) {
+        (void) dt_client_raise_index (self->client, index, &options, NULL);
+    }
+    dt_result_free (&result);
 }

@@ -4,7 +4,8 @@
 // index by itself. A forced mount or unmount changes only one group, so the client has to do it.
 //
 // A raise discards the group's history, which programs do not expect of a mount. So it is done only if
-// the former group's index has leapt in a revival, whose repairs are forced mounts and unmounts.
+// the new group is empty, or if the former group's index has leapt in a revival, whose repairs are forced
+// mounts and unmounts.
 
 #ifndef CLIENT_HANDOVER_H
 #define CLIENT_HANDOVER_H
@@ -32,5 +33,9 @@ typedef struct {
 // of a tree, so it only sets `warning` to the cause and the remedy.
 void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES]);
+
+// If `to` is still empty, give it a range of indexes above `from_index` (ADR 0094). It has no history to
+// lose then. This is only a safeguard against mistakes, so the mount does not depend on its success.
+void client_handover_separate (const client_handover_t *self, uint64_t from_index);
 
 #endif // CLIENT_HANDOVER_H

@@ -16,6 +16,7 @@
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_places.h"
+#include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_body.h"
 
 struct dt_list {
@@ -40,6 +41,8 @@ struct dt_list {
     dt_list_t *below;       // what is behind it; NULL: none is entered
     dt_buffer_t groups;     // read from, each once, 4 bytes
     bool passes_keys;       // It comes from client_list_open.
+    bool pauses;            // See client_list_slice.
+    bool has_paused;        // It has done so after the present page.
     dt_buffer_t key_mounts; // The names of mount points that lead to a key, each after its length.
 };
 
@@ -99,7 +102,7 @@ static int s_fetch_range (dt_list_t *self, dt_result_t **result_p)
 static bool s_enters_mounts (const dt_list_t *self)
 {
     return (self->options.flags & DT_RECURSIVE) && !(self->options.flags & DT_MOUNTS_ONLY) &&
-           (self->options.group == 0 || self->options.group == self->client->options.group);
+           client_route_crosses (self->client, &self->options);
 }
 
 // Add the present mount points to those that are known. One that has gone does no harm.
@@ -157,6 +160,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
     self->below =
         dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
     self->below->passes_keys = self->passes_keys;
+    self->below->pauses = self->pauses;
     dt_buffer_deinit (&path);
 }
 
@@ -337,12 +341,32 @@ int dt_list_next (dt_list_t *self, dt_list_item_t *item)
             return DT_MALFORMED;
         }
         self->done = self->started && self->after.bytes == 0;
-        code = self->done ? DT_SUCCESS : s_fetch (self);
+        self->has_paused = self->pauses && self->started && !self->done && !self->has_paused;
+        code = self->done ? DT_SUCCESS : self->has_paused ? CLIENT_LIST_PAUSED : s_fetch (self);
         if (code) {
             return code;
         }
     }
     return DT_NOT_FOUND;
+}
+
+void client_list_slice (dt_list_t *self, dt_bytes_t after)
+{
+    self->pauses = true;
+    dt_buffer_append (&self->start, after.data, after.bytes);
+}
+
+void client_list_position (const dt_list_t *self, dt_buffer_t *name)
+{
+    for (; self->below; self = self->below) {
+        dt_buffer_append (name, self->name.data, self->mount_bytes);
+    }
+    dt_buffer_append (name, self->after.data, self->after.bytes);
+}
+
+uint64_t client_list_index (const dt_list_t *self)
+{
+    return self->page ? self->page->index : 0;
 }
 
 uint64_t dt_list_left_ms (const dt_list_t *self)

@@ -1,17 +1,34 @@
-// client_list - a listing that continues past a mount point that leads to a key. It is not exported from the shared library.
+// client_list - variants of a listing for this project's own programs. They are not exported from the shared library.
 
 #ifndef CLIENT_LIST_H
 #define CLIENT_LIST_H
 
+#include "base/dt_buffer.h"
 #include "dtkv/client/dt_client.h"
 
-// Like dt_list_open, but such a mount point is listed as an empty directory instead of failing with
-// DT_PARENT_NOT_DIR. The caller must read the key itself, name it, or need nothing behind mount points.
+// dt_client_list with one request, so that a count does not include the mounted subtrees.
+int client_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
+                      const dt_call_options_t *options, dt_result_t **result_p);
+
+// Like dt_list_open, but a mount point that leads to a key is listed as an empty directory instead of failing
+// with DT_PARENT_NOT_DIR. The caller must read the key itself, name it, or need nothing behind mount points.
 dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_items_max,
                              const dt_call_options_t *options);
 
 // Returns the name of one such mount point after the other, and then no bytes.
 // *at is 0 at first. The names are valid until the next use of the list.
 dt_bytes_t client_list_next_key_mount (const dt_list_t *self, size_t *at);
+
+enum { CLIENT_LIST_PAUSED = -1 }; // No code has this number.
+
+// Call this before the first item, to serve one slice of a long listing. The list then begins after a
+// name, and dt_list_next returns CLIENT_LIST_PAUSED once between two pages of a directory.
+void client_list_slice (dt_list_t *self, dt_bytes_t after);
+
+// After CLIENT_LIST_PAUSED, append the name after which the list continues.
+void client_list_position (const dt_list_t *self, dt_buffer_t *name);
+
+// The index of the last page from the group of the list's own path; 0 before the first.
+uint64_t client_list_index (const dt_list_t *self);
 
 #endif // CLIENT_LIST_H

@@ -281,13 +281,18 @@ static int s_prepare_again (s_mount_t *self, uint32_t group)
     return code;
 }
 
+static client_handover_t s_handover (const s_mount_t *self, uint32_t from, uint32_t to)
+{
+    return (client_handover_t){.client = self->client,
+                               .path = self->path,
+                               .timeout_ms = self->options.timeout_ms,
+                               .from = from,
+                               .to = to};
+}
+
 static void s_hand_over (s_mount_t *self, uint32_t from, uint32_t to)
 {
-    const client_handover_t handover = {.client = self->client,
-                                        .path = self->path,
-                                        .timeout_ms = self->options.timeout_ms,
-                                        .from = from,
-                                        .to = to};
+    const client_handover_t handover = s_handover (self, from, to);
     client_handover_raise (&handover, self->warning);
 }
 
@@ -303,6 +308,7 @@ static bool s_takes_over (const s_mount_t *self)
 static int s_mount (s_mount_t *self, uint32_t group)
 {
     const bool takes_over = s_takes_over (self);
+    const uint64_t holder_index = self->result->index;
     uint32_t holder;
     bool left = false;
     if (self->mounted && self->mounted_on != group) {
@@ -317,6 +323,10 @@ static int s_mount (s_mount_t *self, uint32_t group)
                          "the path already lives in group %u without a mount point, so there is no "
                          "need to mount that group there",
                          group);
+    }
+    if (!self->mounted) {
+        const client_handover_t handover = s_handover (self, holder, group);
+        client_handover_separate (&handover, holder_index);
     }
     code = s_prepare (self, group, &left);
     if (code) {

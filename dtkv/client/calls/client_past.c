@@ -1,10 +1,11 @@
 // Requests about the past.
 
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
-#include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/wire/client_cursor.h"
 
 // [ path, index, flags ? ]
 int dt_client_get_at_async (dt_client_t *self, dt_bytes_t path, uint64_t index,
@@ -30,6 +31,70 @@ int dt_client_get_at_async (dt_client_t *self, dt_bytes_t path, uint64_t index,
         client_request_end (&request, &call, place);
     }
     return rc;
+}
+
+static int s_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
+                     const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, dt_client_get_at_async, path, index, options);
+}
+
+// The result of a get, made from a diff that begins with a change of the path; otherwise NULL.
+static dt_result_t *s_before_change (const dt_result_t *diff, dt_bytes_t path)
+{
+    msgpack_cursor_t cursor = client_cursor_of (diff);
+    (void) client_cursor_enter (&cursor, 2);
+    (void) client_cursor_enter (&cursor, 1);
+    (void) client_cursor_enter (&cursor, 4);
+    const bool is_created = msgpack_cursor_uint (&cursor) == DT_DIFF_CREATED;
+    const bool is_of_path = client_cursor_bytes (&cursor).bytes == path.bytes;
+    const msgpack_slice_t before = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
+    dt_result_t result = *diff;
+    result.code = is_created ? DT_NOT_FOUND : DT_SUCCESS;
+    result.outcome = is_created ? DT_OUTCOME_NOT_DONE : result.outcome;
+    result.operation = DT_OPERATION_GET_AT;
+    result.body = dt_bytes (before.data, before.bytes);
+    result.tail_bytes = 0;
+    return cursor.rc == 0 && is_of_path ? client_result_copy (&result) : NULL;
+}
+
+// A group has no history of a key from before the key arrived, but a diff follows the key back. Returns
+// the result, or NULL if that does not help.
+static dt_result_t *s_get_before_move (dt_client_t *self, dt_bytes_t path, uint64_t index,
+                                       dt_call_options_t options)
+{
+    const uint32_t flags = options.flags;
+    dt_result_t *present = NULL, *diff = NULL, *found = NULL;
+    dt_node_t node;
+    options.flags = flags | DT_META;
+    const int code = dt_client_get (self, path, &options, &present);
+    const bool is_old = code == DT_NOT_FOUND || (code == DT_SUCCESS && dt_result_node (present, &node) &&
+                                                 node.meta.modify_index <= index);
+    options.flags = (flags & DT_META) | (flags & DT_NO_VALUES ? DT_KEYS_ONLY : 0);
+    const dt_diff_range_t range = {.from_index = index, .items_max = 1};
+    if (dt_client_diff (self, path, &range, &options, &diff) == DT_SUCCESS) {
+        found = s_before_change (diff, path);
+        found = !found && is_old ? client_result_copy (present) : found;
+    }
+    dt_result_free (&present);
+    dt_result_free (&diff);
+    return found;
+}
+
+int dt_client_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
+                      const dt_call_options_t *options, dt_result_t **result_p)
+{
+    const dt_call_options_t given = options ? *options : (dt_call_options_t){0};
+    dt_result_t *result = NULL;
+    int code = s_get_at (self, path, index, options, &result);
+    const bool has_moved = code == DT_COMPACTED && dt_result_reason (result) == DT_REASON_BEFORE_MOVE;
+    dt_result_t *found = has_moved ? s_get_before_move (self, path, index, given) : NULL;
+    if (found) {
+        dt_result_free (&result);
+        result = found;
+        code = found->code;
+    }
+    return client_return_result (code, &result, result_p);
 }
 
 // [ path, from-index, to-index, flags, items-max, after ? ]

@@ -11,7 +11,7 @@ static bool s_accepts_flags (dt_operation_t operation)
            operation == DT_OPERATION_RANGE_LIST || operation == DT_OPERATION_RANGE_REMOVE ||
            operation == DT_OPERATION_SESSION_OPEN_AS || operation == DT_OPERATION_SESSION_GET ||
            operation == DT_OPERATION_FORGET || operation == DT_OPERATION_RAISE_INDEX ||
-           operation == DT_OPERATION_HISTORY_SEEK;
+           operation == DT_OPERATION_HISTORY_SEEK || operation == DT_OPERATION_DIFF;
 }
 
 static uint8_t *s_put (uint8_t *place, const client_element_t *element)

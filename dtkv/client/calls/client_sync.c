@@ -7,7 +7,6 @@
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
-#include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/request/client_word.h"
@@ -50,6 +49,16 @@ int client_return_failure (int code, dt_result_t **last_p, dt_result_t **result_
     if (result_p) {
         *result_p = last;
     }
+    return code;
+}
+
+int client_return_result (int code, dt_result_t **last_p, dt_result_t **result_p)
+{
+    if (!result_p || !dt_code_is_success (code)) {
+        return client_return_failure (code, last_p, result_p);
+    }
+    *result_p = *last_p;
+    *last_p = NULL;
     return code;
 }
 
@@ -121,12 +130,6 @@ int dt_client_mkdir (dt_client_t *self, dt_bytes_t path, const dt_call_options_t
                      dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_mkdir_async, path, options);
-}
-
-int dt_client_list (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
-                    const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, dt_client_list_async, path, page, options);
 }
 
 int dt_client_batch_get (dt_client_t *self, const dt_bytes_t *paths, size_t count,
@@ -241,18 +244,6 @@ int dt_client_lock_renew (dt_client_t *self, dt_bytes_t path, uint64_t token, ui
                           const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_lock_renew_async, path, token, lease_ms, options);
-}
-
-int dt_client_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
-                      const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, dt_client_get_at_async, path, index, options);
-}
-
-int dt_client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
-                    const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, dt_client_diff_async, path, range, options);
 }
 
 int dt_client_range_list (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,

@@ -36,4 +36,7 @@ dt_result_t *client_result_copy (const dt_result_t *result);
 // is the failure `code`. Both pointers may be NULL. Returns `code`.
 int client_return_failure (int code, dt_result_t **last_p, dt_result_t **result_p);
 
+// The same, but the caller also gets *last_p after a success.
+int client_return_result (int code, dt_result_t **last_p, dt_result_t **result_p);
+
 #endif // CLIENT_SYNC_H

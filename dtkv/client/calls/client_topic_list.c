@@ -6,6 +6,7 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_cursor.h"
 #include "dtkv/client/wire/client_topic_body.h"
 
@@ -108,8 +109,7 @@ int client_topic_walk (dt_client_t *self, dt_bytes_t path, dt_topic_visit_t *vis
         listing.options = *options;
     }
     int code = visit ? s_list_group (&listing, path) : client_refuse (DT_INVALID, CLIENT_NO_BYTES);
-    const uint32_t group = listing.options.group;
-    if (code == DT_SUCCESS && (left_out || group == 0 || group == self->options.group)) {
+    if (code == DT_SUCCESS && (left_out || client_route_crosses (self, &listing.options))) {
         code = s_list_below (&listing, path, left_out);
     }
     dt_buffer_deinit (&listing.outages);

@@ -50,12 +50,17 @@ void client_route_add (dt_client_t *self, client_route_t *route, dt_bytes_t path
     }
 }
 
+bool client_route_crosses (const dt_client_t *self, const dt_call_options_t *options)
+{
+    return options->group == 0 || options->group == self->options.group;
+}
+
 uint32_t client_route_group (dt_client_t *self, const client_call_t *call,
                              const dt_call_options_t *options, bool *follow)
 {
     uint32_t own = self->options.group;
     client_route_t route = call->route;
-    *follow = route.any && (options->group == 0 || options->group == own);
+    *follow = route.any && client_route_crosses (self, options);
     if (!*follow) {
         return options->group ? options->group : own;
     }

@@ -42,4 +42,7 @@ void client_link_prefer (dt_client_t *self, const client_key_t *key, uint32_t li
 // Let the lanes of a key try another link than `link`, where they use that one.
 void client_link_leave (dt_client_t *self, const client_key_t *key, uint32_t link);
 
+// Whether a call covers the subtrees that are mounted below its path. One that names a group does not.
+bool client_route_crosses (const dt_client_t *self, const dt_call_options_t *options);
+
 #endif // CLIENT_ROUTE_H

@@ -230,6 +230,13 @@ bool client_list_item_next (dt_iterator_t *iterator, dt_list_item_t *item, uint6
     if (elements > 1) {
         item->has_node = client_read_node (&cursor, &item->node, left_ms);
     }
+    // To an application, a mount point that leads to a group is a directory.
+    dt_node_t *node = &item->node;
+    if (node->flags == DT_NODE_MOUNT && node->value.bytes > 0 &&
+        *(const char *) node->value.data != '0') {
+        node->flags |= DT_NODE_DIRECTORY;
+        node->has_value = false;
+    }
     s_skip (&cursor, elements > 2 ? elements - 2 : 0);
     return s_suspend (iterator, &cursor);
 }

@@ -190,13 +190,14 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
 {
     json_t *self = console_json_key (path, console_is_directory (node));
     json_object_set_new (self, "kind", json_string (s_kind (path, node)));
-    if (node->has_value) {
+    const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
+    if (has_value) {
         s_add_number (self, "bytes", node->value.bytes);
     }
     if (node->has_meta) {
         s_add_meta (self, node, left_ms);
     }
-    if (with_value && node->has_value) {
+    if (with_value && has_value) {
         json_object_set_new (self, "value", console_json_bytes (node->value));
     }
     return self;

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/calls/client_walk.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_stored.h"
@@ -16,7 +16,7 @@ enum {
     ITEMS_MAX = 10000,
     ITEMS_PRESET = 1000,
     LOOKS_MAX = 100000, // at names for one page, when few of them match
-    MOUNT_BYTES = 128,  // What a path takes in a JSON array, besides its text.
+    VALUES_BYTES = 1024 * 1024, // A page ends when its values exceed this.
     PAGES_MAX = 8,      // of a megabyte each, when values are large and nobody wants them
 };
 
@@ -33,7 +33,7 @@ typedef struct {
     dt_buffer_t path;  // Scratch space.
     dt_bytes_t *paths; // Of what has matched, if the nodes are fetched later.
     size_t found;
-    size_t listed; // The bytes of their paths.
+    size_t listed, value_bytes; // The bytes of their paths and values.
 } s_page_t;
 
 // Append a text so that letters of both cases are the same, and so are the two ways to join names.
@@ -78,6 +78,7 @@ static bool s_add (console_call_t *self, const s_query_t *query, const dt_list_i
     }
     page->found++;
     page->listed += path.bytes;
+    page->value_bytes += value_bytes;
     return true;
 }
 
@@ -117,59 +118,48 @@ static bool s_fail (console_call_t *self, int code, const dt_result_t *result)
                : console_fail (self, dt_code_is_success (code) ? DT_MALFORMED : code, result);
 }
 
-// Take one of the node's pages, as far as there is room. query->after is then where the next one
-// begins, empty at the end. Returns false after answering.
-static bool s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, uint64_t *looks)
+// Whether a page has had enough of the node's pages.
+static bool s_has_looked_enough (const s_query_t *query, uint64_t looks, int pages)
 {
-    bool searches = query->match.bytes > 0;
-    uint64_t left = searches ? ITEMS_MAX : query->limit - page->found;
-    const dt_call_options_t options =
-        console_call_reading (self, (searches || query->names ? DT_KEYS_ONLY : DT_META) |
-                                        (searches || query->recursive ? DT_RECURSIVE : 0u));
-    const dt_page_t wanted = {.items_max = (uint32_t) left,
-                              .after = dt_bytes (query->after.data, query->after.bytes)};
-    dt_iterator_t items;
+    return query->match.bytes > 0 ? looks >= LOOKS_MAX : query->values || pages >= PAGES_MAX;
+}
+
+// Fill the page. query->after is then where the next one begins, empty at the end. Returns false after
+// answering.
+static bool s_fill (console_call_t *self, s_query_t *query, s_page_t *page, dt_list_t *list)
+{
     dt_list_item_t item;
-    dt_bytes_t next = {0};
-    int code = dt_client_list (self->client, console_call_path (self), &wanted, &options,
-                               console_reply (self));
-    if (!dt_code_is_success (code) || !dt_result_list (self->result, &items, &next, NULL)) {
-        return s_fail (self, code, self->result);
-    }
-    while (dt_list_item_next (&items, &item)) {
-        ++*looks;
-        if ((!searches || s_matches (query->match, item.name, &page->path)) &&
+    int code, pages = 0;
+    uint64_t looks = 0, mounts = 0;
+    bool is_full = false;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS || code == CLIENT_LIST_PAUSED) {
+        if (is_full) {
+            return true;
+        }
+        dt_buffer_clear (&query->after);
+        if (code == CLIENT_LIST_PAUSED) {
+            client_list_position (list, &query->after);
+            if (s_has_looked_enough (query, looks, ++pages)) {
+                return true;
+            }
+            continue;
+        }
+        looks++;
+        mounts += item.node.flags & DT_NODE_MOUNT && query->recursive;
+        dt_buffer_append (&query->after, item.name.data, item.name.bytes);
+        if ((query->match.bytes == 0 || s_matches (query->match, item.name, &page->path)) &&
             !s_add (self, query, &item, page)) {
             return false;
         }
-        query->limit = page->listed > CONSOLE_LISTED_PATH_BYTES ? page->found : query->limit;
-        if (page->found == query->limit && items.left > 0) {
-            next = item.name;
-            break;
-        }
+        is_full = page->found == query->limit || page->listed > CONSOLE_LISTED_PATH_BYTES ||
+                  page->value_bytes > VALUES_BYTES || looks > 2 * LOOKS_MAX ||
+                  mounts == CONSOLE_LISTED_MOUNTS;
     }
-    page->index = self->result->index;
-    dt_buffer_clear (&query->after);
-    dt_buffer_append (&query->after, next.data, next.bytes);
-    return true;
-}
-
-bool console_list_mounts (console_call_t *self, json_t **mounts_p)
-{
-    client_walk_t walk = client_walk (self->client, console_call_path (self),
-                                      console_call_reading (self, 0), CLIENT_WALK_DIRECTORY);
-    json_t *mounts = json_array ();
-    bool fits = true;
-    while (client_walk_next (&walk) &&
-           (fits = console_call_charge (self, MOUNT_BYTES + 8 * walk.path.bytes))) {
-        json_array_append_new (mounts, console_json_path (walk.path, true));
+    if (dt_list_done (list)) {
+        dt_buffer_clear (&query->after);
+        return true;
     }
-    if (walk.code != DT_SUCCESS) {
-        s_fail (self, walk.code, walk.result);
-    }
-    *mounts_p = fits && !walk.code && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
-    json_decref (mounts);
-    return client_walk_end (&walk) == DT_SUCCESS && fits;
+    return is_full || s_fail (self, code, dt_list_result (list));
 }
 
 json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)
@@ -180,33 +170,30 @@ json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code)
 
 static void s_answer (console_call_t *self, const s_query_t *query, const s_page_t *page)
 {
-    const bool ends_search = query->match.bytes > 0 && query->after.bytes == 0;
-    json_t *mounts = NULL;
-    if (ends_search && !console_list_mounts (self, &mounts)) {
-        return;
-    }
     console_answer_index (self, page->index);
     dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);
     console_answer_json (self, 200,
-                         json_pack ("{s:o, s:I, s:o, s:O, s:o*}", "path",
+                         json_pack ("{s:o, s:I, s:o, s:O}", "path",
                                     console_json_path (console_call_path (self), true), "index",
                                     (json_int_t) page->index, "next",
                                     next.bytes ? console_json_path (next, false) : json_null (),
-                                    "items", page->items, "mounts", mounts));
+                                    "items", page->items));
 }
 
 static void s_show_page (console_call_t *self, s_query_t *query)
 {
     s_page_t page = {.items = json_array (), .paths = dt_zalloc (query->limit, sizeof *page.paths)};
-    uint64_t looks = 0;
-    int pages = 0;
-    bool is_read;
-    do {
-        is_read = s_take_page (self, query, &page, &looks);
-        pages++;
-    } while (is_read && query->after.bytes > 0 && page.found < query->limit &&
-             (query->match.bytes > 0 ? looks < LOOKS_MAX : !query->values && pages < PAGES_MAX));
-    const bool lacks_nodes = query->match.bytes > 0 && !query->names && page.found > 0;
+    const bool searches = query->match.bytes > 0;
+    const dt_call_options_t options =
+        console_call_reading (self, (searches || query->names ? DT_KEYS_ONLY : DT_META) |
+                                        (searches || query->recursive ? DT_RECURSIVE : 0u));
+    dt_list_t *list = client_list_open (self->client, console_call_path (self),
+                                        searches ? ITEMS_MAX : (uint32_t) query->limit, &options);
+    client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
+    const bool is_read = s_fill (self, query, &page, list);
+    page.index = client_list_index (list);
+    dt_list_close (&list);
+    const bool lacks_nodes = searches && !query->names && page.found > 0;
     if (is_read && (!lacks_nodes || s_fetch_found (self, query, &page))) {
         s_answer (self, query, &page);
     }

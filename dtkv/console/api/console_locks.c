@@ -1,7 +1,9 @@
 // console_locks - locks, who holds them and who waits.
 
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/tree/document_stored.h"
 
 enum { PAGES_MAX = 20 }; // of 10 000 nodes, looked through for the locks of one answer
 
@@ -48,42 +50,40 @@ typedef struct {
     json_t *items;
 } s_search_t;
 
-// Look through one page of directories. Returns a code, after answering if it is no success.
-static int s_search_page (console_call_t *call, s_search_t *search)
+// Look through some pages of directories. Returns false after answering.
+static bool s_search (console_call_t *call, s_search_t *search)
 {
     const dt_call_options_t options = {.flags = DT_RECURSIVE | DT_DIRECTORIES_ONLY};
-    const dt_page_t page = {.after = dt_bytes (search->after.data, search->after.bytes)};
-    dt_result_t *result = NULL;
-    dt_iterator_t items;
+    dt_list_t *list = client_list_open (call->client, console_call_path (call), 0, &options);
+    client_list_slice (list, dt_bytes (search->after.data, search->after.bytes));
+    dt_buffer_t path = {0};
     dt_list_item_t item;
-    dt_bytes_t next = {0};
-    int code = dt_client_list (call->client, console_call_path (call), &page, &options, &result);
-    if (dt_code_is_success (code) && !dt_result_list (result, &items, &next, NULL)) {
-        code = DT_MALFORMED;
-    }
-    if (!dt_code_is_success (code)) {
-        console_fail_free (call, code, &result);
-        return code;
-    }
-    while (code != DT_BUSY && dt_list_item_next (&items, &item)) {
-        if (!(item.node.flags & DT_NODE_LOCK)) {
+    int code, pages = 0, mounts = 0;
+    bool fits = true, is_full = false;
+    while (fits && ((code = dt_list_next (list, &item)) == DT_SUCCESS || code == CLIENT_LIST_PAUSED) &&
+           !is_full) {
+        dt_buffer_clear (&search->after);
+        if (code == CLIENT_LIST_PAUSED) {
+            client_list_position (list, &search->after);
+            is_full = ++pages == PAGES_MAX;
             continue;
         }
-        dt_buffer_t path = {0};
-        dt_buffer_append (&path, call->path.data, call->path.bytes);
-        dt_buffer_append (&path, ".", path.bytes > 0);
-        dt_buffer_append (&path, item.name.data, item.name.bytes);
-        code = s_add_lock (call, dt_bytes (path.data, path.bytes), search->items) ? code : DT_BUSY;
-        dt_buffer_deinit (&path);
-        if (json_array_size (search->items) == search->limit) {
-            next = items.left > 0 || next.bytes > 0 ? item.name : next;
-            break;
+        dt_buffer_append (&search->after, item.name.data, item.name.bytes);
+        if (item.node.flags & DT_NODE_LOCK) {
+            fits = s_add_lock (call, document_whole_path (&path, console_call_path (call), item.name),
+                               search->items);
         }
+        mounts += (item.node.flags & DT_NODE_MOUNT) != 0;
+        is_full = json_array_size (search->items) == search->limit || mounts == CONSOLE_LISTED_MOUNTS;
     }
-    dt_buffer_clear (&search->after);
-    dt_buffer_append (&search->after, next.data, next.bytes);
-    dt_result_free (&result);
-    return code;
+    if (dt_list_done (list)) {
+        dt_buffer_clear (&search->after);
+    } else if (fits && !is_full) {
+        fits = console_fail (call, code, dt_list_result (list));
+    }
+    dt_list_close (&list);
+    dt_buffer_deinit (&path);
+    return fits;
 }
 
 // Whether the path itself is a lock.
@@ -108,28 +108,17 @@ void console_locks (console_call_t *call)
         return;
     }
     search.items = json_array ();
-    int code = DT_SUCCESS;
+    bool is_read;
     if (call->path.bytes > 0 && s_is_lock (call)) {
-        code = s_add_lock (call, console_call_path (call), search.items) ? code : DT_BUSY;
+        is_read = s_add_lock (call, console_call_path (call), search.items);
         dt_buffer_clear (&search.after);
     } else {
-        int pages = 0;
-        do {
-            code = s_search_page (call, &search);
-        } while (dt_code_is_success (code) && search.after.bytes > 0 && ++pages < PAGES_MAX &&
-                 json_array_size (search.items) < search.limit);
+        is_read = s_search (call, &search);
     }
-    if (dt_code_is_success (code) && search.after.bytes > 0) {
-        console_answer_page (
-            call, json_incref (search.items),
-            console_json_path (dt_bytes (search.after.data, search.after.bytes), false));
-    } else if (dt_code_is_success (code)) {
-        json_t *mounts;
-        if (console_list_mounts (call, &mounts)) {
-            console_answer_json (
-                call, 200,
-                json_pack ("{s:n, s:O, s:o*}", "next", "items", search.items, "mounts", mounts));
-        }
+    if (is_read) {
+        const dt_bytes_t next = dt_bytes (search.after.data, search.after.bytes);
+        console_answer_page (call, json_incref (search.items),
+                             next.bytes > 0 ? console_json_path (next, false) : json_null ());
     }
     json_decref (search.items);
     dt_buffer_deinit (&search.after);

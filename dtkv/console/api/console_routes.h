@@ -56,9 +56,8 @@ console_handler_fn console_list, console_documents_get_types;
 console_handler_fn console_ttl, console_move;
 enum { CONSOLE_RENEW, CONSOLE_SET_TTL, CONSOLE_COPY, CONSOLE_MOVE };
 
-// The paths of the mount points below the call's directory, where a search does not look. The caller
-// owns the array, which is NULL if there are none. Returns false after answering with an error.
-bool console_list_mounts (console_call_t *self, json_t **mounts_p);
+// A page of a recursive list ends at this many mount points, because each costs a request.
+enum { CONSOLE_LISTED_MOUNTS = 256 };
 // An entry of `left_out`: a mounted subtree whose group could not be asked.
 json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code);
 

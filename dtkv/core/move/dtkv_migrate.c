@@ -39,6 +39,7 @@ void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index)
 {
     const uint64_t before = self->context.change.index;
     if (before <= index && !(dt_planted (DT_PLANTED_SUBTREE_OFFSET_KEPT) && before < index)) {
+        dtkv_switches_skip (&self->mover->switches, (dtkv_skip_t){before, index + 1});
         self->mover->tree->migration.index_offset += index + 1 - before;
         *self->mover->applied_index = self->context.change.index = index + 1;
     }
@@ -54,6 +55,7 @@ void dtkv_stepping_note_switch (dtkv_stepping_t *self, dtkv_switch_t made)
 {
     dtkv_mover_t *mover = self->mover;
     made.index = mover->tree->migration.switch_index = self->context.change.index;
+    made.wall_ms = self->context.change.wall_ms;
     mover->tree->quota_changes++;
     dtkv_switches_add (&mover->switches, &made, mover->wake_history (mover->store));
 }

@@ -69,7 +69,8 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = departure->frozen_index,
                                                      .path = departure->path.data,
                                                      .path_bytes = path.bytes,
-                                                     .group = group});
+                                                     .group = group,
+                                                     .peer = departure->target});
     dtkv_node_t *top = dtkv_tree_find (tree, path.data, path.bytes);
     dtkv_node_t *mount = s_new_mount (self, &path, group);
     dtkv_tree_record_begin (tree, path.data, path.bytes, top);

@@ -13,6 +13,7 @@
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_index.h"
 
 // It decides results, so it is a part of the state machine.
 enum { PAGE_REMOVALS_MAX = 16384 };
@@ -319,9 +320,16 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
         return DTKV_CLIENT_REQ_ERROR;
     }
     dtkv_stepping_exceed (self, self->step.source_index);
+    if (self->mover->agreed->has_corrections) {
+        const uint64_t apart = protocol_index_apart (
+            self->step.groups.target, self->context.change.index, self->step.source_index);
+        dtkv_stepping_exceed (self, apart - 1);
+    }
     dt_buffer_t enclaves = {0};
     dtkv_borders_write (&tree->hidden.mounts, DTKV_ENCLAVE, &enclaves);
     dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = self->step.frozen_index,
+                                                     .source_index = self->step.source_index,
+                                                     .peer = arrival->source,
                                                      .path = path->data,
                                                      .path_bytes = (uint32_t) path->bytes,
                                                      .is_arrival = true,

@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_event_order.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -50,39 +51,46 @@ typedef struct {
     size_t count;
 } s_changes_t;
 
-static s_changes_t s_collect (const dtkv_history_t *history, const dtkv_request_t *request,
-                              uint64_t to, raft_pacer_t *pacer)
+static s_changes_t s_collect (const dtkv_view_t *view, const dtkv_request_t *request,
+                              const dtkv_diff_part_t *part)
 {
-    uint64_t first = dtkv_history_find (history, request->scan.index);
-    uint64_t end = dtkv_history_find (history, to);
+    const dtkv_history_t *history = view->history;
+    uint64_t first = dtkv_history_find (history, part->from);
+    uint64_t end = dtkv_history_find (history, part->to);
     end = end < first ? first : end; // nothing lies between indexes the wrong way round
     s_changes_t changes = {.events = dt_malloc ((end - first + 1) * sizeof *changes.events)};
     for (uint64_t i = first; i < end; i++) {
         const dtkv_event_t *event = dtkv_history_at (history, i);
-        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
         if (dtkv_path_is_below (event->path, event->path_bytes, request->path.data,
                                 request->path.bytes) &&
             dtkv_path_compare (event->path, event->path_bytes, request->after.data,
-                               request->after.bytes) > 0) {
+                               request->after.bytes) > 0 &&
+            (!request->scan.ticket.data || dtkv_diff_part_shows (part, view, event))) {
             changes.events[changes.count++].event = event;
         }
     }
-    dtkv_events_sort (changes.events, changes.count, pacer);
+    dtkv_events_sort (changes.events, changes.count, view->tree->pacer);
     return changes;
 }
 
+// `base` is NULL unless the client merges this item with those of other parts.
 static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const dtkv_event_t *last,
-                            uint32_t flags)
+                            uint32_t flags, const uint64_t *base)
 {
     bool values = !(flags & PROTOCOL_FLAG_KEYS_ONLY);
     bool meta = flags & PROTOCOL_FLAG_META;
-    msgpack_write_array (out, 4);
+    msgpack_write_array (out, base ? 6 : 4);
     msgpack_write_uint (out, !first->before_bytes ? DTKV_DIFF_CREATED
                              : !last->after_bytes ? DTKV_DIFF_REMOVED
                                                   : DTKV_DIFF_CHANGED);
     msgpack_write_bin (out, first->path, first->path_bytes);
     dtkv_image_write (out, dtkv_event_before (first), first->before_bytes, values, meta);
     dtkv_image_write (out, dtkv_event_after (last), last->after_bytes, values, meta);
+    if (base) {
+        msgpack_write_uint (out, *base + first->index);
+        msgpack_write_uint (out, *base + last->index);
+    }
 }
 
 static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -93,18 +101,19 @@ static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
+    if (dtkv_decoder_more (decoder)) {
+        request->scan.ticket = msgpack_cursor_bytes (&decoder->cursor);
+    }
+    request->scan.margin_ms = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
-int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+// Write the items and `next`.
+static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request,
+                          const dtkv_diff_part_t *part, dt_buffer_t *reply)
 {
-    const dtkv_history_t *history = view->history;
-    uint64_t to = request->scan.to_index ? request->scan.to_index : view->applied_index;
-    if (!history->bytes_max || request->scan.index < dtkv_history_oldest (history) ||
-        to < dtkv_history_oldest (history)) {
-        msgpack_write_nil (reply);
-        return DTKV_COMPACTED;
-    }
-    s_changes_t changes = s_collect (history, request, to, view->tree->pacer);
+    // A key that came and went here may have been in another group in between.
+    const bool is_merged = part->referral_count > 0 || request->scan.ticket.bytes > 0;
+    s_changes_t changes = s_collect (view, request, part);
     dt_buffer_t items = {0};
     uint32_t count = 0;
     const dtkv_event_t *more = NULL; // the last one of the page, if there are others behind it
@@ -113,8 +122,8 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
         const dtkv_event_t *first = changes.events[i].event;
         const dtkv_event_t *last = changes.events[end - 1].event;
         raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
-        if (first->before_bytes || last->after_bytes) {
-            s_write_change (&items, first, last, request->flags);
+        if (first->before_bytes || last->after_bytes || is_merged) {
+            s_write_change (&items, first, last, request->flags, is_merged ? &part->base : NULL);
             count++;
         }
         i = end;
@@ -123,7 +132,6 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
             more = last;
         }
     }
-    msgpack_write_array (reply, 2);
     msgpack_write_array (reply, count);
     dt_buffer_append (reply, items.data, items.bytes);
     if (more) {
@@ -133,6 +141,37 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
     }
     dt_buffer_deinit (&items);
     free (changes.events);
+}
+
+static int s_diff_part (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_diff_part_t part;
+    const int code = dtkv_diff_part_find (&part, view, request);
+    if (code == 0) {
+        msgpack_write_array (reply, 3);
+        s_write_page (view, request, &part, reply);
+        msgpack_write_array (reply, part.referral_count);
+        dt_buffer_append (reply, part.referrals.data, part.referrals.bytes);
+    }
+    dt_buffer_deinit (&part.referrals);
+    return code ? dtkv_answer_nil (reply, code) : DTKV_SUCCESS;
+}
+
+int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    if (request->scan.ticket.data) {
+        return s_diff_part (view, request, reply);
+    }
+    const dtkv_history_t *history = view->history;
+    const dtkv_diff_part_t part = {.from = request->scan.index,
+                                   .to = request->scan.to_index ? request->scan.to_index
+                                                                : view->applied_index};
+    if (!history->bytes_max || part.from < dtkv_history_oldest (history) ||
+        part.to < dtkv_history_oldest (history)) {
+        return dtkv_answer_nil (reply, DTKV_COMPACTED);
+    }
+    msgpack_write_array (reply, 2);
+    s_write_page (view, request, &part, reply);
     return DTKV_SUCCESS;
 }
 

@@ -17,13 +17,10 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->scan.to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
 }
 
-// Only a put says when it was made: a removal leaves no key, and a moved key keeps its time.
 static bool s_was_made_by (const dtkv_event_t *event, uint64_t time_ms)
 {
-    const uint8_t *image = dtkv_event_after (event);
-    return event->after_bytes > 0 &&
-           dtkv_image_modify_index (image, event->after_bytes) == event->index &&
-           dtkv_image_modify_ms (image, event->after_bytes) <= time_ms;
+    const uint64_t made_ms = dtkv_event_time_ms (event);
+    return made_ms > 0 && made_ms <= time_ms;
 }
 
 static int s_reply (dt_buffer_t *reply, uint64_t index, const uint64_t *writes_left)

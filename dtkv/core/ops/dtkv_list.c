@@ -50,6 +50,34 @@ static bool s_add (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv
     return true;
 }
 
+// The result of a list in a transaction is replicated, so it stays as it was in earlier versions.
+static bool s_is_alone (const dtkv_view_t *view)
+{
+    return view->pasts != NULL;
+}
+
+// To a client, a mount point that leads to a group is a directory.
+static bool s_is_directory (const dtkv_view_t *view, const dtkv_node_t *node)
+{
+    return dtkv_node_is_directory (node) ||
+           (dtkv_node_is_mount (node) && *dtkv_node_value (node) != '0' && s_is_alone (view));
+}
+
+// How many mounted subtrees a client has to add to a count.
+static uint64_t s_uncounted (const dtkv_view_t *view, const dtkv_request_t *request)
+{
+    const uint32_t counts_all = PROTOCOL_FLAG_COUNT_ONLY | PROTOCOL_FLAG_RECURSIVE;
+    const dt_ranked_t *mounts = &view->tree->mounts.items;
+    const dtkv_path_t *top = &request->path;
+    if ((request->flags & (counts_all | PROTOCOL_FLAG_MOUNTS_ONLY)) != counts_all ||
+        view->tree->mounts.count == 0 || !s_is_alone (view)) {
+        return 0;
+    }
+    return dt_ranked_range (mounts, dtkv_by_path_through (mounts, top->data, top->bytes, NULL),
+                            dtkv_by_path_end (mounts, top->data, top->bytes))
+        .of[DTKV_MOUNT_LEADS];
+}
+
 // Look at a node, and add it if it is of the kind asked for. False: the page ends before it.
 static bool s_look (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv_node_t *node)
 {
@@ -66,7 +94,7 @@ static bool s_look (s_page_t *self, const uint8_t *name, size_t bytes, const dtk
         return false;
     }
     self->looks--;
-    if (!dtkv_node_is_directory (node)) {
+    if (!s_is_directory (self->view, node)) {
         s_set_last (self, name, bytes);
         return true;
     }
@@ -161,7 +189,6 @@ static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
 {
     s_page_t page = {
         .view = view, .request = request, .reply = reply, .looks = view->limits->list_items_max};
-    msgpack_write_array (reply, 3);
     dtkv_page_open (&page.page, reply, request->items_max, request->bytes_max);
     if (request->flags & PROTOCOL_FLAG_MOUNTS_ONLY) {
         s_fill_mounts (&page);
@@ -185,7 +212,6 @@ static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
 static void s_count (const dtkv_request_t *request, const dtkv_directory_t *directory,
                      dt_buffer_t *reply)
 {
-    msgpack_write_array (reply, 3);
     msgpack_write_array (reply, 0);
     msgpack_write_nil (reply);
     msgpack_write_uint (reply, request->flags & PROTOCOL_FLAG_RECURSIVE
@@ -219,12 +245,17 @@ int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
         msgpack_write_nil (reply);
         return node ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND;
     }
+    const uint64_t uncounted = s_uncounted (view, request);
+    msgpack_write_array (reply, uncounted ? 4 : 3);
     // How many directories or mount points there are nobody keeps: they are counted.
     if ((flags & PROTOCOL_FLAG_COUNT_ONLY) &&
         !(flags & (PROTOCOL_FLAG_DIRECTORIES_ONLY | PROTOCOL_FLAG_MOUNTS_ONLY))) {
         s_count (request, dtkv_node_directory (node), reply);
     } else {
         s_page (view, request, dtkv_node_directory (node), reply);
+    }
+    if (uncounted) {
+        msgpack_write_uint (reply, uncounted);
     }
     return DTKV_SUCCESS;
 }

@@ -6,13 +6,11 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/msgpack_writer.h"
-
-// JavaScript counts exactly up to 2^53. The other half is left for writes and restores.
-#define INDEX_MAX (UINT64_C (1) << 52)
+#include "transport/protocol/protocol_index.h"
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    request->scan.index = msgpack_cursor_uint_max (&decoder->cursor, INDEX_MAX);
+    request->scan.index = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_INDEX_MAX);
 }
 
 int dtkv_raise_index (dtkv_context_t *self, const dtkv_request_t *request)

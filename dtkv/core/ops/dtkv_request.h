@@ -35,6 +35,8 @@ typedef struct {
     uint64_t index;
     uint64_t to_index;              // 0: up to now.
     uint64_t time_ms, later_writes; // What history_seek looks for.
+    msgpack_slice_t ticket; // Of a diff that covers the whole tree; otherwise its data is NULL.
+    uint64_t margin_ms;     // Of such a diff (dtkv_history_moments.h).
 } dtkv_scan_request_t;
 
 typedef struct {

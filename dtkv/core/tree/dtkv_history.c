@@ -6,6 +6,7 @@
 #include "base/dt_copy.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_history_chunk.h"
+#include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_pack.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -486,4 +487,37 @@ uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes)
     msgpack_cursor_init (&cursor, image, bytes);
     msgpack_cursor_array (&cursor);
     return (uint32_t) msgpack_cursor_uint (&cursor);
+}
+
+static bool s_is_mount (const uint8_t *image, size_t bytes)
+{
+    return bytes > 0 && (dtkv_image_flags (image, bytes) & DTKV_NODE_MOUNT);
+}
+
+uint32_t dtkv_image_group (const uint8_t *image, size_t bytes)
+{
+    if (!s_is_mount (image, bytes)) {
+        return 0;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, image, bytes);
+    msgpack_cursor_array (&cursor);
+    msgpack_cursor_skip (&cursor, 0);
+    const msgpack_slice_t value = msgpack_cursor_bytes (&cursor);
+    uint32_t group = 0;
+    return dtkv_mount_read (value.data, value.bytes, &group) ? group : 0;
+}
+
+bool dtkv_event_is_of_mount (const dtkv_event_t *self)
+{
+    return s_is_mount (dtkv_event_before (self), self->before_bytes) ||
+           s_is_mount (dtkv_event_after (self), self->after_bytes);
+}
+
+uint64_t dtkv_event_time_ms (const dtkv_event_t *self)
+{
+    const uint8_t *image = dtkv_event_after (self);
+    return self->after_bytes > 0 && dtkv_image_modify_index (image, self->after_bytes) == self->index
+               ? dtkv_image_modify_ms (image, self->after_bytes)
+               : 0;
 }

@@ -215,4 +215,18 @@ uint64_t dtkv_image_modify_ms (const uint8_t *image, size_t bytes);
 // The node-flags an image shows.
 uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes);
 
+// The group that the image of a mount point leads to; 0 for any other image, or for none.
+uint32_t dtkv_image_group (const uint8_t *image, size_t bytes);
+
+static inline msgpack_slice_t dtkv_event_path (const dtkv_event_t *self)
+{
+    return (msgpack_slice_t){self->path, self->path_bytes};
+}
+
+// Whether there is a mount point before or after the event.
+bool dtkv_event_is_of_mount (const dtkv_event_t *self);
+
+// When it happened, or 0. Only a put says that: a removal leaves no key, and a moved key keeps its time.
+uint64_t dtkv_event_time_ms (const dtkv_event_t *self);
+
 #endif // DTKV_HISTORY_H

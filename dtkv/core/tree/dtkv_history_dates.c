@@ -1,7 +1,7 @@
 #include "dtkv/core/tree/dtkv_history_dates.h"
 
 typedef struct {
-    uint64_t index;
+    uint64_t first, index; // The first and the last entry of this millisecond.
     uint64_t wall_ms;
 } s_date_t;
 
@@ -24,10 +24,12 @@ void dtkv_history_dates_deinit (dtkv_history_dates_t *self)
 void dtkv_history_dates_add (dtkv_history_dates_t *self, uint64_t index, uint64_t wall_ms)
 {
     // The new date replaces those of the same millisecond, and those from before the clock went back.
+    s_date_t date = {index, index, wall_ms};
     while (s_count (self) > self->dropped && s_at (self, s_count (self) - 1)->wall_ms >= wall_ms) {
+        const s_date_t *last = s_at (self, s_count (self) - 1);
+        date.first = last->wall_ms == wall_ms ? last->first : date.first;
         self->dates.bytes -= sizeof (s_date_t);
     }
-    const s_date_t date = {index, wall_ms};
     dt_buffer_append (&self->dates, &date, sizeof date);
 }
 
@@ -58,4 +60,24 @@ uint64_t dtkv_history_dates_find (const dtkv_history_dates_t *self, uint64_t wal
         }
     }
     return low > self->dropped ? s_at (self, low - 1)->index : 0;
+}
+
+uint64_t dtkv_history_dates_time_of (const dtkv_history_dates_t *self, uint64_t index)
+{
+    size_t low = self->dropped;
+    size_t high = s_count (self);
+    while (low < high) {
+        const size_t middle = low + (high - low) / 2;
+        if (s_at (self, middle)->index >= index) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low < s_count (self) && s_at (self, low)->first <= index ? s_at (self, low)->wall_ms : 0;
+}
+
+uint64_t dtkv_history_dates_first (const dtkv_history_dates_t *self)
+{
+    return self->dropped < s_count (self) ? s_at (self, self->dropped)->first : 0;
 }

@@ -1,7 +1,8 @@
 // dtkv_history_dates - when the entries in a history were written, for events that do not show it.
 //
 // The event of a put has its time, but that of a removal has none. Like the history, these dates are local
-// to a node. They are not saved with it. There is at most one for each entry in the history.
+// to a node. They are not saved with it. There is at most one for each entry in the history,
+// and one for the entry with which an empty history begins.
 
 #ifndef DTKV_HISTORY_DATES_H
 #define DTKV_HISTORY_DATES_H
@@ -26,5 +27,11 @@ void dtkv_history_dates_trim (dtkv_history_dates_t *self, uint64_t floor);
 
 // The last index that is known to have been written by `wall_ms`, or 0.
 uint64_t dtkv_history_dates_find (const dtkv_history_dates_t *self, uint64_t wall_ms);
+
+// The time of an entry that was added; 0 if it has no date.
+uint64_t dtkv_history_dates_time_of (const dtkv_history_dates_t *self, uint64_t index);
+
+// The first index that has a date, or 0.
+uint64_t dtkv_history_dates_first (const dtkv_history_dates_t *self);
 
 #endif // DTKV_HISTORY_DATES_H

@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_index.h"
 
 static void s_release (dtkv_switch_t *item)
 {
@@ -18,7 +19,29 @@ void dtkv_switches_deinit (dtkv_switches_t *self)
         s_release (&self->items[i]);
     }
     free (self->items);
+    dt_buffer_deinit (&self->skips);
     *self = (dtkv_switches_t){0};
+}
+
+static void s_drop_skips (dtkv_switches_t *self, uint64_t floor)
+{
+    dtkv_skip_t *skips = (dtkv_skip_t *) self->skips.data;
+    size_t kept = 0;
+    for (size_t i = 0; i < self->skips.bytes / sizeof *skips; i++) {
+        if (skips[i].next >= floor) {
+            skips[kept++] = skips[i];
+        }
+    }
+    self->skips.bytes = kept * sizeof *skips;
+}
+
+void dtkv_switches_skip (dtkv_switches_t *self, dtkv_skip_t skip)
+{
+    dt_assert (skip.last < skip.next);
+    // A target that only keeps up with a busy source skips a few indexes with each page.
+    if (skip.next - skip.last >= PROTOCOL_INDEX_DISTANCE / 16) {
+        dt_buffer_append (&self->skips, &skip, sizeof skip);
+    }
 }
 
 void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor)
@@ -32,6 +55,7 @@ void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint6
             self->items[kept++] = self->items[i];
         }
     }
+    s_drop_skips (self, floor);
     self->items = dt_realloc (self->items, (kept + 1) * sizeof *self->items);
     self->items[kept] = *added;
     self->items[kept].path = dt_memdup (added->path, added->path_bytes);
@@ -79,6 +103,33 @@ bool dtkv_switch_is_below (const dtkv_switch_t *self, const uint8_t *path, size_
            dtkv_path_is_below (self->path, self->path_bytes, path, bytes);
 }
 
+const dtkv_switch_t *dtkv_switches_next (const dtkv_switches_t *self, const uint8_t *path,
+                                         size_t bytes, uint64_t index)
+{
+    for (uint32_t i = 0; i < self->count; i++) {
+        if (self->items[i].index > index && dtkv_switch_covers (&self->items[i], path, bytes)) {
+            return &self->items[i];
+        }
+    }
+    return NULL;
+}
+
+bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+                               uint64_t index)
+{
+    const dtkv_switch_t *next = dtkv_switches_next (self, path, bytes, index);
+    if (next && next->is_arrival) {
+        return index > next->source_index && !dtkv_switch_translates (next, index);
+    }
+    const dtkv_skip_t *skips = (const dtkv_skip_t *) self->skips.data;
+    for (size_t i = 0; i < self->skips.bytes / sizeof *skips; i++) {
+        if (index > skips[i].last && index < skips[i].next - 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
                               bool is_recursive, uint64_t *index)
 {
@@ -92,7 +143,7 @@ bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, 
             return false;
         }
         if (dtkv_switch_covers (later, path, bytes)) {
-            if (!later->is_arrival || *index < later->frozen_index) {
+            if (!dtkv_switch_translates (later, *index)) {
                 return false;
             }
             *index = later->index;

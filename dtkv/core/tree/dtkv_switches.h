@@ -10,27 +10,56 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/dt_buffer.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 typedef struct {
     uint64_t index;        // The entry that made the switch.
     uint64_t frozen_index; // The subtree did not change between this index and `index`.
+    uint64_t source_index; // Of an arrival: the source's `index`.
+    uint64_t wall_ms;      // The time of the entry.
     uint8_t *path;         // Owned.
     uint32_t path_bytes;
     uint32_t group; // Where a subtree that has left continues; 0 if clients must resolve the path.
+    uint32_t peer;  // The source of an arrival, or the target of a departure.
     bool is_arrival;
     msgpack_slice_t enclaves; // Owned: the parts that were here before (dtkv_borders_write).
 } dtkv_switch_t;
 
+// The group has never given out the indexes between these two.
 typedef struct {
+    uint64_t last, next;
+} dtkv_skip_t;
+
+typedef struct dtkv_switches {
     dtkv_switch_t *items; // Owned, oldest first.
     uint32_t count;
+    dt_buffer_t skips; // A dtkv_skip_t for each far jump of the group's index, oldest first.
 } dtkv_switches_t;
 
 void dtkv_switches_deinit (dtkv_switches_t *self);
 
 // Append a copy of `added`, and drop the switches before `floor`, which the history no longer has.
 void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor);
+
+// Note a jump of the group's index. It is dropped like a switch.
+void dtkv_switches_skip (dtkv_switches_t *self, dtkv_skip_t skip);
+
+// The first switch after an index that covers a path; or NULL.
+const dtkv_switch_t *dtkv_switches_next (const dtkv_switches_t *self, const uint8_t *path,
+                                         size_t bytes, uint64_t index);
+
+// Whether an index is known to come from a group that did not have the path then (ADR 0094).
+bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+                               uint64_t index);
+
+// Whether an index before an arrival stands for the state that arrived. Clients get the state before an
+// entry by subtracting 1, so that index counts too.
+static inline bool dtkv_switch_translates (const dtkv_switch_t *self, uint64_t index)
+{
+    return self->is_arrival && index >= self->frozen_index &&
+           (index <= self->source_index || index + 1 == self->index);
+}
 
 // Whether a path is in the subtree that was switched, and not in one of its enclaves.
 bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);

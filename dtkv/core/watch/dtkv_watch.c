@@ -177,7 +177,7 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const watch_wanted_t 
         if (moved->index <= start.after) {
             continue;
         }
-        if (covers && moved->is_arrival && start.after >= moved->frozen_index &&
+        if (covers && dtkv_switch_translates (moved, start.after) &&
             !dtkv_switch_joins (moved, path.data, path.bytes)) {
             start.after = dt_planted (DT_PLANTED_SUBTREE_WATCH_SKIPS)
                               ? self->view.applied

@@ -136,13 +136,13 @@ static uint64_t s_behind_ms (s_reading_t first, s_reading_t other)
                : (uint64_t) (first.most_ms - other.least_ms);
 }
 
-bool document_clocks_behind (document_clocks_t *self, uint32_t other, uint64_t *behind_ms)
+bool document_clocks_apart (document_clocks_t *self, uint32_t other, uint64_t *apart_ms)
 {
     s_group_t *groups = dt_zalloc (2, sizeof *groups);
     const bool has_groups = s_get_group (self->caller, self->group, &groups[0]) &&
                             s_get_group (self->caller, other, &groups[1]);
     bool has_all = has_groups;
-    *behind_ms = 0;
+    *apart_ms = 0;
     for (uint32_t i = 0, first_id; has_groups && (first_id = s_voter_at (&groups[0], i)); i++) {
         for (uint32_t j = 0, other_id; (other_id = s_voter_at (&groups[1], j)); j++) {
             if (first_id == other_id) {
@@ -151,9 +151,11 @@ bool document_clocks_behind (document_clocks_t *self, uint32_t other, uint64_t *
             const s_reading_t first = s_read (self, &groups[0], first_id);
             const s_reading_t second = s_read (self, &groups[1], other_id);
             const bool is_known = first.is_known && second.is_known;
-            const uint64_t apart_ms = is_known ? s_behind_ms (first, second) : 0;
+            const uint64_t behind_ms = is_known ? s_behind_ms (first, second) : 0;
+            const uint64_t ahead_ms = is_known ? s_behind_ms (second, first) : 0;
             has_all = has_all && is_known;
-            *behind_ms = apart_ms > *behind_ms ? apart_ms : *behind_ms;
+            *apart_ms = behind_ms > *apart_ms ? behind_ms : *apart_ms;
+            *apart_ms = ahead_ms > *apart_ms ? ahead_ms : *apart_ms;
         }
     }
     free (groups);

@@ -16,9 +16,9 @@ typedef struct {
 
 void document_clocks_deinit (document_clocks_t *self);
 
-// The most by which a voter of `other` may be behind a voter of the first group. It is 0 if the clocks
+// The most by which a voter of `other` may differ from a voter of the first group. It is 0 if the clocks
 // agree as closely as a quick round trip can show. Clocks that cannot be read are left out, and make it
 // return false.
-bool document_clocks_behind (document_clocks_t *self, uint32_t other, uint64_t *behind_ms);
+bool document_clocks_apart (document_clocks_t *self, uint32_t other, uint64_t *apart_ms);
 
 #endif // DOCUMENT_CLOCKS_H

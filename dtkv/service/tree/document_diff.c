@@ -1,10 +1,63 @@
 #include "dtkv/service/tree/document_diff.h"
 
-#include "dtkv/client/wire/client_code.h"
-
 #include <inttypes.h>
 
+#include "dtkv/client/calls/client_diff.h"
+#include "dtkv/client/wire/client_code.h"
+#include "dtkv/service/tree/document_clocks.h"
+
 enum { S_PAGE_ITEMS = 1000, S_USE_KEPT = -1 };
+
+// One reading of the history.
+typedef struct {
+    service_caller_t *caller;
+    dt_bytes_t path;
+    uint32_t flags;
+    bool may_use_kept;
+    document_reach_t *reach;
+    document_clocks_t clocks;
+    uint64_t apart_ms; // The most by which the clocks of the groups so far differ.
+    bool lacks_clocks; // A voter has not reported its clock.
+} s_reading_t;
+
+// As in client_diff_hooks_t.
+static uint64_t s_margin_ms (void *user, uint32_t first_group, uint32_t group)
+{
+    s_reading_t *self = user;
+    uint64_t apart_ms = 0;
+    self->clocks.group = first_group;
+    self->lacks_clocks |= !document_clocks_apart (&self->clocks, group, &apart_ms);
+    self->apart_ms = apart_ms > self->apart_ms ? apart_ms : self->apart_ms;
+    return self->apart_ms + (self->apart_ms > 0 || self->reach->is_exact);
+}
+
+// As in client_diff_hooks_t.
+static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
+{
+    const s_reading_t *self = user;
+    why = why.bytes > 0 ? why : dt_text (dt_code_text (code));
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "is left out: %.*s", (int) why.bytes, (const char *) why.data);
+    if (self->apart_ms > 0) {
+        dt_buffer_printf (&text, ". The nodes' clocks differ by up to %.3f s; check time synchronization",
+                          (double) self->apart_ms / 1000);
+    }
+    document_reach_t *reach = self->reach;
+    reach->left_out = reach->left_out ? reach->left_out : json_object ();
+    (void) json_object_setn_new_nocheck (reach->left_out, path.bytes ? path.data : "", path.bytes,
+                                         json_stringn_nocheck ((const char *) text.data, text.bytes));
+    dt_buffer_deinit (&text);
+}
+
+bool document_reach_say (const document_reach_t *self, service_caller_t *caller)
+{
+    json_t *map = self->left_out;
+    for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
+        service_note_at (caller, dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at)),
+                         json_string_value (json_object_iter_value (at)));
+    }
+    return map == NULL;
+}
 
 static int s_take_items (service_caller_t *caller, dt_iterator_t *items, document_diff_fn *each,
                          void *user)
@@ -24,18 +77,26 @@ static bool s_is_kept (service_caller_t *caller, dt_bytes_t path, uint64_t index
 }
 
 // Fetch the page that replaces *result_p. Another one follows if range->after is not empty then.
-static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags, bool may_use_kept,
-                   dt_diff_range_t *range, dt_result_t **result_p, dt_iterator_t *items)
+static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **result_p,
+                   dt_iterator_t *items)
 {
-    const dt_call_options_t options = caller->options (caller, flags);
+    service_caller_t *caller = self->caller;
+    const dt_bytes_t path = self->path;
+    const dt_call_options_t options = caller->options (caller, self->flags);
+    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self};
     dt_result_t *previous = *result_p;
-    const int code = dt_client_diff (caller->client, path, range, &options, result_p);
+    const int code = client_diff (caller->client, path, range, &options, &hooks, result_p);
     dt_result_free (&previous);
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
                                range->to_index);
     }
-    if (code == DT_COMPACTED && may_use_kept && !range->to_index &&
+    if (code == DT_CLIENT_REQ_ERROR) {
+        return service_refuse (caller, SERVICE_INVALID,
+                               "index %" PRIu64 " is in the future, or belongs to another group",
+                               range->from_index);
+    }
+    if (code == DT_COMPACTED && self->may_use_kept && !range->to_index &&
         s_is_kept (caller, path, range->from_index)) {
         return S_USE_KEPT;
     }
@@ -53,31 +114,38 @@ static int s_page (service_caller_t *caller, dt_bytes_t path, uint32_t flags, bo
     return dt_result_diff (*result_p, items, &range->after) ? 0 : service_refuse_reply (caller);
 }
 
-static int s_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags, bool may_use_kept,
-                   dt_diff_range_t *range, document_diff_fn *each, void *user)
+static int s_each (s_reading_t self, dt_diff_range_t *range, document_diff_fn *each, void *user)
 {
     dt_result_t *result = NULL;
     dt_iterator_t items;
     int rc;
     range->items_max = S_PAGE_ITEMS;
+    self.clocks.caller = self.caller;
     do {
-        rc = s_page (caller, path, flags, may_use_kept, range, &result, &items);
-        rc = rc ? rc : s_take_items (caller, &items, each, user);
+        rc = s_page (&self, range, &result, &items);
+        rc = rc ? rc : s_take_items (self.caller, &items, each, user);
     } while (rc == 0 && range->after.bytes > 0);
+    if (rc == 0 && self.lacks_clocks) {
+        self.caller->note (self.caller, "the writes of other groups are placed by their times, but "
+                                        "some voters did not report their clocks");
+    }
+    document_clocks_deinit (&self.clocks);
     dt_result_free (&result);
     return rc;
 }
 
 int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                        dt_diff_range_t *range, document_diff_fn *each, void *user)
+                        dt_diff_range_t *range, document_reach_t *reach, document_diff_fn *each,
+                        void *user)
 {
-    return s_each (caller, path, flags, false, range, each, user);
+    return s_each ((s_reading_t){caller, path, flags, false, .reach = reach}, range, each, user);
 }
 
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                              dt_diff_range_t *range, document_diff_fn *each, void *user)
+                              dt_diff_range_t *range, document_reach_t *reach,
+                              document_diff_fn *each, void *user)
 {
-    int rc = s_each (caller, path, flags, true, range, each, user);
+    int rc = s_each ((s_reading_t){caller, path, flags, true, .reach = reach}, range, each, user);
     if (rc != S_USE_KEPT) {
         return rc;
     }

@@ -3,20 +3,36 @@
 #ifndef DOCUMENT_DIFF_H
 #define DOCUMENT_DIFF_H
 
+#include <jansson.h>
+
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/service/service_caller.h"
 
 // Take one difference. A result other than 0 ends the reading, and is returned.
 typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
 
-// Read the node's history. range->to_index is set if it was 0.
+// What a diff does about the subtrees in other groups. Set `is_exact`, and leave the rest zero.
+typedef struct {
+    // Leave a subtree out if one of its writes has the same millisecond as an end of the range. Otherwise
+    // that write is in the diff.
+    bool is_exact;
+    // Owned; NULL while it is empty. For each subtree that is missing, the reason as a string.
+    json_t *left_out;
+} document_reach_t;
+
+// Read the history of the groups that hold the subtree. range->to_index is set if it was 0.
 int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                        dt_diff_range_t *range, document_diff_fn *each, void *user);
+                        dt_diff_range_t *range, document_reach_t *reach, document_diff_fn *each,
+                        void *user);
 
 // The same, but if the history does not reach back that far and the range ends at the present, read the
 // kept versions instead, with a note. Their old nodes have no metadata.
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
-                              dt_diff_range_t *range, document_diff_fn *each, void *user);
+                              dt_diff_range_t *range, document_reach_t *reach,
+                              document_diff_fn *each, void *user);
+
+// Note each subtree that was left out. Returns false if there is one.
+bool document_reach_say (const document_reach_t *self, service_caller_t *caller);
 
 // Not failures: the versions cannot answer, but the node's history may.
 enum {

@@ -1,8 +1,7 @@
-// A revert is one transaction that is made from the differences.
+// A revert is one transaction that is made from the differences. document_revert_send.c sends it.
 //
-// Its conditions are that every node concerned is still as diff saw it. What was created goes
-// first, the deepest first, so that a directory which has got a new child since makes the whole
-// fail.
+// What was created goes first, the deepest first, so that a directory which has got a new child since
+// makes the whole fail.
 //
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
 // if there is a message, or if the path keeps versions and the revert is too large for a transaction.
@@ -12,8 +11,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/client/dt_client_mount.h"
-#include "dtkv/client/wire/client_code.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
 #include "dtkv/service/tree/document_revert_parts.h"
@@ -24,13 +22,6 @@ void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
     const int rc =
         json_object_setn_new_nocheck (*map, name.bytes ? name.data : "", name.bytes, value);
     dt_assert (rc == 0);
-}
-
-static int s_refuse_changed (service_caller_t *caller)
-{
-    return caller->refuse (
-        caller, SERVICE_CHANGED,
-        "the subtree changed while revert was running, so nothing was done; try again");
 }
 
 static dt_bytes_t s_copy (dt_bytes_t bytes)
@@ -105,7 +96,7 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     const bool keeps_value = self->options.keeps_values || document_is_types (path);
     self->changes[self->count++] = (document_revert_change_t){
         s_copy (path), s_copy_state (item->has_after, &item->after, keeps_value),
-        s_copy_state (item->has_before, &item->before, true)};
+        s_copy_state (item->has_before, &item->before, true), item->after.meta.modify_index};
     if (!item->has_before && is & DT_NODE_DIRECTORY) {
         document_map_set (&self->created, path, json_true ());
     }
@@ -115,21 +106,9 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
            (becomes_key && self->top.bytes > 0 && self->top.bytes == path.bytes)) {
         self->top = document_directory (document_prefix (self->top));
     }
-    self->steps++;
-    if (item->has_after) {
-        dt_txn_if_modify_index (self->txn, path, item->after.meta.modify_index);
-    } else {
-        dt_txn_if_absent (self->txn, path);
-    }
 }
 
-static bool s_is_mount (bool present, const dt_node_t *node)
-{
-    uint32_t group = 0;
-    return present && dt_node_group (node, &group) && group != 0;
-}
-
-// Leave out what is or was in another group. Returns false if the item is not such.
+// A mount point must stay a directory. Only nodes up to 0.3.0 show the mount point itself.
 static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
 {
     dt_buffer_t *mount = &self->mount;
@@ -137,16 +116,21 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
         memcmp (item->path.data, mount->data, mount->bytes) == 0) {
         return true;
     }
-    if (!s_is_mount (item->has_after, &item->after)) {
-        if (!s_is_mount (item->has_before, &item->before)) {
-            return false;
-        }
-        document_skipped_add (&self->unmounted, item->path);
+    const bool shows_mount = (item->before.flags | item->after.flags) & DT_NODE_MOUNT;
+    if (!shows_mount && !document_map_get (self->mounts, item->path)) {
+        return false;
+    }
+    if (shows_mount) {
+        dt_buffer_clear (mount);
+        dt_buffer_append (mount, item->path.data, item->path.bytes);
+        dt_buffer_append (mount, ".", 1);
+    }
+    if (item->has_before && !(item->before.flags & DT_NODE_DIRECTORY)) {
+        document_skipped_add (&self->irreversible, item->path);
+    } else if (!item->has_before) {
+        document_skipped_add (&self->mounted, item->path);
     }
     document_map_set (&self->skipped, item->path, json_true ());
-    dt_buffer_clear (mount);
-    dt_buffer_append (mount, item->path.data, item->path.bytes);
-    dt_buffer_append (mount, ".", 1);
     if (item->has_after) {
         s_keep_parents (self, item->path);
     }
@@ -185,7 +169,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
         return rc;
     }
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
-        return s_refuse_changed (self->caller);
+        return document_revert_refuse_changed (self->caller);
     }
     if (!s_skip_mounted (self, item)) {
         document_revert_types_note (self, item);
@@ -198,8 +182,7 @@ static bool s_removes (const document_revert_change_t *change)
     return change->present.kind != DT_STATE_ABSENT && change->present.kind != change->earlier.kind;
 }
 
-// Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
-static bool s_next_step (const document_revert_t *self, size_t *place, document_step_t *step)
+bool document_revert_next_step (const document_revert_t *self, size_t *place, document_step_t *step)
 {
     while (*place < 2 * self->count) {
         const size_t at = (*place)++;
@@ -216,21 +199,6 @@ static bool s_next_step (const document_revert_t *self, size_t *place, document_
         }
     }
     return false;
-}
-
-static void s_build (document_revert_t *self)
-{
-    const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
-    document_step_t step;
-    for (size_t place = 0; s_next_step (self, &place, &step); self->steps++) {
-        if (step.after.kind == DT_STATE_ABSENT) {
-            dt_txn_remove (self->txn, step.path, 0);
-        } else if (step.after.kind == DT_STATE_DIRECTORY) {
-            dt_txn_mkdir (self->txn, step.path, flags);
-        } else {
-            dt_txn_put (self->txn, step.path, step.after.value, flags);
-        }
-    }
 }
 
 // Returns whether people need not see the `%types` keys: all can be read, and something else changes.
@@ -254,7 +222,7 @@ void document_revert_each (const document_revert_t *self,
     document_retypes_t retypes = {0};
     const bool hides_types = s_find_retypes (self, &retypes);
     document_step_t step;
-    for (size_t place = 0; s_next_step (self, &place, &step);) {
+    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
         const document_retype_t retype = document_retypes_take (&retypes, step.path);
         step.retype = step.before.kind == step.after.kind ? retype : step.retype;
         step.retype.is_shown_on_keys = hides_types && document_is_types (step.path);
@@ -269,85 +237,11 @@ void document_revert_each (const document_revert_t *self,
     document_retypes_deinit (&retypes);
 }
 
-static int s_send_transaction (const document_revert_t *self, uint64_t *index)
-{
-    service_caller_t *caller = self->caller;
-    const dt_call_options_t options = caller->write_options (caller);
-    dt_result_t *result;
-    dt_iterator_t iterator;
-    bool held = false;
-    const int code = dt_client_transaction (caller->client, self->txn, &options, &result);
-    if (code == DT_PARENT_DIR_NOT_EXISTS) {
-        dt_result_free (&result);
-        return service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
-                                  "has no parent directory now; revert the directory above it");
-    }
-    if (!dt_code_is_success (code)) {
-        return service_fail_free (caller, self->options.path, code, &result);
-    }
-    const bool readable = dt_result_txn (result, &held, &iterator);
-    *index = readable && held ? result->index : 0;
-    dt_result_free (&result);
-    if (!readable) {
-        return caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
-                               "the write was done, but the node's answer could not be read");
-    }
-    return held ? 0 : s_refuse_changed (caller);
-}
-
-static int s_send_patch (const document_revert_t *self, uint64_t *index)
-{
-    static const dt_patch_action_t actions[] = {[DT_STATE_ABSENT] = DT_PATCH_REMOVE,
-                                                [DT_STATE_KEY] = DT_PATCH_PUT,
-                                                [DT_STATE_DIRECTORY] = DT_PATCH_MKDIR};
-    service_caller_t *caller = self->caller;
-    dt_bytes_t path = self->top;
-    dt_patch_t patch = self->patch;
-    dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
-    patch.items = items;
-    document_step_t step;
-    for (size_t place = 0; s_next_step (self, &place, &step);) {
-        const size_t skipped = path.bytes + (path.bytes > 0 && step.path.bytes > path.bytes);
-        items[patch.count++] = (dt_patch_item_t){
-            actions[step.after.kind],
-            dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
-            step.after.value};
-    }
-    const dt_call_options_t options = caller->write_options (caller);
-    dt_result_t *result;
-    const int code = dt_client_patch (caller->client, path, &patch, &options, &result);
-    size_t failed;
-    if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
-        const dt_bytes_t name = items[failed].path;
-        const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
-        path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
-    }
-    if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
-        client_result_set_reason (result, DT_REASON_MUST_BE_ONE_GROUP);
-        result->message = dt_text (
-            self->top.bytes < self->options.path.bytes && self->options.is_undo
-                ? "the undo also writes outside the path that you named, and with a message it "
-                  "needs one group for all of this directory; undo it without a message"
-                : "revert it without a message, or revert the subtrees beside the mount point one "
-                  "by one");
-    }
-    int rc = 0;
-    if (result && code == DT_SUCCESS) {
-        *index = result->index;
-    } else {
-        rc = result && code == DT_CAS_MISMATCH ? s_refuse_changed (caller)
-                                               : caller->fail (caller, path, code, result);
-    }
-    dt_result_free (&result);
-    free (items);
-    return rc;
-}
-
 static void s_clear (document_revert_t *self)
 {
     json_t *maps[] = {self->created, self->sources, self->lost_paths,  self->lost_parents,
                       self->untyped, self->kinds,   self->directories, self->children,
-                      self->missing, self->moved,   self->skipped};
+                      self->missing, self->moved,   self->skipped, self->mounts, self->reach.left_out};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }
@@ -355,10 +249,10 @@ static void s_clear (document_revert_t *self)
         document_revert_change_free (&self->changes[i]);
     }
     free (self->changes);
-    dt_txn_destroy (&self->txn);
     dt_buffer_deinit (&self->left.names);
     dt_buffer_deinit (&self->topics.names);
-    dt_buffer_deinit (&self->unmounted.names);
+    dt_buffer_deinit (&self->mounted.names);
+    dt_buffer_deinit (&self->irreversible.names);
     dt_buffer_deinit (&self->lost.names);
     dt_buffer_deinit (&self->recreated.names);
     dt_buffer_deinit (&self->mount);
@@ -371,9 +265,39 @@ static void s_restart (document_revert_t *self, bool is_kept)
     *self = (document_revert_t){.caller = self->caller,
                                 .options = self->options,
                                 .patch = self->patch,
-                                .txn = dt_txn_new (),
+                                .reach.is_exact = true,
                                 .is_kept = is_kept,
                                 .top = self->options.path};
+}
+
+// Find the present mount points. If a group does not answer, the diff leaves its subtree out.
+static void s_find_mounts (document_revert_t *self)
+{
+    service_caller_t *caller = self->caller;
+    client_walk_t walk =
+        client_walk (caller->client, self->options.path, caller->options (caller, DT_KEYS_ONLY), 0);
+    while (client_walk_next (&walk) || walk.code) {
+        if (walk.code == DT_SUCCESS) {
+            document_map_set (&self->mounts, walk.path, json_true ());
+            client_walk_enter (&walk, caller->group);
+        }
+    }
+    (void) client_walk_end (&walk);
+}
+
+static int s_read_history (document_revert_t *self)
+{
+    dt_diff_range_t range = {.from_index = self->options.index};
+    s_restart (self, false);
+    s_find_mounts (self);
+    const int rc = document_diff_each (self->caller, self->options.path, DT_META, &range,
+                                       &self->reach, s_admit, self);
+    json_t *left_out = self->reach.left_out;
+    for (void *at = json_object_iter (left_out); at; at = json_object_iter_next (left_out, at)) {
+        document_map_set (&self->skipped, document_map_name (at), json_true ());
+        s_keep_parents (self, document_map_name (at));
+    }
+    return rc;
 }
 
 static int s_collect (document_revert_t *self)
@@ -393,16 +317,18 @@ static int s_collect (document_revert_t *self)
                                       self);
         rc = rc ? rc : document_diff_each_kept (self->caller, path, diff, false, s_admit, self);
     } else if (rc < 0) {
-        dt_diff_range_t range = {.from_index = diff.index};
-        s_restart (self, false);
-        rc = document_diff_each (self->caller, path, DT_META, &range, s_admit, self);
+        rc = s_read_history (self);
     }
     self->keeps_versions = keeps_versions;
     if (rc == 0 && diff.is_undo && self->count > 0) {
         rc = document_revert_moves_restore (self);
     }
     rc = rc == 0 ? document_revert_types_finish (self) : rc;
-    s_build (self);
+    self->steps = self->count; // Each change has a condition.
+    document_step_t step;
+    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
+        self->steps++;
+    }
     return rc;
 }
 
@@ -442,7 +368,7 @@ int document_revert_plan (document_revert_t *self)
         rc = document_census (caller, parent, &self->patch);
         rc = rc == 0 ? s_collect (self) : rc;
         if (rc == 0 && self->top.bytes < parent.bytes) {
-            return s_refuse_changed (caller);
+            return document_revert_refuse_changed (caller);
         }
         self->top = parent;
         return rc;
@@ -493,29 +419,4 @@ int document_revert_check_directories (const document_revert_t *self)
     }
     json_decref (counts);
     return rc;
-}
-
-int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
-{
-    service_caller_t *caller = self->caller;
-    *index = 0;
-    const int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
-    if (rc != 0) {
-        return rc;
-    }
-    if (self->count == 0 && self->options.is_undo) {
-        caller->note (caller, "there is nothing to undo at this path and index");
-        return 0;
-    }
-    if (!self->patch.if_unchanged && self->steps > caller->limits.batch_items_max) {
-        return service_refuse (
-            caller, SERVICE_TOO_BIG,
-            "%zu keys differ; reverting them needs %zu operations, but the node allows %" PRIu64
-            " in one transaction; revert smaller subtrees one by one",
-            self->count, self->steps, caller->limits.batch_items_max);
-    }
-    if (self->count == 0 || is_dry_run) {
-        return 0;
-    }
-    return self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
 }

@@ -1,4 +1,4 @@
-// document_revert - takes a subtree back to an earlier state, or undoes one write, atomically.
+// document_revert - takes a subtree back to an earlier state, or undoes one write.
 
 #ifndef DOCUMENT_REVERT_H
 #define DOCUMENT_REVERT_H
@@ -60,7 +60,7 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
 #define DOCUMENT_MOVE_NOTE                                                                         \
     "if that write moved keys out of this path, the other end of the move is not undone"
 
-// Note what lies outside the revert. Returns false if subtrees in other groups may have changed, or
+// Note what lies outside the revert. Returns false if a subtree in another group was left out, or
 // if the earlier type of a key is lost.
 bool document_revert_say_rest (const document_revert_t *self);
 

@@ -22,6 +22,7 @@ typedef struct {
     dt_bytes_t path;
     dt_state_t present; // It has a value only with `keeps_values`, or for a `%types` key.
     dt_state_t earlier;
+    uint64_t modify_index; // Of the present node.
 } document_revert_change_t;
 
 // Each json_t is an owned map, or NULL while it is empty.
@@ -32,19 +33,21 @@ struct document_revert {
     size_t seen, seen_bytes; // The differences that were read, and their paths and values.
     document_revert_change_t *changes;
     size_t count, capacity;
-    dt_txn_t *txn;
     size_t steps;        // conditions and operations of the transaction
     bool is_kept;        // The changes come from kept versions.
     bool keeps_versions; // The path does, even if the changes come from the history.
     dt_bytes_t top;      // All changes are at or below this path.
     json_t *created;     // The directories among the changes that did not exist before.
     json_t *sources;     // The paths to which an undo moves keys back.
+    json_t *mounts;      // The present mount points below the path, if the history was read.
 
     // What stays as it is.
     document_skipped_t left;      // Locks and temporary nodes.
     document_skipped_t topics;    // Topics and consumers that differ.
-    document_skipped_t unmounted; // Former mount points.
-    dt_buffer_t mount;            // The prefix of the last present or former mount point.
+    document_skipped_t mounted;   // Directories that did not exist then, and are mount points now.
+    document_skipped_t irreversible; // Keys that have become mount points, and former mount points.
+    document_reach_t reach;       // The mounted subtrees whose past is not known.
+    dt_buffer_t mount;            // The prefix of the last mount point that an old node has shown.
     json_t *skipped;              // The paths of all the above.
     document_skipped_t lost;      // Keys without the needed version.
     size_t lost_bytes;            // Of their paths.
@@ -133,8 +136,10 @@ void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
 // failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.
 int document_revert_check_path (const document_revert_t *self);
 
-// Name the mount points below a path. Returns false if one of their subtrees may have changed since
-// `index` of the path's group, or if the search has failed.
-bool document_revert_say_mounts (service_caller_t *caller, dt_bytes_t path, uint64_t index);
+// Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
+bool document_revert_next_step (const document_revert_t *self, size_t *place, document_step_t *step);
+
+// Report that another write came in between.
+int document_revert_refuse_changed (service_caller_t *caller);
 
 #endif // DOCUMENT_REVERT_PARTS_H

@@ -156,10 +156,8 @@ bool document_revert_say_rest (const document_revert_t *self)
         dt_buffer_deinit (&outside.names);
         return has_types;
     }
-    const bool has_unmounted =
-        s_say (self, &self->unmounted, "subtrees that were in another group then are left out");
-    // A subtree that keeps versions is in one group.
-    return (self->is_kept ||
-            document_revert_say_mounts (caller, self->options.path, self->options.index)) &&
-           has_types && !has_unmounted;
+    (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
+    const bool has_irreversible =
+        s_say (self, &self->irreversible, "paths that were mounted or unmounted since are left out");
+    return document_reach_say (&self->reach, caller) && has_types && !has_irreversible;
 }

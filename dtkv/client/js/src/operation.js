@@ -7,6 +7,7 @@
  * @property {number} number
  * @property {unknown[]} body
  * @property {string[]} paths that say where it lives
+ * @property {number} [group] that alone is asked
  * @property {boolean} write
  * @property {boolean} [plain] a write that no session makes happen once
  * @property {import('./job.js').Job[]} [jobs] that it may settle

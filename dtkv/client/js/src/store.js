@@ -16,6 +16,7 @@ import { LISTING, asking } from './operation.js';
 import * as op from './operations.js';
 import { checkOptions, guardsAmong, guardsOf, optionsAt, ownOptions, reading } from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
+import { diffPages, diffPart } from './past.js';
 import { Producer, producerRemove, toProducer } from './producer.js';
 import * as protocol from './protocol.js';
 import { Publisher } from './publisher.js';
@@ -29,6 +30,12 @@ import { Worker } from './worker.js';
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, PathLike as Path, Store as Interface } from '../index.js' */
 /** @import { Operation } from './operation.js' */
 
+/** A key or a missing path has nothing below it. @param {any} error @returns {undefined} */
+function unlessEmpty(error) {
+  if (![codes.NOT_FOUND, codes.PARENT_NOT_DIR].includes(error?.number)) throw error;
+}
+
+const COUNT_ATTEMPTS = 5;
 const SEMAPHORE = 2;
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
 const READING = ['start', 'consumer', 'follow', 'topicId', 'stale', 'minIndex'];
@@ -188,7 +195,7 @@ export class Store extends WithMethods {
     /** @type {Options} */
     const options = optionsAt(given, place);
     const operation = make(ownOptions(options));
-    const { number, body, paths, write, plain, also, read, jobs } = operation;
+    const { number, body, paths, group, write, plain, also, read, jobs } = operation;
     const guarding = [...('guard' in options ? [options.guard] : []), ...(operation.guards ?? [])];
     const guards = guarding.length ? guardsAmong(guarding, this.#hasMissedLock) : [];
     const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
@@ -196,6 +203,7 @@ export class Store extends WithMethods {
       operation: number,
       body: encode(body),
       paths,
+      group,
       write,
       plain,
       timeout,
@@ -349,15 +357,45 @@ export class Store extends WithMethods {
   async count(path) {
     const options = optionsAt(arguments, 1);
     checkOptions('count', ownOptions(options), LISTING);
-    return (await this.#run((own) => op.list(path, { ...own, count: true }), [options], 0)).count;
+    return this.#count(path, options);
+  }
+
+  /**
+   * The node says how many mounted subtrees its count lacks. If there are more or fewer, one has just moved.
+   * @param {Path} path @param {ListOptions} options
+   */
+  async #count(path, options) {
+    /** @type {(own: any) => Operation<{ count: number, uncounted: number }>} */
+    const make = (own) => {
+      const { read, ...operation } = op.list(path, { ...own, count: true });
+      return {
+        ...operation,
+        read: (body, code, index) => ({ count: read(body, code, index).count, uncounted: body[3] ?? 0 }),
+      };
+    };
+    for (let attempt = 0; attempt < COUNT_ATTEMPTS; attempt++) {
+      const page = await this.#run(make, [options], 0);
+      /** @type {Set<string>} */ const mounts = new Set();
+      if (page.uncounted) await this.#mounts(path, options, mounts);
+      if (mounts.size !== page.uncounted) continue;
+      const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+      for (const name of mounts) {
+        const mount = [op.text(path), name].filter(Boolean).join('.');
+        page.count += (await this.#count(mount, there).catch(unlessEmpty)) ?? 0;
+      }
+      return page.count;
+    }
+    throw new DongtingError(codes.BUSY, 'the mount points below the path keep changing');
   }
 
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
-    yield* this.#items(
-      (own, after) => op.diff(path, from, to, own, after),
-      optionsAt(arguments, 3),
+    const options = optionsAt(arguments, 3);
+    const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+    const pages = diffPages((part, after) =>
+      this.#run((own) => diffPart(op.diff(path, from, to, own, after), part), [part.path ? there : options], 0),
     );
+    for await (const page of pages) yield* unlessAborted(page, options.signal);
   }
 
   /** @type {Interface<any>['sessionInfo']} */
@@ -385,9 +423,7 @@ export class Store extends WithMethods {
         if (!page.more) break;
       }
       /** @type {Set<string>} */ const mounts = new Set();
-      await this.#mounts(path, { ...options, recursive: true }, mounts).catch((error) => {
-        if (![codes.NOT_FOUND, codes.PARENT_NOT_DIR].includes(error?.number)) throw error;
-      });
+      await this.#mounts(path, { ...options, recursive: true }, mounts).catch(unlessEmpty);
       for (const name of mounts) paths.push(path ? `${path}.${name}` : name);
       options = { ...options, minIndex: undefined }; // an index of one group means nothing in another
     }

@@ -25,7 +25,7 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, conveniences, operations as do, queue_admin, shell
+from . import clock, conveniences, counting, operations as do, queue_admin, shell
 from .aio_mirror import Mirror as Mirror
 from .aio_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -193,7 +193,7 @@ class Store(shell.View):
     get = _doing(do.get)
     node = _doing(do.node)
     exists = _doing(do.exists)
-    count = _doing(do.count)
+    count = _calling(counting.count)
     get_many = _doing(do.get_many)
     put = _doing(do.put)
     put_next = _doing(do.put_next)

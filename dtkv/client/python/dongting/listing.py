@@ -80,7 +80,8 @@ class Listing:
         self._wanted = None if limit is None else to_number("limit", limit)  # still
         self._mounts: Set[bytes] = set()  # one that has gone does no harm
         self._mounts_as_of = (b"", 0)  # none below this path is missing at this index
-        self._left = [Position(to_path(path))]  # where to go on; the last comes first
+        self._top = to_path(path)
+        self._left = [Position(self._top)]  # where to go on; the last comes first
 
     async def fill(self) -> bool:
         """Fetch pages until `nodes` is not empty. False: the listing has ended.
@@ -93,7 +94,7 @@ class Listing:
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
             request = self._page(path, after=after, limit=self._wanted or 0)
-            got = await self._engine.do(request, self._options)
+            got = await self._engine.do(request, self._options_for(path))
             if after is None and self._values:
                 self._mounts_as_of = (path, got.at)  # the nodes of a first page say it themselves
             if self._recursive and self._mounts_as_of != (path, got.at):
@@ -113,10 +114,14 @@ class Listing:
         self._wanted = 0
         self.nodes.clear()
 
+    def _options_for(self, path: bytes) -> "Options":
+        """An index of one group means nothing in another."""
+        return self._options if path == self._top else self._options._replace(min_index=0)
+
     async def _find_mounts(self, path: bytes) -> None:
         """Add the present mount points below a path to those that are known."""
         request = do.raw(do.LIST, [path, do.MOUNTS_ONLY | do.RECURSIVE | do.KEYS_ONLY], reads=True)
-        reply = await self._engine.do(request, self._options)
+        reply = await self._engine.do(request, self._options_for(path))
         self._mounts.update(Position(path).join(to_value(item[0])) for item in reply.body[0])
         self._mounts_as_of = (path, reply.at)
 
@@ -137,7 +142,7 @@ class Listing:
         if position.entered:
             nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
         for number, node in enumerate(nodes if self._recursive else ()):
-            leads_on = node.is_mount and node.value != b"0"  # group 0: the subtree has left
+            leads_on = node.is_mount and node.is_directory
             if leads_on or (self._mounts and to_path(node.path) in self._mounts):
                 mount = to_path(node.path)
                 self._left += [position.behind(mount), Position(mount)]

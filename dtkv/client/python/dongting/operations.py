@@ -409,6 +409,13 @@ def to_node(path: Text, node: Sequence[Any]) -> Node:
     return Node(to_text(path), node[0], None if value is None else to_value(value), *meta[:10])
 
 
+def _listed(node: Node) -> Node:
+    """To an application, a mount point is a directory. With the group 0, its subtree has left."""
+    if node.flags != NODE_MOUNT or node.value == b"0":
+        return node
+    return node._replace(flags=NODE_MOUNT | NODE_DIRECTORY, value=None)
+
+
 def _parent(path: bytes) -> bytes:
     return path.rpartition(b".")[0]
 
@@ -494,7 +501,7 @@ def page(
             to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
             for item in reply.body[0]
         ]
-        return Page(nodes, reply.body[1], at or reply.at)
+        return Page([*map(_listed, nodes)], reply.body[1], at or reply.at)
 
     flags |= REVERSE * to_flag("reverse", reverse)
     operation, body = _listing(key, flags, within, at, limit, after)
@@ -510,7 +517,7 @@ def count(
 ) -> Request[int]:
     """Return the number of keys and directories in a directory.
 
-    recursive: count the whole subtree, except what is behind mount points.
+    recursive: count the whole subtree. In a transaction, that leaves out what is behind mount points.
     within, at: as for `list`.
     """
     key, flags = to_path(path), COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive)

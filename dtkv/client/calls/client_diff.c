@@ -1,0 +1,392 @@
+// Each group answers for its own part of the past, and refers to the other parts (ADR 0094). This file
+// follows the referrals, and merges the parts' pages into one, up to where the shortest of them ends.
+
+#include "dtkv/client/calls/client_diff.h"
+
+#include "dtkv/client/calls/client_send.h"
+#include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_walk.h"
+#include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_route.h"
+#include "dtkv/client/wire/client_code.h"
+#include "dtkv/client/wire/client_cursor.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { PAGE_ITEMS = 10000, PAGE_BYTES = 1024 * 1024, REFERRALS_BYTES_MAX = 4 * 1024 * 1024 };
+
+// A cursor begins with this if the diff ends at the present. No path does. Programs pass the index of the
+// first page as the end of the later ones, which would cut off the other groups at an earlier time.
+#define OPEN_END "."
+
+typedef struct {
+    dt_bytes_t path;
+    uint32_t group;
+    dt_bytes_t ticket;
+} s_part_t;
+
+typedef struct {
+    dt_bytes_t path;
+    msgpack_slice_t before, after; // Encoded nodes.
+    uint64_t first, last;          // They order the changes of this path in different parts.
+} s_item_t;
+
+typedef struct {
+    dt_client_t *client;
+    dt_bytes_t path;
+    dt_diff_range_t range;
+    dt_call_options_t options;
+    const client_diff_hooks_t *hooks;
+    dt_buffer_t referrals; // A run of them as the nodes sent them, each once.
+    dt_buffer_t items;     // The page so far, as a run of s_write_item.
+    dt_buffer_t last;      // The path at which it ends; empty if nothing follows.
+    dt_buffer_t left_out;  // A run of paths.
+    dt_result_t *result;   // Of the last request.
+} s_diff_t;
+
+static dt_bytes_t s_view (const dt_buffer_t *buffer)
+{
+    return dt_bytes (buffer->data, buffer->bytes);
+}
+
+static msgpack_cursor_t s_open (dt_bytes_t run)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, run.bytes ? run.data : "", run.bytes);
+    return cursor;
+}
+
+// In the order of paths, a directory's contents follow it directly.
+static int s_compare (dt_bytes_t one, dt_bytes_t other)
+{
+    const uint8_t *a = one.data, *b = other.data;
+    for (size_t i = 0; i < one.bytes && i < other.bytes; i++) {
+        if (a[i] != b[i]) {
+            return (a[i] == '.' ? -1 : a[i]) - (b[i] == '.' ? -1 : b[i]);
+        }
+    }
+    return (one.bytes > other.bytes) - (one.bytes < other.bytes);
+}
+
+static bool s_is_beyond (const s_diff_t *self, dt_bytes_t path)
+{
+    return self->last.bytes > 0 && s_compare (path, s_view (&self->last)) > 0;
+}
+
+static void s_end_at (s_diff_t *self, dt_bytes_t path)
+{
+    if (path.bytes > 0 && !s_is_beyond (self, path)) {
+        dt_buffer_clear (&self->last);
+        dt_buffer_append (&self->last, path.data, path.bytes);
+    }
+}
+
+// --- merging -------------------------------------------------------------------------------------
+
+static bool s_read_item (msgpack_cursor_t *cursor, s_item_t *item)
+{
+    if (msgpack_cursor_left (cursor) == 0) {
+        return false;
+    }
+    const uint32_t more = client_cursor_enter (cursor, 6);
+    (void) msgpack_cursor_uint (cursor);
+    item->path = client_cursor_bytes (cursor);
+    item->before = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX);
+    item->after = msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX);
+    item->first = msgpack_cursor_uint (cursor);
+    item->last = msgpack_cursor_uint (cursor);
+    client_cursor_skip (cursor, more);
+    return cursor->rc == 0;
+}
+
+// The flags of an encoded node, or -1 if there is none.
+static int64_t s_flags (msgpack_slice_t encoded)
+{
+    msgpack_cursor_t cursor = s_open (dt_bytes (encoded.data, encoded.bytes));
+    dt_node_t node;
+    return client_read_node (&cursor, &node, NULL) ? (int64_t) node.flags : -1;
+}
+
+static void s_write_item (dt_buffer_t *out, const s_item_t *item)
+{
+    msgpack_write_array (out, 6);
+    msgpack_write_uint (out, s_flags (item->before) < 0  ? DT_DIFF_CREATED
+                             : s_flags (item->after) < 0 ? DT_DIFF_REMOVED
+                                                         : DT_DIFF_CHANGED);
+    msgpack_write_bin (out, item->path.data, (uint32_t) item->path.bytes);
+    dt_buffer_append (out, item->before.data, item->before.bytes);
+    dt_buffer_append (out, item->after.data, item->after.bytes);
+    msgpack_write_uint (out, item->first);
+    msgpack_write_uint (out, item->last);
+}
+
+static s_item_t s_join (s_item_t one, s_item_t other)
+{
+    const s_item_t early = one.first <= other.first ? one : other;
+    const s_item_t late = one.last >= other.last ? one : other;
+    return (s_item_t){one.path, early.before, late.after, early.first, late.last};
+}
+
+// Merge a run of items into the page. False if it is malformed.
+static bool s_merge (s_diff_t *self, dt_bytes_t run)
+{
+    msgpack_cursor_t cursors[2] = {s_open (s_view (&self->items)), s_open (run)};
+    s_item_t items[2] = {0};
+    bool has[2] = {s_read_item (&cursors[0], &items[0]), s_read_item (&cursors[1], &items[1])};
+    const uint32_t most = self->range.items_max ? self->range.items_max : PAGE_ITEMS;
+    dt_buffer_t merged = {0};
+    for (uint32_t count = 1; has[0] || has[1]; count++) {
+        const int order = !has[1] ? -1 : !has[0] ? 1 : s_compare (items[0].path, items[1].path);
+        const s_item_t item = order == 0 ? s_join (items[0], items[1]) : items[order > 0];
+        if (s_is_beyond (self, item.path)) {
+            break;
+        }
+        s_write_item (&merged, &item);
+        has[0] = order <= 0 ? s_read_item (&cursors[0], &items[0]) : has[0];
+        has[1] = order >= 0 ? s_read_item (&cursors[1], &items[1]) : has[1];
+        if ((has[0] || has[1]) && (count >= most || merged.bytes > PAGE_BYTES)) {
+            s_end_at (self, item.path);
+        }
+    }
+    dt_buffer_deinit (&self->items);
+    self->items = merged;
+    return cursors[1].rc == 0;
+}
+
+static bool s_is_left_out (const s_diff_t *self, dt_bytes_t path)
+{
+    msgpack_cursor_t cursor = s_open (s_view (&self->left_out));
+    while (msgpack_cursor_left (&cursor) > 0) {
+        const dt_bytes_t top = client_cursor_bytes (&cursor);
+        if (path.bytes >= top.bytes && memcmp (path.data, top.data, top.bytes) == 0 &&
+            (path.bytes == top.bytes || ((const char *) path.data)[top.bytes] == '.')) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The reply that one group would have given. `first` is that of the first part.
+static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
+{
+    dt_buffer_t items = {0}, body = {0};
+    uint32_t count = 0;
+    msgpack_cursor_t cursor = s_open (s_view (&self->items));
+    for (s_item_t item; s_read_item (&cursor, &item);) {
+        // A mount replaces a directory by one in another group.
+        const int64_t flags = s_flags (item.before);
+        const bool is_same = flags == s_flags (item.after) && (flags < 0 || flags == DT_NODE_DIRECTORY);
+        if (!is_same && !s_is_left_out (self, item.path)) {
+            s_write_item (&items, &item);
+            count++;
+        }
+    }
+    msgpack_write_array (&body, 2);
+    msgpack_write_array (&body, count);
+    dt_buffer_append (&body, items.data, items.bytes);
+    dt_buffer_clear (&items);
+    dt_buffer_append (&items, OPEN_END, self->range.to_index == 0);
+    dt_buffer_append (&items, self->last.data, self->last.bytes);
+    if (self->last.bytes > 0) {
+        msgpack_write_bin (&body, items.data, (uint32_t) items.bytes);
+    } else {
+        msgpack_write_nil (&body);
+    }
+    dt_result_t whole = *first;
+    whole.body = s_view (&body);
+    whole.has_digest = false;
+    whole.tail_bytes = 0;
+    dt_result_t *copy = client_result_copy (&whole);
+    dt_buffer_deinit (&items);
+    dt_buffer_deinit (&body);
+    return copy;
+}
+
+// --- the parts -----------------------------------------------------------------------------------
+
+static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
+{
+    const bool is_first = part->ticket.bytes == 0;
+    const client_element_t body[] = {
+        client_as_path (part->path),
+        client_as_number (is_first ? self->range.from_index : 0),
+        client_as_number (is_first ? self->range.to_index : 0),
+        client_as_number (self->options.flags),
+        client_as_number (self->range.items_max),
+        client_nil_if (self->range.after.bytes == 0, client_as_bytes (self->range.after)),
+        client_as_bytes (part->ticket),
+        client_as_number (margin_ms),
+    };
+    dt_call_options_t options = self->options;
+    options.group = part->group;
+    options.min_index = is_first ? options.min_index : 0; // It is an index of the first group.
+    dt_result_free (&self->result);
+    WAIT_FOR (self->client, &self->result, client_send, DT_OPERATION_DIFF, body, 8, &options);
+}
+
+// Enter an array, and return the run of its elements.
+static dt_bytes_t s_read_run (msgpack_cursor_t *cursor)
+{
+    const uint32_t count = msgpack_cursor_array (cursor);
+    const uint8_t *start = cursor->place;
+    client_cursor_skip (cursor, count);
+    return dt_bytes (start, cursor->rc ? 0 : (size_t) (cursor->place - start));
+}
+
+// Take the referrals of the last reply, and if there are any at all, its items.
+static int s_take (s_diff_t *self)
+{
+    msgpack_cursor_t cursor = client_cursor_of (self->result);
+    const bool has_referrals = client_cursor_enter (&cursor, 2) > 0;
+    const dt_bytes_t items = s_read_run (&cursor);
+    const dt_bytes_t next = client_cursor_value (&cursor);
+    msgpack_cursor_t referrals = s_open (has_referrals ? s_read_run (&cursor) : dt_bytes (NULL, 0));
+    dt_buffer_t *known = &self->referrals;
+    const size_t known_bytes = known->bytes;
+    while (msgpack_cursor_left (&referrals) > 0 && referrals.rc == 0) {
+        const msgpack_slice_t referral = msgpack_cursor_object (&referrals, MSGPACK_DEPTH_MAX);
+        if (known_bytes == 0 || !memmem (known->data, known_bytes, referral.data, referral.bytes)) {
+            dt_buffer_append (known, referral.data, referral.bytes);
+        }
+    }
+    s_end_at (self, next);
+    if (cursor.rc != 0 || referrals.rc != 0 || (known->bytes > 0 && !s_merge (self, items))) {
+        return DT_MALFORMED;
+    }
+    return known->bytes > REFERRALS_BYTES_MAX ? DT_TOO_BIG : DT_SUCCESS;
+}
+
+// Make the result a failure of our own.
+static int s_fail_lost (s_diff_t *self, dt_bytes_t path, const char *why)
+{
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, path.data, path.bytes < 200 ? path.bytes : 200);
+    dt_buffer_printf (&text, " %s", why);
+    dt_result_free (&self->result);
+    self->result = client_result_copy (&(dt_result_t){.code = DT_COMPACTED,
+                                                      .operation = DT_OPERATION_DIFF,
+                                                      .outcome = DT_OUTCOME_NOT_DONE,
+                                                      .message = s_view (&text)});
+    dt_buffer_deinit (&text);
+    return DT_COMPACTED;
+}
+
+static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_group)
+{
+    const client_diff_hooks_t *hooks = self->hooks;
+    int code = part->group == 0
+                   ? s_fail_lost (self, part->path, "was mounted or unmounted in between")
+                   : s_send (self, part,
+                             hooks ? hooks->margin_ms (hooks->user, first_group, part->group) : 0);
+    if (code == DT_UNKNOWN_GROUP) {
+        code = s_fail_lost (self, part->path, "has been in a group that no node knows");
+    }
+    if (code == DT_SUCCESS) {
+        return s_take (self);
+    }
+    if (!hooks || part->path.bytes == self->path.bytes) {
+        return code;
+    }
+    hooks->left_out (hooks->user, part->path, code,
+                     self->result ? self->result->message : dt_bytes (NULL, 0));
+    msgpack_write_bin (&self->left_out, part->path.data, (uint32_t) part->path.bytes);
+    return DT_SUCCESS;
+}
+
+static int s_follow_referrals (s_diff_t *self)
+{
+    dt_result_t *first = self->result;
+    self->result = NULL;
+    dt_buffer_t referral = {0}; // A copy, because the run grows meanwhile.
+    int code = DT_SUCCESS;
+    for (size_t at = 0; code == DT_SUCCESS && at < self->referrals.bytes; at += referral.bytes) {
+        msgpack_cursor_t cursor =
+            s_open (dt_bytes (self->referrals.data + at, self->referrals.bytes - at));
+        const msgpack_slice_t encoded = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
+        dt_buffer_clear (&referral);
+        dt_buffer_append (&referral, encoded.data, encoded.bytes);
+        cursor = s_open (s_view (&referral));
+        (void) client_cursor_enter (&cursor, 3);
+        s_part_t part = {.path = client_cursor_bytes (&cursor)};
+        part.group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+        part.ticket = client_cursor_bytes (&cursor);
+        if (cursor.rc != 0) {
+            code = DT_MALFORMED;
+        } else if (!s_is_beyond (self, part.path) && !s_is_left_out (self, part.path)) {
+            code = s_add_part (self, &part, first->group);
+        }
+    }
+    if (code == DT_SUCCESS) {
+        dt_result_free (&self->result);
+        self->result = s_finish (self, first);
+    }
+    dt_result_free (&first);
+    dt_buffer_deinit (&referral);
+    return code;
+}
+
+static int s_ask_one_group (s_diff_t *self)
+{
+    dt_result_free (&self->result);
+    WAIT_FOR (self->client, &self->result, dt_client_diff_async, self->path, &self->range,
+              &self->options);
+}
+
+// Nodes up to 0.3.0 refuse a ticket. They cannot answer for the subtrees that are mounted below the path.
+static int s_ask_old_node (s_diff_t *self)
+{
+    const int code = s_ask_one_group (self);
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    dt_call_options_t options = self->options;
+    options.flags = DT_KEYS_ONLY;
+    const client_diff_hooks_t *hooks = self->hooks;
+    const dt_bytes_t why = dt_text ("the node is too old to compare a subtree in another group");
+    client_walk_t walk = client_walk (self->client, self->path, options, 0);
+    while (hooks && (client_walk_next (&walk) || walk.code)) {
+        hooks->left_out (hooks->user, walk.path, walk.code ? walk.code : DT_SPANS_GROUPS,
+                         walk.code ? dt_bytes (NULL, 0) : why);
+    }
+    (void) client_walk_end (&walk);
+    return DT_SUCCESS;
+}
+
+static int s_diff (s_diff_t *self)
+{
+    if (!client_route_crosses (self->client, &self->options)) {
+        return s_ask_one_group (self);
+    }
+    dt_bytes_t *after = &self->range.after;
+    if (after->bytes > 0 && *(const char *) after->data == *OPEN_END) {
+        *after = dt_bytes ((const char *) after->data + 1, after->bytes - 1);
+        self->range.to_index = 0;
+    }
+    int code = s_send (self, &(s_part_t){self->path, self->options.group, dt_text ("")}, 0);
+    if (code == DT_CLIENT_REQ_ERROR) {
+        return s_ask_old_node (self);
+    }
+    code = code ? code : s_take (self);
+    return code == DT_SUCCESS && self->referrals.bytes > 0 ? s_follow_referrals (self) : code;
+}
+
+int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
+                 const dt_call_options_t *options, const client_diff_hooks_t *hooks,
+                 dt_result_t **result_p)
+{
+    if (!range || !client_bytes_valid (range->after)) {
+        return client_return_failure (client_refuse (DT_INVALID, CLIENT_NO_BYTES), NULL, result_p);
+    }
+    s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0}, .hooks = hooks};
+    const int code = s_diff (&diff);
+    dt_buffer_deinit (&diff.referrals);
+    dt_buffer_deinit (&diff.items);
+    dt_buffer_deinit (&diff.last);
+    dt_buffer_deinit (&diff.left_out);
+    return client_return_result (code, &diff.result, result_p);
+}
+
+int dt_client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
+                    const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return client_diff (self, path, range, options, NULL, result_p);
+}

@@ -1,0 +1,22 @@
+// client_diff - a page of a diff over all groups below a path. It is not exported from the shared library.
+
+#ifndef CLIENT_DIFF_H
+#define CLIENT_DIFF_H
+
+#include "dtkv/client/dt_client_past.h"
+
+typedef struct {
+    // How near to either end of the diff a write in `group` may be before it counts as uncertain, if
+    // the index is one of `first_group`. With 0, a write of the same millisecond is in the diff.
+    uint64_t (*margin_ms) (void *user, uint32_t first_group, uint32_t group);
+    // A subtree below the path is missing from the page. Several pages may report the same one.
+    void (*left_out) (void *user, dt_bytes_t path, int code, dt_bytes_t why);
+    void *user;
+} client_diff_hooks_t;
+
+// dt_client_diff is this with NULL for `hooks`. A subtree that cannot be read then fails the call.
+int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
+                 const dt_call_options_t *options, const client_diff_hooks_t *hooks,
+                 dt_result_t **result_p);
+
+#endif // CLIENT_DIFF_H

@@ -1,0 +1,98 @@
+// A diff over all groups below a path. Each group answers for its own part of the past, and refers to the other parts.
+
+import { Buffer } from 'node:buffer';
+import { DongtingError, codes } from './errors.js';
+import * as protocol from './protocol.js';
+import { toText } from './wire.js';
+
+/** @import { Operation } from './operation.js' */
+/** @typedef {{ path?: Uint8Array, group?: number, ticket?: Uint8Array }} Part without a ticket, as nodes up to 0.3.0 know it */
+/** @typedef {{ body: any[], show: (items: any[]) => any[] }} Page `show` makes items what users see */
+/** @typedef {(part: Part, after?: Uint8Array) => Promise<Page>} Ask */
+
+const [CREATED, REMOVED, CHANGED] = [1, 2, 3];
+
+/**
+ * The operation for a page of one part.
+ * @param {Operation<{ items: any[] }>} whole the operation for one group @param {Part} part
+ * @returns {Operation<Page>}
+ */
+export function diffPart({ read, ...whole }, { path, group, ticket }) {
+  const body = path ? [path, 0, 0, ...whole.body.slice(3)] : whole.body;
+  return {
+    ...whole,
+    body: ticket ? [...body, ticket] : body,
+    group,
+    read: (reply, code, index, encoding) => ({
+      body: reply,
+      show: (items) => read([items, null], code, index, encoding).items,
+    }),
+  };
+}
+
+/** In the order of paths, a directory's contents follow it directly. @param {Uint8Array} path */
+const sortKey = (path) =>
+  Buffer.from(path.map((byte) => (byte === 46 ? 0 : byte < 46 ? byte + 1 : byte))).toString('latin1');
+
+/** A mount replaces a directory by one in another group. @param {any[]} item */
+const isSame = ([, , before, now]) =>
+  before?.[0] === now?.[0] && (!before || before[0] === protocol.NODE_DIRECTORY);
+
+/** The history of a group goes with it. @param {any} error @returns {never} */
+function unlessGone(error) {
+  if (error?.number !== codes.UNKNOWN_GROUP) throw error;
+  const why = 'the subtree has been in a group that no node knows';
+  throw new DongtingError(codes.COMPACTED, why, { cause: error });
+}
+
+/**
+ * The items of all parts after a path, merged and in order. The groups' histories limit how many there are.
+ * @param {Ask} ask @param {Uint8Array} [start]
+ */
+async function merged(ask, start) {
+  /** @type {Map<string, any[]>} */ const items = new Map();
+  /** @type {Map<string, Part>} */
+  const parts = new Map([['', { ticket: new Uint8Array() }]]);
+  for (const part of parts.values()) {
+    for (let /** @type {Uint8Array | null | undefined} */ after = start; after !== null;) {
+      const [page, next, referrals] = (await ask(part, after).catch(unlessGone)).body;
+      for (const item of page) {
+        const key = sortKey(item[1]);
+        const known = items.get(key) ?? item;
+        const [early, late] = [item[4] < known[4] ? item : known, item[5] > known[5] ? item : known];
+        const kind = !early[2] ? CREATED : !late[3] ? REMOVED : CHANGED;
+        items.set(key, [kind, item[1], early[2], late[3], early[4], late[5]]);
+      }
+      for (const [path, group, ticket] of referrals) {
+        if (!group) {
+          throw new DongtingError(codes.COMPACTED, `${toText(path)} was mounted or unmounted in between`);
+        }
+        parts.set(`${group} ${Buffer.from(ticket).toString('hex')} ${sortKey(path)}`, { path, group, ticket });
+      }
+      after = next;
+    }
+  }
+  return [...items]
+    .sort(([one], [other]) => (one < other ? -1 : 1))
+    .map(([, item]) => item)
+    .filter((item) => !isSame(item));
+}
+
+/**
+ * The differences, page by page.
+ * @param {Ask} ask
+ * @returns {AsyncGenerator<any[]>}
+ */
+export async function* diffPages(ask) {
+  /** @type {Part} */ let part = { ticket: new Uint8Array() };
+  for (let /** @type {Uint8Array | null | undefined} */ after = undefined; after !== null;) {
+    /** @type {Page} */
+    const { body, show } = await ask(part, after).catch((error) => {
+      if (error?.number !== codes.CLIENT_REQ_ERROR || !part.ticket) throw error;
+      return ask((part = {}), after ?? undefined);
+    });
+    const crosses = body[2]?.length > 0;
+    yield show(crosses ? await merged(ask, after) : body[0]);
+    after = crosses ? null : body[1];
+  }
+}

@@ -1,0 +1,393 @@
+// The indexes of a path rise across moves, so the parts before and after a move are joined exactly. A
+// subtree that was in another group all along has no index in common with this one, and is found by time.
+//
+// A diff begins at the group that has the path now. If the path has arrived since the start, that group
+// only refers back to the source. The group that had the path at the start then refers forward again.
+// Parts may overlap, which does no harm.
+
+#include "dtkv/core/ops/dtkv_diff_part.h"
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_history_moments.h"
+#include "dtkv/core/tree/dtkv_switches.h"
+#include "transport/protocol/msgpack_writer.h"
+
+#define NOW UINT64_MAX
+
+typedef enum {
+    FROM_INDEX,    // `from` is an index of the group that had the path then.
+    FROM_TIME,     // The part begins at `from_ms`.
+    FROM_ARRIVAL,  // It begins when the path arrived, after the source had switched at `from`.
+    FROM_CREATION, // It begins when the path was created here in order to be mounted.
+} s_start_t;
+
+typedef struct {
+    uint64_t start; // An s_start_t.
+    uint64_t from;
+    uint64_t to;             // 0: the part ends at `to_ms`.
+    uint64_t from_ms, to_ms; // The ends of the whole diff; 0 if they are not known.
+    uint64_t until;          // On the way back: the index at which the path left this group.
+    uint64_t base;
+} s_ticket_t;
+
+typedef struct {
+    dtkv_diff_part_t *part;
+    const dtkv_view_t *view;
+    const dtkv_request_t *request;
+    msgpack_slice_t path;
+    dtkv_moments_t moments;
+    s_ticket_t ticket;
+} s_search_t;
+
+int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
+{
+    return dtkv_refuse (why, PROTOCOL_REASON_FOREIGN_INDEX,
+                        "index %" PRIu64 " belongs to another group than this path; use an index "
+                        "from a read or write at this path",
+                        index);
+}
+
+static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
+{
+    if (scan->ticket.bytes == 0) {
+        *ticket = (s_ticket_t){FROM_INDEX, scan->index, scan->to_index,
+                               .to_ms = scan->to_index ? 0 : NOW};
+        return true;
+    }
+    msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
+    ticket->start = msgpack_cursor_uint_max (&cursor, FROM_CREATION);
+    uint64_t *const numbers[] = {&ticket->from,  &ticket->to,    &ticket->from_ms,
+                                 &ticket->to_ms, &ticket->until, &ticket->base};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        *numbers[i] = msgpack_cursor_uint (&cursor);
+    }
+    return msgpack_cursor_finished (&cursor);
+}
+
+static bool s_is_below (msgpack_slice_t path, msgpack_slice_t top)
+{
+    return dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
+}
+
+// The group 0 says that nobody knows what became of the subtree.
+static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t group, s_ticket_t ticket)
+{
+    const msgpack_slice_t after = self->request->after;
+    dt_buffer_t *out = &self->part->referrals;
+    if (out->bytes > self->request->bytes_max ||
+        (dtkv_path_compare (path.data, path.bytes, after.data, after.bytes) < 0 &&
+         !s_is_below (after, path))) {
+        return;
+    }
+    const uint64_t numbers[] = {ticket.start, ticket.from,  ticket.to,  ticket.from_ms,
+                                ticket.to_ms, ticket.until, ticket.base};
+    dt_buffer_t encoded = {0};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        msgpack_write_uint (&encoded, numbers[i]);
+    }
+    msgpack_write_array (out, 3);
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (out, group);
+    msgpack_write_bin (out, encoded.data, (uint32_t) encoded.bytes);
+    dt_buffer_deinit (&encoded);
+    self->part->referral_count++;
+}
+
+// A ticket for a subtree below the path, which ends at the same time as this part.
+static s_ticket_t s_below (const s_search_t *self, s_start_t start)
+{
+    const s_ticket_t *own = &self->ticket;
+    return (s_ticket_t){start, .from_ms = own->from_ms, .to_ms = own->to_ms, .base = own->base};
+}
+
+// --- the ends of the part ------------------------------------------------------------------------
+
+static int s_refuse_lost (const s_search_t *self)
+{
+    return dtkv_refuse (self->view->why, DTKV_COMPACTED,
+                        "the history of group %" PRIu32 " does not reach back that far",
+                        self->view->tree->migration.group_id);
+}
+
+static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_t *index)
+{
+    if (moment.time_ms == 0) {
+        return dtkv_refuse (self->view->why, DTKV_COMPACTED,
+                            "the history no longer shows the time of that index");
+    }
+    moment.margin_ms = self->request->scan.margin_ms;
+    switch (dtkv_moments_find (&self->moments, moment, index)) {
+    case DTKV_MOMENT_LOST:
+        return s_refuse_lost (self);
+    case DTKV_MOMENT_UNCERTAIN:
+        return dtkv_refuse (self->view->why, DTKV_COMPACTED,
+                            "the clocks cannot show whether a write in group %" PRIu32
+                            " came before or after that index",
+                            self->view->tree->migration.group_id);
+    default:
+        return 0;
+    }
+}
+
+// The last arrival of the path, up to the ticket's `until`; or NULL.
+static const dtkv_switch_t *s_last_arrival (const s_search_t *self)
+{
+    const dtkv_switches_t *switches = self->view->switches;
+    for (uint32_t i = switches->count; i > 0; i--) {
+        const dtkv_switch_t *moved = &switches->items[i - 1];
+        if (moved->is_arrival && (self->ticket.until == 0 || moved->index <= self->ticket.until) &&
+            (self->ticket.start != FROM_ARRIVAL || moved->source_index == self->ticket.from) &&
+            dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
+            return moved;
+        }
+    }
+    return NULL;
+}
+
+static bool s_began_before (const s_search_t *self, const dtkv_switch_t *arrival)
+{
+    const s_ticket_t *ticket = &self->ticket;
+    const dtkv_moment_t moment = {ticket->from_ms, .margin_ms = self->request->scan.margin_ms};
+    return ticket->start == FROM_INDEX
+               ? ticket->from < arrival->frozen_index
+               : ticket->start == FROM_TIME && !dtkv_moment_follows (moment, arrival->wall_ms);
+}
+
+static int s_find_creation (const s_search_t *self, uint64_t *from)
+{
+    const dtkv_history_t *history = self->view->history;
+    for (uint64_t position = history->next; position > history->first; position--) {
+        const dtkv_event_t *event = dtkv_history_at (history, position - 1);
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (event->before_bytes == 0 && event->path_bytes == self->path.bytes &&
+            s_is_below (dtkv_event_path (event), self->path) && !dtkv_event_is_of_mount (event)) {
+            *from = event->index - 1;
+            return 0;
+        }
+    }
+    return s_refuse_lost (self);
+}
+
+static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, uint64_t *from)
+{
+    const s_ticket_t *ticket = &self->ticket;
+    const dtkv_tree_t *tree = self->view->tree;
+    const msgpack_slice_t hidden = {tree->hidden.path.data, tree->hidden.path.bytes};
+    switch (ticket->start) {
+    case FROM_TIME:
+        // The part must include the departure, which refers forward again.
+        return s_find_by_time (
+            self, (dtkv_moment_t){ticket->from_ms, .until = ticket->until ? ticket->until - 1 : 0},
+            from);
+    case FROM_CREATION:
+        return s_find_creation (self, from);
+    case FROM_ARRIVAL:
+        if (!arrival) { // The source may have switched just now.
+            return tree->migration.arrival.attempt != 0 && s_is_below (self->path, hidden)
+                       ? DTKV_BUSY
+                       : s_refuse_lost (self);
+        }
+        *from = arrival->index;
+        return 0;
+    default:
+        *from = arrival && ticket->from < arrival->index ? arrival->index : ticket->from;
+        return 0;
+    }
+}
+
+// Refuse the ticket's indexes if they are foreign, and date those that the group gave out itself.
+static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
+{
+    s_ticket_t *ticket = &self->ticket;
+    const uint64_t indexes[] = {ticket->from, ticket->to};
+    uint64_t *const times[] = {&ticket->from_ms, &ticket->to_ms};
+    for (size_t i = 0; i < 2; i++) {
+        if (*times[i] != 0 || (arrival && indexes[i] < arrival->frozen_index)) {
+            continue;
+        }
+        if (dtkv_switches_is_foreign (self->view->switches, self->path.data, self->path.bytes,
+                                      indexes[i])) {
+            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
+        }
+        const bool is_paused = arrival && indexes[i] < arrival->index;
+        *times[i] = is_paused ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
+    }
+    return 0;
+}
+
+// --- the other parts -----------------------------------------------------------------------------
+
+static void s_refer_departures (const s_search_t *self)
+{
+    const dtkv_switches_t *switches = self->view->switches;
+    bool is_here = true; // A directory that leaves after the path does not take it along.
+    for (uint32_t i = 0; i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        if (moved->index <= self->part->from) {
+            continue;
+        }
+        s_ticket_t ticket = s_below (self, FROM_ARRIVAL);
+        ticket.from = moved->index;
+        if (dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
+            ticket.to = self->ticket.to;
+            if (is_here && !moved->is_arrival) {
+                s_refer (self, self->path, moved->peer, ticket);
+            }
+            is_here = moved->is_arrival;
+        } else if (!moved->is_arrival &&
+                   dtkv_switch_is_below (moved, self->path.data, self->path.bytes)) {
+            // A part that is empty may still have taken mount points along.
+            ticket.to = moved->index > self->part->to ? moved->index : 0;
+            s_refer (self, (msgpack_slice_t){moved->path, moved->path_bytes}, moved->peer, ticket);
+        }
+    }
+}
+
+// The mount points that led to an enclave have vanished when its directory arrived around it.
+static void s_refer_enclaves (const s_search_t *self, const dtkv_switch_t *arrival)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (arrival->enclaves.data, arrival->enclaves.bytes);
+    while (arrival->enclaves.bytes > 0 && msgpack_cursor_left (&cursor) > 0) {
+        const msgpack_slice_t enclave = msgpack_cursor_bytes (&cursor);
+        if (s_is_below (enclave, self->path)) {
+            s_refer (self, enclave, self->view->tree->migration.group_id, s_below (self, FROM_TIME));
+        }
+    }
+}
+
+// Whether a mount point may have been there when the diff began.
+static bool s_is_old (const s_search_t *self, msgpack_slice_t path, uint64_t modify_index)
+{
+    if (modify_index <= self->part->from) {
+        return true;
+    }
+    const dtkv_switch_t *next =
+        dtkv_switches_next (self->view->switches, path.data, path.bytes, modify_index);
+    return next && next->is_arrival && next->path_bytes < path.bytes; // It came with its directory.
+}
+
+static void s_refer_for_event (const s_search_t *self, const dtkv_event_t *event)
+{
+    const msgpack_slice_t path = dtkv_event_path (event);
+    const uint32_t before = dtkv_image_group (dtkv_event_before (event), event->before_bytes);
+    const uint32_t after = dtkv_image_group (dtkv_event_after (event), event->after_bytes);
+    if (before && s_is_old (self, path,
+                            dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes))) {
+        s_refer (self, path, before, s_below (self, FROM_TIME));
+        if (after) { // A mount point is changed a little later than its subtree moves on.
+            s_refer (self, path, after, s_below (self, FROM_TIME));
+        }
+    }
+    const bool mounts = after && event->before_bytes == 0;
+    const bool unmounts = before && event->after_bytes == 0;
+    if ((mounts || unmounts) && event->index <= self->part->to) {
+        // Unlike a move, these do not keep the indexes of the path rising.
+        s_ticket_t ticket = s_below (self, FROM_CREATION);
+        ticket.base += event->index;
+        const bool has_moved =
+            dtkv_switches_next (self->view->switches, path.data, path.bytes, event->index);
+        s_refer (self, path, has_moved ? 0 : after, ticket);
+    }
+}
+
+static void s_refer_mounts (const s_search_t *self)
+{
+    const dtkv_history_t *history = self->view->history;
+    const dtkv_tree_t *tree = self->view->tree;
+    const dt_ranked_t *mounts = &tree->mounts.items;
+    for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
+        const dtkv_event_t *event = dtkv_history_at (history, i);
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
+        if (s_is_below (dtkv_event_path (event), self->path) && dtkv_event_is_of_mount (event)) {
+            s_refer_for_event (self, event);
+        }
+    }
+    const size_t end = dtkv_by_path_end (mounts, self->path.data, self->path.bytes);
+    for (size_t i = dtkv_by_path_before (mounts, self->path.data, self->path.bytes); i < end;
+         i++) {
+        const dtkv_mount_t *mount = dt_ranked_at (mounts, i);
+        const msgpack_slice_t path = {mount->path, mount->path_bytes};
+        raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
+        if (mount->group != 0 &&
+            s_is_old (self, path, dtkv_tree_find (tree, path.data, path.bytes)->modify_index)) {
+            s_refer (self, path, mount->group, s_below (self, FROM_TIME));
+        }
+    }
+}
+
+static int s_find (s_search_t *self)
+{
+    const dtkv_view_t *view = self->view;
+    dtkv_diff_part_t *part = self->part;
+    const dtkv_switch_t *arrival = s_last_arrival (self);
+    int code = self->ticket.start == FROM_INDEX ? s_date (self, arrival) : 0;
+    if (code == 0 && arrival && s_began_before (self, arrival)) {
+        self->ticket.until = arrival->source_index;
+        s_refer (self, self->path, arrival->peer, self->ticket);
+        return 0;
+    }
+    code = code ? code : s_find_from (self, arrival, &part->from);
+    if (code != 0) {
+        return code;
+    }
+    part->to = self->ticket.to ? self->ticket.to : view->applied_index;
+    const uint64_t oldest = dtkv_history_oldest (view->history);
+    const bool is_first = self->request->scan.ticket.bytes == 0;
+    if (!view->history->bytes_max || part->from < oldest || (is_first && part->to < oldest)) {
+        return is_first ? DTKV_COMPACTED : s_refuse_lost (self);
+    }
+    if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
+        const dtkv_moment_t end = {self->ticket.to_ms, .is_end = true, .since = part->from};
+        code = s_find_by_time (self, end, &part->to);
+    }
+    s_refer_departures (self);
+    s_refer_mounts (self);
+    if (arrival && arrival->index == part->from && self->ticket.from < arrival->index) {
+        s_refer_enclaves (self, arrival);
+    }
+    return code;
+}
+
+int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
+                         const dtkv_request_t *request)
+{
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    s_search_t search = {self, view, request, path,
+                         .moments = {view->history, view->dates, path, view->applied_index,
+                                     view->tree->pacer}};
+    *self = (dtkv_diff_part_t){0};
+    if (!s_read_ticket (&search.ticket, &request->scan)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    self->base = search.ticket.base;
+    const int code = s_find (&search);
+    return code == 0 && self->referrals.bytes > request->bytes_max
+               ? dtkv_refuse (view->why, PROTOCOL_REASON_REPLY_TOO_LARGE,
+                              "there are too many mount points below this path; compare smaller "
+                              "subtrees one by one")
+               : code;
+}
+
+bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
+                           const dtkv_event_t *event)
+{
+    const dtkv_switches_t *switches = view->switches;
+    bool is_here = !dtkv_event_is_of_mount (event);
+    if (!is_here || switches->count == 0) {
+        return is_here;
+    }
+    raft_pacer_charge (view->tree->pacer, (uint64_t) switches->count * DTKV_COST_VISIT_NS);
+    for (uint32_t i = 0; i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        if (moved->index > self->from && dtkv_switch_covers (moved, event->path, event->path_bytes)) {
+            if (moved->index >= event->index) {
+                return is_here && !moved->is_arrival;
+            }
+            is_here = moved->is_arrival;
+        }
+    }
+    return is_here;
+}

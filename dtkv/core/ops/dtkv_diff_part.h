@@ -1,0 +1,32 @@
+// dtkv_diff_part - one group's share of a diff that covers the whole tree (ADR 0094).
+//
+// The past of a subtree is spread over the groups that have held parts of it. A group answers for its own
+// history, and refers the client to the other parts. A referral has a path, a group and a ticket, which
+// says where that part begins and ends. The client only passes tickets on and merges the answers.
+
+#ifndef DTKV_DIFF_PART_H
+#define DTKV_DIFF_PART_H
+
+#include "dtkv/core/ops/dtkv_ops.h"
+
+typedef struct {
+    uint64_t from, to; // The events after `from` and up to `to` belong to the part.
+    // Added to their indexes, this orders them among the events of the same key in other parts.
+    uint64_t base;
+    dt_buffer_t referrals; // Owned: a run of [ path, group, ticket ].
+    uint32_t referral_count;
+} dtkv_diff_part_t;
+
+// Find the part that a request asks for. Returns 0, or a code and why. The caller frees the referrals in
+// either case.
+int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
+                         const dtkv_request_t *request);
+
+// Whether an event of the part changed data. The others made or removed mount points, or prepared a move.
+bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
+                           const dtkv_event_t *event);
+
+// Refuse an index that belongs to another group. Returns the code.
+int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index);
+
+#endif // DTKV_DIFF_PART_H

@@ -1,0 +1,47 @@
+// dtkv_history_moments - translates between the indexes of a history and the wall clock.
+//
+// A write has the time of the node that led its group, in milliseconds. That is all that relates it to the
+// writes of other groups.
+
+#ifndef DTKV_HISTORY_MOMENTS_H
+#define DTKV_HISTORY_MOMENTS_H
+
+#include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_history_dates.h"
+#include "raft/machine/raft_pacer.h"
+
+// Everything is borrowed.
+typedef struct {
+    const dtkv_history_t *history;
+    const dtkv_history_dates_t *dates;
+    msgpack_slice_t path; // The subtree whose writes matter.
+    uint64_t applied_index;
+    raft_pacer_t *pacer; // May be NULL.
+} dtkv_moments_t;
+
+// The start or the end of a period. Without a margin, the writes of the same millisecond are in the period.
+typedef struct {
+    uint64_t time_ms;
+    uint64_t margin_ms; // A write that is nearer than this to the time cannot be placed.
+    bool is_end;
+    uint64_t since; // For an end: the index of the start.
+    uint64_t until; // Later entries are ignored; 0: none are.
+} dtkv_moment_t;
+
+typedef enum {
+    DTKV_MOMENT_FOUND,
+    DTKV_MOMENT_LOST,      // The history does not reach back to it.
+    DTKV_MOMENT_UNCERTAIN, // A write in the subtree cannot be placed.
+} dtkv_moment_outcome_t;
+
+// Whether a moment is certain to come after a write with this time.
+bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms);
+
+// The time of the last write up to an index, at any path. 1 if there was none, and 0 if it is not known.
+uint64_t dtkv_moments_time_of (const dtkv_moments_t *self, uint64_t index);
+
+// Find an index at which the subtree was as it was at a moment.
+dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment_t moment,
+                                         uint64_t *index);
+
+#endif // DTKV_HISTORY_MOMENTS_H

@@ -1,0 +1,196 @@
+// document_revert_send - makes the writes of a revert.
+//
+// The changes are one transaction, whose conditions are that every node concerned is still as diff saw it.
+// If the cluster refuses that because it spans groups, each mounted subtree gets a transaction of its own.
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/wire/client_code.h"
+#include "dtkv/service/tree/document_revert_parts.h"
+
+enum { SPANS = -1 }; // Not reported yet: the transaction was refused with DT_SPANS_GROUPS.
+
+int document_revert_refuse_changed (service_caller_t *caller)
+{
+    return caller->refuse (
+        caller, SERVICE_CHANGED,
+        "the subtree changed while revert was running, so nothing was done; try again");
+}
+
+// The length of the lowest mount point above a path; 0 if there is none below the revert's path.
+static size_t s_mount_bytes (const document_revert_t *self, dt_bytes_t path)
+{
+    while (path.bytes > 0 && !document_map_get (self->mounts, path)) {
+        path = document_directory (document_prefix (path));
+    }
+    return path.bytes;
+}
+
+// Whether a path is in the part that begins at `mount`. With NULL, all paths are.
+static bool s_is_in (const document_revert_t *self, dt_bytes_t path, const dt_bytes_t *mount)
+{
+    return !mount || (s_mount_bytes (self, path) == mount->bytes &&
+                      (mount->bytes == 0 || memcmp (path.data, mount->data, mount->bytes) == 0));
+}
+
+static dt_txn_t *s_build (const document_revert_t *self, const dt_bytes_t *mount)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    for (size_t i = 0; i < self->count; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        if (!s_is_in (self, change->path, mount)) {
+            continue;
+        }
+        if (change->present.kind == DT_STATE_ABSENT) {
+            dt_txn_if_absent (txn, change->path);
+        } else {
+            dt_txn_if_modify_index (txn, change->path, change->modify_index);
+        }
+    }
+    const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
+    document_step_t step;
+    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
+        if (!s_is_in (self, step.path, mount)) {
+            continue;
+        }
+        if (step.after.kind == DT_STATE_ABSENT) {
+            dt_txn_remove (txn, step.path, 0);
+        } else if (step.after.kind == DT_STATE_DIRECTORY) {
+            dt_txn_mkdir (txn, step.path, flags);
+        } else {
+            dt_txn_put (txn, step.path, step.after.value, flags);
+        }
+    }
+    return txn;
+}
+
+// Send the changes in one part, or all. *index stays that of the first write.
+static int s_send_transaction (const document_revert_t *self, const dt_bytes_t *mount,
+                               uint64_t *index)
+{
+    service_caller_t *caller = self->caller;
+    dt_txn_t *txn = s_build (self, mount);
+    const dt_call_options_t options = caller->write_options (caller);
+    dt_result_t *result = NULL;
+    const int code = dt_txn_writes (txn)
+                         ? dt_client_transaction (caller->client, txn, &options, &result)
+                         : DT_SUCCESS;
+    dt_txn_destroy (&txn);
+    dt_iterator_t iterator;
+    bool held = false;
+    int rc = 0;
+    if (code == DT_SPANS_GROUPS && !mount) {
+        rc = SPANS;
+    } else if (code == DT_PARENT_DIR_NOT_EXISTS) {
+        rc = service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
+                                "has no parent directory now; revert the directory above it");
+    } else if (!dt_code_is_success (code)) {
+        rc = caller->fail (caller, mount && mount->bytes ? *mount : self->options.path, code, result);
+    } else if (result && !dt_result_txn (result, &held, &iterator)) {
+        rc = caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
+                             "the write was done, but the node's answer could not be read");
+    } else if (result && !held) {
+        rc = *index == 0 ? document_revert_refuse_changed (caller)
+                         : service_refuse_at (caller, SERVICE_CHANGED, *mount,
+                                              "changed while revert was running, so only other "
+                                              "groups were reverted; try again");
+    } else if (result && *index == 0) {
+        *index = result->index;
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+static int s_send_by_group (const document_revert_t *self, uint64_t *index)
+{
+    int rc = s_send_transaction (self, &(dt_bytes_t){0}, index);
+    for (void *at = json_object_iter (self->mounts); at && rc == 0;
+         at = json_object_iter_next (self->mounts, at)) {
+        const dt_bytes_t mount = document_map_name (at);
+        rc = s_send_transaction (self, &mount, index);
+    }
+    if (rc != 0 && *index > 0) {
+        self->caller->note (self->caller, "the subtree is reverted in some of its groups only; run "
+                                          "the same revert again to finish it");
+    }
+    return rc;
+}
+
+static int s_send_patch (const document_revert_t *self, uint64_t *index)
+{
+    static const dt_patch_action_t actions[] = {[DT_STATE_ABSENT] = DT_PATCH_REMOVE,
+                                                [DT_STATE_KEY] = DT_PATCH_PUT,
+                                                [DT_STATE_DIRECTORY] = DT_PATCH_MKDIR};
+    service_caller_t *caller = self->caller;
+    dt_bytes_t path = self->top;
+    dt_patch_t patch = self->patch;
+    dt_patch_item_t *items = dt_malloc (2 * self->count * sizeof *items);
+    patch.items = items;
+    document_step_t step;
+    for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
+        const size_t skipped = path.bytes + (path.bytes > 0 && step.path.bytes > path.bytes);
+        items[patch.count++] = (dt_patch_item_t){
+            actions[step.after.kind],
+            dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
+            step.after.value};
+    }
+    const dt_call_options_t options = caller->write_options (caller);
+    dt_result_t *result;
+    const int code = dt_client_patch (caller->client, path, &patch, &options, &result);
+    size_t failed;
+    if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
+        const dt_bytes_t name = items[failed].path;
+        const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
+        path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
+    }
+    if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
+        client_result_set_reason (result, DT_REASON_MUST_BE_ONE_GROUP);
+        result->message = dt_text (
+            self->top.bytes < self->options.path.bytes && self->options.is_undo
+                ? "the undo also writes outside the path that you named, and with a message it "
+                  "needs one group for all of this directory; undo it without a message"
+                : "revert it without a message, or revert the subtrees beside the mount point one "
+                  "by one");
+    }
+    int rc = 0;
+    if (result && code == DT_SUCCESS) {
+        *index = result->index;
+    } else {
+        rc = result && code == DT_CAS_MISMATCH ? document_revert_refuse_changed (caller)
+                                               : caller->fail (caller, path, code, result);
+    }
+    dt_result_free (&result);
+    free (items);
+    return rc;
+}
+
+int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
+{
+    service_caller_t *caller = self->caller;
+    *index = 0;
+    const int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    if (self->count == 0 && self->options.is_undo) {
+        caller->note (caller, "there is nothing to undo at this path and index");
+        return 0;
+    }
+    if (!self->patch.if_unchanged && self->steps > caller->limits.batch_items_max) {
+        return service_refuse (
+            caller, SERVICE_TOO_BIG,
+            "%zu keys differ; reverting them needs %zu operations, but the node allows %" PRIu64
+            " in one transaction; revert smaller subtrees one by one",
+            self->count, self->steps, caller->limits.batch_items_max);
+    }
+    if (self->count == 0 || is_dry_run) {
+        return 0;
+    }
+    if (self->patch.if_unchanged) {
+        return s_send_patch (self, index);
+    }
+    const int sent = s_send_transaction (self, NULL, index);
+    return sent == SPANS ? s_send_by_group (self, index) : sent;
+}

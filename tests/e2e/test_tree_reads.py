@@ -1,0 +1,145 @@
+"""Listings, counts and reads of the past give the same answers wherever the mount points are."""
+
+import os
+import random
+
+import lib
+from lib import Node, Ran, Workspace, check, check_equal
+from test_console import Http
+
+DIRECTORIES = ("", ".a", ".a.x", ".b")
+GROUPS = (1, 2, 3, 4)
+
+
+def _run(node: Node, line: str, code: int | None = 0) -> Ran:
+    ran: Ran = node.ctl("--timeout", "30s", *line.split(), code=code)
+    return ran
+
+
+def _put(node: Node, words: str) -> int:
+    return int(_run(node, f"put -p {words} -o json").record()["index"])
+
+
+def _says(ran: Ran, text: str) -> None:
+    check(text in ran.err, ran.err)
+
+
+class Twins:
+    """The same writes go to `app`, whose parts move, and to `one`, which stays in the first group."""
+
+    def __init__(self, workspace: Workspace, seed: int) -> None:
+        self.node = workspace.node(f"node{seed}", groups=",".join(map(str, GROUPS)))
+        self.chance = random.Random(seed)
+        self.marks: list[dict[str, int]] = []
+        self.story = [f"seed {seed}"]
+        for directory in DIRECTORIES:
+            self.do(f"put -p TOP{directory}.k0 first")
+
+    def do(self, line: str) -> None:
+        self.story.append(line)
+        codes = {_run(self.node, line.replace("TOP", top), None).code for top in ("app", "one")}
+        check_equal(len(codes), 1, f"exit codes of {self.story}")
+
+    def step(self, number: int) -> None:
+        directory, kind = self.chance.choice(DIRECTORIES), self.chance.random()
+        key = f"TOP{directory}.k{self.chance.randrange(3)}"
+        if kind < 0.3:
+            line = f"move-subtree app{directory} --to {self.chance.choice(GROUPS)}"
+            if _run(self.node, line, None).code == 0:
+                self.story.append(line)
+        elif kind < 0.5:
+            self.story.append(f"mark {len(self.marks)}")
+            self.marks.append({top: _put(self.node, f"{top}.mark {number}") for top in ("app", "one")})
+        else:
+            self.do(f"put {key} v{number}" if kind < 0.85 else f"rm {key}")
+
+    def agree(self, line: str, *marks: dict[str, int]) -> None:
+        def answer(top: str) -> tuple[int, list[str]]:
+            ran = _run(self.node, line.replace("TOP", top).format(*(mark[top] for mark in marks)), None)
+            shown = ran.text.replace(top, "TOP").splitlines()
+            return ran.code, [ran.err] * (ran.code not in (0, 3)) + [
+                text for text in shown if not text.startswith("reverted")
+            ]
+
+        check_equal(answer("app"), answer("one"), f"{line} at {marks} after {self.story}")
+
+
+def test_the_past_of_a_tree_whose_parts_move_is_that_of_one_group(workspace: Workspace) -> None:
+    for seed in range(*map(int, os.environ.get("DT_SEEDS", "1 2").split())):
+        twins = Twins(workspace, seed)
+        for number in range(30):
+            twins.step(number)
+        twins.agree("ls -R --count-only TOP")
+        for place, mark in enumerate(twins.marks):
+            twins.agree("diff TOP {}", mark)
+            twins.agree("diff TOP {} {}", mark, twins.chance.choice(twins.marks[place:]))
+            twins.agree("get TOP.mark --at {}", mark)
+        for mark in twins.marks[:1]:
+            twins.agree("revert TOP {}", mark)
+            twins.agree("ls -Rv TOP")
+        twins.node.stop()
+
+
+def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    index = _put(node, "app.m.old 1")
+    _run(node, "rm app.m.old")
+    _run(node, "mount app.m 2")
+    _run(node, "mount -p app.n 3")
+    keys = [f"app.{name}.k{number:04}" for name in ("l", "m", "n") for number in range(700)]
+    _run(node, "mkdir app.l")
+    node.ctl("batch", stdin="".join(f"put {key} v\n" for key in keys).encode())
+    created = ["+ app.l.", "+ app.n.", *(f"+ {key}" for key in keys)]
+    expected = sorted([*created, "- app.m.old"], key=lambda line: line[2:])
+    check_equal(_run(node, f"diff -k app {index}").lines, expected)
+    _says(_run(node, f"revert app {index}"), "mount points stay")
+    check_equal(_run(node, "ls -R app").lines, ["m.", "m.old", "n."])
+
+
+def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    _run(node, "versions app.db --count 5")
+    before = _put(node, "app.db.host old")
+    _run(node, "move-subtree app.db --to 2")
+    _run(node, "mount app.web 3")
+    inner, web = _put(node, "app.db.host new"), _put(node, "app.web.port 80")
+    outer = _put(node, "app.name shop")
+    for line in ("get app.db.host --at", "ls app.db --at", "diff app.db", "revert app.db"):
+        _says(_run(node, f"{line} {outer}", 1), "belongs to another group")
+    _run(node, f"get app.web.port --at {outer}", 1)
+    _run(node, f"watch app.db --after {outer} --count 1", 12)
+    for line in ("get app.name --at", "diff app", "revert app"):
+        for index in inner, web:
+            _says(_run(node, f"{line} {index}", 2), "in the future")
+    _says(_run(node, f"get app.db.host --at {web}", 2), "in the future")
+    check_equal(_run(node, f"get app.db.host --at {before} -o json").record()["modify_index"], before)
+    _run(node, "move-subtree app.db --to parent")
+    _says(_run(node, f"get app.name --at {inner}", 1), "belongs to another group")
+    check_equal(_run(node, f"get app.db.host --at {inner}").lines, ["new"])
+
+
+def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", console="tcp://127.0.0.1:*")
+    console = Http(node)
+    _run(node, "mount -p app.m 2")
+    _run(node, "mount app.m.inner 3")
+    keys = ["app/a", "app/m/a", "app/m/inner/a", "app/m/z", "app/z"]
+    for key in keys:
+        _put(node, f"{key.replace('/', '.')} 1")
+        check_equal(console.ask("POST", f"/v1/locks/{key}l", b'{"do": "acquire", "ttl_ms": 60000}').status, 200)
+    check_equal(console.get("/v1/keys/app/?count&recursive").json(), {"count": 17})
+    whole = [item["path"] for item in console.items("/v1/keys/app/?recursive")]
+    check_equal(len(whole), 17)
+    for limit in (1, 2, 100):
+        for query, expected in (
+            ("keys/app/?recursive", whole),
+            ("keys/app/?recursive&names", [path.rstrip("/") for path in whole]),
+            ("keys/app/?match=r/a&names", ["app/m/inner/a", *(path.rstrip("/") for path in whole if "r/al" in path)]),
+            ("locks/app/?", [f"{key}l" for key in keys]),
+        ):
+            found = [item["path"] for item in console.items(f"/v1/{query}&limit={limit}".replace("?&", "?"))]
+            check_equal(found, expected, f"{query}, pages of {limit}")
+
+
+if __name__ == "__main__":
+    lib.main(globals())

@@ -1,0 +1,35 @@
+// protocol_index - gives each group that holds a part of a tree a range of indexes of its own (ADR 0094).
+//
+// The indexes are divided into rounds. Each group has one starting point in a round, which is its id
+// with the bits reversed, so that consecutive ids are as far apart as possible. These numbers decide
+// results, so they are a part of the state machine.
+
+#ifndef PROTOCOL_INDEX_H
+#define PROTOCOL_INDEX_H
+
+#include <stdint.h>
+
+enum {
+    PROTOCOL_INDEX_ROUND = 1 << 28,
+    PROTOCOL_INDEX_DISTANCE = 1 << 24, // Indexes that are so far apart belong to different groups.
+};
+
+// JavaScript counts exactly up to 2^53. The other half is left for writes and restores.
+#define PROTOCOL_INDEX_MAX (UINT64_C (1) << 52)
+
+// The index at which a group continues when it takes over a path from a group that is at `other`. That
+// is `own`, its present index, if it is far enough ahead already, or if the indexes are used up.
+static inline uint64_t protocol_index_apart (uint32_t group, uint64_t own, uint64_t other)
+{
+    if (other >= PROTOCOL_INDEX_MAX / 2 || own >= other + PROTOCOL_INDEX_DISTANCE) {
+        return own;
+    }
+    const uint64_t least = other + PROTOCOL_INDEX_DISTANCE;
+    uint64_t start = least - least % PROTOCOL_INDEX_ROUND;
+    for (uint32_t step = PROTOCOL_INDEX_ROUND / 2; group > 0; group /= 2, step /= 2) {
+        start += group % 2 ? step : 0;
+    }
+    return start < least ? start + PROTOCOL_INDEX_ROUND : start;
+}
+
+#endif // PROTOCOL_INDEX_H
