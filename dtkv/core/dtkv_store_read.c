@@ -56,9 +56,11 @@ static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
         indexes[0] = request->scan.index;
         indexes[1] = request->scan.to_index;
     }
-    for (size_t i = 0; i < 2; i++) {
-        if (indexes[i] != 0 && dtkv_switches_is_foreign (&self->mover.switches, request->path.data,
-                                                         request->path.bytes, indexes[i])) {
+    const dtkv_switches_t *switches = &self->mover.switches;
+    for (size_t i = 0; i < 2 && (indexes[0] | indexes[1]) != 0; i++) {
+        const dtkv_switch_t *arrival = dtkv_switches_last_arrival (switches, request->path.data,
+                                                                   request->path.bytes, UINT64_MAX);
+        if (dtkv_switches_is_foreign (switches, arrival, indexes[i])) {
             return dtkv_refuse_foreign_index (self->why, indexes[i]);
         }
     }
@@ -127,9 +129,6 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
 {
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, &self->limits);
-    if (!code && s_is_to_come (self, operation, &request)) {
-        code = DTKV_CLIENT_REQ_ERROR;
-    }
     dt_buffer_clear (self->why);
     const dtkv_access_t *access = dtkv_store_access (self);
     dtkv_permit_t permit;
@@ -157,6 +156,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (operation == PROTOCOL_TRANSACTION) {
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
+    }
+    if (s_is_to_come (self, operation, &request)) { // Only the path's own group can tell.
+        return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     }
     if (__builtin_expect (self->tree.migration.is_used, 0) &&
         (code = s_judge_index (self, operation, &request)) != 0) {

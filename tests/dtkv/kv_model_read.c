@@ -10,7 +10,9 @@
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
-static void s_list (const kv_model_t *self, const kv_model_request_t *request, dt_buffer_t *reply)
+// Outside a transaction, a mount point that leads to a group counts as a directory.
+static void s_list (const kv_model_t *self, const kv_model_request_t *request, bool is_alone,
+                    dt_buffer_t *reply)
 {
     bool recursive = request->flags & PROTOCOL_FLAG_RECURSIVE;
     bool keys_only = request->flags & PROTOCOL_FLAG_KEYS_ONLY;
@@ -23,6 +25,7 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
     msgpack_slice_t last = {0};
     uint64_t count = 0;
     uint64_t all = 0;
+    uint64_t uncounted = 0;
     bool more = false;
     for (size_t i = 0; i < self->count; i++) {
         const kv_model_node_t *node = &self->nodes[i];
@@ -37,6 +40,9 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
             continue;
         }
         all++;
+        const bool leads = is_alone && node->mount && node->value[0] != '0';
+        const bool is_directory = node->directory || leads;
+        uncounted += leads && recursive && !mounts && (request->flags & PROTOCOL_FLAG_COUNT_ONLY);
         if (more || (request->after.bytes &&
                      kv_model_path_order (name.data, name.bytes, request->after.data,
                                           request->after.bytes) <= 0)) {
@@ -46,8 +52,8 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
             more = true;
             continue;
         }
-        if (directories && (!node->directory || (request->flags & PROTOCOL_FLAG_COUNT_ONLY))) {
-            count += node->directory;
+        if (directories && (!is_directory || (request->flags & PROTOCOL_FLAG_COUNT_ONLY))) {
+            count += is_directory;
             last = name;
             continue;
         }
@@ -69,7 +75,7 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
         count++;
         last = name;
     }
-    msgpack_write_array (reply, 3);
+    msgpack_write_array (reply, uncounted ? 4 : 3);
     if (count_all) {
         msgpack_write_array (reply, 0);
         msgpack_write_nil (reply);
@@ -86,6 +92,9 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
         msgpack_write_uint (reply, count);
     }
     dt_buffer_deinit (&items);
+    if (uncounted) {
+        msgpack_write_uint (reply, uncounted);
+    }
 }
 
 static void s_batch_get (const kv_model_t *self, const kv_model_request_t *request,
@@ -115,8 +124,8 @@ static void s_batch_get (const kv_model_t *self, const kv_model_request_t *reque
     }
 }
 
-int kv_model_read_one (const kv_model_t *self, uint16_t operation,
-                       const kv_model_request_t *request, dt_buffer_t *reply)
+static int s_read (const kv_model_t *self, uint16_t operation, const kv_model_request_t *request,
+                   bool is_alone, dt_buffer_t *reply)
 {
     const kv_model_node_t *node = kv_model_find (self, request->path.data, request->path.bytes);
     switch (operation) {
@@ -130,7 +139,7 @@ int kv_model_read_one (const kv_model_t *self, uint16_t operation,
         if (!node || !node->directory) {
             return kv_model_nil (reply, node ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND);
         }
-        s_list (self, request, reply);
+        s_list (self, request, is_alone, reply);
         return DTKV_SUCCESS;
     case PROTOCOL_BATCH_GET:
         s_batch_get (self, request, reply);
@@ -142,6 +151,12 @@ int kv_model_read_one (const kv_model_t *self, uint16_t operation,
     default:
         return kv_model_nil (reply, DTKV_CLIENT_REQ_ERROR);
     }
+}
+
+int kv_model_read_one (const kv_model_t *self, uint16_t operation,
+                       const kv_model_request_t *request, dt_buffer_t *reply)
+{
+    return s_read (self, operation, request, false, reply);
 }
 
 int kv_model_read (const kv_model_t *self, uint16_t operation, const void *body, size_t bytes,
@@ -179,7 +194,7 @@ int kv_model_read (const kv_model_t *self, uint16_t operation, const void *body,
         kv_model_destroy (&copy);
     } else {
         code = code ? kv_model_nil (reply, code)
-                    : kv_model_read_one (self, operation, &request, reply);
+                    : s_read (self, operation, &request, true, reply);
     }
     kv_object_free (&object);
     return code;

@@ -323,6 +323,31 @@ def test_paths_start_in_the_first_group_on_a_node_without_it(workspace: lib.Work
     check_equal(cluster.ctl("get", "visits").text.strip(), "2")
 
 
+def test_a_count_and_a_diff_cover_a_subtree_that_has_moved(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    node = workspace.node(groups="1,2,3")
+    node.ctl("put", "-p", "app.web.port", "80")
+    node.ctl("move-subtree", "app.web", "--to", "3")
+    index = node.ctl("put", "-p", "app.db.host", "a", "-o", "json").record()["index"]
+    node.ctl("put", "app.db.host", "b")
+    node.ctl("put", "app.db.gone", "1")
+    node.ctl("move-subtree", "app.db", "--to", "2")
+    node.ctl("rm", "app.db.gone")
+    for key, value in ("app.db.host", "c"), ("app.db-name", "shop"), ("app.web.port", "81"):
+        node.ctl("put", key, value)
+    program = f"""
+        import {{ connect }} from '{PACKAGE}/src/index.js';
+        const store = await connect(process.argv[1], {{ encoding: 'utf8' }});
+        console.log(await store.count('app', {{ recursive: true }}));
+        for await (const item of store.diff('app', {index})) console.log(Object.values(item).join());
+        await store.close();
+    """
+    check_equal(
+        lib.run(["node", "--input-type=module", "-e", program, node.endpoint]).lines,
+        ["5", "changed,app.db.host,a,c", "created,app.db-name,,shop", "changed,app.web.port,80,81"],
+    )
+
+
 def test_an_aborted_wait_takes_nothing_and_leaves_nothing(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
     lib.run(

@@ -133,13 +133,6 @@ def test_http_pages_through_all_groups_and_names_one_that_is_missing(workspace: 
     check_equal([(gap["path"], gap["group"]) for gap in page["left_out"]], [("app/x/n/", 3)])
 
 
-def test_http_searches_name_the_mount_points_where_they_stop(workspace: Workspace) -> None:
-    console = Http(_nest(workspace, console="tcp://127.0.0.1:*"))
-    for route, query in (("locks", ""), ("keys", "?match=nothing")):
-        for path, mounts in (("", ["app/x/"]), ("app/x/", ["app/x/n/"]), ("app/x/n/", None)):
-            check_equal(console.get(f"/v1/{route}/{path}{query}").json().get("mounts"), mounts)
-
-
 def test_a_group_that_is_restored_alone_is_free(workspace: Workspace) -> None:
     node = _nest(workspace)
     node.ctl("quota", "set", "app", "--keys", "1")

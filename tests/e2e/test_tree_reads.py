@@ -49,13 +49,17 @@ class Twins:
                 self.story.append(line)
         elif kind < 0.5:
             self.story.append(f"mark {len(self.marks)}")
-            self.marks.append({top: _put(self.node, f"{top}.mark {number}") for top in ("app", "one")})
+            self.marks.append(
+                {top: _put(self.node, f"{top}.mark {number}") for top in ("app", "one")}
+            )
         else:
             self.do(f"put {key} v{number}" if kind < 0.85 else f"rm {key}")
 
     def agree(self, line: str, *marks: dict[str, int]) -> None:
         def answer(top: str) -> tuple[int, list[str]]:
-            ran = _run(self.node, line.replace("TOP", top).format(*(mark[top] for mark in marks)), None)
+            ran = _run(
+                self.node, line.replace("TOP", top).format(*(mark[top] for mark in marks)), None
+            )
             shown = ran.text.replace(top, "TOP").splitlines()
             return ran.code, [ran.err] * (ran.code not in (0, 3)) + [
                 text for text in shown if not text.startswith("reverted")
@@ -88,7 +92,7 @@ def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
     _run(node, "mount -p app.n 3")
     keys = [f"app.{name}.k{number:04}" for name in ("l", "m", "n") for number in range(700)]
     _run(node, "mkdir app.l")
-    node.ctl("batch", stdin="".join(f"put {key} v\n" for key in keys).encode())
+    node.ctl("batch", "-", stdin="".join(f"put {key} v\n" for key in keys).encode())
     created = ["+ app.l.", "+ app.n.", *(f"+ {key}" for key in keys)]
     expected = sorted([*created, "- app.m.old"], key=lambda line: line[2:])
     check_equal(_run(node, f"diff -k app {index}").lines, expected)
@@ -107,12 +111,14 @@ def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
     for line in ("get app.db.host --at", "ls app.db --at", "diff app.db", "revert app.db"):
         _says(_run(node, f"{line} {outer}", 1), "belongs to another group")
     _run(node, f"get app.web.port --at {outer}", 1)
-    _run(node, f"watch app.db --after {outer} --count 1", 12)
+    _run(node, f"watch app.db --from {outer} --count 1", 12)
     for line in ("get app.name --at", "diff app", "revert app"):
         for index in inner, web:
             _says(_run(node, f"{line} {index}", 2), "in the future")
     _says(_run(node, f"get app.db.host --at {web}", 2), "in the future")
-    check_equal(_run(node, f"get app.db.host --at {before} -o json").record()["modify_index"], before)
+    check_equal(
+        _run(node, f"get app.db.host --at {before} -o json").record()["modify_index"], before
+    )
     _run(node, "move-subtree app.db --to parent")
     _says(_run(node, f"get app.name --at {inner}", 1), "belongs to another group")
     check_equal(_run(node, f"get app.db.host --at {inner}").lines, ["new"])
@@ -126,7 +132,10 @@ def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) ->
     keys = ["app/a", "app/m/a", "app/m/inner/a", "app/m/z", "app/z"]
     for key in keys:
         _put(node, f"{key.replace('/', '.')} 1")
-        check_equal(console.ask("POST", f"/v1/locks/{key}l", b'{"do": "acquire", "ttl_ms": 60000}').status, 200)
+        body, headers = b'{"do": "acquire", "lease_ms": 60000}', {
+            "Content-Type": "application/json"
+        }
+        check_equal(console.ask("POST", f"/v1/locks/{key}l", body, headers).status, 200)
     check_equal(console.get("/v1/keys/app/?count&recursive").json(), {"count": 17})
     whole = [item["path"] for item in console.items("/v1/keys/app/?recursive")]
     check_equal(len(whole), 17)
@@ -134,10 +143,16 @@ def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) ->
         for query, expected in (
             ("keys/app/?recursive", whole),
             ("keys/app/?recursive&names", [path.rstrip("/") for path in whole]),
-            ("keys/app/?match=r/a&names", ["app/m/inner/a", *(path.rstrip("/") for path in whole if "r/al" in path)]),
+            (
+                "keys/app/?match=r/a&names",
+                ["app/m/inner/a", *(path.rstrip("/") for path in whole if "r/al" in path)],
+            ),
             ("locks/app/?", [f"{key}l" for key in keys]),
         ):
-            found = [item["path"] for item in console.items(f"/v1/{query}&limit={limit}".replace("?&", "?"))]
+            found = [
+                item["path"]
+                for item in console.items(f"/v1/{query}&limit={limit}".replace("?&", "?"))
+            ]
             check_equal(found, expected, f"{query}, pages of {limit}")
 
 

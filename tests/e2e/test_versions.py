@@ -165,9 +165,10 @@ def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
     index = _put(node, "m.k 1")
     _put(node, "m.k 2")
     _put(node, "m.live 1 --ttl 1h")
+    _put(node, "m.sub.p 9")
+    ran = _run(node, f"revert m {index}")
+    check_equal(ran.lines[:-1], ["- m.sub.p", "~ m.k"])
     inner = _put(node, "m.sub.p 9")
-    ran = _run(node, f"revert m {index}", 1)
-    _says(ran, "m.sub is left out")
     _says(ran, "(1 skipped): m.live")
     check_equal(_run(node, "get m.k").lines, ["1"])
     check_equal(_run(node, f"revert m.sub {inner}").err + _run(node, f"revert m.k {index}").err, "")
@@ -238,63 +239,42 @@ def test_a_dry_run_lists_no_directory_that_stays(workspace: Workspace) -> None:
     _says(ran, "v.e has other keys")
 
 
-def test_revert_leaves_out_what_changed_its_group_since(workspace: Workspace) -> None:
-    node = workspace.node(groups="1,2,3")
-    _put(node, "z.old.k 1")
-    index = _put(node, "z.a 1")
+def test_revert_leaves_out_what_was_unmounted_since(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
     _run(node, "mount -p z.new.m 2")
-    _run(node, "rm -ry z.old")
-    _run(node, "mount z.old 3")
-    mounted = _put(node, "z.a 2")
-    ran = _run(node, f"revert z {index}", 1)
-    check_equal(ran.lines[:-1], ["~ z.a"])
-    _says(ran, "z.new.m is left out")
-    _says(ran, "z.old is left out")
+    mounted = _put(node, "z.a 1")
     _run(node, "unmount z.new.m")
+    _put(node, "z.a 2")
     ran = _run(node, f"revert z {mounted}", 1)
     check_equal(ran.lines[:-1], ["~ z.a"])
-    check_equal(_run(node, "get z.a").lines, ["2"])
-    _says(ran, "in another group then are left out (1 skipped): z.new.m")
+    check_equal(_run(node, "get z.a").lines, ["1"])
+    _says(ran, "z.new.m is left out")
 
 
-def test_revert_fails_only_if_a_mounted_subtree_has_changed(workspace: Workspace) -> None:
+def test_revert_covers_mounted_subtrees_whose_past_is_known(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3")
     _run(node, "mount -p app.m 2")
     _run(node, "mount app.m.inner 3")
     for key in ("app.m.gone", "app.m.inner.k", "app.m.k", "app.url"):
         _put(node, f"{key} good")
     _run(node, "rm app.m.gone")
-    for change, code in (
-        ("put --ttl 1h app.m.temporary 1", 0),
-        ("put app.m.k bad", 1),
-        ("rm app.m.k", 1),
-        ("put app.m.inner.new 1", 1),
-        ("rm app.m.inner.k", 1),
-    ):
-        _put(node, "app.m.k good")
+    good = _run(node, "ls -Rv app").lines
+    for change in ("put app.m.k bad", "rm app.m.k", "put app.m.inner.new 1", "rm app.m.inner.k"):
         index = _put(node, "elsewhere 1")
         _put(node, "app.url bad")
-        _run(node, f"revert app {index}")
         _run(node, change)
-        said = "app.m is left out" if code else "has not changed"
-        _says(_run(node, f"revert app {index}", code), said)
-    check_equal(_run(node, "get app.url").lines, ["good"])
+        _run(node, f"revert app {index}")
+        check_equal(_run(node, "ls -Rv app").lines, good, change)
     _put(node, "app.url bad")
     said = _run(node, f"revert app {index} -m why", 4).err
     check("revert it without a message" in said and "unmount" not in said, said)
-    _put(node, "app.m.last good")
     index = _put(node, "elsewhere 1")
-    _run(node, "rm app.m.last")
-    _says(_run(node, f"revert app {index}", 1), "app.m is left out")
-    index = _put(node, "elsewhere 1")
-    _run(node, "--group 2 put beside 1")
-    _says(_run(node, f"revert app {index}"), "has not changed")
-    forgotten = _run(node, "--group 2 put beside 2 -o json").record()["index"]
-    _run(node, f"--group 2 forget {forgotten}")
-    _run(node, "--group 2 put beside 3")
+    _run(node, f"--group 2 forget {_put(node, 'app.m.k bad')}")
+    for command in "diff", "revert":
+        _says(_run(node, f"{command} app {index}", 1), "app.m is left out")
     index = _put(node, "elsewhere 1")
     _run(node, "--group 2 put beside 4")
-    _says(_run(node, f"revert app {index}"), "has not changed")
+    check_equal(_run(node, f"diff app {index}").lines, [])
 
 
 def test_a_busy_key_does_not_lower_the_limit_of_a_revert(workspace: Workspace) -> None:

@@ -123,12 +123,12 @@ def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -
     cluster.ctl("put", "app.m.k", "after")
     _lead(cluster, 2, 1)  # The wrong clock is no longer that of a leader.
     said = cluster.ctl("revert", "app", index, code=1).err
-    check("an index of group 2" in said and "clocks differ by up to 3" in said, said)
+    check("app.m is left out" in said and "clocks differ by up to 3" in said, said)
     cluster.nodes[3].stop()
     said = cluster.ctl("revert", "app", mark()).err
-    check("has not changed" in said and "did not report their clocks" in said, said)
+    check("left out" not in said and "did not report their clocks" in said, said)
     cluster.nodes[3].start()
-    check("has not changed" in cluster.ctl("revert", "app", mark()).err, "the clocks agree")
+    check_equal(cluster.ctl("revert", "app", mark()).err, "", "the clocks agree")
 
 
 if __name__ == "__main__":

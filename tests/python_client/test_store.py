@@ -144,6 +144,9 @@ def test_a_tree_over_two_groups_is_one_tree(workspace: lib.Workspace) -> None:
             lib.check_equal(
                 [node.path for node in store.list(recursive=True, values=values)], paths
             )
+        lib.check_equal((store.count(recursive=True), store.count("app")), (len(paths), 2))
+        far = next(store.list("app"))
+        lib.check_equal((far.is_directory, far.is_mount, far.value), (True, True, None))
         lib.check_equal([node.path for node in store.list("app.far.b")], ["app.far.b.c"])
         lib.check_equal(store.get_many(["z", "app.far.a", "no"]), [b"z", b"app.far.a", None])
         raises(dongting.SpansGroups, lambda: store.put_many({"z": "1", "app.far.a": "1"}))

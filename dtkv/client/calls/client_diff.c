@@ -174,7 +174,8 @@ static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
     for (s_item_t item; s_read_item (&cursor, &item);) {
         // A mount replaces a directory by one in another group.
         const int64_t flags = s_flags (item.before);
-        const bool is_same = flags == s_flags (item.after) && (flags < 0 || flags == DT_NODE_DIRECTORY);
+        const bool is_same =
+            flags == s_flags (item.after) && (flags < 0 || flags == DT_NODE_DIRECTORY);
         if (!is_same && !s_is_left_out (self, item.path)) {
             s_write_item (&items, &item);
             count++;
@@ -376,7 +377,8 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
     if (!range || !client_bytes_valid (range->after)) {
         return client_return_failure (client_refuse (DT_INVALID, CLIENT_NO_BYTES), NULL, result_p);
     }
-    s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0}, .hooks = hooks};
+    s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0},
+                     .hooks = hooks};
     const int code = s_diff (&diff);
     dt_buffer_deinit (&diff.referrals);
     dt_buffer_deinit (&diff.items);

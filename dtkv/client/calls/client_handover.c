@@ -92,9 +92,11 @@ void client_handover_separate (const client_handover_t *self, uint64_t from_inde
     options.flags = DT_META;
     dt_result_t *result = NULL;
     dt_node_t root;
-    const bool is_unused = dt_client_get (self->client, dt_text (""), &options, &result) == DT_SUCCESS &&
-                           dt_result_node (result, &root) && root.meta.child_version == 0;
-    const uint64_t index = is_unused ? protocol_index_apart (self->to, result->index, from_index) : 0;
+    const bool is_unused =
+        dt_client_get (self->client, dt_text (""), &options, &result) == DT_SUCCESS &&
+        dt_result_node (result, &root) && root.meta.child_version == 0;
+    const uint64_t index =
+        is_unused ? protocol_index_apart (self->to, result->index, from_index) : 0;
     options.flags = 0;
     if (is_unused && index > result->index && s_has_level (self, &options)) {
         (void) dt_client_raise_index (self->client, index, &options, NULL);

@@ -364,6 +364,11 @@ void client_list_position (const dt_list_t *self, dt_buffer_t *name)
     dt_buffer_append (name, self->after.data, self->after.bytes);
 }
 
+bool client_list_is_at_mount (const dt_list_t *self)
+{
+    return self->below && (!self->below->started || client_list_is_at_mount (self->below));
+}
+
 uint64_t client_list_index (const dt_list_t *self)
 {
     return self->page ? self->page->index : 0;

@@ -28,6 +28,9 @@ void client_list_slice (dt_list_t *self, dt_bytes_t after);
 // After CLIENT_LIST_PAUSED, append the name after which the list continues.
 void client_list_position (const dt_list_t *self, dt_buffer_t *name);
 
+// Whether the last item is a mount point whose subtree comes next, also with DT_KEYS_ONLY.
+bool client_list_is_at_mount (const dt_list_t *self);
+
 // The index of the last page from the group of the list's own path; 0 before the first.
 uint64_t client_list_index (const dt_list_t *self);
 

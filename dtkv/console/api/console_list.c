@@ -15,9 +15,9 @@
 enum {
     ITEMS_MAX = 10000,
     ITEMS_PRESET = 1000,
-    LOOKS_MAX = 100000, // at names for one page, when few of them match
+    LOOKS_MAX = 100000,         // at names for one page, when few of them match
     VALUES_BYTES = 1024 * 1024, // A page ends when its values exceed this.
-    PAGES_MAX = 8,      // of a megabyte each, when values are large and nobody wants them
+    PAGES_MAX = 8,              // of a megabyte each, when values are large and nobody wants them
 };
 
 typedef struct {
@@ -145,7 +145,7 @@ static bool s_fill (console_call_t *self, s_query_t *query, s_page_t *page, dt_l
             continue;
         }
         looks++;
-        mounts += item.node.flags & DT_NODE_MOUNT && query->recursive;
+        mounts += client_list_is_at_mount (list);
         dt_buffer_append (&query->after, item.name.data, item.name.bytes);
         if ((query->match.bytes == 0 || s_matches (query->match, item.name, &page->path)) &&
             !s_add (self, query, &item, page)) {

@@ -60,7 +60,8 @@ static bool s_search (console_call_t *call, s_search_t *search)
     dt_list_item_t item;
     int code, pages = 0, mounts = 0;
     bool fits = true, is_full = false;
-    while (fits && ((code = dt_list_next (list, &item)) == DT_SUCCESS || code == CLIENT_LIST_PAUSED) &&
+    while (fits &&
+           ((code = dt_list_next (list, &item)) == DT_SUCCESS || code == CLIENT_LIST_PAUSED) &&
            !is_full) {
         dt_buffer_clear (&search->after);
         if (code == CLIENT_LIST_PAUSED) {
@@ -70,11 +71,13 @@ static bool s_search (console_call_t *call, s_search_t *search)
         }
         dt_buffer_append (&search->after, item.name.data, item.name.bytes);
         if (item.node.flags & DT_NODE_LOCK) {
-            fits = s_add_lock (call, document_whole_path (&path, console_call_path (call), item.name),
-                               search->items);
+            fits =
+                s_add_lock (call, document_whole_path (&path, console_call_path (call), item.name),
+                            search->items);
         }
-        mounts += (item.node.flags & DT_NODE_MOUNT) != 0;
-        is_full = json_array_size (search->items) == search->limit || mounts == CONSOLE_LISTED_MOUNTS;
+        mounts += client_list_is_at_mount (list);
+        is_full =
+            json_array_size (search->items) == search->limit || mounts == CONSOLE_LISTED_MOUNTS;
     }
     if (dt_list_done (list)) {
         dt_buffer_clear (&search->after);

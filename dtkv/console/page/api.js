@@ -148,21 +148,19 @@ export async function watch(path, signal, onEvent) {
 }
 
 /**
- * A search that continues below the mount points which its last page names.
+ * A list, page by page.
  * @param {string} kind the route, such as 'locks/'
  * @param {string} path where it begins
  * @param {string} query without `after`
  * @param {AbortSignal} signal
  */
 export function pages(kind, path, query, signal) {
-  const paths = [path];
-  let after = '';
+  /** @type {string | null} */ let after = '';
   return {
-    hasMore: () => paths.length > 0,
+    hasMore: () => after !== null,
     async next() {
-      const page = await get(`${kind}${paths[0]}?${query}${after && `&after=${after}`}`, signal);
-      after = page.next ?? '';
-      if (!after) paths.splice(0, 1, ...(page.mounts ?? []));
+      const page = await get(`${kind}${path}?${query}${after && `&after=${after}`}`, signal);
+      after = page.next || null;
       return page;
     },
   };

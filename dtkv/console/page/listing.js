@@ -39,8 +39,8 @@ export class Listing {
     this.search = search;
     /** @type {Item[]} */
     this.items = [];
-    /** Where the next page begins. A search goes on below mount points. */
-    this.cursor = { paths: [directory], after: '' };
+    /** @type {string | null} Where the next page begins; null after the last one. */
+    this.after = '';
     this.stale = false;
     this.busy = false;
     this.isRead = false;
@@ -52,7 +52,7 @@ export class Listing {
   }
 
   hasMore() {
-    return this.cursor.paths.length > 0;
+    return this.after !== null;
   }
 
   /** Read it again soon, but spend no more than a fifth of the time on that. */
@@ -71,8 +71,8 @@ export class Listing {
   /** Add the next page. */
   async extend() {
     const match = this.search && `&recursive&match=${encodeURIComponent(this.search)}`;
-    const { paths, after } = this.cursor;
-    const url = `keys/${paths[0]}?limit=${PAGE}${match}${after && `&after=${after}`}`;
+    const { after } = this;
+    const url = `keys/${this.directory}?limit=${PAGE}${match}${after && `&after=${after}`}`;
     try {
       const page = await read(`${url}&values`).catch((error) => {
         if (error.status !== 403) throw error;
@@ -80,8 +80,7 @@ export class Listing {
       });
       this.items.push(...page.items.map(brief).filter(isShown));
       this.stale ||= Boolean(page.stale);
-      this.cursor.after = page.next ?? '';
-      if (!page.next) paths.splice(0, 1, ...(page.mounts ?? []));
+      this.after = page.next || null;
     } catch (error) {
       this.error = /** @type {Error} */ (error);
     }

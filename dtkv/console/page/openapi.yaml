@@ -1203,7 +1203,7 @@ components:
         index: {type: integer, format: int64}
         next: {type: string, nullable: true, description: Null on the last page.}
         items: {type: array, items: {$ref: '#/components/schemas/Item'}}
-        mounts: {type: array, items: {type: string}, description: The mount points at which a search stopped.}
+        mounts: {type: array, items: {type: string}, description: Not sent any more. A search covers mounted subtrees.}
         count: {type: integer, format: int64}
         types:
           type: object
@@ -1322,7 +1322,7 @@ components:
         mounts:
           type: array
           items: {type: string}
-          description: The mount points below the path. Ask for their locks separately.
+          description: Not sent any more. The list covers mounted subtrees.
     Lock:
       type: object
       required: [name, path, contenders]

@@ -73,7 +73,8 @@ static bool s_is_below (msgpack_slice_t path, msgpack_slice_t top)
 }
 
 // The group 0 says that nobody knows what became of the subtree.
-static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t group, s_ticket_t ticket)
+static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t group,
+                     s_ticket_t ticket)
 {
     const msgpack_slice_t after = self->request->after;
     dt_buffer_t *out = &self->part->referrals;
@@ -132,15 +133,19 @@ static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_
     }
 }
 
-// The last arrival of the path, up to the ticket's `until`; or NULL.
-static const dtkv_switch_t *s_last_arrival (const s_search_t *self)
+// The arrival that the ticket is about, or else the last one of the path; or NULL.
+static const dtkv_switch_t *s_find_arrival (const s_search_t *self)
 {
     const dtkv_switches_t *switches = self->view->switches;
-    for (uint32_t i = switches->count; i > 0; i--) {
-        const dtkv_switch_t *moved = &switches->items[i - 1];
-        if (moved->is_arrival && (self->ticket.until == 0 || moved->index <= self->ticket.until) &&
-            (self->ticket.start != FROM_ARRIVAL || moved->source_index == self->ticket.from) &&
-            dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
+    const s_ticket_t *ticket = &self->ticket;
+    if (ticket->start != FROM_ARRIVAL) {
+        return dtkv_switches_last_arrival (switches, self->path.data, self->path.bytes,
+                                           ticket->until ? ticket->until : UINT64_MAX);
+    }
+    for (uint32_t i = 0; i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        if (moved->is_arrival && moved->source_index == ticket->from &&
+            s_is_below (self->path, (msgpack_slice_t){moved->path, moved->path_bytes})) {
             return moved;
         }
     }
@@ -208,12 +213,12 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
         if (*times[i] != 0 || (arrival && indexes[i] < arrival->frozen_index)) {
             continue;
         }
-        if (dtkv_switches_is_foreign (self->view->switches, self->path.data, self->path.bytes,
-                                      indexes[i])) {
+        if (dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
             return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
         }
         const bool is_paused = arrival && indexes[i] < arrival->index;
-        *times[i] = is_paused ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
+        *times[i] =
+            is_paused ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
     }
     return 0;
 }
@@ -253,7 +258,8 @@ static void s_refer_enclaves (const s_search_t *self, const dtkv_switch_t *arriv
     while (arrival->enclaves.bytes > 0 && msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t enclave = msgpack_cursor_bytes (&cursor);
         if (s_is_below (enclave, self->path)) {
-            s_refer (self, enclave, self->view->tree->migration.group_id, s_below (self, FROM_TIME));
+            s_refer (self, enclave, self->view->tree->migration.group_id,
+                     s_below (self, FROM_TIME));
         }
     }
 }
@@ -274,8 +280,9 @@ static void s_refer_for_event (const s_search_t *self, const dtkv_event_t *event
     const msgpack_slice_t path = dtkv_event_path (event);
     const uint32_t before = dtkv_image_group (dtkv_event_before (event), event->before_bytes);
     const uint32_t after = dtkv_image_group (dtkv_event_after (event), event->after_bytes);
-    if (before && s_is_old (self, path,
-                            dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes))) {
+    if (before &&
+        s_is_old (self, path,
+                  dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes))) {
         s_refer (self, path, before, s_below (self, FROM_TIME));
         if (after) { // A mount point is changed a little later than its subtree moves on.
             s_refer (self, path, after, s_below (self, FROM_TIME));
@@ -306,8 +313,7 @@ static void s_refer_mounts (const s_search_t *self)
         }
     }
     const size_t end = dtkv_by_path_end (mounts, self->path.data, self->path.bytes);
-    for (size_t i = dtkv_by_path_before (mounts, self->path.data, self->path.bytes); i < end;
-         i++) {
+    for (size_t i = dtkv_by_path_before (mounts, self->path.data, self->path.bytes); i < end; i++) {
         const dtkv_mount_t *mount = dt_ranked_at (mounts, i);
         const msgpack_slice_t path = {mount->path, mount->path_bytes};
         raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
@@ -322,7 +328,7 @@ static int s_find (s_search_t *self)
 {
     const dtkv_view_t *view = self->view;
     dtkv_diff_part_t *part = self->part;
-    const dtkv_switch_t *arrival = s_last_arrival (self);
+    const dtkv_switch_t *arrival = s_find_arrival (self);
     int code = self->ticket.start == FROM_INDEX ? s_date (self, arrival) : 0;
     if (code == 0 && arrival && s_began_before (self, arrival)) {
         self->ticket.until = arrival->source_index;
@@ -355,9 +361,9 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
                          const dtkv_request_t *request)
 {
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
-    s_search_t search = {self, view, request, path,
-                         .moments = {view->history, view->dates, path, view->applied_index,
-                                     view->tree->pacer}};
+    s_search_t search = {
+        self, view, request, path,
+        .moments = {view->history, view->dates, path, view->applied_index, view->tree->pacer}};
     *self = (dtkv_diff_part_t){0};
     if (!s_read_ticket (&search.ticket, &request->scan)) {
         return DTKV_CLIENT_REQ_ERROR;
@@ -382,7 +388,8 @@ bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view
     raft_pacer_charge (view->tree->pacer, (uint64_t) switches->count * DTKV_COST_VISIT_NS);
     for (uint32_t i = 0; i < switches->count; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
-        if (moved->index > self->from && dtkv_switch_covers (moved, event->path, event->path_bytes)) {
+        if (moved->index > self->from &&
+            dtkv_switch_covers (moved, event->path, event->path_bytes)) {
             if (moved->index >= event->index) {
                 return is_here && !moved->is_arrival;
             }

@@ -81,7 +81,8 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
                                          uint64_t *index)
 {
     const dtkv_history_t *history = self->history;
-    const uint64_t lowest = moment.is_end ? moment.since + 1 : dtkv_history_complete_after (history);
+    const uint64_t lowest =
+        moment.is_end ? moment.since + 1 : dtkv_history_complete_after (history);
     uint64_t found = moment.until ? moment.until : self->applied_index;
     uint64_t position = dtkv_history_find (history, found);
     bool is_reached = moment.is_end;
@@ -93,8 +94,8 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
             break;
         }
         // All that follows a write which is certainly later is later too.
-        const bool is_later = entry.time_ms >= moment.time_ms &&
-                              entry.time_ms - moment.time_ms >= moment.margin_ms;
+        const bool is_later =
+            entry.time_ms >= moment.time_ms && entry.time_ms - moment.time_ms >= moment.margin_ms;
         is_uncertain = !is_later && (is_uncertain || entry.writes);
         found = entry.touches ? entry.index - 1 : found;
     }

@@ -114,12 +114,23 @@ const dtkv_switch_t *dtkv_switches_next (const dtkv_switches_t *self, const uint
     return NULL;
 }
 
-bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+const dtkv_switch_t *dtkv_switches_last_arrival (const dtkv_switches_t *self, const uint8_t *path,
+                                                 size_t bytes, uint64_t until)
+{
+    for (uint32_t i = self->count; i > 0; i--) {
+        const dtkv_switch_t *moved = &self->items[i - 1];
+        if (moved->is_arrival && moved->index <= until && dtkv_switch_covers (moved, path, bytes)) {
+            return moved;
+        }
+    }
+    return NULL;
+}
+
+bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const dtkv_switch_t *arrival,
                                uint64_t index)
 {
-    const dtkv_switch_t *next = dtkv_switches_next (self, path, bytes, index);
-    if (next && next->is_arrival) {
-        return index > next->source_index && !dtkv_switch_translates (next, index);
+    if (arrival && index < arrival->index) {
+        return index > arrival->source_index && !dtkv_switch_translates (arrival, index);
     }
     const dtkv_skip_t *skips = (const dtkv_skip_t *) self->skips.data;
     for (size_t i = 0; i < self->skips.bytes / sizeof *skips; i++) {

@@ -49,8 +49,13 @@ void dtkv_switches_skip (dtkv_switches_t *self, dtkv_skip_t skip);
 const dtkv_switch_t *dtkv_switches_next (const dtkv_switches_t *self, const uint8_t *path,
                                          size_t bytes, uint64_t index);
 
-// Whether an index is known to come from a group that did not have the path then (ADR 0094).
-bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+// The last arrival up to an index that covers a path; or NULL.
+const dtkv_switch_t *dtkv_switches_last_arrival (const dtkv_switches_t *self, const uint8_t *path,
+                                                 size_t bytes, uint64_t until);
+
+// Whether an index is known to come from a group that did not have a path then (ADR 0094). `arrival` is
+// the path's last one, or NULL.
+bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const dtkv_switch_t *arrival,
                                uint64_t index);
 
 // Whether an index before an arrival stands for the state that arrived. Clients get the state before an

@@ -39,13 +39,15 @@ static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "is left out: %.*s", (int) why.bytes, (const char *) why.data);
     if (self->apart_ms > 0) {
-        dt_buffer_printf (&text, ". The nodes' clocks differ by up to %.3f s; check time synchronization",
+        dt_buffer_printf (&text,
+                          ". The nodes' clocks differ by up to %.3f s; check time synchronization",
                           (double) self->apart_ms / 1000);
     }
     document_reach_t *reach = self->reach;
     reach->left_out = reach->left_out ? reach->left_out : json_object ();
-    (void) json_object_setn_new_nocheck (reach->left_out, path.bytes ? path.data : "", path.bytes,
-                                         json_stringn_nocheck ((const char *) text.data, text.bytes));
+    (void) json_object_setn_new_nocheck (
+        reach->left_out, path.bytes ? path.data : "", path.bytes,
+        json_stringn_nocheck ((const char *) text.data, text.bytes));
     dt_buffer_deinit (&text);
 }
 
@@ -53,7 +55,8 @@ bool document_reach_say (const document_reach_t *self, service_caller_t *caller)
 {
     json_t *map = self->left_out;
     for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
-        service_note_at (caller, dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at)),
+        service_note_at (caller,
+                         dt_bytes (json_object_iter_key (at), json_object_iter_key_len (at)),
                          json_string_value (json_object_iter_value (at)));
     }
     return map == NULL;

@@ -239,9 +239,10 @@ void document_revert_each (const document_revert_t *self,
 
 static void s_clear (document_revert_t *self)
 {
-    json_t *maps[] = {self->created, self->sources, self->lost_paths,  self->lost_parents,
-                      self->untyped, self->kinds,   self->directories, self->children,
-                      self->missing, self->moved,   self->skipped, self->mounts, self->reach.left_out};
+    json_t *maps[] = {self->created,       self->sources, self->lost_paths,  self->lost_parents,
+                      self->untyped,       self->kinds,   self->directories, self->children,
+                      self->missing,       self->moved,   self->skipped,     self->mounts,
+                      self->reach.left_out};
     for (size_t i = 0; i < sizeof maps / sizeof (json_t *); i++) {
         json_decref (maps[i]);
     }

@@ -42,18 +42,18 @@ struct document_revert {
     json_t *mounts;      // The present mount points below the path, if the history was read.
 
     // What stays as it is.
-    document_skipped_t left;      // Locks and temporary nodes.
-    document_skipped_t topics;    // Topics and consumers that differ.
-    document_skipped_t mounted;   // Directories that did not exist then, and are mount points now.
+    document_skipped_t left;    // Locks and temporary nodes.
+    document_skipped_t topics;  // Topics and consumers that differ.
+    document_skipped_t mounted; // Directories that did not exist then, and are mount points now.
     document_skipped_t irreversible; // Keys that have become mount points, and former mount points.
-    document_reach_t reach;       // The mounted subtrees whose past is not known.
-    dt_buffer_t mount;            // The prefix of the last mount point that an old node has shown.
-    json_t *skipped;              // The paths of all the above.
-    document_skipped_t lost;      // Keys without the needed version.
-    size_t lost_bytes;            // Of their paths.
-    json_t *lost_paths;           // Those keys. True if what is below one stays too.
-    json_t *lost_parents;         // The prefixes above them. True if one must stay for their sake.
-    json_t *untyped;              // The prefixes whose `%types` are lost.
+    document_reach_t reach;          // The mounted subtrees whose past is not known.
+    dt_buffer_t mount;       // The prefix of the last mount point that an old node has shown.
+    json_t *skipped;         // The paths of all the above.
+    document_skipped_t lost; // Keys without the needed version.
+    size_t lost_bytes;       // Of their paths.
+    json_t *lost_paths;      // Those keys. True if what is below one stays too.
+    json_t *lost_parents;    // The prefixes above them. True if one must stay for their sake.
+    json_t *untyped;         // The prefixes whose `%types` are lost.
 
     // For merging types.
     json_t *kinds; // The dt_diff_kind_t of each path that goes back.
@@ -137,7 +137,8 @@ void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
 int document_revert_check_path (const document_revert_t *self);
 
 // Get the next operation; *place begins at 0. The removals come first, and the deepest of them.
-bool document_revert_next_step (const document_revert_t *self, size_t *place, document_step_t *step);
+bool document_revert_next_step (const document_revert_t *self, size_t *place,
+                                document_step_t *step);
 
 // Report that another write came in between.
 int document_revert_refuse_changed (service_caller_t *caller);

@@ -157,7 +157,7 @@ bool document_revert_say_rest (const document_revert_t *self)
         return has_types;
     }
     (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
-    const bool has_irreversible =
-        s_say (self, &self->irreversible, "paths that were mounted or unmounted since are left out");
+    const bool has_irreversible = s_say (self, &self->irreversible,
+                                         "paths that were mounted or unmounted since are left out");
     return document_reach_say (&self->reach, caller) && has_types && !has_irreversible;
 }

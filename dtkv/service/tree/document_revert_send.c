@@ -87,7 +87,8 @@ static int s_send_transaction (const document_revert_t *self, const dt_bytes_t *
         rc = service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
                                 "has no parent directory now; revert the directory above it");
     } else if (!dt_code_is_success (code)) {
-        rc = caller->fail (caller, mount && mount->bytes ? *mount : self->options.path, code, result);
+        rc = caller->fail (caller, mount && mount->bytes ? *mount : self->options.path, code,
+                           result);
     } else if (result && !dt_result_txn (result, &held, &iterator)) {
         rc = caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
                              "the write was done, but the node's answer could not be read");

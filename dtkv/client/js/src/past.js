@@ -32,7 +32,9 @@ export function diffPart({ read, ...whole }, { path, group, ticket }) {
 
 /** In the order of paths, a directory's contents follow it directly. @param {Uint8Array} path */
 const sortKey = (path) =>
-  Buffer.from(path.map((byte) => (byte === 46 ? 0 : byte < 46 ? byte + 1 : byte))).toString('latin1');
+  Buffer.from(path.map((byte) => (byte === 46 ? 0 : byte < 46 ? byte + 1 : byte))).toString(
+    'latin1',
+  );
 
 /** A mount replaces a directory by one in another group. @param {any[]} item */
 const isSame = ([, , before, now]) =>
@@ -59,15 +61,25 @@ async function merged(ask, start) {
       for (const item of page) {
         const key = sortKey(item[1]);
         const known = items.get(key) ?? item;
-        const [early, late] = [item[4] < known[4] ? item : known, item[5] > known[5] ? item : known];
+        const [early, late] = [
+          item[4] < known[4] ? item : known,
+          item[5] > known[5] ? item : known,
+        ];
         const kind = !early[2] ? CREATED : !late[3] ? REMOVED : CHANGED;
         items.set(key, [kind, item[1], early[2], late[3], early[4], late[5]]);
       }
       for (const [path, group, ticket] of referrals) {
         if (!group) {
-          throw new DongtingError(codes.COMPACTED, `${toText(path)} was mounted or unmounted in between`);
+          throw new DongtingError(
+            codes.COMPACTED,
+            `${toText(path)} was mounted or unmounted in between`,
+          );
         }
-        parts.set(`${group} ${Buffer.from(ticket).toString('hex')} ${sortKey(path)}`, { path, group, ticket });
+        parts.set(`${group} ${Buffer.from(ticket).toString('hex')} ${sortKey(path)}`, {
+          path,
+          group,
+          ticket,
+        });
       }
       after = next;
     }

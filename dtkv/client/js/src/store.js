@@ -370,7 +370,10 @@ export class Store extends WithMethods {
       const { read, ...operation } = op.list(path, { ...own, count: true });
       return {
         ...operation,
-        read: (body, code, index) => ({ count: read(body, code, index).count, uncounted: body[3] ?? 0 }),
+        read: (body, code, index) => ({
+          count: read(body, code, index).count,
+          uncounted: body[3] ?? 0,
+        }),
       };
     };
     for (let attempt = 0; attempt < COUNT_ATTEMPTS; attempt++) {
@@ -393,7 +396,11 @@ export class Store extends WithMethods {
     const options = optionsAt(arguments, 3);
     const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
     const pages = diffPages((part, after) =>
-      this.#run((own) => diffPart(op.diff(path, from, to, own, after), part), [part.path ? there : options], 0),
+      this.#run(
+        (own) => diffPart(op.diff(path, from, to, own, after), part),
+        [part.path ? there : options],
+        0,
+      ),
     );
     for await (const page of pages) yield* unlessAborted(page, options.signal);
   }
