@@ -568,9 +568,9 @@ END_TEST
 START_TEST (an_index_of_the_clients_group_is_not_waited_for_in_others)
 {
     dt_result_t *result;
-    for (int i = 0; i < 200; i++) { // more than happened in group 5
-        ck_assert_int_le (s_put ("a", "1"), DT_SUCCESS_OVERWRITE);
-    }
+    const uint64_t beyond_group_5 = UINT64_C (1) << 30;
+    ck_assert_int_eq (dt_client_raise_index (client, beyond_group_5, NULL, NULL), DT_SUCCESS);
+    ck_assert_int_le (s_put ("a", "1"), DT_SUCCESS_OVERWRITE);
     ck_assert_int_eq (dt_client_get (client, dt_text ("a"), NULL, &result), DT_SUCCESS);
     const dt_call_options_t options = {.min_index = result->index};
     dt_result_free (&result);

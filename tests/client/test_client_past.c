@@ -51,11 +51,11 @@ START_TEST (diff_has_range_and_page)
 {
     dt_diff_range_t range = {.from_index = 5, .items_max = 10};
     dt_client_diff (client, path, &range, NULL, NULL);
-    EXPECT (97, "\x95\xc4\x01"
-                "a\x05\x00\x00\x0a");
+    EXPECT (97, "\x98\xc4\x01"
+                "a\x05\x00\x00\x0a\xc0\xc4\x00\x00");
     range.to_index = 7;
     range.after = dt_bytes ("b", 1);
-    dt_call_options_t keys = {.flags = DT_KEYS_ONLY};
+    dt_call_options_t keys = {.flags = DT_KEYS_ONLY, .group = 9}; // One group needs no ticket.
     dt_client_diff (client, path, &range, &keys, NULL);
     EXPECT (97, "\x96\xc4\x01"
                 "a\x05\x07\x08\x0a\xc4\x01"

@@ -10,6 +10,7 @@
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define ASK(group, operation, ...) s_ask (group, PROTOCOL_##operation, __VA_ARGS__)
@@ -190,7 +191,9 @@ static void s_describe (kv_fixture_t *group, const char *top, uint64_t index, dt
     s_add_answer (group, ASK (group, VERSIONS_LIST, "['%s']", top), out);
     for (size_t i = 0; i < sizeof below / sizeof *below; i++) {
         s_add_answer (group, ASK (group, VERSIONS_LOG, "['%s%s']", top, below[i]), out);
-        for (uint64_t back = 0; back < index && back < 300; back += 1 + back / 4) {
+        // A group starts its range at a multiple of this, and refuses the indexes that it has skipped.
+        const uint64_t given_out = index % (PROTOCOL_INDEX_ROUND / 4);
+        for (uint64_t back = 0; back < given_out && back < 300; back += 1 + back / 4) {
             s_add_answer (group,
                           ASK (group, VERSIONS_DIFF, "['%s%s' %" PRIu64 " %d]", top, below[i],
                                index - back, (int) back % 2 + 4),

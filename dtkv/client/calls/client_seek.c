@@ -1,7 +1,6 @@
 #include "dtkv/client/calls/client_seek.h"
 
 #include "dtkv/client/calls/client_send.h"
-#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/wire/client_cursor.h"
 
 int client_seek_async (dt_client_t *self, dt_bytes_t path, const client_seek_t *seek,
@@ -23,25 +22,4 @@ bool client_seek_advance (client_seek_t *seek, const dt_result_t *result)
     seek->is_found = msgpack_cursor_take_nil (&cursor);
     seek->writes = seek->is_found ? 0 : msgpack_cursor_uint (&cursor);
     return cursor.rc == 0;
-}
-
-static int s_seek_page (dt_client_t *self, dt_bytes_t path, const client_seek_t *seek,
-                        const dt_call_options_t *options, dt_result_t **result_p)
-{
-    WAIT_FOR (self, result_p, client_seek_async, path, seek, options);
-}
-
-int client_seek (dt_client_t *self, dt_bytes_t path, client_seek_t *seek,
-                 const dt_call_options_t *options)
-{
-    int code = DT_SUCCESS;
-    while (code == DT_SUCCESS && !seek->is_found) {
-        dt_result_t *result = NULL;
-        code = s_seek_page (self, path, seek, options, &result);
-        if (code == DT_SUCCESS && !client_seek_advance (seek, result)) {
-            code = DT_MALFORMED;
-        }
-        dt_result_free (&result);
-    }
-    return code;
 }

@@ -21,8 +21,4 @@ int client_seek_async (dt_client_t *self, dt_bytes_t path, const client_seek_t *
 // Advance the search by a result. False: the request failed, or its reply is malformed.
 bool client_seek_advance (client_seek_t *seek, const dt_result_t *result);
 
-// Search all pages, and wait for the result.
-int client_seek (dt_client_t *self, dt_bytes_t path, client_seek_t *seek,
-                 const dt_call_options_t *options);
-
 #endif // CLIENT_SEEK_H

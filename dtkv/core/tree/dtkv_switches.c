@@ -141,10 +141,22 @@ bool dtkv_switches_is_foreign (const dtkv_switches_t *self, const dtkv_switch_t 
     return false;
 }
 
+uint32_t dtkv_switches_start (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+                              uint64_t index)
+{
+    for (uint32_t i = self->count; i > 0 && self->items[i - 1].index > index; i--) {
+        const dtkv_switch_t *moved = &self->items[i - 1];
+        if (dtkv_switch_translates (moved, index) && dtkv_switch_covers (moved, path, bytes)) {
+            return i - 1;
+        }
+    }
+    return 0;
+}
+
 bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
                               bool is_recursive, uint64_t *index)
 {
-    for (uint32_t i = 0; i < self->count; i++) {
+    for (uint32_t i = dtkv_switches_start (self, path, bytes, *index); i < self->count; i++) {
         const dtkv_switch_t *later = &self->items[i];
         if (later->index <= *index) {
             continue;

@@ -66,6 +66,11 @@ static inline bool dtkv_switch_translates (const dtkv_switch_t *self, uint64_t i
            (index <= self->source_index || index + 1 == self->index);
 }
 
+// The position of the arrival that translates an index for a path; 0 if there is none. The switches before
+// it may have higher indexes, but the path was in another group then.
+uint32_t dtkv_switches_start (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+                              uint64_t index);
+
 // Whether a path is in the subtree that was switched, and not in one of its enclaves.
 bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);
 

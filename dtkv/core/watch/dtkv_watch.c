@@ -171,7 +171,8 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const watch_wanted_t 
     const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
     s_start_t start = {wanted->after, dtkv_history_oldest_watch (&self->view.mirror.history), NULL};
-    for (uint32_t i = 0; i < switches->count && !start.until; i++) {
+    uint32_t i = dtkv_switches_start (switches, path.data, path.bytes, start.after);
+    for (; i < switches->count && !start.until; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
         const bool covers = dtkv_switch_covers (moved, path.data, path.bytes);
         if (moved->index <= start.after) {
