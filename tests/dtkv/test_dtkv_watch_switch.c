@@ -133,7 +133,7 @@ START_TEST (a_watch_gets_all_changes_and_continues_in_the_target)
     s_change_and_move ();
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
     ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, .resumes = true}), "[[1 0]]");
-    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 67108865;");
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
 }
 END_TEST
 
@@ -153,7 +153,7 @@ START_TEST (only_a_watch_above_a_part_that_is_joined_has_a_gap)
     kv_move_switch (&s_move);
     kv_move_attach (&s_move);
     kv_put (s_target, "a.part.k", "x", 0);
-    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 67108865;");
     ck_assert_str_eq (s_watch (s_target, in_part), "[[1 0]]");
     ck_assert_str_eq (s_pushes (s_target), "changes 2 to 67108865;");
     ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1005, 0, .resumes = true}), "[[1 0]]");

@@ -57,7 +57,8 @@ async function merged(ask, start) {
   const parts = new Map([['', { ticket: new Uint8Array() }]]);
   for (const part of parts.values()) {
     for (let /** @type {Uint8Array | null | undefined} */ after = start; after !== null;) {
-      const [page, next, referrals] = (await ask(part, after).catch(unlessGone)).body;
+      /** @type {Page} */ const reply = await ask(part, after).catch(unlessGone);
+      const [page, next, referrals] = reply.body;
       for (const item of page) {
         const key = sortKey(item[1]);
         const known = items.get(key) ?? item;
@@ -99,12 +100,12 @@ export async function* diffPages(ask) {
   /** @type {Part} */ let part = { ticket: new Uint8Array() };
   for (let /** @type {Uint8Array | null | undefined} */ after = undefined; after !== null;) {
     /** @type {Page} */
-    const { body, show } = await ask(part, after).catch((error) => {
+    const page = await ask(part, after).catch((error) => {
       if (error?.number !== codes.CLIENT_REQ_ERROR || !part.ticket) throw error;
       return ask((part = {}), after ?? undefined);
     });
-    const crosses = body[2]?.length > 0;
-    yield show(crosses ? await merged(ask, after) : body[0]);
-    after = crosses ? null : body[1];
+    const [items, next, referrals = []] = page.body;
+    yield page.show(referrals.length ? await merged(ask, after) : items);
+    after = referrals.length ? null : next;
   }
 }

@@ -50,3 +50,7 @@ export const NODE_REMOVED = 278;
 export const GROUP_GIVEN_UP = 279;
 /** the client has used up its share of a pool */
 export const OVER_SHARE = 280;
+/** the index belongs to another group */
+export const FOREIGN_INDEX = 281;
+/** the subtree has changed groups since that index */
+export const BEFORE_MOVE = 282;

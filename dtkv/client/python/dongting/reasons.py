@@ -53,3 +53,7 @@ NODE_REMOVED: Final = 278
 GROUP_GIVEN_UP: Final = 279
 # the client has used up its share of a pool
 OVER_SHARE: Final = 280
+# the index belongs to another group
+FOREIGN_INDEX: Final = 281
+# the subtree has changed groups since that index
+BEFORE_MOVE: Final = 282
