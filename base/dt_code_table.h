@@ -215,6 +215,8 @@
     X (GROUP_GIVEN_UP, 279, BAD_CHANGE, "the group with this id was given up", SAME, NULL)         \
     X (OVER_SHARE, 280, OVER_QUOTA, "the client has used up its share of a pool", SAME,            \
        "dtctl usage shows who uses what")                                                          \
+    X (FOREIGN_INDEX, 281, COMPACTED, "the index belongs to another group", SAME, "")              \
+    X (BEFORE_MOVE, 282, COMPACTED, "the subtree has changed groups since that index", SAME, NULL) \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
        "dtctl cluster shows which group is unavailable")
 

@@ -2,10 +2,12 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_long_read.h"
+#include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { LONG_PAGE_BYTES = 64 * 1024 };
 
@@ -32,8 +34,36 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
                           const dtkv_request_t *request)
 {
     bool at = operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST;
-    return (at && request->scan.index > self->applied_index) ||
-           (operation == PROTOCOL_DIFF && request->scan.to_index > self->applied_index);
+    if (operation != PROTOCOL_DIFF) {
+        return at && request->scan.index > self->applied_index;
+    }
+    // A diff from a later index is empty, unless that index looks like one of another group.
+    const bool is_sharded = self->tree.mounts.count > 0 || self->tree.migration.is_used;
+    return request->scan.to_index > self->applied_index ||
+           (is_sharded && request->scan.index > self->applied_index + PROTOCOL_INDEX_DISTANCE / 16);
+}
+
+// Refuse a read of the past at an index that another group has given out. Returns 0 or the code.
+static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
+                          const dtkv_request_t *request)
+{
+    uint64_t indexes[2] = {0};
+    if (operation == PROTOCOL_VERSIONS_DIFF) {
+        indexes[0] = request->versions.index;
+    } else if (operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST ||
+               operation == PROTOCOL_DIFF) {
+        indexes[0] = request->scan.index;
+        indexes[1] = request->scan.to_index;
+    }
+    const dtkv_switches_t *switches = &self->mover.switches;
+    for (size_t i = 0; i < 2 && (indexes[0] | indexes[1]) != 0; i++) {
+        const dtkv_switch_t *arrival = dtkv_switches_last_arrival (switches, request->path.data,
+                                                                   request->path.bytes, UINT64_MAX);
+        if (dtkv_switches_is_foreign (switches, arrival, indexes[i])) {
+            return dtkv_refuse_foreign_index (self->why, indexes[i]);
+        }
+    }
+    return 0;
 }
 
 // Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
@@ -43,7 +73,8 @@ static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_requ
     const dtkv_switches_t *switches = &self->mover.switches;
     const dtkv_path_t *path = &request->path;
     if (operation == PROTOCOL_DIFF) {
-        return dtkv_switches_look_back (switches, path->data, path->bytes, true,
+        return request->scan.ticket.data || // It follows the moves.
+               dtkv_switches_look_back (switches, path->data, path->bytes, true,
                                         &request->scan.index);
     }
     const bool is_past = operation == PROTOCOL_GET_AT ||
@@ -97,9 +128,6 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
 {
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, &self->limits);
-    if (!code && s_is_to_come (self, operation, &request)) {
-        code = DTKV_CLIENT_REQ_ERROR;
-    }
     dt_buffer_clear (self->why);
     const dtkv_access_t *access = dtkv_store_access (self);
     dtkv_permit_t permit;
@@ -118,7 +146,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         return dtkv_answer_nil (reply, code);
     }
     dtkv_store_t *noting = (dtkv_store_t *) self; // Only its obstacle is set.
-    int elsewhere = dtkv_store_route (noting, operation, &request, reply);
+    // A ticket may ask for the past of a subtree that has left.
+    const bool has_ticket = operation == PROTOCOL_DIFF && request.scan.ticket.bytes > 0;
+    int elsewhere = has_ticket ? 0 : dtkv_store_route (noting, operation, &request, reply);
     if (elsewhere) {
         // A stale read must not need a quorum, so its client asks each group by itself.
         if (self->reads_stale && operation == PROTOCOL_BATCH_GET) {
@@ -134,12 +164,20 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
     }
+    if (s_is_to_come (self, operation, &request)) { // Only the path's own group can tell.
+        return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
+    }
+    if (__builtin_expect (self->tree.migration.is_used, 0) &&
+        (code = s_judge_index (self, operation, &request)) != 0) {
+        return dtkv_answer_nil (reply, code);
+    }
     if (operation == PROTOCOL_GET_AT && dtkv_versions_get_at (&self->tree, &request, reply)) {
         return DTKV_SUCCESS;
     }
     if (__builtin_expect (self->mover.switches.count > 0, 0) &&
         !s_look_back (self, operation, &request)) {
-        return dtkv_answer_nil (reply, DTKV_COMPACTED);
+        return dtkv_answer_nil (reply, dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_MOVE,
+                                                    "the subtree has changed groups since then"));
     }
     if (__builtin_expect (self->tree.tracks != NULL, 0)) {
         operation = s_skip_quiet_past (self, operation, &request);
@@ -155,6 +193,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .wall_ms = self->read_wall_ms,
         .dates = &self->dates,
+        .switches = &self->mover.switches,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,
         .own_access = &self->access,

@@ -153,12 +153,15 @@ START_TEST (only_a_watch_above_a_part_that_is_joined_has_a_gap)
     kv_move_switch (&s_move);
     kv_move_attach (&s_move);
     kv_put (s_target, "a.part.k", "x", 0);
-    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 67108865;");
     ck_assert_str_eq (s_watch (s_target, in_part), "[[1 0]]");
-    ck_assert_str_eq (s_pushes (s_target), "changes 2 to 1008;");
+    ck_assert_str_eq (s_pushes (s_target), "changes 2 to 67108865;");
     ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1005, 0, .resumes = true}), "[[1 0]]");
     ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, .resumes = true}),
-                      "[[1 39 1007]]");
+                      "[[1 39 67108864]]");
+    // The source gave this index out after the switch.
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1100, 0, .resumes = true}),
+                      "[[1 39 67108864]]");
 }
 END_TEST
 
