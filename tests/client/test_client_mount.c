@@ -532,7 +532,8 @@ static const char *s_gather (const char *const *texts, size_t count, uint32_t pa
     for (size_t i = 0; i < count; i++) {
         paths[i] = dt_text (texts[i]);
     }
-    ck_assert_int_eq (dt_client_gather (client, paths, count, NULL, &parts, &result), DT_SUCCESS);
+    const dt_call_options_t stale = {.read_mode = DT_READ_STALE}; // or the node would gather them
+    ck_assert_int_eq (dt_client_gather (client, paths, count, &stale, &parts, &result), DT_SUCCESS);
     ck_assert_uint_eq (parts, parts_expected);
     ck_assert_int_eq (result->index > 0, parts == 1);
     const char *values = s_values (result);
@@ -580,7 +581,7 @@ START_TEST (an_index_of_the_clients_group_is_not_waited_for_in_others)
     ck_assert_int_eq (dt_client_raise_index (client, beyond_group_5, NULL, NULL), DT_SUCCESS);
     ck_assert_int_le (s_put ("a", "1"), DT_SUCCESS_OVERWRITE);
     ck_assert_int_eq (dt_client_get (client, dt_text ("a"), NULL, &result), DT_SUCCESS);
-    const dt_call_options_t options = {.min_index = result->index};
+    const dt_call_options_t options = {.min_index = result->index, .read_mode = DT_READ_STALE};
     dt_result_free (&result);
     const dt_bytes_t paths[] = {dt_text ("m.a"), dt_text ("a")};
     for (size_t count = 1; count <= 2; count++) {
