@@ -12,8 +12,8 @@
 //
 // A single key has its type only if the principal may also watch the key's directory.
 //
-// Two groups have no common state, so a mount point below the path makes the mirror invalid. Use
-// one mirror for each group. The path itself may be mounted, and may move to another group.
+// A mirror includes the subtrees that are mounted below its path. Writes to different groups may reach
+// it in any order. Its indexes belong to the group of its path.
 
 #ifndef DT_CLIENT_MIRROR_H
 #define DT_CLIENT_MIRROR_H
@@ -34,9 +34,10 @@ typedef enum {
     DT_MIRROR_AWAY,    // No node that has a leader serves it, as at the start. It keeps trying.
     DT_MIRROR_LOADING, // The whole subtree is arriving: at the start, or after missed changes.
     DT_MIRROR_LIVE,    // The view follows the writes.
-    DT_MIRROR_INVALID, // The subtree has a mount point (DT_MOVED), or a malformed `%types` or two
-                       // keys with the same name (DT_MALFORMED). A later write can repair it.
-    DT_MIRROR_ENDED,   // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), or
+    DT_MIRROR_INVALID, // The subtree has a malformed `%types` or two keys with the same name
+                       // (DT_MALFORMED). A later write can repair it.
+    DT_MIRROR_ENDED,   // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), DT_MOVED: the
+                       // nodes are too old to include a mounted subtree, or
                        // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.
 } dt_mirror_state_t;
 
@@ -70,7 +71,8 @@ DT_PUBLIC int dt_mirror_new (dt_mirror_t **mirror_p, dt_client_t *client,
 // callback does not run after this returns. Views stay valid. Accepts a NULL mirror.
 DT_PUBLIC void dt_mirror_destroy (dt_mirror_t **self_p);
 
-// Wait until the mirror is live and includes the write at `index` of its group (0: any).
+// Wait until the mirror is live and includes the write at `index` (0: any). A mirror over several
+// groups waits for all writes that were complete before the call, unless the index is 0.
 // DT_TIMEOUT; DT_INVALID: called in a callback; otherwise the code of INVALID or ENDED.
 DT_PUBLIC int dt_mirror_wait (dt_mirror_t *self, uint64_t index, uint32_t wait_ms);
 

@@ -68,6 +68,11 @@ DT_PUBLIC void dt_txn_range_remove (dt_txn_t *self, dt_bytes_t path, const dt_ra
 DT_PUBLIC int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
                                   const dt_watch_options_t *options, const dt_range_t *range);
 
+// The same, after a cursor of a watch with the same range, as with dt_watch_resume.
+DT_PUBLIC int dt_watch_range_resume (dt_watch_t **watch_p, dt_client_t *client,
+                                     const dt_watch_options_t *options, const dt_range_t *range,
+                                     const char *cursor);
+
 #ifdef __cplusplus
 }
 #endif

@@ -13,16 +13,22 @@
 // in between. When that cannot be kept, because no node has the changes in its history any more,
 // the watch says so (DT_WATCH_GAP) and can start again with the present state.
 //
-// A watch follows its subtree when `dtctl move-subtree` moves it to another group. A second
-// DT_WATCH_READY then separates the changes of the two groups, and indexes keep rising.
+// A watch covers the subtrees that are mounted below its path, and a mount point looks like a directory.
+// Moves cause no changes and no gap. The changes of one key keep their order, but writes in different
+// groups may come in any order. If the watched path itself moves, a second DT_WATCH_READY separates the
+// changes of the two groups, and indexes keep rising.
 //
-// A watch above a subtree that leaves or joins its group gets no change for each key that it loses or
-// gains. It reports DT_WATCH_GAP, unless it has DT_WATCH_MOVES. It then continues, and reports the move
-// as one put at the subtree's path, whatever the other filters are. If the subtree has left, `previous`
+// Every index of an event or a status belongs to the watched path's group. Changes in a mounted subtree
+// carry the index that the watch has reached there, so several writes can have the same one. Their nodes
+// have their own indexes. To resume a watch over several groups, save dt_watch_cursor. An index alone
+// then leads to DT_WATCH_GAP.
+//
+// A watch with DT_WATCH_MOVES keeps to the group of its path. It shows mount points, and reports the move
+// of a subtree as one put at its path, whatever the other filters are. If the subtree has left, `previous`
 // is a directory and `node` is a mount point (dt_node_group). If it has joined, it is the reverse.
 //
 // What the application has not taken yet waits at the node: a watch takes about two windows of
-// memory here, plus the changes of one entry, which are collected from pieces and given together.
+// memory here for each group, plus the changes of one entry, which are collected from pieces and given together.
 // If these are more than 1 GiB, the watch ends with DT_TOO_BIG.
 
 #ifndef DT_CLIENT_WATCH_H
@@ -52,7 +58,7 @@ enum {
     DT_WATCH_PREVIOUS = 8,  // changes come with the node as it was before
 };
 
-// Also given in `filters`: a subtree below the path that changes groups is a change, and not a gap.
+// Also given in `filters`: keep to one group, and report a subtree that changes groups as one change.
 enum { DT_WATCH_MOVES = 256 };
 
 typedef enum {
@@ -65,8 +71,8 @@ typedef enum {
     DT_WATCH_AWAY,        // the node is gone, silent or cut off from its leader; `code` says why.
                           // Another one is looked for; nothing is lost
     DT_WATCH_GAP,         // cannot go on: changes after `index` are wanted, but what the nodes keep
-                          // begins after `oldest_index`, or the path or a subtree below it has
-                          // changed groups (`code` is DT_MOVED). Or the store has only
+                          // begins after `oldest_index`, or the position does not fit the mount
+                          // points any more (`code` is DT_MOVED). Or the store has only
                           // reached `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was
                           // restored or `index` comes from another store. Call dt_watch_restart, or
                           // stop watching
@@ -122,6 +128,17 @@ typedef struct {
 DT_PUBLIC int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client,
                             const dt_watch_options_t *options);
 
+// The same, but begin after a cursor of an earlier watch with the same path and depth, in any client. The
+// options `initial`, `resume` and `after_index` are not looked at. An index in decimal is a cursor too.
+// With a NULL cursor, this is dt_watch_new. DT_INVALID: the text is not a cursor.
+DT_PUBLIC int dt_watch_resume (dt_watch_t **watch_p, dt_client_t *client,
+                               const dt_watch_options_t *options, const char *cursor);
+
+// Copy the position after the last event to `text`, and return its length. It is opaque ASCII text that
+// grows with the number of mount points. The text is empty if it needs more than text_bytes with its
+// terminating zero. The length is 0 until the watch has begun, and during a state.
+DT_PUBLIC size_t dt_watch_cursor (dt_watch_t *self, char *text, size_t text_bytes);
+
 // End and free it. The callback does not run any more once this returns. Accepts a NULL watch. From
 // the watch's callback too. Before or after dt_client_close.
 DT_PUBLIC void dt_watch_destroy (dt_watch_t **self_p);
@@ -160,7 +177,8 @@ DT_PUBLIC void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status);
 // If every node refuses a watch because of a limit, the watch reports DT_WATCH_AWAY with the code
 // DT_TOO_MANY_WATCHES, even before its first DT_WATCH_READY, and keeps trying. This call then copies
 // the node's message, which names the limit, to `text` and returns `text`. The text is empty if there
-// is no such message. DT_WATCH_MESSAGE_BYTES are enough.
+// is no such message. It also explains DT_WATCH_ENDED with DT_MOVED from nodes that are too old to include
+// a mounted subtree. DT_WATCH_MESSAGE_BYTES are enough.
 DT_PUBLIC const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes);
 
 #ifdef __cplusplus

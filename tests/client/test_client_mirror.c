@@ -176,22 +176,26 @@ START_TEST (a_mirror_says_that_it_is_away_and_keeps_its_view)
 }
 END_TEST
 
-START_TEST (a_mount_point_makes_a_mirror_invalid_until_it_is_gone)
+// Group 2 has lower indexes, so a wait for one of them must not be judged by the path's group.
+START_TEST (a_mirror_includes_a_mounted_subtree_and_waits_for_its_writes)
 {
-    dt_mirror_status_t status;
     s_start ("groups", "1,2");
-    s_put_all ('a', 1);
+    for (int i = 0; i < 30; i++) {
+        s_put_all ('a', 1);
+    }
     ck_assert_int_eq (s_open (0), DT_SUCCESS);
     ck_assert_int_eq (dt_client_mount (client, dt_text ("shop.far"), 2, NULL, NULL), DT_SUCCESS);
-    ck_assert_int_eq (dt_mirror_wait (mirror, s_put_all ('b', 1), WAIT_MS), DT_MOVED);
-    dt_mirror_status (mirror, &status);
-    ck_assert_ptr_nonnull (strstr (status.message, "shop.far is a mount point"));
-    ck_assert_int_eq (s_present_letter (), 'a');
-    dt_mirror_destroy (&mirror);
-    ck_assert_int_eq (s_open (0), DT_MOVED);
-    ck_assert_int_eq (dt_client_unmount (client, dt_text ("shop.far"), NULL, NULL), DT_SUCCESS);
-    ck_assert_int_eq (dt_mirror_wait (mirror, s_put ("outside", ""), WAIT_MS), DT_SUCCESS);
-    ck_assert_int_eq (s_present_letter (), 'b');
+    ck_assert_int_eq (dt_mirror_wait (mirror, s_put_all ('b', 1), WAIT_MS), DT_SUCCESS);
+    for (char text[] = "0"; *text <= '9'; ++*text) {
+        if (*text == '5') {
+            dt_mirror_destroy (&mirror);
+            ck_assert_int_eq (s_open (0), DT_SUCCESS);
+        }
+        ck_assert_int_eq (dt_mirror_wait (mirror, s_put ("shop.far.k", text), WAIT_MS), DT_SUCCESS);
+        dt_view_t *view = dt_mirror_view (mirror);
+        ck_assert_pstr_eq (dt_value_text (dt_view_get (view, dt_text ("far.k"))), text);
+        dt_view_release (&view);
+    }
 }
 END_TEST
 
@@ -293,7 +297,7 @@ int main (void)
     tcase_add_test (tcase, a_mirror_that_reloads_shows_no_partial_state);
     tcase_add_test (tcase, reads_of_a_mirror_send_no_request);
     tcase_add_test (tcase, a_mirror_says_that_it_is_away_and_keeps_its_view);
-    tcase_add_test (tcase, a_mount_point_makes_a_mirror_invalid_until_it_is_gone);
+    tcase_add_test (tcase, a_mirror_includes_a_mounted_subtree_and_waits_for_its_writes);
     tcase_add_test (tcase, a_subtree_over_the_limit_ends_the_mirror);
     tcase_add_test (tcase, values_convert_only_if_they_fit);
     tcase_add_test (tcase, a_single_key_changes_together_with_its_type);

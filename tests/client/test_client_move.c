@@ -48,7 +48,7 @@ static void s_open (uint64_t after, bool resumes)
     ck_assert_int_eq (client_watch_state_next (&state, now_ms, true), CLIENT_WATCH_SEND_ADD);
     client_watch_state_write (&state, CLIENT_WATCH_SEND_ADD, &body);
     client_watch_write_add (&expected, 9, &state.options, NULL, false, after ? &after : NULL,
-                            resumes);
+                            resumes, dt_bytes (NULL, 0));
     ck_assert_uint_eq (body.bytes, expected.bytes);
     ck_assert_mem_eq (body.data, expected.data, body.bytes);
     dt_buffer_deinit (&body);

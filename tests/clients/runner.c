@@ -165,6 +165,7 @@ static const struct {
     {"unlock", call_unlock, NULL},
     {"watch", NULL, call_watch},
     {"changes", call_changes, NULL},
+    {"cursor", call_position, NULL},
     {"unwatch", call_unwatch, NULL},
     {"topic_add", NULL, call_topic_set},
     {"topic_set", NULL, call_topic_set},

@@ -118,6 +118,7 @@ int call_lost (call_t *self);
 int call_unlock (call_t *self);
 int call_watch (call_t *self, dt_bytes_t path);
 int call_changes (call_t *self);
+int call_position (call_t *self);
 int call_unwatch (call_t *self);
 int call_topic_set (call_t *self, dt_bytes_t path);
 int call_topic_get (call_t *self, dt_bytes_t path);

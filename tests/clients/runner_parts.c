@@ -32,6 +32,7 @@ typedef struct {
     int lost;              // why the lock was lost; 0: it was not
     dt_watch_t *watch;     // PART_WATCH
     json_t *changes;       // came and were not asked for yet
+    bool is_by_write;
 } part_t;
 
 static pthread_mutex_t s_mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -250,7 +251,12 @@ int call_watch (call_t *self, dt_bytes_t path)
     part_t *part = s_part_new (self, PART_WATCH, runner_word (self, "name"));
     part->changes = json_array ();
     bool previous = json_is_true (runner_argument (self, "previous"));
+    const char *cursor = runner_argument (self, "cursor") ? runner_word (self, "cursor") : NULL;
+    part->is_by_write = json_is_true (runner_argument (self, "by_write"));
     dt_watch_options_t options = {.path = path,
+                                  .depth = json_is_true (runner_argument (self, "children"))
+                                               ? DT_WATCH_CHILDREN
+                                               : DT_WATCH_SUBTREE,
                                   .filters = previous ? DT_WATCH_PREVIOUS : 0,
                                   .initial = json_is_true (runner_argument (self, "initial")),
                                   .resume = runner_argument (self, "after") != NULL,
@@ -258,8 +264,8 @@ int call_watch (call_t *self, dt_bytes_t path)
     dt_watch_event_t event;
     const json_t *ends = runner_argument (self, "range");
     dt_range_t range = runner_range (ends);
-    int code = ends ? dt_watch_range_new (&part->watch, self->client, &options, &range)
-                    : dt_watch_new (&part->watch, self->client, &options);
+    int code = ends ? dt_watch_range_resume (&part->watch, self->client, &options, &range, cursor)
+                    : dt_watch_resume (&part->watch, self->client, &options, cursor);
     runner_range_free (&range);
     code = code ? code : dt_watch_next (part->watch, DT_WATCH_FOREVER, &event);
     if (!code && event.kind == DT_WATCH_ENDED) {
@@ -302,7 +308,11 @@ int call_changes (call_t *self)
         if (code || event.kind == DT_WATCH_ENDED) {
             return code ? code : event.code;
         }
-        if (event.kind == DT_WATCH_CHANGES || event.kind == DT_WATCH_STATE) {
+        if (event.kind == DT_WATCH_CHANGES && part->is_by_write) {
+            json_t *write = json_array ();
+            s_note_changes (write, &event);
+            json_array_append_new (part->changes, write);
+        } else if (event.kind == DT_WATCH_CHANGES || event.kind == DT_WATCH_STATE) {
             s_note_changes (part->changes, &event);
         } else if (event.kind == DT_WATCH_STATE_END) {
             json_array_append_new (part->changes, json_pack ("[s]", "complete"));
@@ -316,6 +326,17 @@ int call_changes (call_t *self)
         json_array_remove (part->changes, 0);
     }
     runner_give (self, "changes", taken);
+    return DT_SUCCESS;
+}
+
+int call_position (call_t *self)
+{
+    part_t *part = s_part (self, PART_WATCH, runner_word (self, "name"));
+    char cursor[4096];
+    if (!part || dt_watch_cursor (part->watch, cursor, sizeof cursor) >= sizeof cursor) {
+        return DT_INVALID;
+    }
+    runner_give (self, "cursor", *cursor ? json_string (cursor) : json_null ());
     return DT_SUCCESS;
 }
 

@@ -367,10 +367,11 @@ class Client:
         await got(self.locks[call["path"]].release())
 
     async def watch(self, call: Json) -> None:
-        watch = self.store.watch(
+        watch = (self.store.watch_writes if call.get("by_write") else self.store.watch)(
             data(call["path"]),
             initial=call.get("initial", False),
-            after=call.get("after"),
+            after=call.get("cursor", call.get("after")),
+            depth=1 if call.get("children") else 2,
             previous=call.get("previous", False),
             within=within(call.get("range")),
         )
@@ -378,18 +379,23 @@ class Client:
         await got(watch.__aenter__() if hasattr(watch, "__aenter__") else watch.__enter__())
 
     async def changes(self, call: Json) -> Json:
-        found: List[List[Optional[str]]] = []
+        def shown(change: Any) -> List[Any]:
+            if isinstance(change, dongting.Write):
+                return ["gap"] if change.reset else list(map(shown, change.changes))
+            if change.kind in ("missed", "complete"):
+                return ["gap" if change.kind == "missed" else "complete"]
+            return [change.kind, text(change.path)] + [text(change.value)] * (change.kind == "put")
+
+        found = []
         while len(found) < call["count"]:
             change = await got(self.watches[call["name"]].next())
             if change is None:
                 raise dongting.Closed()
-            if change.kind in ("missed", "complete"):
-                found.append(["gap" if change.kind == "missed" else "complete"])
-            else:
-                found.append(
-                    [change.kind, text(change.path)] + [text(change.value)] * (change.kind == "put")
-                )
+            found.append(shown(change))
         return {"changes": found}
+
+    async def cursor(self, call: Json) -> Json:
+        return {"cursor": self.watches[call["name"]].cursor}
 
     async def topic_add(self, call: Json) -> None:
         await got(self.options(call).topic_add(data(call["path"]), parents=False, **settings(call)))

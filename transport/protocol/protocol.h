@@ -61,7 +61,8 @@ enum {
     X (OVERFLOW, 6, "overflow")                                                                    \
     X (RESUMES, 7, "resumes")                                                                      \
     X (MOVES, 8, "moves")                                                                          \
-    X (PIECES, 9, "pieces")
+    X (PIECES, 9, "pieces")                                                                        \
+    X (PARTS, 10, "parts")
 
 #define PROTOCOL_EXTRA_TABLE(X)                                                                    \
     X (DIGEST, 1, "digest")                                                                        \

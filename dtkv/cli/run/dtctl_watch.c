@@ -16,13 +16,12 @@
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/run/dtctl_child.h"
 #include "dtkv/cli/text/dtctl_path.h"
-#include "dtkv/client/calls/client_walk.h"
-#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/coordination/client_watch_cursor.h"
+#include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/wire/client_code.h"
 
 enum {
     S_LOOK_MS = 200,               // at signals
-    S_MOUNTS_MS = 2000,            // for the list of mount points, which only serves a note
     S_WINDOW_BYTES = 64 * 1024,    // so that --latest leaves out what a slow command missed
     S_VALUE_BYTES_MAX = 64 * 1024, // of a value in a command's environment
 };
@@ -48,9 +47,25 @@ typedef struct {
     bool together;       // it runs once for all that has piled up
     uint64_t piled;      // changes it was not run for
     dt_buffer_t value;   // of the last of them
-    bool noted;          // the mount points below the path
-    uint64_t done_index; // what was dealt with, command included, reaches up to here
+    bool shows_cursor;   // in the place of the index
+    const char *from;    // the cursor to begin after; or NULL
+    dt_buffer_t cursor;  // after the present event, with a terminating zero
+    dt_buffer_t done;    // the same for what was dealt with, command included
 } s_run_t;
+
+static void s_note_cursor (s_run_t *self, dt_buffer_t *cursor)
+{
+    dt_buffer_clear (cursor);
+    client_watch_write_cursor (self->watch, cursor);
+    dt_buffer_append (cursor, "", 1);
+}
+
+// For a watch in one group, the index alone will do.
+static const char *s_shortest (const dt_buffer_t *cursor)
+{
+    const char *text = (const char *) cursor->data;
+    return *text == 0 ? "0" : strchr (text, ':') ? text : strchr (text, '.') + 1;
+}
 
 // --- the command ---------------------------------------------------------------------------------
 
@@ -113,8 +128,8 @@ static int s_run_command (s_run_t *self)
     int code = dtctl_child_exit (&end);
     if (code && !dtctl_interrupted ()) {
         dtctl_complain ("the command ended with exit code %d; to retry the change that it failed "
-                        "on, resume with --from %" PRIu64,
-                        code, self->done_index);
+                        "on, resume with --from %s",
+                        code, s_shortest (&self->done));
     }
     return code;
 }
@@ -128,6 +143,7 @@ static int s_pile (s_run_t *self, const s_news_t *news)
     }
     snprintf (index, sizeof index, "%" PRIu64, news->index);
     setenv ("DONGTING_WATCH_INDEX", index, 1);
+    s_set_environment ("DONGTING_WATCH_CURSOR", self->cursor.data, self->cursor.bytes - 1);
     setenv ("DONGTING_WATCH_CHANGE", news->kind, 1);
     s_set_environment ("DONGTING_WATCH_PATH", change->path.data, change->path.bytes);
     s_set_environment ("DONGTING_WATCH_VALUE", change->node.value.data, change->node.value.bytes);
@@ -162,7 +178,12 @@ static void s_print (s_run_t *self, const s_news_t *news)
     const dt_node_t *node = change->removed ? &change->previous : &change->node;
     bool previous = self->options.filters & DT_WATCH_PREVIOUS;
     bool directory = node->flags & DT_NODE_DIRECTORY;
-    dtctl_output_simple (ctl->out, "%" PRIu64 " %s", news->index, news->kind);
+    const char *cursor = (const char *) self->cursor.data;
+    if (self->shows_cursor) {
+        dtctl_output_simple (ctl->out, "%s %s", *cursor ? cursor : "-", news->kind);
+    } else {
+        dtctl_output_simple (ctl->out, "%" PRIu64 " %s", news->index, news->kind);
+    }
     if (news->change) {
         dtctl_output_simple (ctl->out, " ");
         dtctl_output_simple_bytes (ctl->out, change->path.data, change->path.bytes);
@@ -178,6 +199,11 @@ static void s_print (s_run_t *self, const s_news_t *news)
 
     dtctl_output_begin (ctl->out);
     dtctl_output_number (ctl->out, "index", news->index);
+    if (self->shows_cursor && *cursor) {
+        dtctl_output_text (ctl->out, "cursor", cursor);
+    } else if (self->shows_cursor) {
+        dtctl_output_null (ctl->out, "cursor");
+    }
     dtctl_output_text (ctl->out, "change", news->kind);
     if (news->change) {
         dtctl_output_bytes (ctl->out, "path", change->path.data, change->path.bytes);
@@ -205,55 +231,8 @@ static int s_tell (s_run_t *self, const s_news_t *news)
     return 0;
 }
 
-// The mount point is at `name` below `parent`, which may be empty.
-static void s_note_mount (dt_bytes_t parent, dt_bytes_t name, uint32_t group)
-{
-    dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
-                    ": this watch reports no changes in the mounted subtree; watch that "
-                    "subtree separately",
-                    (int) parent.bytes, parent.bytes ? (const char *) parent.data : "",
-                    parent.bytes ? "." : "", (int) name.bytes, (const char *) name.data, group);
-}
-
-// Say how a change alters what the watch covers. Returns 0, or an exit code.
-static int s_note_move (const s_run_t *self, uint64_t index, const dt_watch_change_t *change)
-{
-    const int bytes = (int) change->path.bytes;
-    const char *path = change->path.data;
-    const bool has_joined =
-        (change->previous.flags & DT_NODE_MOUNT) && (change->node.flags & DT_NODE_DIRECTORY);
-    uint32_t group;
-    if (self->options.depth != DT_WATCH_SUBTREE || change->path.bytes <= self->options.path.bytes) {
-        return 0;
-    }
-    if (has_joined && self->options.initial) {
-        dtctl_complain ("%.*s has moved into the watched group at index %" PRIu64
-                        ", and its keys are missing from the state that was printed; give "
-                        "--restart to print the state again after a move",
-                        bytes, path, index);
-        return DTCTL_EXIT_GAP;
-    }
-    if (has_joined) {
-        dtctl_complain ("note: %.*s has moved into the watched group: this watch now reports its "
-                        "changes, but not the keys that it has brought",
-                        bytes, path);
-    } else if (!dt_node_group (&change->node, &group)) {
-        return 0;
-    } else if (change->previous.flags & DT_NODE_DIRECTORY) {
-        char where[32] = "another group";
-        if (group != 0) {
-            snprintf (where, sizeof where, "group %" PRIu32, group);
-        }
-        dtctl_complain ("note: %.*s has moved to %s: this watch continues without that subtree; to "
-                        "follow it without a gap, run dtctl watch %.*s --from %" PRIu64,
-                        bytes, path, where, bytes, path, index);
-    } else if (group != 0) {
-        s_note_mount (dt_bytes (NULL, 0), change->path, group);
-    }
-    return 0;
-}
-
-// The node sends a move in full, so the filters are applied to it here. False: it is left out.
+// With --one-group, the node sends a move in full, so the filters are applied to it here. False: it is
+// left out.
 static bool s_filter (const s_run_t *self, dt_watch_change_t *change)
 {
     if (self->options.filters & DT_WATCH_KEYS_ONLY) {
@@ -270,8 +249,7 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
     int rc = 0;
     for (dt_watch_change_t change; rc == 0 && dt_watch_change_next (&changes, &change);) {
         const char *kind = state ? "state" : change.removed ? "remove" : "put";
-        rc = state ? 0 : s_note_move (self, event->index, &change);
-        if (rc == 0 && (state || s_filter (self, &change))) {
+        if (state || s_filter (self, &change)) {
             rc = s_tell (self, &(s_news_t){event->index, kind, &change});
             self->count += !state;
         }
@@ -283,8 +261,9 @@ static int s_fail_gap (const dt_watch_event_t *event)
 {
     if (event->code == DT_MOVED) {
         dtctl_complain ("cannot resume from index %" PRIu64
-                        ": the path is now in another group, which does not have the changes since "
-                        "then; give --restart to watch from the current state instead",
+                        ": the path or a subtree below it is in another group, and the changes "
+                        "since then cannot be found; give --restart to watch from the current state "
+                        "instead. To resume a watch over several groups, save what --cursor prints",
                         event->index);
         return DTCTL_EXIT_GAP;
     }
@@ -296,40 +275,19 @@ static int s_fail_gap (const dt_watch_event_t *event)
             event->index, event->oldest_index);
         return DTCTL_EXIT_GAP;
     }
+    if (event->oldest_index == 0) {
+        dtctl_complain ("cannot resume from index %" PRIu64
+                        ": the nodes no longer have all changes since then (see history-bytes-max); "
+                        "give --restart to watch from the current state instead",
+                        event->index);
+        return DTCTL_EXIT_GAP;
+    }
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": the nodes only have the history after index %" PRIu64
                     " (see history-bytes-max), or the path has changed groups since; give "
                     "--restart to watch from the current state instead",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
-}
-
-// Whether a path below the watched one is in a child that --prefix selects.
-static bool s_is_selected (const s_run_t *self, dt_bytes_t below)
-{
-    dt_bytes_t prefix = self->names.range.from;
-    return !self->names.given || prefix.bytes == 0 ||
-           (below.bytes >= prefix.bytes && memcmp (below.data, prefix.data, prefix.bytes) == 0);
-}
-
-// Name the mount points whose subtrees the watch does not cover. The watch does not depend on this
-// list: a user who may not list the path gets no note.
-static void s_note_mounts (s_run_t *self)
-{
-    if (self->noted || self->options.depth != DT_WATCH_SUBTREE) {
-        return;
-    }
-    self->noted = true;
-    dt_bytes_t path = self->options.path;
-    dt_call_options_t options = dtctl_call_options (self->ctl, 0);
-    options.timeout_ms = S_MOUNTS_MS;
-    client_walk_t walk = client_walk (self->ctl->client, path, options, 0);
-    while (client_walk_next (&walk)) {
-        if (s_is_selected (self, walk.name)) {
-            s_note_mount (path, walk.name, walk.group);
-        }
-    }
-    (void) client_walk_end (&walk);
 }
 
 static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
@@ -340,7 +298,6 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
         return s_tell_changes (self, event);
     case DT_WATCH_STATE_BEGIN:
         self->in_state = true;
-        s_note_mounts (self);
         return s_tell (self, &(s_news_t){event->index, "state-begin", NULL});
     case DT_WATCH_STATE_END:
         self->in_state = false;
@@ -349,7 +306,6 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
         if (event->code == DT_MOVED) {
-            self->noted = false;
             dtctl_complain ("note: the path, or a subtree below it, is changing groups; the watch "
                             "continues by itself");
             return 0;
@@ -376,7 +332,6 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
     case DT_WATCH_READY:
         self->has_begun = true;
-        s_note_mounts (self);
         break;
     }
     return 0;
@@ -400,7 +355,6 @@ static int s_fail_unserved (const s_run_t *self)
 static int s_follow (s_run_t *self)
 {
     dt_watch_event_t event;
-    dt_watch_status_t status;
     self->in_state = self->options.initial;
     const uint64_t begin_ms = dtctl_now_ms () + self->ctl->timeout_ms; // however short --wait is
     for (;;) {
@@ -408,10 +362,12 @@ static int s_follow (s_run_t *self)
         uint64_t end_ms = self->has_begun || self->until_ms > begin_ms ? self->until_ms : begin_ms;
         uint64_t left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
         uint64_t wait_ms = self->piled ? 0 : left_ms < S_LOOK_MS ? left_ms : S_LOOK_MS;
+        if (self->runs && !self->piled) {
+            s_note_cursor (self, &self->done);
+        }
         int code = dt_watch_next (self->watch, wait_ms, &event);
-        if (!self->piled) {
-            dt_watch_status (self->watch, &status);
-            self->done_index = status.index;
+        if (self->runs || self->shows_cursor) {
+            s_note_cursor (self, &self->cursor);
         }
         int rc = code == DT_SUCCESS ? s_take_event (self, &event) : s_run_command (self);
         if (rc || dtctl_interrupted ()) {
@@ -473,6 +429,18 @@ static int s_take_end (s_run_t *self)
     return dtctl_take_number (ctl, "count", UINT64_MAX - 1, &self->count_max);
 }
 
+static int s_take_from (s_run_t *self)
+{
+    const char *text = dtctl_args_value (&self->ctl->args, "from");
+    client_parts_t parts = {0};
+    if (text && strchr (text, '.') && client_cursor_read (&parts, dt_text (""), text)) {
+        self->from = text;
+        client_parts_deinit (&parts);
+        return 0;
+    }
+    return dtctl_take_number (self->ctl, "from", UINT64_MAX, &self->options.after_index);
+}
+
 static int s_take_options (s_run_t *self)
 {
     dtctl_t *ctl = self->ctl;
@@ -486,13 +454,13 @@ static int s_take_options (s_run_t *self)
         .window_bytes = S_WINDOW_BYTES,
     };
     self->runs = ctl->args.arguments_count > 1;
+    self->shows_cursor = dtctl_args_has (&ctl->args, "cursor");
     self->together = dtctl_args_has (&ctl->args, "together");
     int rc = s_take_depth (ctl, &options->depth);
     rc = rc ? rc : s_take_filters (ctl, &options->filters);
-    // With --restart, the state is printed again after a move, so that a copy of it stays right.
-    options->filters |= options->restart ? 0u : DT_WATCH_MOVES;
+    options->filters |= dtctl_args_has (&ctl->args, "one-group") ? DT_WATCH_MOVES : 0u;
     rc = rc ? rc : s_take_end (self);
-    rc = rc ? rc : dtctl_take_number (ctl, "from", UINT64_MAX, &options->after_index);
+    rc = rc ? rc : s_take_from (self);
     rc = rc ? rc : dtctl_range_take (&self->names, ctl, false);
     if (rc == 0 && self->names.given && options->depth == DT_WATCH_NODE) {
         rc = dtctl_usage (ctl,
@@ -542,11 +510,14 @@ static int dtctl_watch (dtctl_t *self)
     s_note_slashes (self, run.options.path);
     dtctl_catch_signals ();
     int code = run.names.given
-                   ? dt_watch_range_new (&run.watch, self->client, &run.options, &run.names.range)
-                   : dt_watch_new (&run.watch, self->client, &run.options);
+                   ? dt_watch_range_resume (&run.watch, self->client, &run.options,
+                                            &run.names.range, run.from)
+                   : dt_watch_resume (&run.watch, self->client, &run.options, run.from);
     rc = code ? dtctl_fail ("watch", run.options.path, code, NULL) : s_follow (&run);
     dt_watch_destroy (&run.watch);
     dt_buffer_deinit (&run.value);
+    dt_buffer_deinit (&run.cursor);
+    dt_buffer_deinit (&run.done);
     dtctl_range_deinit (&run.names);
     return rc;
 }
@@ -556,7 +527,8 @@ static const dtctl_flag_t s_watch_flags[] = {
     {"initial", 'i', NULL,
      "print the existing keys first, then a line that marks their end, then changes", false},
     {"from", 0, "INDEX",
-     "start after this index, which must still be in the history (default: now)", false},
+     "start after this index or cursor, which must be in the history (default: now)", false},
+    {"cursor", 0, NULL, "print a cursor for --from in the place of the index", false},
     {"depth", 0, "WHAT",
      "what to watch: subtree (default), children (direct children) or node (only PATH)", false},
     DTCTL_FLAG_PREFIX ("include only children whose names begin with TEXT, and their subtrees"),
@@ -572,6 +544,7 @@ static const dtctl_flag_t s_watch_flags[] = {
      "exit after this time, with code 4 if fewer than --count changes have arrived", false},
     {"together", 0, NULL, "run the command once for all pending changes, not once per change",
      false},
+    {"one-group", 0, NULL, "show mount points, and not the subtrees that are mounted there", false},
     {"list", 0, NULL, "list the watches on this node and their lag, instead of watching", false},
     {0},
 };
@@ -585,12 +558,12 @@ const dtctl_command_t dtctl_command_watch = {
     "\n"
     "If you give a COMMAND, it runs once per change, one run at a time, with the value on its\n"
     "standard input. Its environment has DONGTING_WATCH_INDEX, DONGTING_WATCH_CHANGE,\n"
-    "DONGTING_WATCH_PATH, DONGTING_WATCH_VALUE (at most 64 KiB) and DONGTING_WATCH_COUNT.\n"
-    "If the command fails, dtctl exits with the command's exit code.\n"
+    "DONGTING_WATCH_PATH, DONGTING_WATCH_VALUE (at most 64 KiB), DONGTING_WATCH_COUNT and\n"
+    "DONGTING_WATCH_CURSOR. If the command fails, dtctl exits with the command's exit code.\n"
     "\n"
-    "A watch covers one group. It reports nothing from subtrees that are mounted below PATH, not even\n"
-    "with --initial, so watch each mount point separately. If you have permission to list PATH, a\n"
-    "note on standard error names the mount points that exist when the watch begins.\n"
+    "The watch includes the subtrees that are mounted below PATH. Their changes show the index that\n"
+    "the watch has reached in the group of PATH, which is not enough to resume (exit code 12). Give\n"
+    "--cursor, and pass the last printed cursor to --from. That works with and without mount points.\n"
     "\n"
     "  dtctl watch app\n"
     "  dtctl watch -i app.db -o json | jq -r .path.text\n"

@@ -2,7 +2,9 @@
 
 #include <string.h>
 
+#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/wire/client_body.h"
+#include "transport/protocol/protocol.h"
 
 enum { WATCH = 1, ITEM_DEPTH = 4 };
 
@@ -35,7 +37,7 @@ void client_watch_write_close (dt_buffer_t *out, uint64_t stream)
 
 void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
                              const dt_range_t *range, bool initial, const uint64_t *after,
-                             bool resumes)
+                             bool resumes, dt_bytes_t parts)
 {
     static const uint8_t depths[] = {
         [DT_WATCH_SUBTREE] = 2, [DT_WATCH_NODE] = 0, [DT_WATCH_CHILDREN] = 1};
@@ -46,7 +48,7 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_uint (out, WATCH);
     msgpack_write_bin (out, options->path.data, (uint32_t) options->path.bytes);
     bool reports_moves = options->filters & DT_WATCH_MOVES;
-    msgpack_write_map (out, 6 + (after != NULL) + reports_moves);
+    msgpack_write_map (out, 6 + (after != NULL) + reports_moves + (parts.bytes > 0));
     msgpack_write_uint (out, 1);
     msgpack_write_uint (out, depths[options->depth]);
     msgpack_write_uint (out, 2);
@@ -67,6 +69,10 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     }
     msgpack_write_uint (out, 9); // pieces: nodes that do not know the option ignore it
     msgpack_write_bool (out, true);
+    if (parts.bytes > 0) {
+        msgpack_write_uint (out, PROTOCOL_WATCH_OPTION_PARTS);
+        dt_buffer_append (out, parts.data, parts.bytes);
+    }
     if (range) {
         msgpack_write_bin (out, range->from.data, (uint32_t) range->from.bytes);
         if (range->to_end) {
@@ -220,8 +226,14 @@ bool client_watch_read_push (dt_bytes_t body, client_push_t *push)
         return false;
     }
     push->applied = left ? msgpack_cursor_uint (&cursor) : 0;
+    if (left > 1 && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_ARRAY) {
+        const msgpack_slice_t stop = msgpack_cursor_object (&cursor, ITEM_DEPTH);
+        push->stop = dt_bytes (stop.data, stop.bytes);
+        left--;
+    }
     s_skip (&cursor, left ? left - 1 : 0);
-    return msgpack_cursor_finished (&cursor);
+    return msgpack_cursor_finished (&cursor) &&
+           (push->stop.bytes == 0 || client_watch_read_stop (push->stop, &(client_stop_t){0}));
 }
 
 // [ [ watch, 43, index, mount-point, group, complete ? ] ], in a push between kind, seq and applied-index
@@ -253,4 +265,145 @@ bool client_watch_read_moved (dt_bytes_t body, bool pushed, client_watch_moved_t
     }
     *moved = read;
     return true;
+}
+
+// --- parts ---------------------------------------------------------------------------------------
+
+bool client_watch_is_within (dt_bytes_t path, dt_bytes_t top)
+{
+    return top.bytes == 0 ||
+           (path.bytes >= top.bytes && memcmp (path.data, top.data, top.bytes) == 0 &&
+            (path.bytes == top.bytes || ((const char *) path.data)[top.bytes] == '.'));
+}
+
+client_news_t client_watch_news (dt_bytes_t bytes)
+{
+    client_news_t news = {0};
+    if (bytes.bytes > 0) {
+        msgpack_cursor_init (&news.cursor, bytes.data, bytes.bytes);
+        news.left = msgpack_cursor_array (&news.cursor);
+    }
+    return news;
+}
+
+// [ path ] or [ path, group, index or nil ]
+bool client_news_next (client_news_t *self, client_part_t *part, bool *has_place)
+{
+    msgpack_cursor_t *cursor = &self->cursor;
+    if (self->left == 0 || cursor->rc != 0) {
+        return false;
+    }
+    self->left--;
+    const uint32_t more = s_array (cursor, 1);
+    const msgpack_slice_t path = msgpack_cursor_bytes (cursor);
+    *part = (client_part_t){.path = dt_bytes (path.data, path.bytes), .index = CLIENT_NO_INDEX};
+    *has_place = more >= 2;
+    if (*has_place) {
+        part->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+        part->index = msgpack_cursor_take_nil (cursor) ? CLIENT_NO_INDEX : msgpack_cursor_uint (cursor);
+    }
+    s_skip (cursor, *has_place ? more - 2 : more);
+    return cursor->rc == 0;
+}
+
+static dt_bytes_t s_read_news (msgpack_cursor_t *cursor)
+{
+    const msgpack_slice_t array = msgpack_cursor_object (cursor, ITEM_DEPTH);
+    const dt_bytes_t bytes = dt_bytes (array.data, cursor->rc ? 0 : array.bytes);
+    client_news_t news = client_watch_news (bytes);
+    bool has_place;
+    for (client_part_t part; client_news_next (&news, &part, &has_place);) {
+    }
+    if (news.cursor.rc != 0) {
+        msgpack_cursor_fail (cursor);
+    }
+    return bytes;
+}
+
+// [ [ watch, 0, 0, group, [ part ... ] ] ]
+bool client_watch_read_parts (dt_bytes_t body, uint32_t *group, dt_bytes_t *news)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    s_array (&cursor, 1);
+    s_array (&cursor, 5);
+    s_skip (&cursor, 3);
+    const uint32_t id = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+    const dt_bytes_t parts = s_read_news (&cursor);
+    if (cursor.rc != 0) {
+        return false;
+    }
+    *group = id;
+    *news = parts;
+    return true;
+}
+
+// [ [ part ... ], path ?, is-move ? ]
+bool client_watch_read_stop (dt_bytes_t bytes, client_stop_t *stop)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, bytes.data, bytes.bytes);
+    *stop = (client_stop_t){.is_hold = s_array (&cursor, 1) >= 2};
+    stop->news = s_read_news (&cursor);
+    if (stop->is_hold) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        stop->path = dt_bytes (path.data, path.bytes);
+        stop->is_move = msgpack_cursor_bool (&cursor);
+    }
+    return cursor.rc == 0;
+}
+
+// --- nodes that ignore the parts -----------------------------------------------------------------
+
+void client_watch_write_list (dt_buffer_t *out, dt_bytes_t path)
+{
+    msgpack_write_array (out, 2);
+    msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (out, DT_RECURSIVE | DT_MOUNTS_ONLY);
+}
+
+static bool s_leads_away (const dt_node_t *node)
+{
+    uint32_t group;
+    return dt_node_group (node, &group) && group != 0;
+}
+
+static bool s_is_before (dt_bytes_t name, dt_bytes_t bound)
+{
+    const size_t common = name.bytes < bound.bytes ? name.bytes : bound.bytes;
+    const int order = common ? memcmp (name.data, bound.data, common) : 0;
+    return order ? order < 0 : name.bytes < bound.bytes;
+}
+
+// [ [ [ name, node ] ... ], next, count ]
+bool client_watch_lists_mount (dt_bytes_t body, const dt_range_t *range)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    s_array (&cursor, 1);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+        const uint32_t more = s_array (&cursor, 2);
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        const uint8_t *dot = path.bytes ? memchr (path.data, '.', path.bytes) : NULL;
+        const dt_bytes_t child = dt_bytes (path.data, dot ? (size_t) (dot - path.data) : path.bytes);
+        dt_node_t node;
+        if (client_read_node (&cursor, &node, NULL) && cursor.rc == 0 && s_leads_away (&node) &&
+            (!range || (!s_is_before (child, range->from) &&
+                        (range->to_end || s_is_before (child, range->to))))) {
+            return true;
+        }
+        s_skip (&cursor, more);
+    }
+    return false;
+}
+
+bool client_watch_pushes_mount (dt_bytes_t items, uint32_t count, dt_bytes_t path)
+{
+    dt_iterator_t changes = {items.data, (const uint8_t *) items.data + items.bytes, count, false};
+    for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
+        if (change.has_node && s_leads_away (&change.node) && change.path.bytes > path.bytes) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -7,6 +7,7 @@
 #define CLIENT_WATCH_BODY_H
 
 #include "base/dt_buffer.h"
+#include "dtkv/client/coordination/client_watch_cursor.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -18,10 +19,44 @@ void client_watch_write_ack (dt_buffer_t *out, uint64_t stream, uint64_t seq);
 void client_watch_write_ask (dt_buffer_t *out, uint64_t stream);
 void client_watch_write_close (dt_buffer_t *out, uint64_t stream);
 // range NULL: of the path's children all; after NULL: from now on. resumes: the group that is asked
-// gave the index `after`, or a push named that group.
+// gave the index `after`, or a push named that group. parts: that option; empty if there is none.
 void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
                              const dt_range_t *range, bool initial, const uint64_t *after,
-                             bool resumes);
+                             bool resumes, dt_bytes_t parts);
+// Which mount points are below a path?
+void client_watch_write_list (dt_buffer_t *out, dt_bytes_t path);
+
+// Whether the answer to that, or some items of a push, have a mount point that hides a watched subtree.
+bool client_watch_lists_mount (dt_bytes_t body, const dt_range_t *range);
+bool client_watch_pushes_mount (dt_bytes_t items, uint32_t count, dt_bytes_t path);
+
+// Whether a path is `top` or below it.
+bool client_watch_is_within (dt_bytes_t path, dt_bytes_t top);
+
+// What a node says about parts (client_watch_cursor.h), one after the other.
+typedef struct {
+    msgpack_cursor_t cursor;
+    uint32_t left;
+} client_news_t;
+
+// `bytes` is an array that has been checked, or empty.
+client_news_t client_watch_news (dt_bytes_t bytes);
+
+// The path is borrowed. Without a place, the part above has taken the subtree over.
+bool client_news_next (client_news_t *self, client_part_t *part, bool *has_place);
+
+// What the answer to watch_add says about the parts. False: the node has ignored them.
+bool client_watch_read_parts (dt_bytes_t body, uint32_t *group, dt_bytes_t *news);
+
+// How a stream with parts ends.
+typedef struct {
+    dt_bytes_t news; // Of a handover.
+    bool is_hold;
+    dt_bytes_t path; // Of a hold,
+    bool is_move;    // and whether that path has arrived from another group.
+} client_stop_t;
+
+bool client_watch_read_stop (dt_bytes_t bytes, client_stop_t *stop);
 
 // The answer to watch_add: the watch's code, and with DT_COMPACTED what the history begins after.
 bool client_watch_read_added (dt_bytes_t body, int *code, uint64_t *oldest);
@@ -47,6 +82,7 @@ typedef struct {
     int code;         // ENDED
     bool spans_move;  // ENDED: because a subtree below the path has changed groups
     uint64_t applied; // how far the node is
+    dt_bytes_t stop;  // the stream ends with this push: see client_watch_read_stop
 } client_push_t;
 
 // Read and check one. False: it is not what the protocol says, or of a kind nobody knows.

@@ -4,6 +4,7 @@
 #ifndef CLIENT_WATCH_FLOW_H
 #define CLIENT_WATCH_FLOW_H
 
+#include "base/dt_buffer.h"
 #include "dtkv/client/dt_client_watch.h"
 
 // While a watch is paused, its callback does not run, and its last event stays valid.
@@ -16,7 +17,13 @@ typedef void (client_watch_weigh_fn) (void *user, size_t bytes);
 // Have `weigh` called whenever that size may have changed.
 void client_watch_weigh (dt_watch_t *self, client_watch_weigh_fn *weigh);
 
-// The group that the watch asks; 0: the node's default group.
-uint32_t client_watch_group (const dt_watch_t *self);
+// Append what dt_watch_cursor gives, without a terminating zero. Any thread may call this and the next two.
+void client_watch_write_cursor (dt_watch_t *self, dt_buffer_t *out);
+
+// Like dt_watch_ask, but return a number. client_watch_confirmed reaches it, with DT_WATCH_PROGRESS, when
+// the changes of all groups have been given. For a watch in one group, whose indexes say that, it is
+// UINT64_MAX.
+uint64_t client_watch_confirm (dt_watch_t *self);
+uint64_t client_watch_confirmed (dt_watch_t *self);
 
 #endif // CLIENT_WATCH_FLOW_H

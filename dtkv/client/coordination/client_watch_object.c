@@ -1,11 +1,11 @@
-// dt_watch_t: carries between nodes and client_watch_state.
+// dt_watch_t: carries between nodes and client_watch_events, with one stream for each group.
 //
 // The I/O thread alone sends, receives and moves the state on; a user's thread takes events from it
 // under the watch's mutex and pokes the I/O thread when that lets it do something earlier than it
 // means to. Requests go straight to the connection the stream belongs to, past slots and lanes.
 //
 // A request's id is the stream's tag, which no two streams of a client share, and the number of the
-// watch with what was sent.
+// watch with what was sent. LIST takes the place of NONE there.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +13,9 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
+#include "dtkv/client/coordination/client_watch_events.h"
 #include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/coordination/client_watch_piece.h"
-#include "dtkv/client/coordination/client_watch_state.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
@@ -35,17 +35,29 @@ enum {
 
 #define FOREVER_MS (UINT64_C (100) * 365 * 86400 * 1000)
 
+typedef struct s_stream s_stream_t;
+
+struct s_stream {
+    client_watch_source_t source; // Under the watch's mutex. The rest is the I/O thread's.
+    s_stream_t *next;
+    uint32_t group;      // that is asked
+    uint32_t tag;        // of the stream that a node has; 0: there is none
+    client_lane_t lane;  // for the choice of a node only
+    uint32_t link;       // to that node
+    uint32_t link_epoch; //
+};
+
 struct dt_watch {
     // Constant.
     dt_watch_callback_t *callback;
     void *user;
-    bool follow; // to other groups
     uint32_t process;
 
     // Under mutex.
     pthread_mutex_t mutex;
     pthread_cond_t changed;
-    client_watch_state_t state;
+    client_watch_events_t events;
+    uint64_t generation; // of the lanes that have their streams
     dt_client_t *client; // NULL: closed
     int64_t due_ms;      // when the I/O thread looks at it
     bool mute;           // its callback must not run any more
@@ -57,13 +69,10 @@ struct dt_watch {
     bool destroyed; // by its user; the I/O thread frees it
 
     // The I/O thread's.
-    uint32_t group;      // that is asked
+    s_stream_t *streams; // owned
+    uint32_t group;      // that its first stream asks
     uint32_t number;     // in the client's table
-    uint32_t tag;        // of its stream
-    client_lane_t lane;  // for the choice of a node only
-    uint32_t link;       // of its stream
-    uint32_t link_epoch; //
-    bool given_up;       // to be freed once its stream can be ended
+    bool given_up;       // to be freed once its streams can be ended
     bool is_paused;
     bool resumes; // the node has yet to hear that the event before the pause was taken
     client_watch_weigh_fn *weigh; // NULL: none
@@ -88,6 +97,7 @@ static const s_request_t s_requests[] = {
     [CLIENT_WATCH_SEND_OPEN] = {PROTOCOL_WATCH_OPEN, CLIENT_WATCH_OPEN_LIMIT_MS},
     [CLIENT_WATCH_SEND_ADD] = {PROTOCOL_WATCH_ADD, CLIENT_WATCH_OPEN_LIMIT_MS},
     [CLIENT_WATCH_SEND_ACK] = {PROTOCOL_WATCH_ACK, CLIENT_WATCH_ACK_LIMIT_MS},
+    [CLIENT_WATCH_SEND_LIST] = {PROTOCOL_LIST, CLIENT_WATCH_OPEN_LIMIT_MS},
 };
 
 // NONE stands for the end of a stream, whose answer nobody waits for.
@@ -124,73 +134,165 @@ static void s_end_stream (dt_client_t *client, uint32_t link, uint32_t group, ui
 
 // --- the I/O thread ------------------------------------------------------------------------------
 
-static bool s_is_linked (const dt_watch_t *self)
+static bool s_is_linked (const dt_client_t *client, const s_stream_t *stream)
 {
-    const client_link_t *link = &self->client->loop->links[self->link];
-    return link->state == LINK_READY && link->epoch == self->link_epoch;
+    const client_link_t *link = &client->loop->links[stream->link];
+    return link->state == LINK_READY && link->epoch == stream->link_epoch;
 }
 
-// The stream is not wanted any more: spare the node the rest, and turn to the next one.
-static void s_leave (dt_watch_t *self)
+// The node's stream is not wanted any more: spare the node the rest, and turn to the next one.
+static void s_leave (dt_client_t *client, s_stream_t *stream)
 {
-    if (self->state.stream && s_is_linked (self)) {
-        s_end_stream (self->client, self->link, self->group, self->state.stream);
+    client_watch_state_t *state = &stream->source.state;
+    if (state->stream && s_is_linked (client, stream)) {
+        s_end_stream (client, stream->link, stream->group, state->stream);
     }
-    self->state.stream = 0;
-    self->tag = 0;
-    self->lane.link = (self->link + 1) % self->client->loop->link_count;
+    state->stream = 0;
+    stream->tag = 0;
+    stream->lane.link = (stream->link + 1) % client->loop->link_count;
 }
 
 // A connected node to open a stream at.
-static bool s_choose (dt_watch_t *self)
+static bool s_choose (dt_client_t *client, s_stream_t *stream)
 {
-    int link = client_link_for_lane (self->client->loop, &self->lane);
+    int link = client_link_for_lane (client->loop, &stream->lane);
     if (link >= 0) {
-        self->link = (uint32_t) link;
-        self->link_epoch = self->client->loop->links[link].epoch;
+        stream->link = (uint32_t) link;
+        stream->link_epoch = client->loop->links[link].epoch;
     }
     return link >= 0;
 }
 
-static bool s_send_next (dt_watch_t *self, client_watch_send_t send)
+static bool s_send_next (dt_watch_t *self, s_stream_t *stream, client_watch_send_t send)
 {
     dt_client_t *client = self->client;
+    const client_watch_state_t *state = &stream->source.state;
     dt_buffer_t body = {0};
     if (send == CLIENT_WATCH_SEND_OPEN) {
         client->watch_tags = client->watch_tags % (CLIENT_WATCH_TAGS - 1) + 1;
-        self->tag = client->task.number * CLIENT_WATCH_TAGS + client->watch_tags;
+        stream->tag = client->task.number * CLIENT_WATCH_TAGS + client->watch_tags;
     }
-    client_watch_state_write (&self->state, send, &body);
-    uint64_t id = (uint64_t) self->tag << 32 | CLIENT_ID_IS_WATCH | self->number << 2 | send;
+    if (state->phase == CLIENT_WATCH_ADDING) {
+        client_watch_events_prepare (&self->events, &stream->source);
+    }
+    client_watch_state_write (state, send, &body);
+    uint64_t id = (uint64_t) stream->tag << 32 | CLIENT_ID_IS_WATCH | self->number << 2 | (send & 3);
     bool sent =
-        s_send (client, self->link, id, self->group, send, self->state.options.stale_ms, &body);
+        s_send (client, stream->link, id, stream->group, send, state->options.stale_ms, &body);
     dt_buffer_deinit (&body);
     return sent;
 }
 
 // Under mutex: send what is due; without a stream to the node chosen, if there is one. False: a
 // stream was left, and another node is to be chosen.
-static bool s_serve (dt_watch_t *self, bool chosen)
+static bool s_serve (dt_watch_t *self, s_stream_t *stream, bool chosen)
 {
-    client_watch_state_t *state = &self->state;
+    client_watch_state_t *state = &stream->source.state;
     int64_t now_ms = self->client->loop->now_ms;
     client_watch_send_t send;
     do {
-        if (client_watch_state_is_served (state) && !s_is_linked (self)) {
+        if (client_watch_state_is_served (state) && !s_is_linked (self->client, stream)) {
             client_watch_state_lost (state, now_ms, DT_TIMEOUT);
         }
         bool served = client_watch_state_is_served (state);
-        if (!served && self->tag) {
-            s_leave (self);
+        if (!served && stream->tag) {
+            s_leave (self->client, stream);
             return false;
         }
         send = client_watch_state_next (state, now_ms, served || chosen);
-        if (send && !s_send_next (self, send)) {
+        if (send && !s_send_next (self, stream, send)) {
             client_watch_state_lost (state, now_ms, DT_TIMEOUT);
         }
-    } while (send || (self->tag && !client_watch_state_is_served (state)));
-    self->due_ms = client_watch_state_due (state);
+    } while (send || (stream->tag && !client_watch_state_is_served (state)));
     return true;
+}
+
+// Have the node end a stream that is not wanted. One that is being opened has no name yet by which the
+// node could be told: false then.
+static bool s_give_up (dt_client_t *client, s_stream_t *stream)
+{
+    const client_watch_state_t *state = &stream->source.state;
+    if (state->phase == CLIENT_WATCH_OPENING && s_is_linked (client, stream) &&
+        client->loop->now_ms < state->answer_ms && !client->stop) {
+        return false;
+    }
+    if (stream->tag) {
+        s_leave (client, stream);
+    }
+    client_watch_state_end (&stream->source.state, DT_CLOSED);
+    return true;
+}
+
+// Under mutex: give each lane a stream, and drop all others.
+static void s_match_streams (dt_watch_t *self)
+{
+    dt_client_t *client = self->client;
+    client_watch_events_t *events = &self->events;
+    for (s_stream_t **link = &self->streams; *link;) {
+        s_stream_t *stream = *link;
+        if (stream->source.lane->is_closed && s_give_up (client, stream) &&
+            events->giver != &stream->source) {
+            *link = stream->next;
+            client_watch_source_deinit (&stream->source);
+            free (stream);
+        } else {
+            link = &stream->next;
+        }
+    }
+    for (client_merge_lane_t *lane = events->merge.lanes;
+         lane && client_watch_events_is_open (events); lane = lane->next) {
+        if (!lane->stream) {
+            s_stream_t *stream = dt_zalloc (1, sizeof *stream);
+            client_watch_source_init (&stream->source, events, lane,
+                                      client->task.client_id ^ (uintptr_t) stream);
+            stream->group = lane->group ? lane->group : self->group;
+            stream->lane.link = UINT32_MAX; // the node that worked last
+            stream->next = self->streams;
+            self->streams = stream;
+        }
+    }
+    // What the client has cached may be older than what the watch learns from now on.
+    self->group = events->stays ? self->group : client->options.group;
+    self->generation = events->merge.generation;
+}
+
+// Under mutex: when the I/O thread has to look at the watch.
+static int64_t s_due (const dt_watch_t *self)
+{
+    int64_t due_ms = self->generation == self->events.merge.generation ? INT64_MAX : 0;
+    for (const client_merge_lane_t *lane = self->events.merge.lanes; lane; lane = lane->next) {
+        const client_watch_source_t *source = lane->stream;
+        s_earlier (&due_ms, source ? client_watch_state_due (&source->state) : INT64_MAX);
+    }
+    return due_ms;
+}
+
+// Send what is due for all streams, and return when to do so again.
+static int64_t s_serve_all (dt_watch_t *self)
+{
+    int64_t due_ms = INT64_MAX;
+    pthread_mutex_lock (&self->mutex);
+    s_match_streams (self);
+    for (s_stream_t *stream = self->streams; stream;) {
+        bool chosen = false;
+        if (!stream->tag && !stream->source.lane->is_closed) {
+            // Takes the client's lock, which a thread in a batch holds while it takes the mutex.
+            pthread_mutex_unlock (&self->mutex);
+            chosen = s_choose (self->client, stream);
+            pthread_mutex_lock (&self->mutex);
+        }
+        if (stream->source.lane->is_closed) {
+            s_earlier (&due_ms, stream->source.state.answer_ms);
+        } else if (!s_serve (self, stream, chosen)) {
+            continue;
+        }
+        stream = stream->next;
+    }
+    s_earlier (&due_ms, s_due (self));
+    self->due_ms = due_ms;
+    pthread_cond_broadcast (&self->changed);
+    pthread_mutex_unlock (&self->mutex);
+    return due_ms;
 }
 
 // Give one event to the callback. False: there is none, or no callback.
@@ -198,7 +300,7 @@ static bool s_tell (dt_watch_t *self)
 {
     dt_watch_event_t event;
     pthread_mutex_lock (&self->mutex);
-    self->telling = self->callback && !self->mute && !self->is_paused && client_watch_state_take (&self->state, &event);
+    self->telling = self->callback && !self->mute && !self->is_paused && client_watch_events_take (&self->events, &event);
     bool tells = self->telling;
     pthread_mutex_unlock (&self->mutex);
     if (tells) {
@@ -223,32 +325,44 @@ static void s_note_due (dt_client_t *client, int64_t due_ms)
 
 static void s_free (dt_watch_t *self)
 {
-    client_watch_state_deinit (&self->state);
+    client_watch_events_deinit (&self->events);
+    for (s_stream_t *stream; (stream = self->streams); free (stream)) {
+        self->streams = stream->next;
+        client_watch_source_deinit (&stream->source);
+    }
     pthread_mutex_destroy (&self->mutex);
     pthread_cond_destroy (&self->changed);
     free (self);
 }
 
-// Free a watch that was given up, with its stream. One that is being opened has no name yet by
-// which the node could be told to end it: then later.
+// Free a watch that was given up, as soon as all its streams can be ended.
 static void s_release (dt_watch_t *self)
 {
     dt_client_t *client = self->client;
-    const client_watch_state_t *state = &self->state;
+    bool waits = false;
     self->given_up = true;
-    if (state->phase == CLIENT_WATCH_OPENING && s_is_linked (self) &&
-        client->loop->now_ms < state->answer_ms && !client->stop) {
-        s_note_due (client, state->answer_ms);
+    for (s_stream_t *stream = self->streams; stream; stream = stream->next) {
+        if (!s_give_up (client, stream)) {
+            s_note_due (client, stream->source.state.answer_ms);
+            waits = true;
+        }
+    }
+    if (waits) {
         return;
     }
     if (self->number != NO_NUMBER) {
         client->watches[self->number] = NULL;
         client->watch_free = self->number < client->watch_free ? self->number : client->watch_free;
     }
-    if (self->tag) {
-        s_leave (self);
-    }
     s_free (self);
+}
+
+static bool s_has_new_lanes (dt_watch_t *self)
+{
+    pthread_mutex_lock (&self->mutex);
+    const bool has_new = self->generation != self->events.merge.generation;
+    pthread_mutex_unlock (&self->mutex);
+    return has_new;
 }
 
 // Bring one watch up to date.
@@ -261,26 +375,21 @@ static void s_run (dt_watch_t *self)
     }
     bool again;
     do {
-        // Takes the client's lock, which a thread in a batch holds while it takes the mutex.
-        bool chosen = !self->tag && s_choose (self);
-        pthread_mutex_lock (&self->mutex);
-        again = !s_serve (self, chosen);
-        int64_t due_ms = self->due_ms;
-        pthread_cond_broadcast (&self->changed);
-        pthread_mutex_unlock (&self->mutex);
-        if (!again) {
-            s_note_due (client, due_ms);
-        }
-        again = again || self->resumes;
+        s_note_due (client, s_serve_all (self));
+        again = self->resumes;
         self->resumes = false;
         while (s_tell (self)) {
             again = true;
         }
+        again = again || (self->callback && s_has_new_lanes (self));
     } while (again);
     if (self->weigh && !self->mute) { // Only this thread destroys such a watch.
-        const client_watch_state_t *state = &self->state;
-        self->weigh (self->user, state->waiting_bytes +
-                                     (state->held ? client_watch_piece_weight (state->held) : 0));
+        size_t bytes = 0;
+        for (const s_stream_t *stream = self->streams; stream; stream = stream->next) {
+            const client_watch_state_t *state = &stream->source.state;
+            bytes += state->waiting_bytes + (state->held ? client_watch_piece_weight (state->held) : 0);
+        }
+        self->weigh (self->user, bytes);
     }
 }
 
@@ -345,21 +454,22 @@ void client_watches_check (dt_client_t *self)
 
 // Turn to the group where the watched path lives, if the node says that it is another one. False:
 // the reply says no such thing.
-static bool s_turn (dt_watch_t *self, client_watch_send_t sent, const dt_result_t *reply)
+static bool s_turn (dt_watch_t *self, s_stream_t *stream, client_watch_send_t sent,
+                    const dt_result_t *reply)
 {
     dt_client_t *client = self->client;
     client_watch_moved_t moved;
     bool pushed = sent == CLIENT_WATCH_SEND_OPEN;
-    if (!self->follow || reply->code || (!pushed && sent != CLIENT_WATCH_SEND_ADD) ||
+    if (self->events.stays || reply->code || (!pushed && sent != CLIENT_WATCH_SEND_ADD) ||
         !client_watch_read_moved (reply->body, pushed, &moved)) {
         return false;
     }
-    if (client_watch_state_moved (&self->state, client->loop->now_ms, &moved)) {
+    if (client_watch_state_moved (&stream->source.state, client->loop->now_ms, &moved)) {
         client_route_learn (client, moved.mount, moved.group);
-        s_leave (self);
-        self->lane.link =
-            self->link; // This node is connected, and hosts the group or knows who does.
-        self->group = moved.group ? moved.group : client->options.group;
+        s_leave (client, stream);
+        // This node is connected, and hosts the group or knows who does.
+        stream->lane.link = stream->link;
+        stream->group = moved.group ? moved.group : client->options.group;
     }
     return true;
 }
@@ -377,21 +487,25 @@ static int s_referral (dt_client_t *client, uint32_t link, const dt_result_t *re
 bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const dt_result_t *reply)
 {
     uint32_t number = ((uint32_t) id & ~CLIENT_ID_IS_WATCH) >> 2;
-    client_watch_send_t sent = (client_watch_send_t) (id & 3);
+    client_watch_send_t sent = id & 3 ? (client_watch_send_t) (id & 3) : CLIENT_WATCH_SEND_LIST;
     bool known = (id & CLIENT_ID_IS_WATCH) && number < self->watch_count && self->watches[number];
     dt_watch_t *watch = known ? self->watches[number] : NULL;
-    if (!watch || watch->tag != id >> 32 || watch->link != link) {
+    s_stream_t *stream = watch ? watch->streams : NULL;
+    while (stream && stream->tag != id >> 32) {
+        stream = stream->next;
+    }
+    if (!stream || stream->link != link) {
         return false; // of a stream that was left
     }
     int host = s_referral (self, link, reply);
     pthread_mutex_lock (&watch->mutex);
     if (host >= 0) {
-        client_watch_state_lost (&watch->state, self->loop->now_ms, reply->code);
-        s_leave (watch);
-        watch->lane.link = (uint32_t) host;
-    } else if (!s_turn (watch, sent, reply)) {
-        client_watch_state_reply (&watch->state, self->loop->now_ms, self->loop->link_count, sent,
-                                  reply);
+        client_watch_state_lost (&stream->source.state, self->loop->now_ms, reply->code);
+        s_leave (self, stream);
+        stream->lane.link = (uint32_t) host;
+    } else if (!s_turn (watch, stream, sent, reply)) {
+        client_watch_events_reply (&watch->events, &stream->source, self->loop->now_ms,
+                                   self->loop->link_count, sent, reply);
     }
     pthread_mutex_unlock (&watch->mutex);
     s_run (watch);
@@ -401,17 +515,19 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
 void client_watch_end (dt_watch_t *self, int code)
 {
     pthread_mutex_lock (&self->mutex);
-    client_watch_state_end (&self->state, code);
+    client_watch_events_end (&self->events, code);
     pthread_mutex_unlock (&self->mutex);
 }
 
 static void s_close (dt_watch_t *self)
 {
     pthread_mutex_lock (&self->mutex);
-    if (self->tag) {
-        s_leave (self);
+    for (s_stream_t *stream = self->streams; stream; stream = stream->next) {
+        if (stream->tag) {
+            s_leave (self->client, stream);
+        }
     }
-    client_watch_state_end (&self->state, DT_CLOSED);
+    client_watch_events_end (&self->events, DT_CLOSED);
     pthread_cond_broadcast (&self->changed);
     pthread_mutex_unlock (&self->mutex);
     while (s_tell (self)) {
@@ -479,11 +595,6 @@ void client_watch_weigh (dt_watch_t *self, client_watch_weigh_fn *weigh)
     self->weigh = weigh;
 }
 
-uint32_t client_watch_group (const dt_watch_t *self)
-{
-    return self->group;
-}
-
 static bool s_are_valid (const dt_watch_options_t *options)
 {
     return (options->path.data || options->path.bytes == 0) &&
@@ -493,9 +604,9 @@ static bool s_are_valid (const dt_watch_options_t *options)
                                            options->window_bytes <= WINDOW_BYTES_MAX));
 }
 
-// range NULL: of the path's children all.
+// range NULL: of the path's children all. cursor NULL: the options say where it begins.
 static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options,
-                  const dt_range_t *range)
+                  const dt_range_t *range, const char *cursor)
 {
     *watch_p = NULL;
     if (client_is_inherited (client->process)) {
@@ -507,6 +618,14 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
             "invalid watch options: the path may have at most 65535 bytes, window_bytes must be 0 "
             "or 4096 to 8388608, and depth and filters must be valid");
     }
+    client_parts_t parts = {0};
+    if (cursor && (!client_cursor_read (&parts, options->path, cursor) ||
+                   (parts.count > 1 && (options->filters & DT_WATCH_MOVES)))) {
+        client_parts_deinit (&parts);
+        return client_refuse (DT_INVALID,
+                              "invalid cursor: it must be an index or come from dt_watch_cursor, and "
+                              "must have only one group for a watch with DT_WATCH_MOVES");
+    }
     dt_watch_options_t filled = *options;
     filled.window_bytes = options->window_bytes ? options->window_bytes : WINDOW_BYTES;
     filled.stale_ms = options->stale_ms ? options->stale_ms : STALE_MS;
@@ -514,21 +633,18 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
     self->callback = options->callback;
     self->process = client->process;
     self->user = options->user;
-    self->follow = options->group == 0 || options->group == client->options.group;
-    self->group = self->follow ? client_route_of (client, options->path) : options->group;
+    const bool stays = options->group != 0 && options->group != client->options.group;
+    self->group = stays ? options->group : client_route_of (client, options->path);
     self->client = client;
     self->number = NO_NUMBER;
-    self->lane.link = UINT32_MAX; // the node that worked last
     pthread_mutex_init (&self->mutex, NULL);
     pthread_condattr_t attributes;
     pthread_condattr_init (&attributes);
     pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
     pthread_cond_init (&self->changed, &attributes);
     pthread_condattr_destroy (&attributes);
-    client_watch_state_init (&self->state, &filled, client->task.client_id ^ (uintptr_t) self);
-    if (range) {
-        client_watch_state_set_range (&self->state, range);
-    }
+    client_watch_events_init (&self->events, &filled, range, &parts);
+    self->events.stays = stays;
     *watch_p = self; // before the callback can run
     s_poke (client, self, false);
     return DT_SUCCESS;
@@ -544,11 +660,12 @@ static bool s_is_valid_range (const dt_range_t *range, const dt_watch_options_t 
 
 int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options)
 {
-    return s_new (watch_p, client, options, NULL);
+    return s_new (watch_p, client, options, NULL, NULL);
 }
 
-int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
-                        const dt_watch_options_t *options, const dt_range_t *range)
+static int s_new_ranged (dt_watch_t **watch_p, dt_client_t *client,
+                         const dt_watch_options_t *options, const dt_range_t *range,
+                         const char *cursor)
 {
     if (!range || !s_is_valid_range (range, options)) {
         *watch_p = NULL;
@@ -556,7 +673,26 @@ int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
                               "invalid range watch: the range must not be NULL, each bound may "
                               "have at most 65535 bytes, and the depth must not be DT_WATCH_NODE");
     }
-    return s_new (watch_p, client, options, range);
+    return s_new (watch_p, client, options, range, cursor);
+}
+
+int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
+                        const dt_watch_options_t *options, const dt_range_t *range)
+{
+    return s_new_ranged (watch_p, client, options, range, NULL);
+}
+
+int dt_watch_resume (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options,
+                     const char *cursor)
+{
+    return s_new (watch_p, client, options, NULL, cursor);
+}
+
+int dt_watch_range_resume (dt_watch_t **watch_p, dt_client_t *client,
+                           const dt_watch_options_t *options, const dt_range_t *range,
+                           const char *cursor)
+{
+    return s_new_ranged (watch_p, client, options, range, cursor);
 }
 
 void dt_watch_destroy (dt_watch_t **self_p)
@@ -593,7 +729,7 @@ void dt_watch_destroy (dt_watch_t **self_p)
 static bool s_hasten (dt_watch_t *self)
 {
     dt_client_t *client = self->client;
-    if (!client || !s_earlier (&self->due_ms, client_watch_state_due (&self->state))) {
+    if (!client || !s_earlier (&self->due_ms, s_due (self))) {
         return false;
     }
     pthread_mutex_unlock (&self->mutex);
@@ -616,8 +752,8 @@ int dt_watch_next (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
                                     "dt_watch_next cannot be used on a watch that has a callback")
                : client ? client_may_wait (client)
                         : DT_SUCCESS;
-    while (code == DT_SUCCESS && !client_watch_state_take (&self->state, event)) {
-        if (self->state.phase == CLIENT_WATCH_OVER) {
+    while (code == DT_SUCCESS && !client_watch_events_take (&self->events, event)) {
+        if (self->events.last.code != 0 && self->events.last.kind == DT_WATCH_ENDED) {
             code = DT_CLOSED;
         } else if (client_now_ms () >= until_ms) {
             code = DT_TIMEOUT;
@@ -636,7 +772,7 @@ int dt_watch_restart (dt_watch_t *self)
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
     pthread_mutex_lock (&self->mutex);
-    bool restarts = client_watch_state_restart (&self->state, client_now_ms ());
+    bool restarts = client_watch_events_restart (&self->events);
     dt_client_t *client = self->client;
     pthread_mutex_unlock (&self->mutex);
     if (restarts && client) {
@@ -654,9 +790,47 @@ void dt_watch_ask (dt_watch_t *self)
         return;
     }
     pthread_mutex_lock (&self->mutex);
-    client_watch_state_ask (&self->state);
+    client_watch_events_ask (&self->events);
     s_hasten (self);
     pthread_mutex_unlock (&self->mutex);
+}
+
+uint64_t client_watch_confirm (dt_watch_t *self)
+{
+    pthread_mutex_lock (&self->mutex);
+    const uint64_t number = client_watch_events_confirm (&self->events);
+    s_hasten (self);
+    pthread_mutex_unlock (&self->mutex);
+    return number;
+}
+
+uint64_t client_watch_confirmed (dt_watch_t *self)
+{
+    pthread_mutex_lock (&self->mutex);
+    const uint64_t number = self->events.merge.parts.count > 1 ? self->events.confirmed : UINT64_MAX;
+    pthread_mutex_unlock (&self->mutex);
+    return number;
+}
+
+void client_watch_write_cursor (dt_watch_t *self, dt_buffer_t *out)
+{
+    pthread_mutex_lock (&self->mutex);
+    client_merge_write_cursor (&self->events.merge, out);
+    pthread_mutex_unlock (&self->mutex);
+}
+
+size_t dt_watch_cursor (dt_watch_t *self, char *text, size_t text_bytes)
+{
+    dt_buffer_t cursor = {0};
+    if (!client_is_inherited (self->process)) {
+        client_watch_write_cursor (self, &cursor);
+    }
+    const size_t bytes = cursor.bytes;
+    // A cursor that is cut short could be a valid one for another position.
+    (void) snprintf (text, text_bytes, "%.*s", bytes < text_bytes ? (int) bytes : 0,
+                     bytes > 0 ? (const char *) cursor.data : "");
+    dt_buffer_deinit (&cursor);
+    return bytes;
 }
 
 const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes)
@@ -666,7 +840,7 @@ const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes)
         return text;
     }
     pthread_mutex_lock (&self->mutex);
-    (void) snprintf (text, text_bytes, "%s", self->state.limit ? self->state.limit : "");
+    (void) snprintf (text, text_bytes, "%s", client_watch_events_message (&self->events));
     pthread_mutex_unlock (&self->mutex);
     return text;
 }
@@ -678,11 +852,6 @@ void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status)
         return;
     }
     pthread_mutex_lock (&self->mutex);
-    const client_watch_state_t *state = &self->state;
-    *status = (dt_watch_status_t){.index = state->taken,
-                                  .applied_index = state->applied,
-                                  .waiting_bytes = state->waiting_bytes,
-                                  .served = state->phase == CLIENT_WATCH_LIVE,
-                                  .code = state->code};
+    client_watch_events_status (&self->events, status);
     pthread_mutex_unlock (&self->mutex);
 }

@@ -92,6 +92,9 @@ static bool s_give_status (client_watch_state_t *self, dt_watch_event_t *event)
 {
     bool progress = self->has_index && self->index > self->taken;
     self->taken = event->index = progress ? self->index : self->taken;
+    if (self->stop.bytes > 0) {
+        return false;
+    }
     if (self->phase == CLIENT_WATCH_GAP || self->phase == CLIENT_WATCH_OVER) {
         bool news = !self->shown_end;
         event->kind = self->phase == CLIENT_WATCH_GAP ? DT_WATCH_GAP : DT_WATCH_ENDED;
@@ -121,7 +124,7 @@ bool client_watch_state_take (client_watch_state_t *self, dt_watch_event_t *even
 {
     s_finish (self);
     *event = (dt_watch_event_t){.index = self->taken};
-    if (!self->shown && (self->phase == CLIENT_WATCH_LIVE || self->first)) {
+    if (!self->shown && (self->phase == CLIENT_WATCH_LIVE || self->first || self->stop.bytes > 0)) {
         self->shown = true;
         if (!self->first || self->first->kind != DT_WATCH_READY) {
             event->kind = DT_WATCH_READY;

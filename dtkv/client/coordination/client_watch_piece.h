@@ -12,6 +12,7 @@ struct client_watch_piece {
     uint32_t epoch;                    // of its stream
     uint64_t seq_before, bytes_before; // of the stream, when its first push came
     uint64_t index;                    // everything up to it is given with it; 0: not known
+    uint64_t serial;                   // in the order of arrival, among all streams of the watch
     uint32_t left;                     // changes not dealt with
     size_t place;                      // of the first of them
     dt_buffer_t items;

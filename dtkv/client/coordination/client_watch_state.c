@@ -27,7 +27,7 @@ static dt_bytes_t s_copy (dt_bytes_t bytes)
 void client_watch_state_init (client_watch_state_t *self, const dt_watch_options_t *options,
                               uint64_t seed)
 {
-    *self = (client_watch_state_t){.options = *options, .answer_ms = INT64_MAX};
+    *self = (client_watch_state_t){.options = *options, .answer_ms = INT64_MAX, .horizon = UINT64_MAX};
     self->options.path = s_copy (options->path);
     dt_random_init (&self->random, seed);
     self->wants_state = options->initial;
@@ -43,6 +43,15 @@ void client_watch_state_set_range (client_watch_state_t *self, const dt_range_t 
     self->range.to = range->to_end ? dt_bytes (NULL, 0) : s_copy (range->to);
 }
 
+void client_watch_state_arrive (client_watch_state_t *self, uint32_t group, bool is_shown)
+{
+    dt_assert (self->has_index);
+    self->arriving = self->connected = true;
+    self->target = group;
+    self->at_target = group != 0;
+    self->shown = is_shown;
+}
+
 // --- pieces --------------------------------------------------------------------------------------
 
 void client_watch_state_deinit (client_watch_state_t *self)
@@ -51,6 +60,8 @@ void client_watch_state_deinit (client_watch_state_t *self)
         client_watch_piece_pop (self);
     }
     client_watch_piece_free (&self->held);
+    dt_buffer_deinit (&self->parts);
+    dt_buffer_deinit (&self->stop);
     free (self->limit);
     free ((void *) self->options.path.data);
     free ((void *) self->range.from.data);
@@ -72,9 +83,18 @@ static client_watch_piece_t *s_new_piece (const client_watch_state_t *self,
 static void s_queue (client_watch_state_t *self, client_watch_piece_t *piece, uint64_t index)
 {
     piece->index = index;
+    piece->serial = self->serial;
     self->waiting_bytes += client_watch_piece_weight (piece);
     *(self->last ? &self->last->next : &self->first) = piece;
     self->last = piece;
+}
+
+void client_watch_state_forget (client_watch_state_t *self)
+{
+    while (self->first != self->last) {
+        client_watch_piece_pop (self);
+    }
+    self->given_count = 0;
 }
 
 // --- leaving a node ------------------------------------------------------------------------------
@@ -178,6 +198,20 @@ static void s_limited (client_watch_state_t *self, int64_t now_ms, unsigned node
     self->tells_limit |= self->limited == nodes;
 }
 
+// Other nodes may have been upgraded.
+static void s_too_old (client_watch_state_t *self, int64_t now_ms, unsigned nodes)
+{
+    static const char message[] =
+        "a subtree is mounted below the path, and the nodes are too old to include it in a watch; "
+        "upgrade them, or watch each mount point separately";
+    client_watch_state_lost (self, now_ms, DT_MOVED);
+    if (++self->too_old >= nodes) {
+        free (self->limit);
+        self->limit = dt_memdup (message, sizeof message);
+        client_watch_state_end (self, DT_MOVED);
+    }
+}
+
 static void s_lower (uint64_t *index, uint64_t limit)
 {
     *index = *index < limit ? *index : limit;
@@ -233,6 +267,7 @@ bool client_watch_state_is_hopping (const client_watch_state_t *self)
 void client_watch_state_ask (client_watch_state_t *self)
 {
     self->asks = true;
+    self->horizon = UINT64_MAX;
 }
 
 bool client_watch_state_restart (client_watch_state_t *self, int64_t now_ms)
@@ -354,7 +389,19 @@ static int s_take_push (client_watch_state_t *self, const client_push_t *push, s
     }
 }
 
-static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_result_t *reply)
+static int s_take_stop (client_watch_state_t *self, const client_push_t *push)
+{
+    if (self->held || self->wants_state || self->parts.bytes == 0) {
+        return DT_MALFORMED;
+    }
+    dt_buffer_append (&self->stop, push->stop.data, push->stop.bytes);
+    s_enter (self, CLIENT_WATCH_OVER, 0);
+    self->shown_end = true;
+    return 0;
+}
+
+static void s_pushed (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
+                      const dt_result_t *reply)
 {
     client_push_t push;
     int code = 0;
@@ -376,8 +423,12 @@ static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_resul
         self->applied = push.applied;
         if (ahead) {
             code = DT_MALFORMED;
+        } else if (self->phase == CLIENT_WATCH_LIVE && self->is_blind && push.items.bytes > 0 &&
+                   client_watch_pushes_mount (push.items, push.count, self->options.path)) {
+            s_too_old (self, now_ms, nodes);
         } else if (self->phase == CLIENT_WATCH_LIVE) {
             code = s_take_push (self, &push, reply->body.bytes, reply->index);
+            code = code || push.stop.bytes == 0 ? code : s_take_stop (self, &push);
         } else if (push.kind != CLIENT_PUSH_PROGRESS && push.kind != CLIENT_PUSH_CUT_OFF) {
             code = DT_MALFORMED;
         }
@@ -412,10 +463,28 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
     case DT_TOO_MANY_WATCHES:
         s_limited (self, now_ms, nodes, reply->message);
         return;
+    case DT_BUSY: // A part is on its way to this group.
+    case DT_LAGGED:
+        s_hop (self, now_ms);
+        self->failures = 0;
+        if (code == DT_LAGGED || self->hops > self->patience) {
+            s_miss (self, DT_MOVED);
+        }
+        return;
     default:
         client_watch_state_end (self, code);
         return;
     }
+    const bool ignores_parts =
+        self->parts.bytes > 0 &&
+        !client_watch_read_parts (reply->body, &(uint32_t){0}, &(dt_bytes_t){0});
+    if (ignores_parts && self->needs_parts) {
+        s_too_old (self, now_ms, nodes);
+        return;
+    }
+    self->is_blind = ignores_parts && self->options.depth == DT_WATCH_SUBTREE;
+    self->lists_mounts = self->is_blind && !self->wants_state; // A state shows them by itself.
+    self->horizon = self->asks ? UINT64_MAX : reply->index;
     if (!self->wants_state && self->has_index && reply->index < self->index &&
         !self->options.awaits) {
         // The node knows of all that was ever acknowledged, and the store has not come so far: it was
@@ -469,18 +538,26 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     if (!client_watch_state_is_served (self)) {
         return;
     }
-    if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
+    if (sent == CLIENT_WATCH_SEND_LIST) {
+        self->answer_ms = INT64_MAX;
+        if (reply->code == DT_SUCCESS &&
+            client_watch_lists_mount (reply->body, self->ranged ? &self->range : NULL)) {
+            s_too_old (self, now_ms, nodes);
+        }
+    } else if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
         s_refused (self, now_ms, nodes, reply->code);
     } else if (reply->code == DT_TOO_MANY_WATCHES) {
         s_limited (self, now_ms, nodes, reply->message);
     } else if (reply->code) {
         client_watch_state_lost (self, now_ms, reply->code);
     } else if (sent == CLIENT_WATCH_SEND_OPEN) {
-        s_pushed (self, now_ms, reply);
+        s_pushed (self, now_ms, nodes, reply);
     } else {
         self->answer_ms = INT64_MAX;
         if (self->phase == CLIENT_WATCH_ADDING) {
             s_added (self, now_ms, nodes, reply);
+        } else if (sent == CLIENT_WATCH_SEND_ADD) {
+            self->horizon = self->asks ? UINT64_MAX : reply->index;
         } else if (sent == CLIENT_WATCH_SEND_ACK && !self->first &&
                    ++self->mute_beats >= MUTE_BEATS_MAX) {
             // A node that may push does so every second. If the connection had no room for its last
@@ -537,6 +614,10 @@ client_watch_send_t client_watch_state_next (client_watch_state_t *self, int64_t
         return waits ? CLIENT_WATCH_SEND_NONE
                      : s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_ADD);
     case CLIENT_WATCH_LIVE:
+        if (self->lists_mounts && !waits) {
+            self->lists_mounts = false;
+            return s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_LIST);
+        }
         if (self->asks && !waits) {
             self->asks = false;
             return s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_ADD);
@@ -572,7 +653,11 @@ void client_watch_state_write (const client_watch_state_t *self, client_watch_se
         }
         client_watch_write_add (body, self->stream, &self->options,
                                 self->ranged ? &self->range : NULL, self->wants_state,
-                                self->has_index ? &self->index : NULL, s_resumes (self));
+                                self->has_index ? &self->index : NULL, s_resumes (self),
+                                dt_bytes (self->parts.data, self->parts.bytes));
+        break;
+    case CLIENT_WATCH_SEND_LIST:
+        client_watch_write_list (body, self->options.path);
         break;
     default:
         client_watch_write_ack (body, self->stream, self->acked_seq);
@@ -592,7 +677,7 @@ int64_t client_watch_state_due (const client_watch_state_t *self)
         if (self->answer_ms != INT64_MAX) {
             return self->answer_ms;
         }
-        return self->phase == CLIENT_WATCH_ADDING || self->asks || s_must_ack (self) ? 0
+        return self->phase == CLIENT_WATCH_ADDING || self->asks || self->lists_mounts || s_must_ack (self) ? 0
                                                                                      : self->due_ms;
     default:
         return INT64_MAX;

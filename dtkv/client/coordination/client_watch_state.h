@@ -1,4 +1,4 @@
-// client_watch_state - what one watch knows, does next and gives to its user: pure, time and
+// client_watch_state - what a watch knows of one group, does next and gives to its user: pure, time and
 // messages are given to it.
 //
 //     APART --open--> OPENING --> ADDING --> LIVE        GAP --restart--> APART
@@ -14,6 +14,8 @@
 // An entry may be larger than the window. Its pushes are acknowledged as they come, but only while
 // nothing else waits for the user, so at most one such entry is held on top of the two windows.
 //
+// A stream that is sent with parts ends with a stop when they change (client_watch_merge.h), and is then
+// OVER without an event. Without parts, or at a node that ignores them, it follows moves by itself.
 // When a subtree moves, its old group ends the watch with an index at which the new group continues.
 // The watch is then *arriving*: it follows every MOVED, keeping its index, until a group accepts it.
 // After any other MOVED the index means nothing in the next group, and changes were missed.
@@ -49,6 +51,7 @@ typedef enum {
     CLIENT_WATCH_SEND_OPEN,
     CLIENT_WATCH_SEND_ADD, // LIVE: of no watch, which asks how far the node is
     CLIENT_WATCH_SEND_ACK,
+    CLIENT_WATCH_SEND_LIST, // of the mount points, at a node that ignores the parts
 } client_watch_send_t;
 
 // Events that came together and wait for the user.
@@ -90,6 +93,17 @@ typedef struct {
     bool at_target;  // while arriving: that group is the one that is asked
     unsigned hops;   // answers since it was last live that have only shown the way
 
+    // Its share of a watch over several groups. The caller sets the first four.
+    dt_buffer_t parts; // that option; empty if it is not to be sent
+    bool needs_parts;  // a node that ignores them cannot serve it
+    unsigned patience; // so many hops it waits for a part that is on its way
+    uint64_t serial;   // for the pieces that come next
+    dt_buffer_t stop;  // with which it has ended; or empty
+    uint64_t horizon;  // the group's index after the last ask; UINT64_MAX: not known yet
+    bool is_blind;     // the node ignores the parts, and the watch covers a whole subtree
+    bool lists_mounts; // that node is yet to be asked for its mount points
+    unsigned too_old;  // nodes that could not include a mounted subtree
+
     // What has come.
     bool has_index;             //
     uint64_t index;             // everything up to it
@@ -113,6 +127,9 @@ void client_watch_state_init (client_watch_state_t *self, const dt_watch_options
                               uint64_t seed);
 // Right after init: watch only the path's children in a range. Copies its names.
 void client_watch_state_set_range (client_watch_state_t *self, const dt_range_t *range);
+// Right after init: it resumes in a group that has promised to continue; 0: that is not known.
+// `is_shown`: its user need not hear of it unless it takes long.
+void client_watch_state_arrive (client_watch_state_t *self, uint32_t group, bool is_shown);
 void client_watch_state_deinit (client_watch_state_t *self);
 
 // What to send now. `connected`: there is a node to ask, the stream's own as long as there is one.
@@ -143,6 +160,9 @@ int64_t client_watch_state_due (const client_watch_state_t *self);
 
 // The user is done with the event before and wants the next. False: there is none yet.
 bool client_watch_state_take (client_watch_state_t *self, dt_watch_event_t *event);
+
+// Drop all that waits before the state that has just begun.
+void client_watch_state_forget (client_watch_state_t *self);
 
 // The user wants to know at once how far the watch is.
 void client_watch_state_ask (client_watch_state_t *self);

@@ -243,11 +243,11 @@ export interface WatchOptions {
   range?: Range;
   /** Report the current state first, and then its changes. */
   initial?: boolean;
-  /** Report the changes after this index, instead of those from now on. Cannot be used with `initial`. */
-  after?: number;
+  /** Report the changes after this index or `cursor`, instead of those from now on. Cannot be used with `initial`. */
+  after?: number | string;
   /** Include the previous value in each change. */
   previous?: boolean;
-  /** Report a subtree below the path that changes groups as one `put` at its path, instead of `missed`. */
+  /** Keep to the path's own group. Mount points are reported as keys, and a move as one `put` at its path. */
   moves?: boolean;
   /** If false, report changes without their values. */
   values?: boolean;
@@ -259,6 +259,11 @@ export interface WatchOptions {
 export interface Changes<V> extends AsyncIterableIterator<Change<V>, undefined> {
   /** The index up to which all changes have been taken. Pass it as `after` to resume in another watch. */
   readonly index: number | undefined;
+  /**
+   * The position after the changes that have been taken, as opaque text for `after`. Unlike `index`, it also covers
+   * the subtrees that are mounted below the path. Undefined until the watch has begun, and during a state.
+   */
+  readonly cursor: string | undefined;
   /** Resolves when a node serves the watch, so that it reports every later write. */
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /** A wait that is aborted takes no change and leaves the watch open. */
@@ -276,7 +281,7 @@ export interface Write<V> {
 
 /** A watch whose items are whole writes. */
 export interface Writes<V>
-  extends AsyncIterableIterator<Write<V>, undefined>, Pick<Changes<V>, 'ready' | 'close'> {
+  extends AsyncIterableIterator<Write<V>, undefined>, Pick<Changes<V>, 'ready' | 'close' | 'cursor'> {
   /** A wait that the signal aborts takes no write. */
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Write<V>, undefined>>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -13,7 +13,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/coordination/client_objects.h"
-#include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/mirror/client_view.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
@@ -41,7 +41,8 @@ struct dt_mirror {
     pthread_cond_t changed;
     dt_view_t *view;           // The last valid one, or NULL.
     dt_mirror_status_t status; // As the application sees it.
-    uint64_t seen_index;       // The tree, valid or not, includes the writes up to this index.
+    uint64_t seen_index;       // The tree, valid or not, includes the writes up to this index,
+    uint64_t confirmed;        // and those of other groups as far as client_watch_confirmed says.
 
     // The I/O thread's.
     client_tree_t tree;
@@ -49,6 +50,7 @@ struct dt_mirror {
     bool untyped;        // The key's directory cannot be watched, or is in another group.
     bool complete;       // The tree holds the whole subtree.
     dt_mirror_status_t verdict; // On the complete tree: LIVE, or INVALID and why.
+    dt_mirror_status_t away;    // AWAY and why, until the watch is ready again.
     uint64_t cluster_id;        // Of the first node that served the mirror.
 };
 
@@ -90,7 +92,10 @@ static bool s_apply (dt_mirror_t *self, dt_iterator_t changes)
         if (!s_is_kept (self, path)) {
             continue;
         }
-        if (!client_tree_set (&self->tree, path, change.removed ? NULL : &change.node) ||
+        // A mount point matters only where it hides the key from the watch on its directory.
+        const bool is_gone =
+            change.removed || (!self->watches_parent && (change.node.flags & DT_NODE_MOUNT));
+        if (!client_tree_set (&self->tree, path, is_gone ? NULL : &change.node) ||
             self->tree.bytes > self->options.bytes_max) {
             return false;
         }
@@ -125,15 +130,20 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
     char limit[DT_WATCH_MESSAGE_BYTES];
     switch (event->kind) {
     case DT_WATCH_AWAY:
-        return s_status (DT_MIRROR_AWAY, event->code,
-                         dt_watch_message (watch, limit, sizeof limit));
+        self->away =
+            s_status (DT_MIRROR_AWAY, event->code, dt_watch_message (watch, limit, sizeof limit));
+        break;
     case DT_WATCH_GAP:
         self->complete = false;
         return s_status (dt_watch_restart (watch) ? DT_MIRROR_ENDED : DT_MIRROR_AWAY, event->code,
                          "");
     case DT_WATCH_ENDED:
-        return s_status (DT_MIRROR_ENDED, event->code, event->code == DT_DENIED ? S_DENIED : "");
+        return s_status (DT_MIRROR_ENDED, event->code,
+                         event->code == DT_DENIED  ? S_DENIED
+                         : event->code == DT_MOVED ? dt_watch_message (watch, limit, sizeof limit)
+                                                   : "");
     case DT_WATCH_READY:
+        self->away.state = DT_MIRROR_LIVE;
         if (!s_is_same_cluster (self)) {
             return s_status (DT_MIRROR_ENDED, DT_CLIENT_REQ_ERROR,
                              "the endpoints now belong to another cluster");
@@ -155,6 +165,9 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
     case DT_WATCH_PROGRESS:
         break;
     }
+    if (self->away.state == DT_MIRROR_AWAY) { // The changes of other groups may still come.
+        return self->away;
+    }
     return s_status (self->complete ? DT_MIRROR_LIVE : DT_MIRROR_LOADING, 0, "");
 }
 
@@ -162,7 +175,9 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
 static void s_publish (dt_mirror_t *self, dt_view_t *view, dt_mirror_status_t *status,
                        uint64_t index)
 {
+    const uint64_t confirmed = client_watch_confirmed (self->watch);
     pthread_mutex_lock (&self->mutex);
+    self->confirmed = confirmed;
     bool is_news = view || status->state != self->status.state ||
                    strcmp (status->message, self->status.message) != 0;
     dt_view_t *old = view ? self->view : NULL;
@@ -185,6 +200,8 @@ static int s_watch (dt_mirror_t *self, dt_watch_t **watch_p)
     dt_watch_options_t options = {.path = s_watched_path (self),
                                   .depth =
                                       self->watches_parent ? DT_WATCH_CHILDREN : DT_WATCH_SUBTREE,
+                                  // The mount points beside the key do not matter.
+                                  .filters = self->watches_parent ? DT_WATCH_MOVES : 0,
                                   .initial = true,
                                   .progress = true,
                                   .group = self->options.group,
@@ -292,6 +309,7 @@ int dt_mirror_new (dt_mirror_t **mirror_p, dt_client_t *client, const dt_mirror_
     self->client = client;
     self->process = client->process;
     self->status = s_status (DT_MIRROR_AWAY, DT_NOT_READY, "no node with a leader has answered");
+    self->away = self->status;
     pthread_condattr_t monotonic;
     pthread_condattr_init (&monotonic);
     pthread_condattr_setclock (&monotonic, CLOCK_MONOTONIC);
@@ -330,12 +348,14 @@ void dt_mirror_destroy (dt_mirror_t **self_p)
     free (self);
 }
 
-// Under the mutex.
-static bool s_has_reached (const dt_mirror_t *self, uint64_t index)
+// Under the mutex. With several groups, the index may be from any of them, so all are asked instead.
+static bool s_has_reached (const dt_mirror_t *self, uint64_t index, uint64_t asked)
 {
     dt_mirror_state_t state = self->status.state;
+    const bool includes =
+        self->confirmed == UINT64_MAX ? self->seen_index >= index : self->confirmed >= asked;
     return state == DT_MIRROR_ENDED ||
-           ((state == DT_MIRROR_LIVE || state == DT_MIRROR_INVALID) && self->seen_index >= index);
+           ((state == DT_MIRROR_LIVE || state == DT_MIRROR_INVALID) && includes);
 }
 
 int dt_mirror_wait (dt_mirror_t *self, uint64_t index, uint32_t wait_ms)
@@ -346,18 +366,19 @@ int dt_mirror_wait (dt_mirror_t *self, uint64_t index, uint32_t wait_ms)
     if (code) {
         return code;
     }
-    if (status.index < index) {
-        pthread_mutex_lock (&self->watch_mutex);
-        dt_watch_ask (self->watch); // The write may have been outside the subtree.
-        pthread_mutex_unlock (&self->watch_mutex);
+    uint64_t asked = 0;
+    pthread_mutex_lock (&self->watch_mutex);
+    if (status.index < index || (index > 0 && client_watch_confirmed (self->watch) != UINT64_MAX)) {
+        asked = client_watch_confirm (self->watch); // The write may have been outside the subtree.
     }
+    pthread_mutex_unlock (&self->watch_mutex);
     int64_t until_ms = client_now_ms () + wait_ms;
     struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     pthread_mutex_lock (&self->mutex);
-    while (!s_has_reached (self, index) && client_now_ms () < until_ms) {
+    while (!s_has_reached (self, index, asked) && client_now_ms () < until_ms) {
         pthread_cond_timedwait (&self->changed, &self->mutex, &until);
     }
-    code = s_has_reached (self, index) ? self->status.code : DT_TIMEOUT;
+    code = s_has_reached (self, index, asked) ? self->status.code : DT_TIMEOUT;
     pthread_mutex_unlock (&self->mutex);
     return code;
 }

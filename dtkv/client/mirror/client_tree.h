@@ -26,7 +26,6 @@ struct dt_value {
 typedef enum {
     CLIENT_FLAW_NONE,
     CLIENT_FLAW_BELOW, // The culprit has a flaw of its own.
-    CLIENT_FLAW_MOUNT,
     CLIENT_FLAW_TYPES,
     CLIENT_FLAW_NAME,
 } client_flaw_t;

@@ -1,7 +1,6 @@
 // console_watch - changes as server-sent events, for EventSource and curl -N.
 //
-// An event's id is GROUP.INDEX: an index alone would mean something else once the subtree lives in
-// another group.
+// An event's id is the watch's cursor, which is GROUP.INDEX for a watch in one group.
 //
 // A stream takes its next event only when the socket has taken the last one. If the changes that pile up
 // meanwhile exceed the caller's share, the stream drops its watch, and later resumes where it was.
@@ -14,10 +13,12 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/coordination/client_watch_cursor.h"
 #include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/service_json.h"
 
 enum {
     WINDOW_BYTES = 256 * 1024,
@@ -49,8 +50,7 @@ typedef struct s_stream {
     console_call_t *call;
     dt_watch_options_t options; // Of the next watch.
     dt_watch_t *watch;          // NULL: it has been dropped.
-    uint32_t default_group;
-    uint32_t group;    // where the path lives
+    dt_buffer_t id;    // The cursor after what was told, with a terminating zero; or empty.
     uint64_t index;    // up to which everything was told; 0 while a state comes
     int64_t spoke_ms;  // when something was sent last
     int64_t denied_ms; // When a node refused the watch, if that has not been told; otherwise 0.
@@ -77,9 +77,18 @@ typedef struct s_stream {
 
 static void s_say_id (s_stream_t *self, dt_buffer_t *out)
 {
-    if (self->index > 0) {
-        dt_buffer_printf (out, "id: %" PRIu32 ".%" PRIu64 "\n", self->group, self->index);
+    if (self->id.bytes > 0) {
+        dt_buffer_printf (out, "id: %s\n", (const char *) self->id.data);
     }
+}
+
+// Everything up to the watch's present event has been told, or is about to be.
+static void s_advance (s_stream_t *self, const dt_watch_event_t *event)
+{
+    dt_buffer_clear (&self->id);
+    client_watch_write_cursor (self->watch, &self->id);
+    self->index = self->id.bytes > 0 ? event->index : 0;
+    dt_buffer_append (&self->id, "", self->id.bytes > 0);
 }
 
 static void s_say (s_stream_t *self, const char *event, json_t *data, dt_buffer_t *out)
@@ -160,7 +169,7 @@ static json_t *s_show_index (const char *name, uint64_t index)
 // Nodes tell a watch no more than its code, unless it is over a limit.
 static json_t *s_show_error (const s_stream_t *self, int code)
 {
-    if (code == DT_TOO_MANY_WATCHES) {
+    if (code == DT_TOO_MANY_WATCHES || code == DT_MOVED) {
         char text[DT_WATCH_MESSAGE_BYTES];
         return console_json_error (code, 0, DT_OUTCOME_NOT_DONE,
                                    dt_text (dt_watch_message (self->watch, text, sizeof text)));
@@ -181,6 +190,7 @@ static json_t *s_show_error (const s_stream_t *self, int code)
 static void s_miss (s_stream_t *self, uint64_t after, dt_buffer_t *out)
 {
     self->index = 0;
+    dt_buffer_clear (&self->id);
     self->options.initial = true;
     s_say (self, "missed", s_show_index ("after", after), out);
 }
@@ -193,16 +203,11 @@ static void s_drop (s_stream_t *self)
 
 static void s_tell_ready (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t *out)
 {
-    const uint32_t asked = client_watch_group (self->watch), before = self->group;
     const bool is_resuming = self->is_resuming;
-    self->group = asked ? asked : self->default_group;
     self->has_begun = true;
     self->is_resuming = false;
-    if (is_resuming && self->group != before) { // It has moved since the last watch was dropped.
-        s_miss (self, self->index, out);
-        s_drop (self);
-    } else if (!is_resuming || self->is_away) {
-        self->index = event->index;
+    if (!is_resuming || self->is_away) {
+        s_advance (self, event);
         s_say (self, "ready", s_show_index ("index", event->index), out);
     }
     self->is_away = false;
@@ -217,12 +222,11 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         s_tell_ready (self, event, out);
         break;
     case DT_WATCH_CHANGES:
-        // While a state comes the index says nothing yet.
-        self->index = self->index > 0 ? event->index : 0;
+        s_advance (self, event);
         s_say_changes (self, "change", event, out);
         break;
     case DT_WATCH_STATE_BEGIN:
-        self->index = 0;
+        s_advance (self, event);
         self->options.initial = true;
         s_say (self, "begin", json_object (), out);
         break;
@@ -230,12 +234,12 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         s_say_changes (self, "state", event, out);
         break;
     case DT_WATCH_STATE_END:
-        self->index = event->index;
+        s_advance (self, event);
         self->options.initial = false;
         s_say (self, "end", s_show_index ("index", event->index), out);
         break;
     case DT_WATCH_PROGRESS:
-        self->index = event->index;
+        s_advance (self, event);
         break;
     case DT_WATCH_AWAY:
         if (event->code == DT_TOO_MANY_WATCHES && !self->has_begun) {
@@ -351,6 +355,7 @@ static void s_end (s_stream_t *self)
     s_leave_laggards (self);
     s_drop (self);
     dt_buffer_deinit (&self->piece);
+    dt_buffer_deinit (&self->id);
     console_run_end (self->call);
 }
 
@@ -464,11 +469,8 @@ static int s_open (s_stream_t *self)
 {
     dt_watch_options_t *options = &self->options;
     self->is_resuming = self->has_begun && !options->initial;
-    if (self->has_begun) {
-        options->resume = self->is_resuming;
-        options->after_index = self->index;
-    }
-    const int code = dt_watch_new (&self->watch, self->call->client, options);
+    const char *cursor = self->id.bytes > 0 ? (const char *) self->id.data : NULL;
+    const int code = dt_watch_resume (&self->watch, self->call->client, options, cursor);
     if (code == DT_SUCCESS) {
         client_watch_weigh (self->watch, s_weigh);
     }
@@ -518,7 +520,7 @@ static void s_on_news (console_call_t *call)
         } else if (console_call_now_ms (call) - self->spoke_ms > QUIET_MS) {
             // An id alone is no event, but EventSource keeps it.
             s_say_id (self, &self->piece);
-            dt_buffer_printf (&self->piece, self->index > 0 ? "\n" : ":\n\n");
+            dt_buffer_printf (&self->piece, self->id.bytes > 0 ? "\n" : ":\n\n");
             (void) s_send (self);
         }
     }
@@ -571,21 +573,33 @@ static bool s_read_depth (console_call_t *call, dt_watch_depth_t *depth)
     return true;
 }
 
-// Where to go on: the id of an event that was heard. *group 0: there is none.
-static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
+// Append the id of the event that was heard last, with a terminating zero, and say where it has the watched
+// path. False: the text is not an id.
+static bool s_decode_id (const char *text, dt_buffer_t *id, client_part_t *top)
 {
-    const char *id = http_request_header (call->request, "Last-Event-ID");
-    int end = 0;
-    if (!id && !console_call_parameter (call, "after", &id)) {
+    client_parts_t parts = {0};
+    if (!service_path_decode (id, text)) {
         return false;
     }
-    if (!id) {
-        return true;
+    dt_buffer_append (id, "", 1);
+    const char *cursor = (const char *) id->data;
+    if (strlen (cursor) + 1 < id->bytes || !strchr (cursor, '.') ||
+        !client_cursor_read (&parts, dt_text (""), cursor)) {
+        return false;
     }
-    console_word_t word;
-    id = console_path_word (&word, id);
-    if (sscanf (id, "%9" SCNu32 ".%18" SCNu64 "%n", group, index, &end) != 2 || id[end] ||
-        *group == 0) {
+    *top = *parts.items;
+    client_parts_deinit (&parts);
+    return true;
+}
+
+// Where to go on. `id` stays empty if the request does not say.
+static bool s_read_id (console_call_t *call, dt_buffer_t *id, client_part_t *top)
+{
+    const char *text = http_request_header (call->request, "Last-Event-ID");
+    if (!text && !console_call_parameter (call, "after", &text)) {
+        return false;
+    }
+    if (text && !s_decode_id (text, id, top)) {
         console_refuse (call, 400, DT_INVALID,
                         "the parameter after must be an event id, like 1.5021");
         return false;
@@ -593,37 +607,44 @@ static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
     return true;
 }
 
+// Whether an id names a group that neither holds the path nor has passed it on. A group does not know
+// where it is mounted, so it would serve a path of the same name in its own tree.
+static bool s_is_elsewhere (console_call_t *call, uint32_t group)
+{
+    const dt_bytes_t path = console_call_path (call);
+    const uint32_t mounted = admin_mounts_group_of (call->client, path, NULL);
+    const uint32_t home = mounted ? mounted : console_default_group (call);
+    return group != 0 && home != 0 && group != home && group != console_default_group (call) &&
+           dt_client_get (call->client, path, &(dt_call_options_t){.group = group}, NULL) != DT_MOVED;
+}
+
 void console_watch (console_call_t *call)
 {
     static const char *const parameters[] = {"after", "initial",  "depth",
                                              "names", "previous", NULL};
-    uint32_t group = 0;
+    dt_buffer_t id = {0};
+    client_part_t top = {0};
     dt_watch_options_t options = {
         .path = console_call_path (call), .progress = true, .window_bytes = WINDOW_BYTES};
     bool names, initial, previous;
     if (!console_call_allows (call, parameters) || !console_call_flag (call, "names", &names) ||
         !console_call_flag (call, "initial", &initial) ||
         !console_call_flag (call, "previous", &previous) || !s_read_depth (call, &options.depth) ||
-        !s_read_id (call, &group, &options.after_index)) {
-        return;
-    }
-    if (!console_wait_begin (call, s_start)) {
+        !s_read_id (call, &id, &top) || !console_wait_begin (call, s_start)) {
+        dt_buffer_deinit (&id);
         return;
     }
     s_stream_t *self = call->state = dt_zalloc (1, sizeof *self);
     self->call = call;
     self->names = names;
-    self->default_group = console_default_group (call);
-    self->group = group > 0 ? admin_mounts_group_of (call->client, options.path, NULL) : 0;
-    self->group = self->group ? self->group : self->default_group;
-    bool missed = group > 0 && self->group > 0 && group != self->group; // it moved meanwhile
-    options.resume = group > 0 && !missed;
-    options.initial = initial && !options.resume;
+    self->id = id;
+    const bool missed = id.bytes > 0 && s_is_elsewhere (call, top.group);
+    options.initial = initial && id.bytes == 0;
     options.filters = (self->names ? DT_WATCH_KEYS_ONLY : 0) | (previous ? DT_WATCH_PREVIOUS : 0u);
     options.callback = s_on_event;
     options.user = self;
     self->options = options;
     if (missed) {
-        s_miss (self, options.after_index, &call->answer->body);
+        s_miss (self, top.index, &call->answer->body);
     }
 }

@@ -73,8 +73,7 @@ static int s_nil (dt_buffer_t *reply, int code)
     return code;
 }
 
-// Count a request's work.
-static void s_spend (dtkv_watches_t *self, size_t cost)
+void watch_spend (dtkv_watches_t *self, size_t cost)
 {
     self->budget -= (int64_t) cost;
     if (self->budget < 0 && self->pause) {
@@ -214,8 +213,14 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
     if (stream->first && (wanted->pieces || stream->first->pieces)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
+    if (wanted->parts.bytes > 0 && (!wanted->pieces || wanted->reports_moves)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
     if (!watch_may (self, stream->who, wanted->filters, wanted->path.data, wanted->path.bytes)) {
         return DTKV_DENIED;
+    }
+    if (wanted->parts.bytes > 0) {
+        return 0;
     }
     if (!start->until && s_mount (self, wanted)) {
         return DTKV_MOVED;
@@ -240,8 +245,64 @@ static const char *s_charge (const dtkv_watches_t *self, watch_stream_t *stream,
     return refusal ? refusal : watch_stream_charge (stream, bytes);
 }
 
+// Entries may have been applied that nobody of this stream was told of.
+static void s_go_back (dtkv_watches_t *self, watch_stream_t *stream, uint64_t after)
+{
+    if (after < self->view.applied) {
+        watch_rewind (self, stream, dtkv_history_find (&self->view.mirror.history, after));
+    }
+}
+
+// Give a new watch its parts, and let it begin where they do. Returns 0 or the code that refuses it.
+static int s_add_parts (dtkv_watches_t *self, watch_t *watch, const watch_wanted_t *wanted,
+                        s_start_t *start)
+{
+    watch_stream_t *stream = watch->stream;
+    const bool resumes = wanted->has_after && !wanted->initial;
+    stream->parts = watch_parts_new (wanted->parts, wanted->path, self->view.group);
+    if (!stream->parts) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    start->oldest = dtkv_history_oldest_watch (&self->view.mirror.history);
+    const int code = watch_begin_parts (self, watch, resumes ? &wanted->after : NULL);
+    if (code) {
+        return code;
+    }
+    const size_t bytes = watch_parts_bytes (stream->parts);
+    if ((self->why = watch_stream_charge (stream, bytes))) {
+        return DTKV_TOO_MANY_WATCHES;
+    }
+    stream->parts->charged = bytes;
+    (void) watch_parts_page_from (stream->parts, 0);
+    watch->after = wanted->initial ? 0 : stream->parts->start;
+    s_go_back (self, stream, stream->parts->start);
+    // Another stream of the client may wait until this one has caught up.
+    if (stream->parts->count > 1 || !stream->parts->items->is_top) {
+        stream->asked = true;
+        watch_stream_set_ready (&self->registry, stream, true);
+    }
+    return 0;
+}
+
+// A client that does not merge groups is told once that it misses the subtrees which are mounted below its
+// path. It then asks for the state, which shows the mount points. Returns 0 or COMPACTED.
+static int s_tell_of_mounts (dtkv_watches_t *self, watch_t *watch, const watch_wanted_t *wanted,
+                             s_start_t *start)
+{
+    if (!watch_turns_blind (self, watch) || wanted->initial || wanted->resumes) {
+        return 0;
+    }
+    if (wanted->has_after && !wanted->follows) { // It would only come back after LAGGED.
+        start->oldest = self->view.applied;
+        return DTKV_COMPACTED;
+    }
+    watch->until = self->view.applied;
+    watch_sweep_begin (self, watch->stream, WATCH_SWEEP_MOUNTS);
+    return 0;
+}
+
 static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_wanted_t *wanted,
-                      const s_start_t *start)
+                      s_start_t *start)
 {
     int code = s_refusal (self, stream, wanted, start);
     if (code) {
@@ -269,20 +330,24 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_
     if (dt_planted (DT_PLANTED_WATCH_RESUME_REPEATS) && wanted->has_after && like.after) {
         like.after--;
     }
-    const bool replays = !wanted->initial && like.after < applied;
-    if (replays) {
-        // Entries may have been applied that nobody of this stream was told of.
-        watch_rewind (self, stream, dtkv_history_find (&self->view.mirror.history, like.after));
+    if (!wanted->initial && wanted->parts.bytes == 0) {
+        s_go_back (self, stream, like.after);
     }
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
+    code = wanted->parts.bytes > 0 ? s_add_parts (self, watch, wanted, start)
+                                   : s_tell_of_mounts (self, watch, wanted, start);
+    if (code) {
+        watch_destroy (&self->registry, &watch);
+        return code;
+    }
     if (start->until) {
         watch_stop_at_switch (self, watch, start->until);
     }
     if (wanted->initial) {
         watch_set_paging (watch, true);
         watch_stream_set_ready (&self->registry, stream, true);
-    } else if (replays) {
+    } else if (watch->after < applied) {
         watch_set_replaying (watch, true);
     }
     return DTKV_SUCCESS;
@@ -303,17 +368,24 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *bo
     for (uint32_t i = 0; i < body->count; i++) {
         watch_wanted_t wanted;
         watch_wanted_read (&body->watches, &wanted);
-        const s_start_t start =
-            wanted.has_after && !wanted.initial ? s_find_start (self, &wanted) : (s_start_t){0};
+        s_start_t start = wanted.has_after && !wanted.initial && wanted.parts.bytes == 0
+                              ? s_find_start (self, &wanted)
+                              : (s_start_t){0};
         int code = s_add_one (self, stream, &wanted, &start);
-        s_spend (self, ITEM_COST + NAME_BYTE_COST * (wanted.path.bytes + wanted.range.from.bytes +
-                                                     wanted.range.to.bytes));
+        watch_spend (self, ITEM_COST + NAME_BYTE_COST * (wanted.path.bytes + wanted.range.from.bytes +
+                                                         wanted.range.to.bytes));
         const dtkv_mount_t *mount = code == DTKV_MOVED ? s_mount (self, &wanted) : NULL;
-        msgpack_write_array (reply, mount ? 5 : code == DTKV_COMPACTED ? 3 : 2);
+        const bool has_parts = code == DTKV_SUCCESS && stream->parts;
+        msgpack_write_array (reply, mount || has_parts ? 5 : code == DTKV_COMPACTED ? 3 : 2);
         msgpack_write_uint (reply, wanted.id);
         msgpack_write_uint (reply, (uint64_t) code);
         if (code == DTKV_COMPACTED) {
             msgpack_write_uint (reply, start.oldest);
+        }
+        if (has_parts) {
+            msgpack_write_uint (reply, 0);
+            msgpack_write_uint (reply, self->view.group);
+            watch_parts_write_news (stream->parts, reply);
         }
         if (mount) { // the same places as in the push that says so later
             msgpack_write_uint (reply, 0);
@@ -336,7 +408,7 @@ static int s_remove (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t 
         watch_t *watch = watch_find (&self->registry, stream, id);
         if (watch) {
             watch_destroy (&self->registry, &watch);
-            s_spend (self, ITEM_COST);
+            watch_spend (self, ITEM_COST);
         }
     }
     return s_nil (reply, DTKV_SUCCESS);
@@ -391,7 +463,7 @@ static int s_list (dtkv_watches_t *self, dt_buffer_t *reply)
         msgpack_write_uint (reply, behind ? applied - stream->seen : 0);
         msgpack_write_uint (reply, stream->charged);
         s_write_owner (self, stream, reply);
-        s_spend (self, ITEM_COST);
+        watch_spend (self, ITEM_COST);
     }
     return DTKV_SUCCESS;
 }

@@ -29,6 +29,7 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
         dtkv_access_deinit (self->access);
     }
     dt_buffer_deinit (&self->mounts);
+    dt_buffer_deinit (&self->arriving);
     if (self->switches) {
         dtkv_switches_deinit (self->switches);
     }

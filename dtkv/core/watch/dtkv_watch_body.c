@@ -49,6 +49,16 @@ static bool s_read_new_bool (msgpack_cursor_t *cursor, bool *value)
     return true;
 }
 
+static void s_read_parts (msgpack_cursor_t *cursor, watch_wanted_t *wanted)
+{
+    const uint8_t *start = cursor->place;
+    if (watch_parts_skip (cursor)) {
+        wanted->parts = (msgpack_slice_t){start, (size_t) (cursor->place - start)};
+    } else {
+        msgpack_cursor_skip (cursor, BODY_DEPTH);
+    }
+}
+
 static void s_read_options (msgpack_cursor_t *cursor, watch_wanted_t *wanted)
 {
     uint64_t seen = 0;
@@ -81,6 +91,9 @@ static void s_read_options (msgpack_cursor_t *cursor, watch_wanted_t *wanted)
             break;
         case PROTOCOL_WATCH_OPTION_PIECES:
             s_read_new_bool (cursor, &wanted->pieces);
+            break;
+        case PROTOCOL_WATCH_OPTION_PARTS:
+            s_read_parts (cursor, wanted);
             break;
         case MSGPACK_KEY_NO_NUMBER:
             wanted->unknown = true;

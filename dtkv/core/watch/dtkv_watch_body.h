@@ -23,6 +23,7 @@ typedef struct {
     bool follows;       // it has the option `resumes`, with either value
     bool reports_moves; // it has the option `moves`
     bool pieces;        // it has the option `pieces`
+    msgpack_slice_t parts; // The option `parts`, checked; empty if there is none.
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
     bool unknown;       // it has elements or keys that this version does not know

@@ -110,8 +110,13 @@ static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t ki
     uint64_t applied = self->view.applied;
     uint64_t complete =
         dt_planted (DT_PLANTED_WATCH_PROGRESS_EARLY) ? applied : watch_complete_index (stream);
+    // The stop travels with the last changes before it, so that the client takes both in one step.
+    watch_parts_t *parts = stream->parts;
+    const bool has_stop =
+        parts && parts->stop.bytes > 0 && !parts->has_told_stop && complete >= stream->first->until &&
+        (kind == DTKV_PUSH_EVENTS || kind == DTKV_PUSH_PROGRESS || kind == DTKV_PUSH_CUT_OFF);
     dt_buffer_clear (body);
-    msgpack_write_array (body, 4);
+    msgpack_write_array (body, has_stop ? 5 : 4);
     msgpack_write_uint (body, kind);
     msgpack_write_uint (body, ++stream->seq);
     msgpack_write_array (body, count);
@@ -119,6 +124,10 @@ static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t ki
         dt_buffer_append (body, items->data, items->bytes);
     }
     msgpack_write_uint (body, applied);
+    if (has_stop) {
+        dt_buffer_append (body, parts->stop.data, parts->stop.bytes);
+        parts->has_told_stop = true;
+    }
     stream->sent_bytes += body->bytes;
     stream->totals[stream->seq % WATCH_UNACKED_MAX] = stream->sent_bytes;
     stream->pushed_ms = self->now_ms;
@@ -169,6 +178,13 @@ static bool s_is_reported_move (const dtkv_watches_t *self, const watch_t *watch
     return watch->reports_moves && watch_is_switch (self, event);
 }
 
+// The newer event of a directory may be its move, which a watch with parts does not get.
+static bool s_may_have_moved (const dtkv_watches_t *self, const dtkv_event_t *event)
+{
+    return event->index <= self->view.mounts_index && event->after_bytes > 0 &&
+           (dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_DIRECTORY);
+}
+
 static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_event_t *event)
 {
     uint8_t unwanted =
@@ -180,6 +196,10 @@ static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_even
         (!watch_is_replaying (watch) && event->index <= watch->stream->seen)) {
         return false;
     }
+    const watch_parts_t *parts = watch->stream->parts;
+    if (parts && !watch_parts_want (self, parts, event)) {
+        return false;
+    }
     // Paths whose state was not read yet will be read as they are then.
     const watch_paging_t *paging = watch->paging;
     if (paging && (!paging->begun || dt_planted (DT_PLANTED_WATCH_INITIAL_GAP) ||
@@ -188,7 +208,7 @@ static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_even
         return false;
     }
     return !watch->latest || watch->until != 0 || !watch_view_has_newer (&self->view, event, self->registry.seed) ||
-           s_is_reported_move (self, watch, event);
+           s_is_reported_move (self, watch, event) || (parts && s_may_have_moved (self, event));
 }
 
 static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
@@ -269,21 +289,21 @@ static bool s_find (dtkv_watches_t *self, const watch_stream_t *stream, const dt
     return found->count <= 1 || found->count * bytes <= WATCH_OVERDRAFT;
 }
 
-static bool s_covers (const watch_t *watch, const dtkv_event_t *event)
+bool watch_covers (const watch_t *watch, const uint8_t *path, size_t bytes)
 {
     const watch_place_t *place = watch->place;
     const size_t top = place->path_bytes;
-    if (event->path_bytes < top || memcmp (event->path, place->path, top) != 0) {
+    if (bytes < top || memcmp (path, place->path, top) != 0) {
         return false;
     }
-    if (event->path_bytes == top) {
+    if (bytes == top) {
         return !place->range;
     }
-    if (watch->depth == 0 || (top > 0 && event->path[top] != '.')) {
+    if (watch->depth == 0 || (top > 0 && path[top] != '.')) {
         return false;
     }
-    const uint8_t *name = event->path + (top > 0 ? top + 1 : 0);
-    const uint8_t *end = event->path + event->path_bytes;
+    const uint8_t *name = path + (top > 0 ? top + 1 : 0);
+    const uint8_t *end = path + bytes;
     const uint8_t *dot = memchr (name, '.', (size_t) (end - name));
     return (!dot || watch->depth >= 2) &&
            (!place->range ||
@@ -308,7 +328,7 @@ static bool s_look_at (dtkv_watches_t *self, watch_stream_t *stream, const dtkv_
         watch_t *watch = *next;
         *next = watch->stream_next;
         self->budget -= cost;
-        if (s_covers (watch, event)) {
+        if (watch_covers (watch, event->path, event->path_bytes)) {
             s_offer (self, watch, event);
         }
         if (self->budget < -WATCH_OVERDRAFT) {
@@ -403,6 +423,9 @@ static void s_serve_events (dtkv_watches_t *self, watch_stream_t *stream)
         } else if (self->budget < -WATCH_OVERDRAFT) {
             s_interrupt (self, stream, entry);
             return;
+        }
+        if (stream->parts && event->index != entry) {
+            watch_judge_entry (self, stream->first, event->index);
         }
         entry = event->index;
         if (!s_look_at (self, stream, event)) {

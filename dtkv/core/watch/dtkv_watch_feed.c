@@ -128,6 +128,15 @@ static void s_add_switches (dtkv_watch_block_t *block, const dtkv_switches_t *sw
     }
 }
 
+static void s_add_arrival (dtkv_watch_block_t *block, const dtkv_tree_t *tree)
+{
+    block->group = tree->migration.group_id;
+    if (tree->migration.arrival.attempt != 0) {
+        dt_buffer_append (&block->arriving, tree->hidden.path.data, tree->hidden.path.bytes);
+        block->has_arrived_whole = tree->migration.arrival.is_complete;
+    }
+}
+
 dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_store_t *store,
                                           dtkv_watch_query_t *query)
 {
@@ -147,6 +156,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     block->is_first = !self->has_begun;
     block->applied = applied;
     block->limits = *dtkv_store_limits (store);
+    s_add_arrival (block, dtkv_store_tree (store));
     dtkv_history_cut (history, &self->history, &block->changes);
     block->bytes = sizeof *block + block->changes.bytes;
     if (history->gaps != self->gaps) {

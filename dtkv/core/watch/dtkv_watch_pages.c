@@ -40,21 +40,25 @@ static size_t s_ask (dtkv_watch_page_t *page, watch_t *watch)
     const watch_stream_t *stream = watch->stream;
     const watch_place_t *place = watch->place;
     const dt_buffer_t *cursor = &watch->paging->cursor;
-    const dtkv_range_t range = place->range ? place->range->names : (dtkv_range_t){0};
-    const size_t bytes = place->path_bytes + cursor->bytes + range.from.bytes + range.to.bytes;
+    const watch_part_t *part = stream->parts ? &stream->parts->items[stream->parts->paged] : NULL;
+    const bool is_top = !part || part->is_top;
+    const bool is_ranged = is_top && place->range;
+    const msgpack_slice_t path = part ? part->path : (msgpack_slice_t){place->path, place->path_bytes};
+    const dtkv_range_t range = is_ranged ? place->range->names : (dtkv_range_t){0};
+    const size_t bytes = path.bytes + cursor->bytes + range.from.bytes + range.to.bytes;
     *page = (dtkv_watch_page_t){
         .stream = stream->id,
         .watch = watch->id,
-        .depth = watch->depth,
+        .depth = is_top || watch->depth == 2 ? watch->depth : 0,
         .has_values = !(watch->filters & WATCH_FILTER_NO_VALUES),
-        .is_ranged = place->range != NULL,
-        .has_begun = watch->paging->begun,
+        .is_ranged = is_ranged,
+        .has_begun = part ? !stream->parts->is_page_new : watch->paging->begun,
         .room_bytes = stream->window_bytes - (stream->sent_bytes - stream->acked_bytes),
         .range.to_end = range.to_end,
         .names = dt_malloc (bytes + 1),
     };
     uint8_t *next = page->names;
-    page->path = s_copy (&next, place->path, place->path_bytes);
+    page->path = s_copy (&next, path.data, path.bytes);
     page->cursor = s_copy (&next, cursor->data, cursor->bytes);
     page->range.from = s_copy (&next, range.from.data, range.from.bytes);
     page->range.to = s_copy (&next, range.to.data, range.to.bytes);
@@ -108,6 +112,10 @@ static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_
         paging->begun = true;
         s_set_cursor (paging, page->path);
     }
+    watch_parts_t *parts = stream->parts;
+    if (parts) {
+        parts->is_page_new = false;
+    }
     size_t offset = page->from;
     while (offset < page->to && watch_has_room (self, stream)) {
         msgpack_cursor_t cursor =
@@ -117,6 +125,9 @@ static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_
         dt_assert (cursor.rc == 0);
         offset = (size_t) (cursor.place - self->answer->items.data);
         s_set_cursor (paging, path);
+        if (parts && watch_image_is_mount (image.data, image.bytes)) {
+            continue;
+        }
         watch_add_head (self, watch, index, 5);
         msgpack_write_uint (&self->items, DTKV_EVENT_PUT);
         msgpack_write_bin (&self->items, path.data, (uint32_t) path.bytes);
@@ -126,7 +137,12 @@ static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_
         }
     }
     watch_flush (self, stream, DTKV_PUSH_INITIAL);
-    if (offset == page->to && page->is_last) {
+    if (offset < page->to || !page->is_last) {
+        return;
+    }
+    if (parts && watch_parts_page_from (parts, parts->paged + 1)) {
+        s_set_cursor (paging, parts->items[parts->paged].path);
+    } else {
         watch->after = index;
         watch_set_paging (watch, false);
         watch_add_head (self, watch, index, 2);

@@ -3,6 +3,7 @@
 #ifndef DTKV_WATCH_PRIVATE_H
 #define DTKV_WATCH_PRIVATE_H
 
+#include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "dtkv/core/watch/dtkv_watch_view.h"
@@ -80,7 +81,7 @@ void watch_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind
 bool watch_has_room (const dtkv_watches_t *self, const watch_stream_t *stream);
 
 // A stream wants events from a position on; others of it than the replaying ones from `seen` on. Call
-// it before the watch that wants them is added.
+// it before the watch that wants them is added, unless that one is alone.
 void watch_rewind (dtkv_watches_t *self, watch_stream_t *stream, uint64_t position);
 
 // Up to which entry everything was sent to every watch whose initial state is complete.
@@ -121,6 +122,47 @@ void watch_hear_switches (dtkv_watches_t *self);
 
 // That sweep's visit: stop the watch at the first of these moves that concerns it.
 void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch);
+
+// Count the work of a request.
+void watch_spend (dtkv_watches_t *self, size_t cost);
+
+// Whether a path is within the depth and the range of a watch.
+bool watch_covers (const watch_t *watch, const uint8_t *path, size_t bytes);
+
+static inline bool watch_image_is_mount (const uint8_t *image, size_t bytes)
+{
+    return bytes > 0 && (dtkv_image_flags (image, bytes) & DTKV_NODE_MOUNT);
+}
+
+// Whether there is a mount point before or after an event.
+bool watch_event_has_mount (const dtkv_event_t *event);
+
+// The next mount point that a watch covers and that leads to a group; or NULL. Begin with the position 0.
+const dtkv_mount_t *watch_next_mount (dtkv_watches_t *self, const watch_t *watch,
+                                      uint32_t *position);
+
+// Whether a client that does not merge groups has to be told that it misses a mounted subtree. This is
+// true once at most.
+bool watch_turns_blind (dtkv_watches_t *self, watch_t *watch);
+
+// The rest of this group of functions is for a watch with parts (dtkv_watch_parts.h).
+
+// Give the own parts their indexes. `after` is NULL for a watch that begins now. Returns 0 or the code
+// that refuses the watch: MOVED if only the watched path has to be found, BUSY if a part is on its way
+// here, LAGGED if no node could continue the watch, COMPACTED or TOO_MANY_WATCHES.
+int watch_begin_parts (dtkv_watches_t *self, watch_t *watch, const uint64_t *after);
+
+// Whether an event that the watch covers is for one of its own parts.
+bool watch_parts_want (const dtkv_watches_t *self, const watch_parts_t *parts,
+                       const dtkv_event_t *event);
+
+// Whether the group serves all of the own parts now.
+bool watch_parts_are_served (dtkv_watches_t *self, const watch_t *watch);
+
+// Stop the watch if the moves after an index, an entry, or a mount or unmount event require that.
+void watch_judge_switches (dtkv_watches_t *self, watch_t *watch, uint64_t after);
+void watch_judge_entry (dtkv_watches_t *self, watch_t *watch, uint64_t index);
+void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event);
 
 // May a client watch a path, with these filters? Who wants no values needs the right to list only.
 bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, const uint8_t *path,

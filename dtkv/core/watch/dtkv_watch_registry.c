@@ -364,6 +364,10 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
         stream->mid_entry = false;
         stream->open_entry = 0;
     }
+    if (stream->parts) {
+        s_refund (stream, stream->parts->charged);
+        watch_parts_destroy (&stream->parts);
+    }
     watch_table_remove (&self->ids, &watch->by_id);
     watch_table_remove (&self->watches, &watch->by_place);
     *(watch->stream_prev ? &watch->stream_prev->stream_next : &stream->first) = watch->stream_next;

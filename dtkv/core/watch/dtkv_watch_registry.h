@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/core/watch/dtkv_watch_parts.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
 #include "dtkv/core/watch/dtkv_watch_queue.h"
 #include "dtkv/core/watch/dtkv_watch_range.h"
@@ -75,6 +76,7 @@ struct watch {
     bool follows;           // Its client can continue it in another group.
     bool reports_moves;     // A subtree that moves below it is an event, and does not end it.
     bool pieces;            // Its window also applies within an entry. It is alone in its stream.
+    bool knows_mounts;      // Its client can tell that it lacks the subtrees mounted below it.
     bool falls_back;        // state anew when events are lost
 };
 
@@ -114,6 +116,7 @@ struct watch_stream {
     uint64_t charged;           // Bytes that are counted for it and its watches.
     watch_t *first;             // its watches
     uint64_t count;             //
+    watch_parts_t *parts;       // Owned: those of its only watch; NULL if that has none.
     watch_t *sweeps[WATCH_SWEEPS]; // The next watch of each sweep; NULL if it is not under way.
     uint64_t switch_index;      // WATCH_SWEEP_SWITCH is about the moves after this index.
     uint64_t rewound_from;      // WATCH_SWEEP_REWIND: the scan_index before the stream went back.

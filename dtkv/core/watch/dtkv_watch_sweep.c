@@ -39,8 +39,13 @@ static void s_note_resync (watch_stream_t *stream, const watch_t *watch, uint64_
 static void s_note_ended (watch_stream_t *stream, const watch_t *watch, uint64_t index, int code,
                           const dtkv_mount_t *mount, bool continues)
 {
-    const bool spans_move =
-        code == DTKV_LAGGED && watch->follows && watch->until != 0 && watch->until_bytes == 0;
+    const watch_parts_t *parts = stream->parts;
+    const bool has_stop = parts && parts->stop.bytes > 0;
+    const bool spans_move = code == DTKV_LAGGED && (watch->follows || parts) && watch->until != 0 &&
+                            watch->until_bytes == 0 && !has_stop;
+    if (has_stop && index >= parts->stop_index) { // The next stream has to come to the stop again.
+        index = parts->stop_index - 1;
+    }
     msgpack_write_array (&stream->ended, continues ? 6 : mount ? 5 : spans_move ? 4 : 3);
     msgpack_write_uint (&stream->ended, watch->id);
     msgpack_write_uint (&stream->ended, (uint64_t) code);
@@ -74,7 +79,7 @@ static void s_visit_for_rewind (dtkv_watches_t *self, watch_t *watch)
 static void s_visit_for_loss (dtkv_watches_t *self, watch_t *watch)
 {
     watch_stream_t *stream = watch->stream;
-    if (!watch->falls_back && !watch->paging) {
+    if (stream->parts || (!watch->falls_back && !watch->paging)) {
         s_note_ended (stream, watch, stream->lag_index, DTKV_LAGGED, NULL, false);
         s_destroy (self, watch);
         return;
@@ -100,9 +105,37 @@ static void s_visit_for_rules (dtkv_watches_t *self, watch_t *watch)
     }
 }
 
+// End a watch with parts that has come to its stop. False: it is to be treated like any other watch,
+// because the watched path itself has been mounted or unmounted.
+static bool s_visit_parts (dtkv_watches_t *self, watch_t *watch)
+{
+    const watch_parts_t *parts = watch->stream->parts;
+    const watch_place_t *place = watch->place;
+    if (parts->stop.bytes > 0) {
+        if (!parts->has_told_stop) {
+            watch_send_progress (self, watch->stream);
+        }
+        dt_assert (parts->has_told_stop);
+        s_destroy (self, watch);
+        return true;
+    }
+    if (parts->items->is_top && parts->items->is_own && !watch->paging &&
+        dtkv_mounts_above (&self->view.mounts, place->path, place->path_bytes)) {
+        return false;
+    }
+    if (watch->until != 0 || !watch_parts_are_served (self, watch)) {
+        watch->until = watch->until ? watch->until : self->view.applied;
+        s_visit_for_loss (self, watch);
+    }
+    return true;
+}
+
 // End a watch on what is in another group. All events were sent.
 static void s_visit_for_mounts (dtkv_watches_t *self, watch_t *watch)
 {
+    if (watch->stream->parts && s_visit_parts (self, watch)) {
+        return;
+    }
     watch_place_t *place = watch->place;
     const dtkv_mount_t left = {place->path, watch->until_bytes, watch->until_group};
     const bool has_left = watch->until != 0 && watch->until_bytes > 0;
@@ -113,7 +146,8 @@ static void s_visit_for_mounts (dtkv_watches_t *self, watch_t *watch)
         s_note_ended (watch->stream, watch, watch->stream->lag_index, DTKV_MOVED, mount,
                       has_left && !watch->paging && watch->follows);
         s_destroy (self, watch);
-    } else if (watch->until != 0) {
+    } else if (watch_turns_blind (self, watch) || watch->until != 0) {
+        watch->until = watch->until ? watch->until : self->view.applied;
         s_visit_for_loss (self, watch);
     }
 }

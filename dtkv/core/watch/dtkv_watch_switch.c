@@ -4,6 +4,8 @@
 // target. A watch above a subtree that has left or arrived gets no event for each key that it loses or
 // gains. A copy that its client keeps would be wrong, so it is treated like a watch that has lagged,
 // unless it has asked for moves to be reported. It then gets one event for the subtree, and continues.
+//
+// All this is for watches without parts. dtkv_watch_stop.c has the rules for the others.
 
 #include <string.h>
 
@@ -62,6 +64,10 @@ static bool s_concerns (const dtkv_switch_t *moved, const watch_t *watch)
 void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch)
 {
     const dtkv_switches_t *switches = &self->view.switches;
+    if (watch->stream->parts) {
+        watch_judge_switches (self, watch, watch->stream->switch_index);
+        return;
+    }
     uint32_t i = switches->count;
     while (i > 0 && switches->items[i - 1].index > watch->stream->switch_index) {
         i--;
@@ -71,6 +77,17 @@ void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch)
             watch_stop_at_switch (self, watch, &switches->items[i]);
         }
     }
+}
+
+bool watch_turns_blind (dtkv_watches_t *self, watch_t *watch)
+{
+    uint32_t position = 0;
+    if (watch->knows_mounts || watch->reports_moves || watch->depth < 2 ||
+        !watch_next_mount (self, watch, &position)) {
+        return false;
+    }
+    watch->knows_mounts = true;
+    return !watch->paging; // Initial state shows the mount points.
 }
 
 void watch_hear_switches (dtkv_watches_t *self)

@@ -18,6 +18,7 @@ void watch_view_clear (watch_view_t *self)
     dtkv_access_deinit (&self->access);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_switches_deinit (&self->switches);
+    dt_buffer_deinit (&self->arriving);
     free (self->newest);
     *self = (watch_view_t){.access.in_force = true};
 }
@@ -38,6 +39,14 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
         *block->access = (dtkv_access_t){0};
     }
     dtkv_mounts_replay (&self->mounts, &block->mounts);
+    if (block->is_first || block->mounts.bytes > 0) {
+        self->mounts_index = block->applied;
+    }
+    self->group = block->group;
+    dt_buffer_deinit (&self->arriving);
+    self->arriving = block->arriving;
+    block->arriving = (dt_buffer_t){0};
+    self->has_arrived_whole = block->has_arrived_whole;
     if (block->switches) {
         dtkv_switches_deinit (&self->switches);
         self->switches = *block->switches;

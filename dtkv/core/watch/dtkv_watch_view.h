@@ -15,6 +15,10 @@ typedef struct {
     bool has_lost_rights;         // whether the last block took a permission away,
     dtkv_mounts_t mounts;         // its mount points,
     dtkv_switches_t switches;     // and the moves of subtrees.
+    uint64_t mounts_index;        // No later entry has changed a mount point.
+    uint32_t group;               // This and the next two are as in the last block.
+    dt_buffer_t arriving;         // Owned.
+    bool has_arrived_whole;       //
     uint64_t *newest;             // Owned, or NULL: position + 1 of a path's newest event, by hash.
     uint64_t newest_capacity;     // A power of 2.
     uint64_t newest_next;         // The events from this position on are not in that table yet.

@@ -58,6 +58,10 @@ export class Changes extends ClosingIterator {
     return this.#watch.index;
   }
 
+  get cursor() {
+    return this.#watch.cursor;
+  }
+
   /** The watch has something to take, is served now, or has ended. */
   #wake() {
     if (this.#watch?.over) {

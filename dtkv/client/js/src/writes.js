@@ -17,12 +17,12 @@ export class Writes {
     this.#state = initial ? new Map() : undefined;
   }
 
-  /** The next state, or the next write up to an index. @returns {Write | undefined} */
-  take(upTo = Infinity) {
+  /** The next state or write. @returns {Write | undefined} */
+  take() {
     for (let event; (event = this.#watch.peek()); this.#watch.take()) {
       const { type, path, index } = event;
       if (type === 'missed') this.#state = new Map();
-      else if (!this.#state) return index > upTo ? undefined : this.#entry(index);
+      else if (!this.#state) return this.#entry(event);
       else if (type === 'put') this.#state.set(path, event);
       else if (type === 'remove') this.#state.delete(path);
       else {
@@ -35,11 +35,11 @@ export class Writes {
     return undefined;
   }
 
-  /** A watch has either all events of an entry or none. @param {number} index */
-  #entry(index) {
+  /** A watch has either all events of an entry or none. Writes in other groups share their index. @param {Event} first */
+  #entry({ index, before }) {
     const events = [];
     for (let event; (event = this.#watch.peek()); this.#watch.take()) {
-      if (event.index !== index || event.type === 'missed') break;
+      if (event.index !== index || event.before !== before) break;
       events.push(event);
     }
     return { index, events, reset: false };

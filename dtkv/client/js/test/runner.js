@@ -312,25 +312,33 @@ const calls = {
   async unlock({ client, path }) {
     await locks.get(client + text(path))?.release();
   },
-  async watch({ client, path, name, initial, after, range, previous }, store) {
-    const watch = store.watch(path, { initial, after, previous, range: range && within(range) });
+  async watch(call, store) {
+    const { client, path, name, initial, cursor, after = cursor, range, previous } = call;
+    const depth = call.children ? 1 : 2;
+    /** @type {import('../index.js').WatchOptions} */
+    const options = { initial, after, previous, depth, range: range && within(range) };
+    const watch = /** @type {Changes<Buffer>} */ (store[call.by_write ? 'watchWrites' : 'watch'](path, options));
     watches.set(client + name, watch);
     await watch.ready();
   },
   async changes({ client, name, count }) {
+    /** @param {any} change or write @returns {unknown[]} */
+    const shown = ({ type, path, value, changes, reset }) => {
+      if (type === 'missed' || reset) return ['gap'];
+      if (type === 'current') return ['complete'];
+      return changes?.map(shown) ?? [type, text(toBytes(path)), ...(type === 'put' ? [text(value)] : [])];
+    };
     const watch = /** @type {Changes<Buffer>} */ (watches.get(client + name));
     const changes = [];
     while (changes.length < count) {
       const { value: change } = await watch.next();
       if (!change) throw new DongtingError(131);
-      if (change.type === 'current') changes.push(['complete']);
-      else if (change.type === 'missed') changes.push(['gap']);
-      else {
-        const value = change.type === 'put' ? [text(change.value)] : [];
-        changes.push([change.type, text(toBytes(change.path)), ...value]);
-      }
+      changes.push(shown(change));
     }
     return { changes };
+  },
+  async cursor({ client, name }) {
+    return { cursor: watches.get(client + name)?.cursor ?? null };
   },
   async topic_add(call, store) {
     await store.topicAdd(call.path, { ...ofTopic(call), parents: false });

@@ -31,7 +31,7 @@ class Served {
 
   /** Open the stream that is asked for; returns the watch's options. */
   open() {
-    const [stream, ...none] = this.asked();
+    const [stream, ...none] = this.asked().filter(({ operation }) => operation !== 78);
     assert.deepEqual([stream.operation, none], [77, []]);
     this.stream = stream;
     this.seq = 0;
@@ -44,7 +44,7 @@ class Served {
   /** @param {number} [index] at which the watch begins */
   serve(index = 10) {
     const { add, options } = this.open();
-    this.world.answer(add, 0, { index, body: [[1, 0]] });
+    this.world.answer(add, 0, { index, body: [[1, 0, 0, add.group, []]] });
     return options;
   }
 
@@ -73,7 +73,7 @@ const put = (/** @type {string} */ path, /** @type {number} */ index) => [
 
 test('changes are told in their order, entries whole', () => {
   const served = new Served();
-  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 6: 1, 7: false, 9: true });
+  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 7: false, 9: true, 10: [0, [[Buffer.from('app'), 0, null]]] });
   served.push(2, [put('app.a', 11)], 10);
   assert.deepEqual(served.taken(), []);
   served.push(1, [put('app.b', 11), [1, 12, 2, 'app.a']], 12);
@@ -97,9 +97,7 @@ test('it goes on at another node, behind what came', () => {
 test('an index that the store never reached is told, and the state follows', () => {
   const served = new Served({ after: 1000 });
   served.serve();
-  served.asked();
   assert.deepEqual(served.taken(), ['missed app 1000']);
-  served.world.pass(50);
   assert.equal(served.serve()[4], true, 'it wants the state');
 });
 
@@ -153,7 +151,6 @@ test('what no node can tell any more is told as missed, and the state follows', 
     const { add } = served.open();
     served.world.answer(add, 0, { body: [[1, codes.COMPACTED, 9]] });
     assert.deepEqual(served.taken(), left ? [] : ['missed app 3']);
-    served.asked();
     served.world.pass(50);
   }
   assert.equal(served.serve()[4], true);
@@ -164,7 +161,11 @@ test('what no node can tell any more is told as missed, and the state follows', 
 test('who is too slow hears that, too', () => {
   const served = new Served();
   served.serve();
-  served.push(8, [[1, 50]], 50);
+  served.push(6, [[1, codes.LAGGED, 10]], 10);
+  served.asked();
+  served.world.pass(50);
+  served.world.answer(served.open().add, 0, { body: [[1, codes.COMPACTED, 40]] });
+  served.serve();
   served.push(3, [put('app', 50)], 50);
   served.push(4, [[1, 50]], 50);
   assert.deepEqual(served.taken(), ['missed app 10', 'put app 50', 'current app 50']);
@@ -252,7 +253,6 @@ test('a subtree that moves to another group is followed there', () => {
   const served = new Served();
   served.serve();
   served.push(6, [[1, codes.MOVED, 10, Buffer.from('app'), 102]], 10);
-  served.asked();
   served.world.pass(50);
   const options = served.serve();
   assert.deepEqual([served.stream.group, options[4]], [102, true]);

@@ -1,26 +1,22 @@
 """A mirror: a document that follows a subtree by whole writes. Pure.
 
-It has one watch for its path, and one for each mount point below. When the mount points change, it loads everything
-again. One write can change two subtrees that are mounted from the same group, so their watches advance together.
-
 The type of a key is in its directory's `%types`. So when the path turns out to be a key, the mirror watches that
 directory instead, which gives the value and the type of each write together. It returns to its own path if that becomes
 a directory, or if the watch is denied.
 """
 
-from typing import Any, Callable, Dict, Iterator, NamedTuple, Optional, Tuple
+from typing import Any, Callable, Iterator, NamedTuple, Optional, Tuple
 
-from .codes import TIMEOUT
 from .document import Document, Keys
 from .engine import Engine
-from .errors import Closed, Denied, DongtingError, InvalidValue, error_of
+from .errors import Closed, Denied, DongtingError, InvalidValue
 from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import NODE_LOCK, NODE_TOPIC, to_path, to_text
 from .shell import Process
+from .watch_merge import LIVE
 from .writes import Write, Writes
 
-RELOAD_S = 0.05  # mount points are briefly inconsistent while a subtree moves
 UNLOADED = object()  # None is the value of a key with the type null
 
 Callback = Optional[Callable[[Any], object]]
@@ -35,18 +31,6 @@ class Status(NamedTuple):
     ended: bool = False
 
 
-class Part:
-    def __init__(self, watch: Writes, group: int) -> None:
-        self.watch = watch
-        self.group = group  # that its mount point names; 0 for the mirror's own path
-        self.at: Optional[int] = None  # of the last write or state that was applied
-
-    def is_whole(self, horizons: Dict[int, float]) -> bool:
-        """It has its state, and is not ahead of the other parts of its group."""
-        _, reached = self.watch.position()
-        return reached is not None and self.at is not None and self.at <= horizons[self.group]
-
-
 class Mirror:
     def __init__(self, engine: Engine, path: Path) -> None:
         self.path = to_text(to_path(path))
@@ -54,9 +38,9 @@ class Mirror:
         self._engine = engine
         self._task: Optional[Promise[None]] = None
         self._document = Document(self.path)
-        self._parts: Dict[str, Part] = {}  # by path
-        self._loading: Optional[Keys] = None  # collects the keys until all parts have their state
-        self._watches_parent = False  # the only part is the directory of the key at `path`
+        self._watch: Optional[Writes] = None
+        self._loading: Optional[Keys] = None  # the keys of a state that has not been published
+        self._watches_parent = False  # the watch is on the directory of the key at `path`
         self._untyped = False  # that directory cannot be watched, or is in another group
         self._changed = False  # since the document was last rendered
         self._news: Promise[None] = Promise(engine.kernel)  # from a watch
@@ -70,9 +54,8 @@ class Mirror:
             if self.status.error or self.status.ended:
                 raise self.status.error or Closed()
             if not await self.wait(self.status, deadline):
-                late = (path for path, part in self._parts.items() if not part.watch.is_current())
-                path, reason = next(late, self.path), self._engine.links.reason(self._engine.group)
-                raise error_of(TIMEOUT, "the mirror was not loaded in time", path, reason)
+                assert self._watch
+                raise self._watch.late("the mirror was not loaded in time")
 
     async def wait(self, seen: Status, deadline: float = FOREVER) -> bool:
         """Wait for another status. False: the deadline came first."""
@@ -99,16 +82,11 @@ class Mirror:
 
     async def _run(self) -> None:
         try:
+            self._start_watch()
             while not self.status.ended and not self._engine.closed:
                 self._news = Promise(self._engine.kernel)
-                if not self._parts:
-                    self._add(self.path, 0)
-                if self._follow():
-                    await self._news
-                else:
-                    self._drop()
-                    self._report(stale=True)
-                    await self._engine.kernel.sleep(RELOAD_S)
+                self._follow()
+                await self._news
         except Denied as error:
             denied = Denied(f"{error}; a mirror needs the permission watch")
             denied.reason = error.reason
@@ -116,82 +94,59 @@ class Mirror:
         except DongtingError as error:
             self._report(error=error, stale=True, ended=True)
         finally:
-            self._drop()
+            if self._watch:
+                self._watch.close()
             self.close()
 
-    def _add(self, path: str, group: int) -> None:
-        watched, depth = (self._document.parent, 1) if self._watches_parent else (path, 2)
-        self._parts[path] = Part(Writes(self._engine, watched, initial=True, depth=depth), group)
-        self._parts[path].watch.notify = self._wake
-
-    def _drop(self, keep: Optional[str] = None) -> None:
-        for path in self._parts.keys() - {keep}:
-            self._parts.pop(path).watch.close()
+    def _start_watch(self) -> None:
+        if self._watch:
+            self._watch.close()
+        # The key's type is in the key's own group, so the mount points beside it do not matter.
+        path, depth = (self._document.parent, 1) if self._watches_parent else (self.path, 2)
+        self._watch = Writes(self._engine, path, initial=True, depth=depth, moves=depth == 1)
+        self._watch.notify = self._wake
 
     def _replace_watch(self, untyped: bool = False) -> None:
         """Change between the mirror's own path and the directory above it."""
         self._watches_parent, self._untyped = not self._watches_parent, untyped
-        self._drop()
-        self._add(self.path, 0)
+        self._start_watch()
 
-    def _follow(self) -> bool:
+    def _follow(self) -> None:
         try:
-            return self._advance()
+            self._advance()
         except Denied:
             if not self._watches_parent:
                 raise
-        log.warning(
-            "the mirror of %r has no type without the permission watch on its directory", self.path
-        )
-        self._replace_watch(untyped=True)
-        self._report(stale=True)
-        return True
+            log.warning(
+                "the mirror of %r has no type without the permission watch on its directory",
+                self.path,
+            )
+            self._replace_watch(untyped=True)
+            self._report(stale=True)
 
-    def _advance(self) -> bool:
-        """Apply the writes that have come, and report the result. False: everything has to be loaded again."""
-        horizons: Dict[int, float] = {0: FOREVER}  # by group: the index that all its watches have
-        for part in self._parts.values():
-            group, reached = part.watch.position()
-            if part.group:
-                moved = reached is not None and group != part.group
-                if moved or (reached is None and part.at is not None):
-                    return False
-                horizons[part.group] = min(horizons.get(part.group, FOREVER), reached or 0)
-        for path, part in list(self._parts.items()):
-            while self._parts.get(path) is part and (write := part.watch.peek()):
-                if not write.reset and write.at > horizons[part.group]:
-                    break
-                if not self._apply(part, part.watch.changes.popleft()):
-                    return False
-        parts = self._parts.values()
-        if all(part.is_whole(horizons) for part in parts):
-            self._publish(all(part.watch.is_current() for part in parts))
+    def _advance(self) -> None:
+        """Apply the writes that have come, and report the result."""
+        while self._watch and self._watch.peek():
+            self._apply(self._watch.changes.popleft())
+        if self._watch and self._watch.merge.phase == LIVE:
+            self._publish(self._watch.is_current())
         else:
             self._report(stale=True)
-        return True
 
-    def _apply(self, part: Part, write: Write) -> bool:
-        if write.reset and not part.group:
-            self._drop(keep=self.path)
+    def _apply(self, write: Write) -> None:
+        if write.reset:
             self._loading = {}
-        elif write.reset and part.at is not None:
-            return False
-        part.at, self._changed = write.at, True
+        self._changed = True
         for _, path, value, _, node, _ in write.changes:
             if not self.path and path.startswith("@"):
                 continue
             if self._watches_parent and path == self.path:
                 if node and (node.is_mount or node.is_directory):
                     self._replace_watch(untyped=node.is_mount)
-                    return True
+                    return
             elif self._watches_parent and not self._document.is_types(path):
                 continue
-            if (node and node.is_mount) or self._parts.get(path, part) is not part:
-                if not write.reset or path in self._parts:
-                    return False
-                if value and int(value):  # group 0: the subtree has left
-                    self._add(path, int(value))
-            elif node is None or node.flags & (NODE_LOCK | NODE_TOPIC):
+            if node is None or node.flags & (NODE_LOCK | NODE_TOPIC):
                 if self._loading is None:
                     self._document.remove(path)
                 else:
@@ -200,7 +155,6 @@ class Mirror:
                 self._document.put(path, value)
             else:
                 self._loading[path] = value
-        return True
 
     def _publish(self, in_touch: bool) -> None:
         value, _, error, _ = self.status

@@ -177,9 +177,18 @@ class Position(Handle[S, WatchCore]):
     def at(self) -> Optional[int]:
         """The index up to which all changes have been taken. Pass it as `after` to resume in another watch.
 
-        None until a state that is being reported has been taken up to its "complete".
+        None until a state that is being reported has been taken up to its "complete". If subtrees are mounted below the
+        path, a watch that resumes from this index reports "missed"; `cursor` does not have that limit.
         """
         return self._core.at
+
+    @property
+    def cursor(self) -> Optional[str]:
+        """The position after the changes that have been taken, as opaque text. Pass it as `after` to resume.
+
+        It is valid for a watch on the same path, in any client and also after moves. It is None whenever `at` is.
+        """
+        return self._core.cursor
 
     @property
     def missed_cause(self) -> Optional[str]:

@@ -1,7 +1,7 @@
 """A watch whose items are whole writes. Pure."""
 
 from itertools import groupby
-from typing import TYPE_CHECKING, Any, List, NamedTuple, Optional, Sequence, Tuple
+from typing import TYPE_CHECKING, Any, List, NamedTuple, Optional, Sequence
 
 from .names import Path
 from .watch import Change, State, Watch
@@ -37,23 +37,16 @@ class Writes(Watch):
             raise self._error
         return None
 
-    def position(self) -> Tuple[int, Optional[int]]:
-        """The group, and the index up to which everything has come; None while a state is coming."""
-        return self._group, self._reached
-
-    def is_current(self) -> bool:
-        return self._stream is not None and not self._wants_state
-
-    def _give(self, changes: Sequence[Change]) -> None:
-        if not self._wants_state:
+    def _give(self, changes: Sequence[Change], is_state: bool) -> None:
+        if not is_state:
             entries = groupby(changes, lambda change: change.at)
-            super()._give([Write(at, list(entry)) for at, entry in entries])
+            super()._give([Write(at, list(entry)) for at, entry in entries], False)
             return
         for change in changes:
             if self._partial is None or change.kind == "missed":
                 self._partial = State()
             if change.kind == "complete":
-                super()._give([Write(change.at, list(self._partial.keys.values()), True)])
+                super()._give([Write(change.at, list(self._partial.keys.values()), True)], True)
                 self._partial = None
             elif change.kind != "missed":
                 self._partial.add([change])

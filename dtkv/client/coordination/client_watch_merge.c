@@ -1,0 +1,425 @@
+#include "dtkv/client/coordination/client_watch_merge.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/coordination/client_watch_body.h"
+#include "transport/protocol/msgpack_writer.h"
+
+// A part that is moving is awaited for ever.
+enum {
+    PATIENCE_FINDING = 20,  // A quarter of a second; then the groups are looked for again.
+    PATIENCE_MOUNTING = 45, // Three seconds for the last step of a mount or an unmount.
+};
+
+static uint64_t s_known (uint64_t index)
+{
+    return index == CLIENT_NO_INDEX ? 0 : index;
+}
+
+// --- parts and their lanes -----------------------------------------------------------------------
+
+static client_merge_lane_t *s_lane (const client_merge_t *self, uint32_t group)
+{
+    client_merge_lane_t *lane = self->lanes;
+    while (lane && lane->group != group) {
+        lane = lane->next;
+    }
+    return lane;
+}
+
+static bool s_has_lane (const client_merge_t *self, const client_part_t *part)
+{
+    return part && (part == self->parts.items || part->group != 0);
+}
+
+static dt_bytes_t s_parent (dt_bytes_t path)
+{
+    while (path.bytes > 0 && ((const char *) path.data)[--path.bytes] != '.') {
+    }
+    return path;
+}
+
+// The group of the lane that covers a path.
+static uint32_t s_group_at (const client_merge_t *self, dt_bytes_t path)
+{
+    for (; path.bytes > self->parts.items->path.bytes; path = s_parent (path)) {
+        const client_part_t *part = client_parts_find (&self->parts, path);
+        if (s_has_lane (self, part)) {
+            return part->group;
+        }
+    }
+    return self->parts.items->group;
+}
+
+static bool s_is_near (const client_merge_t *self, const client_merge_lane_t *lane,
+                       const client_part_t *part)
+{
+    return s_group_at (self, part->path) == lane->group ||
+           s_group_at (self, s_parent (part->path)) == lane->group;
+}
+
+// Everything up to this index of its group has been taken for a part.
+static uint64_t s_index (const client_merge_t *self, const client_part_t *part)
+{
+    const client_merge_lane_t *lane = s_has_lane (self, part) ? s_lane (self, part->group) : NULL;
+    const uint64_t reached = lane ? s_known (lane->reached) : 0;
+    return s_known (part->index) > reached ? s_known (part->index) : reached;
+}
+
+static bool s_is_found (const client_merge_t *self)
+{
+    const client_merge_lane_t *lane = self->lanes;
+    while (lane && lane->horizon != CLIENT_NO_INDEX) {
+        lane = lane->next;
+    }
+    return !lane;
+}
+
+// --- replacing lanes -----------------------------------------------------------------------------
+
+// Mark a lane to be dropped with all that waits in it. Its parts keep how far they have been taken.
+static void s_close (client_merge_t *self, client_merge_lane_t *lane)
+{
+    if (!lane || lane->is_closed) {
+        return;
+    }
+    for (size_t i = 0; self->phase == CLIENT_MERGE_LIVE && i < self->parts.count; i++) {
+        client_part_t *part = &self->parts.items[i];
+        part->index = part->group == lane->group ? s_index (self, part) : part->index;
+    }
+    lane->is_closed = true;
+}
+
+// Returns the list without its closed lanes.
+static client_merge_lane_t *s_sweep (client_merge_lane_t *lanes)
+{
+    for (client_merge_lane_t **link = &lanes; *link;) {
+        client_merge_lane_t *lane = *link;
+        if (!lane->is_closed) {
+            link = &lane->next;
+            continue;
+        }
+        *link = lane->next;
+        if (!lane->stream) {
+            free (lane);
+        }
+    }
+    return lanes;
+}
+
+// Whether a group has a part; if so, fill in where a new lane for it begins.
+static bool s_describe (const client_merge_t *self, client_merge_lane_t *lane)
+{
+    uint64_t lowest = UINT64_MAX;
+    lane->rank = SIZE_MAX;
+    for (size_t i = 0; i < self->parts.count; i++) {
+        const client_part_t *part = &self->parts.items[i];
+        if (part->group == lane->group && s_has_lane (self, part)) {
+            lowest = s_known (part->index) < lowest ? s_known (part->index) : lowest;
+            lane->rank = part->path.bytes < lane->rank ? part->path.bytes : lane->rank;
+        }
+    }
+    lane->after = lane->reached = self->phase == CLIENT_MERGE_LIVE ? lowest : CLIENT_NO_INDEX;
+    lane->horizon = CLIENT_NO_INDEX;
+    lane->wants_state = self->phase == CLIENT_MERGE_LOADING;
+    return lane->rank != SIZE_MAX;
+}
+
+// Give each group that has parts a lane, and no other.
+static void s_reopen (client_merge_t *self, bool is_sequel)
+{
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        lane->is_closed |= !s_describe (self, &(client_merge_lane_t){.group = lane->group});
+    }
+    for (size_t i = self->parts.count; i-- > 0;) {
+        const client_part_t *part = &self->parts.items[i];
+        const client_merge_lane_t *old = s_lane (self, part->group);
+        if (s_has_lane (self, part) && (!old || old->is_closed)) {
+            client_merge_lane_t *lane = dt_malloc (sizeof *lane);
+            *lane = (client_merge_lane_t){.next = self->lanes,
+                                          .group = part->group,
+                                          .passed = old ? old->passed : 0,
+                                          .is_sequel = is_sequel && self->phase == CLIENT_MERGE_LIVE};
+            (void) s_describe (self, lane);
+            self->lanes = lane;
+        }
+    }
+    self->lanes = s_sweep (self->lanes);
+    self->generation++;
+    dt_assert (s_lane (self, self->parts.items->group));
+}
+
+static void s_drop_all (client_merge_t *self)
+{
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        lane->is_closed = true;
+    }
+    self->lanes = s_sweep (self->lanes);
+}
+
+// The watched path has been found in a group. False: that group has a lane already, so both are replaced.
+static bool s_rename (client_merge_t *self, client_merge_lane_t *lane, uint32_t group)
+{
+    client_merge_lane_t *other = s_lane (self, group);
+    if (other) {
+        s_close (self, lane);
+        s_close (self, other);
+    } else {
+        lane->group = group;
+    }
+    self->parts.items->group = group;
+    s_reopen (self, true);
+    return !other;
+}
+
+// Close the lane of a group whose parts change. False: its state has been taken in part.
+static bool s_touch (client_merge_t *self, uint32_t group, const client_merge_lane_t *spared)
+{
+    client_merge_lane_t *lane = s_lane (self, group);
+    if (!lane || lane == spared) {
+        return true;
+    }
+    s_close (self, lane);
+    return self->phase != CLIENT_MERGE_LOADING || !lane->has_given;
+}
+
+// Apply what a node has said about parts. False: the watch has to restart.
+static bool s_change (client_merge_t *self, dt_bytes_t news, const client_merge_lane_t *source)
+{
+    bool goes_on = true;
+    client_part_t part;
+    bool has_place;
+    for (client_news_t all = client_watch_news (news); client_news_next (&all, &part, &has_place);) {
+        const client_part_t *old = client_parts_find (&self->parts, part.path);
+        if (!has_place || !old || old->group != part.group) {
+            goes_on &= s_touch (self, s_group_at (self, part.path), source);
+            goes_on &= s_touch (self, s_group_at (self, s_parent (part.path)), source);
+            goes_on &= !has_place || s_touch (self, part.group, NULL);
+        }
+    }
+    for (client_news_t all = client_watch_news (news); client_news_next (&all, &part, &has_place);) {
+        const dt_bytes_t top = self->parts.items->path;
+        if (part.path.bytes > top.bytes && !has_place) {
+            client_parts_remove (&self->parts, part.path);
+        } else if (has_place && client_watch_is_within (part.path, top)) {
+            client_parts_set (&self->parts, part);
+        }
+    }
+    s_reopen (self, true);
+    return goes_on;
+}
+
+static void s_stop (client_merge_t *self, client_merge_lane_t *lane, dt_bytes_t bytes)
+{
+    client_stop_t stop;
+    const bool is_valid = client_watch_read_stop (bytes, &stop);
+    dt_assert (is_valid);
+    if (!stop.is_hold) {
+        s_close (self, lane);
+        (void) s_change (self, stop.news, lane);
+        return;
+    }
+    lane->is_held = true;
+    lane->is_held_for_move = stop.is_move;
+    lane->hold = stop.path;
+    client_merge_lane_t *other = s_lane (self, s_group_at (self, stop.path));
+    if (!other->is_held) { // Its new stream says what the present is.
+        s_close (self, other);
+        s_reopen (self, true);
+    }
+}
+
+// Let the held lanes continue that have nothing more to wait for.
+static void s_release (client_merge_t *self)
+{
+    bool has_released = false;
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        const client_merge_lane_t *other =
+            lane->is_held ? s_lane (self, s_group_at (self, lane->hold)) : NULL;
+        if (!other || other->is_closed) {
+            continue;
+        }
+        // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
+        const uint64_t goal = other->is_held ? lane->reached : other->horizon;
+        if (s_known (other->reached) >= goal || (other->is_away && !lane->is_held_for_move)) {
+            lane->passed = lane->reached + 1;
+            s_close (self, lane);
+            has_released = true;
+        }
+    }
+    if (has_released) {
+        s_reopen (self, true);
+    }
+}
+
+// --- the interface -------------------------------------------------------------------------------
+
+void client_merge_init (client_merge_t *self, client_parts_t *parts, bool initial)
+{
+    dt_assert (parts->count > 0);
+    *self = (client_merge_t){.parts = *parts,
+                             .phase = initial                                  ? CLIENT_MERGE_LOADING
+                                      : parts->items->index == CLIENT_NO_INDEX ? CLIENT_MERGE_FINDING
+                                                                               : CLIENT_MERGE_LIVE};
+    *parts = (client_parts_t){0};
+    s_reopen (self, false);
+}
+
+void client_merge_deinit (client_merge_t *self)
+{
+    s_drop_all (self);
+    client_parts_deinit (&self->parts);
+}
+
+uint64_t client_merge_index (const client_merge_t *self)
+{
+    return self->phase == CLIENT_MERGE_LIVE ? s_index (self, self->parts.items) : 0;
+}
+
+void client_merge_write_cursor (const client_merge_t *self, dt_buffer_t *out)
+{
+    if (self->phase != CLIENT_MERGE_LIVE) {
+        return;
+    }
+    client_part_t *parts = dt_memdup (self->parts.items, self->parts.count * sizeof *parts);
+    for (size_t i = 0; i < self->parts.count; i++) {
+        parts[i].index = s_index (self, &self->parts.items[i]);
+    }
+    client_cursor_write (parts, self->parts.count, out);
+    free (parts);
+}
+
+void client_merge_restart (client_merge_t *self)
+{
+    client_parts_t parts = {0};
+    client_parts_set (&parts, (client_part_t){self->parts.items->path, 0, CLIENT_NO_INDEX});
+    client_merge_deinit (self);
+    self->parts = parts;
+    self->phase = self->phase == CLIENT_MERGE_FINDING ? CLIENT_MERGE_FINDING : CLIENT_MERGE_LOADING;
+    s_reopen (self, false);
+}
+
+void client_merge_write_request (const client_merge_t *self, const client_merge_lane_t *lane,
+                                 dt_buffer_t *out)
+{
+    const client_part_t *end = self->parts.items + self->parts.count;
+    uint32_t count = 0;
+    for (const client_part_t *part = self->parts.items; part < end; part++) {
+        count += s_is_near (self, lane, part);
+    }
+    msgpack_write_array (out, 2);
+    msgpack_write_uint (out, lane->passed);
+    msgpack_write_array (out, count);
+    for (const client_part_t *part = self->parts.items; part < end; part++) {
+        if (!s_is_near (self, lane, part)) {
+            continue;
+        }
+        msgpack_write_array (out, 3);
+        msgpack_write_bin (out, part->path.data, (uint32_t) part->path.bytes);
+        msgpack_write_uint (out, part->group);
+        if (self->parts.count == 1 || part->index == CLIENT_NO_INDEX) {
+            msgpack_write_nil (out);
+        } else {
+            msgpack_write_uint (out, part->index);
+        }
+    }
+}
+
+unsigned client_merge_patience (const client_merge_t *self, const client_merge_lane_t *lane)
+{
+    if (self->phase != CLIENT_MERGE_LIVE) {
+        return PATIENCE_FINDING;
+    }
+    for (size_t i = 1; i < self->parts.count; i++) {
+        if (self->parts.items[i].index == 0 && s_is_near (self, lane, &self->parts.items[i])) {
+            return PATIENCE_MOUNTING;
+        }
+    }
+    return UINT_MAX;
+}
+
+bool client_merge_opened (client_merge_t *self, client_merge_lane_t *lane,
+                          const client_merge_answer_t *answer)
+{
+    dt_assert (lane->stream);
+    if (answer->is_anew && lane->has_given) {
+        return false;
+    }
+    if (answer->is_anew) {
+        lane->has_piece = false;
+    } else if (lane->reached == CLIENT_NO_INDEX && !lane->wants_state) {
+        lane->reached = answer->index;
+    }
+    lane->horizon = answer->index;
+    lane->is_away = false;
+    if (answer->group != lane->group && !s_rename (self, lane, answer->group)) {
+        return true;
+    }
+    if (client_watch_news (answer->news).left > 0 && !s_change (self, answer->news, lane)) {
+        return false;
+    }
+    if (self->phase == CLIENT_MERGE_FINDING && s_is_found (self)) {
+        self->phase = CLIENT_MERGE_LIVE;
+    }
+    return true;
+}
+
+// The lane whose state is to be taken; NULL if all have given theirs.
+static client_merge_lane_t *s_loading (const client_merge_t *self)
+{
+    client_merge_lane_t *first = NULL;
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        first = lane->wants_state && (!first || lane->rank < first->rank) ? lane : first;
+    }
+    return first;
+}
+
+// The lane whose piece is to be taken next.
+static client_merge_lane_t *s_choose (client_merge_t *self)
+{
+    s_release (self);
+    const bool is_live = self->phase == CLIENT_MERGE_LIVE;
+    if (!is_live && !s_is_found (self)) {
+        return NULL;
+    }
+    const client_merge_lane_t *loading = is_live ? NULL : s_loading (self);
+    client_merge_lane_t *chosen = NULL;
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        const bool may_give =
+            is_live || lane == loading || (!lane->wants_state && lane->piece.stop.bytes == 0);
+        if (lane->has_piece && may_give && (!chosen || lane->piece.serial < chosen->piece.serial)) {
+            chosen = lane;
+        }
+    }
+    return chosen;
+}
+
+void *client_merge_take (client_merge_t *self, client_merge_piece_t *piece)
+{
+    client_merge_lane_t *lane = s_choose (self);
+    if (!lane) {
+        return NULL;
+    }
+    void *stream = lane->stream;
+    const client_part_t *top = self->parts.items;
+    *piece = lane->piece;
+    lane->has_piece = false;
+    lane->has_given = true;
+    lane->reached = piece->reached == CLIENT_NO_INDEX ? lane->reached : piece->reached;
+    // Another group's index would be a wrong position for a program that saves it.
+    if (lane->group != top->group || (self->parts.count > 1 && piece->event.index <= s_known (top->index))) {
+        piece->event.index = s_index (self, top);
+    }
+    if (piece->event.kind == DT_WATCH_STATE_END) {
+        lane->wants_state = false;
+        self->phase = s_loading (self) ? CLIENT_MERGE_LOADING : CLIENT_MERGE_LIVE;
+        piece->event.kind = s_loading (self) ? DT_WATCH_PROGRESS : DT_WATCH_STATE_END;
+    }
+    if (piece->stop.bytes > 0) {
+        s_stop (self, lane, piece->stop);
+    }
+    return stream;
+}

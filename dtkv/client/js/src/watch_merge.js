@@ -1,0 +1,311 @@
+// Merges the streams of several groups into one watch (ADR 0093). Pure. C and Python have the same module.
+//
+// The watched tree is divided into parts, and each group that has some gets a lane: a stream, and a queue of what has
+// come from it. The nodes say how the parts change. A lane whose parts change is replaced by a new one, which begins
+// where the old one was taken to. So the parts always describe exactly what has been taken, and are the cursor.
+//
+// A lane is held when its node has come to an entry that may concern a part of another lane. It continues once that
+// lane has caught up with the present, or has handed the part over.
+
+import { Position } from './watch_cursor.js';
+
+/** @import { Part, Parts } from './watch_cursor.js' */
+/** @import { Event } from './watch.js' */
+
+/**
+ * News: what a node says about a part; without a place, the part above has taken it over.
+ * Stop: how a stream ends. With a path, the lane is held.
+ * Piece: something that waits in a lane. While there are several parts, 'writes' has at most one write. With it,
+ * everything up to `reached` has come. `serial` is the order of arrival.
+ * @typedef {{ path: string, place?: Part }} News
+ * @typedef {{ news: News[], path?: string, isMove?: boolean }} Stop
+ * @typedef {{ kind: 'writes' | 'state' | 'end', events: Event[], reached?: number, stop?: Stop, serial: number }} Piece
+ * @typedef {'finding' | 'loading' | 'live'} Phase the groups are being found; so is their state; changes flow
+ */
+
+// So often a node may answer that a part is not there yet. A part that is moving is awaited for ever.
+const PATIENCE_FINDING = 20; // a quarter of a second; then the groups are looked for again
+const PATIENCE_MOUNTING = 45; // three seconds for the last step of a mount or an unmount
+
+/** @param {string} path */
+const parent = (path) => path.slice(0, Math.max(path.lastIndexOf('.'), 0));
+
+/** @template T @param {T[]} items @param {(item: T) => number} key @returns {T | undefined} */
+const least = (items, key) => items.reduce((a, b) => (key(b) < key(a) ? b : a), items[0]);
+
+export class Lane {
+  /** @type {Piece[]} */ queue = [];
+  /** @type {number | undefined} */ horizon = undefined; // the group's index when the stream was opened
+  /** @type {Stop | undefined} */ hold = undefined; // what it waits for
+  hasGiven = false; // something has been taken
+  isAway = false; // set by its stream: the group does not answer
+  isClosed = false;
+
+  /** @param {number} group @param {Parts} parts @param {Phase} phase @param {number} passed @param {boolean} isSequel */
+  constructor(group, parts, phase, passed, isSequel) {
+    const indexes = [...parts.values()].map(({ index }) => index ?? 0);
+    this.group = group; // 0: the stream has to find the watched path
+    this.after = phase === 'live' ? Math.min(...indexes) : undefined;
+    this.wantsState = phase === 'loading'; // its state has not been taken completely
+    this.passed = passed; // it is not to be held before the entries up to this index
+    this.isSequel = isSequel; // it continues a watch that was running
+    this.rank = Math.min(...[...parts.keys()].map(({ length }) => length)); // higher directories come first
+    this.reached = this.after; // everything up to this index has been taken
+  }
+}
+
+export class Merge {
+  /** @type {Map<number, Lane>} */ lanes = new Map(); // by group
+  /** @type {Phase} */ phase = 'finding';
+  #serial = 0;
+
+  /** @param {string} top @param {Parts | undefined} parts @param {boolean} initial */
+  constructor(top, parts, initial) {
+    this.top = top;
+    /** Replaced as a whole. @type {Parts} */
+    this.parts = parts ?? new Map([[top, { group: 0, index: null }]]);
+    if (initial || parts) this.phase = initial ? 'loading' : 'live';
+    this.#reopen([], false);
+  }
+
+  /** Up to where everything has been taken. Undefined until the watch has begun, and while a state is coming. */
+  position() {
+    return this.phase === 'live' ? this.#position() : undefined;
+  }
+
+  /** Whether every later write will come. */
+  hasBegun() {
+    return this.phase === 'live' || this.#isFound();
+  }
+
+  /** @param {Lane} lane */
+  pathOf(lane) {
+    return [...this.parts.keys()].filter((path) => this.#groupAt(path) === lane.group).sort()[0];
+  }
+
+  /** Forget the parts. A watch that had begun continues with the state. */
+  restart() {
+    this.#close([...this.lanes.keys()]);
+    this.parts = new Map([[this.top, { group: 0, index: null }]]);
+    if (this.phase === 'live') this.phase = 'loading';
+    this.#reopen([]);
+  }
+
+  /** The option `parts`: those of the lane, and those directly below them. @param {Lane} lane */
+  request(lane) {
+    if (this.parts.size === 1) return [lane.passed, [[this.top, lane.group, null]]];
+    return [lane.passed, this.#near(lane).map(([path, { group, index }]) => [path, group, index])];
+  }
+
+  /** @param {Lane} lane */
+  patience(lane) {
+    if (this.phase !== 'live') return PATIENCE_FINDING;
+    const isMounting = this.#near(lane).some(([path, { index }]) => index === 0 && path !== this.top);
+    return isMounting ? PATIENCE_MOUNTING : Infinity;
+  }
+
+  /**
+   * A node of a group serves the lane. False: the watch has to restart.
+   * @param {Lane} lane @param {number} group @param {number} index @param {News[]} news
+   * @param {boolean} anew it begins with the state
+   */
+  opened(lane, group, index, news, anew) {
+    if (anew && lane.hasGiven) return false;
+    if (anew) lane.queue = [];
+    else if (!lane.wantsState) lane.reached ??= index;
+    lane.horizon = index;
+    lane.isAway = false;
+    if (group !== lane.group && !this.#rename(lane, group)) return true;
+    if (news.length && !this.#change(news, lane, false)) return false;
+    if (this.phase === 'finding' && this.#isFound()) this.phase = 'live';
+    return true;
+  }
+
+  /**
+   * Queue whole writes, or a part of the state.
+   * @param {Lane} lane @param {Piece['kind']} kind @param {Event[]} events @param {number} [reached] @param {Stop} [stop]
+   */
+  add(lane, kind, events, reached, stop) {
+    const serial = ++this.#serial;
+    let start = 0;
+    for (let at = 1; kind === 'writes' && this.parts.size > 1 && at < events.length; at++) {
+      const { index } = events[start];
+      if (events[at].index === index) continue;
+      lane.queue.push({ kind, events: events.slice(start, at), reached: index, serial });
+      start = at;
+    }
+    lane.queue.push({ kind, events: start ? events.slice(start) : events, reached, stop, serial });
+  }
+
+  /** The next piece. Its events have indexes of the watched path's group. 'end' comes once for all lanes. */
+  take() {
+    for (let lane; (lane = this.#choose());) {
+      const piece = /** @type {Piece} */ (lane.queue.shift());
+      lane.hasGiven = true;
+      lane.reached = piece.reached ?? lane.reached;
+      if (this.parts.size > 1) this.#label(lane, piece);
+      if (piece.stop) this.#stop(lane, piece.stop);
+      if (piece.kind !== 'end') return piece;
+      lane.wantsState = false;
+      if (![...this.lanes.values()].some(({ wantsState }) => wantsState)) {
+        this.phase = 'live';
+        return { ...piece, reached: this.#position().index() };
+      }
+    }
+    return undefined;
+  }
+
+  #position() {
+    const reached = new Map();
+    for (const [group, lane] of this.lanes) reached.set(group, lane.reached);
+    return new Position(this.top, this.parts, reached);
+  }
+
+  #isFound() {
+    return [...this.lanes.values()].every(({ horizon }) => horizon !== undefined);
+  }
+
+  /** @param {string} path */
+  #hasLane(path) {
+    return path === this.top || Boolean(this.parts.get(path)?.group);
+  }
+
+  /** The group of the lane that covers a path. @param {string} path */
+  #groupAt(path) {
+    let at = path;
+    while (at.length > this.top.length && !this.#hasLane(at)) at = parent(at);
+    return /** @type {Part} */ (this.parts.get(at.length > this.top.length ? at : this.top)).group;
+  }
+
+  /** @param {string} path */
+  #laneAt(path = this.top) {
+    return /** @type {Lane} */ (this.lanes.get(this.#groupAt(path)));
+  }
+
+  /** @param {Lane} lane */
+  #near({ group }) {
+    return [...this.parts].filter(
+      ([path]) => this.#groupAt(path) === group || this.#groupAt(parent(path)) === group,
+    );
+  }
+
+  /** The lane whose first piece is to be taken next. */
+  #choose() {
+    if (this.parts.size > 1) this.#release();
+    const lanes = [...this.lanes.values()];
+    let ready = lanes.filter(({ queue }) => queue.length);
+    if (this.phase !== 'live') {
+      if (!this.#isFound()) return undefined;
+      const first = least(lanes.filter(({ wantsState }) => wantsState), ({ rank }) => rank);
+      ready = ready.filter((lane) => lane === first || !(lane.wantsState || lane.queue[0].stop));
+    }
+    return least(ready, ({ queue }) => queue[0].serial);
+  }
+
+  /** Another group's index would be a wrong position for a program that saves it. @param {Lane} lane @param {Piece} piece */
+  #label(lane, { events }) {
+    const { group, index } = /** @type {Part} */ (this.parts.get(this.top));
+    if (!events.length || (lane.group === group && events[0].index > (index ?? 0))) return;
+    const label = this.#position().index();
+    for (const event of events) event.index = label;
+  }
+
+  /** @param {Lane} lane @param {Stop} stop */
+  #stop(lane, stop) {
+    if (stop.path === undefined) {
+      this.#change(stop.news, lane, true);
+      return;
+    }
+    lane.hold = stop;
+    const other = this.#laneAt(stop.path);
+    if (!other.hold) this.#reopen(this.#close([other.group])); // Its new stream says what the present is.
+  }
+
+  /** Let the held lanes continue that have nothing more to wait for. */
+  #release() {
+    for (const lane of [...this.lanes.values()]) {
+      if (!lane.hold) continue;
+      const other = this.#laneAt(lane.hold.path);
+      // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
+      const goal = (other.hold ? lane.reached : other.horizon) ?? Infinity;
+      if ((other.reached ?? 0) >= goal || (other.isAway && !lane.hold.isMove)) {
+        lane.passed = (lane.reached ?? 0) + 1;
+        this.#reopen(this.#close([lane.group]));
+      }
+    }
+  }
+
+  /**
+   * The watched path has been found in a group. False: that group has a lane already, so both are replaced.
+   * @param {Lane} lane @param {number} group
+   */
+  #rename(lane, group) {
+    const isNew = !this.lanes.has(group);
+    const closed = isNew ? [] : this.#close([lane.group, group]);
+    const { index } = /** @type {Part} */ (this.parts.get(this.top));
+    this.parts = new Map(this.parts).set(this.top, { group, index });
+    if (isNew) {
+      this.lanes.delete(lane.group);
+      this.lanes.set((lane.group = group), lane);
+    }
+    this.#reopen(closed);
+    return isNew;
+  }
+
+  /**
+   * Apply what a node has said about parts. False: that concerns a state which has been taken in part.
+   * @param {News[]} news @param {Lane} source @param {boolean} hasStopped
+   */
+  #change(news, source, hasStopped) {
+    const touched = new Set([source.group]);
+    let replacesSource = hasStopped;
+    for (const { path, place } of news) {
+      if (place && this.parts.get(path)?.group === place.group) continue;
+      touched.add(this.#groupAt(path)).add(this.#groupAt(parent(path))).add(place?.group ?? source.group);
+      replacesSource ||= place?.group === source.group;
+    }
+    if (!replacesSource) touched.delete(source.group);
+    const groups = [...touched].filter((group) => this.lanes.has(group));
+    if (this.phase === 'loading' && groups.some((group) => this.lanes.get(group)?.hasGiven)) return false;
+    const closed = this.#close(groups);
+    this.parts = new Map(this.parts);
+    for (const { path, place } of news) {
+      if (place) this.parts.set(path, place);
+      else if (path !== this.top) this.parts.delete(path);
+    }
+    this.#reopen(closed);
+    return true;
+  }
+
+  /** Drop lanes with all that waits in them. Their parts keep how far they have been taken. @param {number[]} groups */
+  #close(groups) {
+    if (this.phase === 'live' && groups.length) {
+      const position = this.#position();
+      this.parts = new Map(this.parts);
+      for (const [path, { group }] of position.parts) {
+        if (groups.includes(group)) this.parts.set(path, { group, index: position.index(path) });
+      }
+    }
+    return groups.map((group) => {
+      const lane = /** @type {Lane} */ (this.lanes.get(group));
+      this.lanes.delete(group);
+      lane.isClosed = true;
+      return lane;
+    });
+  }
+
+  /** Give each group that has parts a lane, and no other. @param {Lane[]} closed */
+  #reopen(closed, isSequel = this.phase === 'live') {
+    /** @type {Map<number, Parts>} */
+    const wanted = new Map();
+    for (const [path, part] of this.parts) {
+      if (this.#hasLane(path)) wanted.set(part.group, (wanted.get(part.group) ?? new Map()).set(path, part));
+    }
+    this.#close([...this.lanes.keys()].filter((group) => !wanted.has(group)));
+    for (const [group, parts] of wanted) {
+      if (this.lanes.has(group)) continue;
+      const passed = closed.find((lane) => lane.group === group)?.passed ?? 0;
+      this.lanes.set(group, new Lane(group, parts, this.phase, passed, isSequel));
+    }
+  }
+}

@@ -1,0 +1,275 @@
+"""Merges the streams of several groups into one watch (ADR 0093). Pure. C and JavaScript have the same module.
+
+The watched tree is divided into parts, and each group that has some gets a lane: a stream, and a queue of what has come
+from it. The nodes say how the parts change. A lane whose parts change is replaced by a new one, which begins where the
+old one was taken to. So the parts always describe exactly what has been taken, and are the cursor.
+
+A lane is held when its node has come to an entry that may concern a part of another lane. It continues once that lane
+has caught up with the present, or has handed the part over.
+"""
+
+from collections import deque
+from itertools import groupby
+from typing import Any, Deque, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
+
+from .watch_cursor import Part, Parts, Position
+
+FINDING, LOADING, LIVE = range(3)  # the groups are being found; so is their state; changes flow
+WRITES, STATE, STATE_END = range(3)
+
+# So often a node may answer that a part is not there yet. A part that is moving is awaited for ever.
+PATIENCE_FINDING = 20  # a quarter of a second; then the groups are looked for again
+PATIENCE_MOUNTING = 45  # three seconds for the last step of a mount or an unmount
+
+
+class Piece(NamedTuple):
+    """Something that waits in a lane. While there are several parts, WRITES has at most one write."""
+
+    kind: int
+    changes: Sequence[Any]  # each has its index in `at`
+    reached: Optional[int]  # with it, everything up to this index has come
+    stop: Optional[List[Any]]  # the stream ends with it: [parts] or [[], path, is_move]
+    serial: int  # in the order of arrival
+
+
+class Lane:
+    def __init__(self, group: int, parts: Parts, phase: int, passed: int, is_sequel: bool) -> None:
+        self.group = group  # 0: the stream has to find the watched path
+        self.after = min(part.at or 0 for part in parts.values()) if phase == LIVE else None
+        self.wants_state = phase == LOADING  # its state has not been taken completely
+        self.passed = passed  # it is not to be held before the entries up to this index
+        self.is_sequel = is_sequel  # it continues a watch that was running
+        self.rank = min(map(len, parts))  # the states of higher directories come first
+        self.queue: Deque[Piece] = deque()
+        self.reached = self.after  # everything up to this index has been taken
+        self.horizon: Optional[int] = None  # the group's index when the stream was opened
+        self.hold: Optional[Tuple[bytes, bool]] = None  # the path that it waits for; is it a move?
+        self.has_given = False  # something has been taken
+        self.is_away = False  # set by its stream: the group does not answer
+        self.is_closed = False
+
+
+class Merge:
+    def __init__(self, top: bytes, parts: Optional[Parts], initial: bool) -> None:
+        self.top = top
+        self.parts: Parts = parts or {top: Part(0, None)}  # replaced as a whole
+        self.phase = LOADING if initial else LIVE if parts else FINDING
+        self.lanes: Dict[int, Lane] = {}  # by group
+        self._serial = 0
+        self._reopen(set(), is_sequel=False)
+
+    def position(self) -> Optional[Position]:
+        """Up to where everything has been taken. None until the watch has begun, and while a state is coming."""
+        return self._position() if self.phase == LIVE else None
+
+    def has_begun(self) -> bool:
+        """Whether every later write will come."""
+        return self.phase == LIVE or self._is_found()
+
+    def path_of(self, lane: Lane) -> bytes:
+        return min(path for path in self.parts if self._group_at(path) == lane.group)
+
+    def restart(self) -> None:
+        """Forget the parts. A watch that had begun continues with the state."""
+        self._close(set(self.lanes))
+        self.parts = {self.top: Part(0, None)}
+        self.phase = FINDING if self.phase == FINDING else LOADING
+        self._reopen(set())
+
+    # --- for the streams ---
+
+    def request(self, lane: Lane) -> List[Any]:
+        """The option `parts`: those of the lane, and those directly below them."""
+        if len(self.parts) == 1:
+            return [lane.passed, [[self.top, lane.group, None]]]
+        return [lane.passed, [[path, *part] for path, part in self._near(lane).items()]]
+
+    def patience(self, lane: Lane) -> float:
+        if self.phase != LIVE:
+            return PATIENCE_FINDING
+        is_mounting = any(at == 0 and path != self.top for path, (_, at) in self._near(lane).items())
+        return PATIENCE_MOUNTING if is_mounting else float("inf")
+
+    def opened(self, lane: Lane, group: int, index: int, news: List[Any], anew: bool) -> bool:
+        """A node of a group serves the lane. `anew`: it begins with the state. False: the watch has to restart."""
+        if anew and lane.has_given:
+            return False
+        if anew:
+            lane.queue.clear()
+        elif lane.reached is None and not lane.wants_state:
+            lane.reached = index
+        lane.horizon, lane.is_away = index, False
+        if group != lane.group and not self._rename(lane, group):
+            return True
+        if news and not self._change(news, lane):
+            return False
+        if self.phase == FINDING and self._is_found():
+            self.phase = LIVE
+        return True
+
+    def add(
+        self, lane: Lane, kind: int, changes: List[Any], reached: Optional[int], stop: Any = None
+    ) -> None:
+        """Queue whole writes, or a part of the state."""
+        self._serial += 1
+        if kind == WRITES and len(self.parts) > 1 and changes:
+            *earlier, changes = (list(write) for _, write in groupby(changes, lambda each: each.at))
+            lane.queue.extend(Piece(kind, each, each[0].at, None, self._serial) for each in earlier)
+        lane.queue.append(Piece(kind, changes, reached, stop, self._serial))
+
+    # --- for the watch ---
+
+    def take(self) -> Optional[Piece]:
+        """The next piece. Its changes have indexes of the watched path's group. STATE_END comes once for all lanes."""
+        while lane := self._choose():
+            piece = lane.queue.popleft()
+            lane.has_given = True
+            lane.reached = lane.reached if piece.reached is None else piece.reached
+            if len(self.parts) > 1:
+                piece = self._label(lane, piece)
+            if piece.stop:
+                self._stop(lane, *piece.stop)
+            if piece.kind != STATE_END:
+                return piece
+            lane.wants_state = False
+            if not any(each.wants_state for each in self.lanes.values()):
+                self.phase = LIVE
+                return piece._replace(reached=self._position().index(self.top))
+        return None
+
+    # --- inside ---
+
+    def _position(self) -> Position:
+        reached = {group: lane.reached for group, lane in self.lanes.items()}
+        return Position(self.top, self.parts, reached)
+
+    def _is_found(self) -> bool:
+        return all(lane.horizon is not None for lane in self.lanes.values())
+
+    def _has_lane(self, path: bytes) -> bool:
+        return path in self.parts and (path == self.top or self.parts[path].group != 0)
+
+    def _group_at(self, path: bytes) -> int:
+        """The group of the lane that covers a path."""
+        while len(path) > len(self.top) and not self._has_lane(path):
+            path = path.rpartition(b".")[0]
+        return self.parts[max(path, self.top, key=len)].group
+
+    def _group_above(self, path: bytes) -> int:
+        return self._group_at(path.rpartition(b".")[0])
+
+    def _near(self, lane: Lane) -> Parts:
+        return {
+            path: part
+            for path, part in self.parts.items()
+            if lane.group in (self._group_at(path), self._group_above(path))
+        }
+
+    def _choose(self) -> Optional[Lane]:
+        """The lane whose first piece is to be taken next."""
+        if len(self.parts) > 1:
+            self._release()
+        ready = [lane for lane in self.lanes.values() if lane.queue]
+        if self.phase != LIVE:
+            if not self._is_found():
+                return None
+            loading = (lane for lane in self.lanes.values() if lane.wants_state)
+            first = min(loading, key=lambda lane: lane.rank, default=None)
+            ready = [
+                lane
+                for lane in ready
+                if lane is first or not (lane.wants_state or lane.queue[0].stop)
+            ]
+        return min(ready, key=lambda lane: lane.queue[0].serial) if ready else None
+
+    def _label(self, lane: Lane, piece: Piece) -> Piece:
+        """Another group's index would be a wrong position for a program that saves it."""
+        group, at = self.parts[self.top]
+        if lane.group == group and (not at or not piece.changes or piece.changes[0].at > at):
+            return piece
+        index = self._position().index(self.top)
+        return piece._replace(changes=[each._replace(at=index) for each in piece.changes])
+
+    def _stop(
+        self, lane: Lane, news: List[Any], path: Optional[bytes] = None, is_move: bool = False
+    ) -> None:
+        if path is None:
+            self._change(news, lane, has_stopped=True)
+            return
+        lane.hold = (path, is_move)
+        other = self.lanes[self._group_at(path)]
+        if not other.hold:  # Its new stream says what the present is.
+            self._reopen(self._close({other.group}))
+
+    def _release(self) -> None:
+        """Let the held lanes continue that have nothing more to wait for."""
+        for lane in [lane for lane in self.lanes.values() if lane.hold]:
+            assert lane.hold and lane.reached is not None
+            path, is_move = lane.hold
+            other = self.lanes[self._group_at(path)]
+            # Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
+            goal = lane.reached if other.hold else other.horizon
+            if (goal is not None and (other.reached or 0) >= goal) or (other.is_away and not is_move):
+                lane.passed = lane.reached + 1
+                self._reopen(self._close({lane.group}))
+
+    def _rename(self, lane: Lane, group: int) -> bool:
+        """The watched path has been found in a group. False: that group has a lane already, so both are replaced."""
+        is_new = group not in self.lanes
+        closed = set() if is_new else self._close({lane.group, group})
+        self.parts = {**self.parts, self.top: self.parts[self.top]._replace(group=group)}
+        if is_new:
+            self.lanes[group] = self.lanes.pop(lane.group)
+            lane.group = group
+        self._reopen(closed)
+        return is_new
+
+    def _change(self, news: List[Any], source: Lane, has_stopped: bool = False) -> bool:
+        """Apply what a node has said about parts. False: that concerns a state which has been taken in part."""
+        groups, replaces_source = set(), has_stopped
+        for path, *place in news:
+            if not place or path not in self.parts or self.parts[path].group != place[0]:
+                groups |= {self._group_at(path), self._group_above(path), *place[:1]}
+                replaces_source |= place[:1] == [source.group]
+        groups = groups | {source.group} if replaces_source else groups - {source.group}
+        groups &= self.lanes.keys()
+        if self.phase == LOADING and any(self.lanes[group].has_given for group in groups):
+            return False
+        closed = self._close(groups)
+        self.parts = dict(self.parts)
+        for path, *place in news:
+            if place:
+                self.parts[path] = Part(*place)
+            elif path != self.top:
+                self.parts.pop(path, None)
+        self._reopen(closed)
+        return True
+
+    def _close(self, groups: Set[int]) -> Set[Lane]:
+        """Drop lanes with all that waits in them. Their parts keep how far they have been taken."""
+        if self.phase == LIVE:
+            position = self._position()
+            self.parts = {
+                path: Part(part.group, position.index(path)) if part.group in groups else part
+                for path, part in self.parts.items()
+            }
+        closed = {self.lanes.pop(group) for group in groups}
+        for lane in closed:
+            lane.is_closed = True
+        return closed
+
+    def _reopen(self, closed: Set[Lane], is_sequel: bool = True) -> None:
+        """Give each group that has parts a lane, and no other."""
+        wanted: Dict[int, Parts] = {}
+        for path in filter(self._has_lane, self.parts):
+            wanted.setdefault(self.parts[path].group, {})[path] = self.parts[path]
+        self._close(self.lanes.keys() - wanted.keys())
+        passed = {lane.group: lane.passed for lane in closed}
+        for group in sorted(wanted.keys() - self.lanes.keys()):
+            self.lanes[group] = Lane(
+                group,
+                wanted[group],
+                self.phase,
+                passed.get(group, 0),
+                is_sequel and self.phase == LIVE,
+            )

@@ -1,0 +1,126 @@
+"""Watches in all languages, above subtrees that move at random while a client writes.
+
+usage: [DT_SEED=N] [DT_MOVES=N] test_merged_watches.py BUILD
+"""
+
+import os
+import random
+import sys
+import threading
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
+
+import dongting  # noqa: E402
+import lib  # noqa: E402
+from test_subtree_clients import Client  # noqa: E402
+
+DIRECTORIES = ["app", "app.a", "app.a.x", "app.a.x.p", "app.a.y", "app.b", "app.c é"]
+GROUPS = [1, 2, 3, 4]
+
+
+class Follower:
+    """Takes writes from one runner after the other, each time by the cursor of the last."""
+
+    def __init__(self, name, clients):
+        self.name, self.clients, self.taken = name, clients, []
+        self.clients[0].do("watch", path="app", name=name, by_write=True)
+
+    def take(self, count):
+        self.taken += self.clients[0].do("changes", name=self.name, count=count)["changes"]
+        lib.check(["gap"] not in self.taken, f"{self.name} has missed changes")
+
+    def pause(self):
+        self.cursor = self.clients[0].do("cursor", name=self.name)["cursor"]
+        self.clients[0].do("unwatch", name=self.name)
+
+    def resume(self):
+        self.clients = [*self.clients[1:], self.clients[0]]
+        self.clients[0].do("watch", path="app", name=self.name, by_write=True, cursor=self.cursor)
+        lib.check(self.clients[0].do("cursor", name=self.name)["cursor"], "it has a position")
+
+
+def latin(path):
+    return path.encode().decode("latin-1")
+
+
+def by_key(writes):
+    found = {}
+    for write in writes:
+        for change in write:
+            found.setdefault(change[1], []).append(write)
+    return found
+
+
+def test_no_watch_notices_a_move(workspace):
+    seed = int(os.environ.get("DT_SEED", 1))
+    print(f"seed {seed}")
+    chance = random.Random(seed)
+    node = workspace.node(groups="1,2,3,4")
+    for path in DIRECTORIES:
+        node.ctl("mkdir", "-p", path)
+    python = [sys.executable, "-B", str(ROOT / "tests/python_client/runner.py"), "asyncio"]
+    javascript = ["node", str(ROOT / "dtkv/client/js/test/runner.js")]
+    commands = [[workspace.program("tests/clients/runner")], python, javascript]
+    clients = [Client(workspace, command, node.endpoint) for command in commands]
+    steady = [Follower(f"steady {number}", [client]) for number, client in enumerate(clients)]
+    hopping = [Follower(f"hopping {n}", clients[n:] + clients[:n]) for n in range(3)]
+    groups = dict.fromkeys(DIRECTORIES, 1)
+    written = []
+    done = threading.Event()
+
+    def write(store, paths):
+        value = str(len(written))
+        store.put_many(dict.fromkeys(paths, value))
+        written.append([["put", latin(path), value] for path in paths])
+
+    def write_meanwhile(store):
+        own = random.Random(seed)
+        while not done.wait(0.004):
+            write(store, [f"{own.choice(DIRECTORIES)}.meanwhile"])
+
+    def move():
+        path, target = chance.choice(DIRECTORIES), chance.choice(GROUPS)
+        source = groups[path]
+        if target == source or node.ctl("move-subtree", path, "--to", str(target), code=None).code:
+            return False
+        for other in DIRECTORIES:
+            if f"{other}.".startswith(f"{path}.") and groups[other] == source:
+                groups[other] = target
+        print(f"{path} to {target}")
+        return True
+
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        writer = threading.Thread(target=write_meanwhile, args=[store], daemon=True)
+        writer.start()
+        for _ in range(int(os.environ.get("DT_MOVES", 12))):
+            paused = [each for each in hopping if chance.random() < 0.5]
+            for follower in paused:
+                follower.pause()
+            while not move():
+                pass
+            for group in sorted(set(groups.values())):
+                write(store, [f"{path}.k" for path in DIRECTORIES if groups[path] == group])
+            for follower in paused:
+                follower.resume()
+            for follower in steady + hopping:  # Some fall behind by several moves.
+                left = len(written) - len(follower.taken)
+                follower.take(chance.choice([0, 0, left // 2, left]))
+        done.set()
+        writer.join()
+        for follower in steady + hopping:
+            follower.take(len(written) - len(follower.taken))
+        write(store, ["app.last"])
+    for follower in steady + hopping:
+        follower.take(1)
+        lib.check_equal(by_key(follower.taken), by_key(written), follower.name)
+    cursors = {each.clients[0].do("cursor", name=each.name)["cursor"] for each in steady}
+    parts = [path for path in DIRECTORIES[1:] if groups[path] != groups[path.rpartition(".")[0]]]
+    lib.check_equal({cursor.count(":") for cursor in cursors}, {len(parts)}, f"parts in {cursors}")
+    for client in clients:
+        client.close()
+
+
+if __name__ == "__main__":
+    lib.main(globals())
