@@ -45,6 +45,10 @@ def latin(path):
     return path.encode().decode("latin-1")
 
 
+def is_within(path, top):
+    return f"{path}.".startswith(f"{top}.")
+
+
 def by_key(writes):
     found = {}
     for write in writes:
@@ -80,13 +84,17 @@ def test_no_watch_notices_a_move(workspace):
         while not done.wait(0.004):
             write(store, [f"{own.choice(DIRECTORIES)}.meanwhile"])
 
+    def way(path):
+        """The groups through which a request for the path goes."""
+        return tuple(dict.fromkeys(groups[each] for each in DIRECTORIES if is_within(path, each)))
+
     def move():
         path, target = chance.choice(DIRECTORIES), chance.choice(GROUPS)
         source = groups[path]
         if target == source or node.ctl("move-subtree", path, "--to", str(target), code=None).code:
             return False
         for other in DIRECTORIES:
-            if f"{other}.".startswith(f"{path}.") and groups[other] == source:
+            if is_within(other, path) and groups[other] == source:
                 groups[other] = target
         print(f"{path} to {target}")
         return True
@@ -100,8 +108,8 @@ def test_no_watch_notices_a_move(workspace):
                 follower.pause()
             while not move():
                 pass
-            for group in sorted(set(groups.values())):
-                write(store, [f"{path}.k" for path in DIRECTORIES if groups[path] == group])
+            for shared in sorted(set(map(way, DIRECTORIES))):
+                write(store, [f"{path}.k" for path in DIRECTORIES if way(path) == shared])
             for follower in paused:
                 follower.resume()
             for follower in steady + hopping:  # Some fall behind by several moves.

@@ -289,13 +289,13 @@ export class Stream {
     // With a new client key the stream has ended with its connection, and the next one is on its way.
     if (code === codes.DENIED && stream.link && this.core.nodes.followKey(stream.link)) return;
     if (code === codes.MOVED && mount) {
+      this.core.places.learn(toText(mount), group);
       if (resume !== undefined && !this.#state) {
         this.#after = resume;
         this.#origin = group;
         this.#arriving = true;
         this.#watch.merge.add(this.lane, 'writes', [], resume); // The old group's later indexes do not count there.
       } else if (this.#origin && !this.#arriving) this.#watch.miss('moved'); // its index means nothing in that group
-      this.core.places.learn(toText(mount), group);
       this.#hopping = true;
       this.#leave(stream);
       this.#group = group || this.core.home;
