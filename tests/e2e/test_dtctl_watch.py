@@ -52,20 +52,23 @@ def test_the_state_comes_first_and_its_end_is_marked(workspace):
     check_equal(node.ctl("watch", "none", "-i", "-n", "0").lines[1].split()[1], "state-end")
 
 
-def test_mount_points_that_a_watch_does_not_cover_are_named(workspace):
+def test_mounted_subtrees_are_included(workspace):
     node = workspace.node()
     node.ctl("group", "add", "2")
     node.ctl("mount", "-p", "app.deep.far", "2")
     node.ctl("put", "app.deep.far.k", "1")
-    for words in (["app"], ["."], ["app.deep"], ["app", "--prefix", "de"]):
+    for words in (["app"], ["."], ["app.deep.far"], ["app", "--prefix", "de"]):
         ran = node.ctl("watch", *words, "-i", "-n", "0")
-        check_equal(ran.err.count("note: app.deep.far is a mount point of group 2"), 1, f"{words}: {ran.err}")
-        check("far.k" not in ran.text, ran.text)
-    for words in (["app.deep.far"], ["app.deep.far.k"], ["none"], ["app", "--prefix", "x"], ["app", "--depth", "children"]):
-        check_equal(node.ctl("watch", *words, "-i", "-n", "0").err, "", str(words))
-    check("far.k" in node.ctl("watch", "app.deep.far", "-i", "-n", "0").text, "a watch of the mount point covers it")
-    watch = node.ctl_start("watch", "app")
-    check(b"app.deep.far is a mount point" in watch.stderr.readline(), "the note comes before any change")
+        check(" app.deep.far.\n" in ran.text and "far.k\t1" in ran.text and not ran.err, f"{words}: {ran.text}")
+    for words in (["app", "--prefix", "x"], ["app.deep", "--depth", "children"], ["app", "--one-group"]):
+        check("far.k" not in node.ctl("watch", *words, "-i", "-n", "0").text, str(words))
+    cursor = node.ctl("watch", "app", "-i", "-n", "0", "--cursor").lines[-1].split()[0]
+    node.ctl("put", "app.deep.far.k", "2")
+    index, *change = node.ctl("watch", "app", "--from", cursor, "-n", "1").text.split()
+    check_equal(change, ["put", "app.deep.far.k", "2"])
+    check("--cursor" in node.ctl("watch", "app", "--from", index, "-n", "1", code=12).err, "the advice")
+    failed = node.ctl("watch", "app", "--from", cursor, "--", "false", code=1)
+    check(failed.err.strip().endswith(f"--from {cursor}"), failed.err)
 
 
 def test_every_change_comes_once_over_kill_9(workspace):

@@ -5,9 +5,11 @@ tests/clients/cases/subtrees.json has the case for locks and owned keys, on thre
 
 import json
 import os
+import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
+from urllib.parse import quote
 
 import lib
 from lib import check, check_equal, until
@@ -228,49 +230,38 @@ def test_javascript_follows_a_subtree(workspace):
     follow_with_broken_connections(workspace, ["node", os.path.join(JS, "test/runner.js")])
 
 
-def test_watches_above_a_subtree_are_told_of_its_moves(workspace):
-    node = start(workspace)
+def test_watches_above_a_subtree_do_not_notice_its_moves(workspace):
+    node = start(workspace, console="tcp://127.0.0.1:*")
     since = str(node.ctl("put", "app.k", "0", "-o", "json").record()["index"])
-    watch = node.ctl_start("watch", "app", "--from", since, "-n", "7")
-    copies = [node.ctl_start("watch", "app", "--initial", *more) for more in ([], ["--restart"])]
-    for copy in copies:
-        check(any(b"state-end" in line for line in copy.stdout), "the watch begins")
+    watch = node.ctl_start("watch", "app", "--from", since, "-n", "3")
+    events = Events(Http(node), "/v1/watch/app/")
+    events.until("ready")
     with dongting.connect(node.endpoint, timeout=60) as store:
-        with store.watch("app", moves=True) as told_of, store.watch("app") as plain:
+        with store.watch("app", moves=True) as one_group:
             node.ctl("put", "app.m.k", "1")
             move(node, 2)
             node.ctl("put", "app.m.k", "2")
             node.ctl("put", "app.k", "3")
-            changes = [told_of.next(lib.WAIT_S) for _ in range(3)]
+            changes = [one_group.next(lib.WAIT_S) for _ in range(3)]
             check_equal(
                 [(change.path, change.value) for change in changes],
                 [("app.m.k", b"1"), ("app.m", b"2"), ("app.k", b"3")],
             )
-            check_equal([plain.next(lib.WAIT_S).kind for _ in range(2)], ["put", "missed"])
-    note = watch.stderr.readline().decode()
-    check("app.m has moved to group 2" in note, note)
-    advised = note.partition("run dtctl ")[2].split()
-    check_equal(node.ctl(*advised, "-n", "1").text.split()[1:], ["put", "app.m.k", "2"])
-    check(any(b"state-begin" in line for line in copies[1].stdout), "the state is printed again")
-    move(node, 3)
-    move(node, 1)
-    node.ctl("put", "app.m.k", "4")
-    node.ctl("rm", "app.k")
     check_equal(watch.wait(lib.WAIT_S), 0, "the exit code of dtctl watch")
-    check_equal(
-        [" ".join(line.decode().split()[2:]) for line in watch.stdout],
-        ["app.m.k 1", "app.m 2", "app.k 3", "app.m 3", "app.m.", "app.m.k 4", "app.k"],
-    )
-    notes = watch.stderr.read().decode()
-    check("mount point of group 3" in notes and "moved into the watched group" in notes, notes)
-    check_equal(copies[0].wait(lib.WAIT_S), 12, "a state that lacks the subtree's keys")
-    check(b"app.m has moved into the watched group" in copies[0].stderr.read(), "the reason")
-    copies[1].terminate()
-    check(b"disconnected" not in copies[1].stderr.read(), "no wrong reason")
+    printed = sorted(" ".join(line.decode().split()[2:]) for line in watch.stdout)
+    check_equal((printed, watch.stderr.read()), (["app.k 3", "app.m.k 1", "app.m.k 2"], b""))
+    heard = sorted(told(events.next()[1]) for _ in range(3))
+    check_equal(heard, [["app/k=3"], ["app/m/k=1"], ["app/m/k=2"]])
 
-    removals = node.ctl("watch", "app", "--from", since, "--only", "remove", "-n", "1")
-    check_equal(removals.text.split()[1:], ["remove", "app.k"])
-    check("app.m has moved to group 2" in removals.err, removals.err)
+    move(node, 3)
+    node.ctl("put", "app.m.k", "4")
+    move(node, 1)
+    node.ctl("move-subtree", "app", "--to", "2")
+    node.ctl("rm", "app.m.k")
+    again = Events(Http(node), f"/v1/watch/app/?after={quote(events.id)}")
+    check_equal(told(again.until("change")), ["app/m/k=4"])
+    check(again.until("change")["changes"][0]["removed"], "the removal follows")
+    check(re.fullmatch(r"2\.\d+", again.id), f"the id {again.id} has one group again")
 
 
 def test_dtctl_and_the_console_follow_a_subtree(workspace):
