@@ -36,9 +36,9 @@ typedef enum {
     DT_MIRROR_LIVE,    // The view follows the writes.
     DT_MIRROR_INVALID, // The subtree has a malformed `%types` or two keys with the same name
                        // (DT_MALFORMED). A later write can repair it.
-    DT_MIRROR_ENDED,   // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), DT_MOVED: the
-                       // nodes are too old to include a mounted subtree, or
-                       // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.
+    DT_MIRROR_ENDED, // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), DT_MOVED: the
+                     // nodes are too old to include a mounted subtree, or
+                     // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.
 } dt_mirror_state_t;
 
 typedef struct {

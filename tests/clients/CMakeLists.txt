@@ -6,6 +6,9 @@ set_target_properties (clients_runner PROPERTIES OUTPUT_NAME runner)
 dt_test (test_documents SOURCES test_documents.c LINK dt_client PkgConfig::JANSSON)
 target_compile_definitions (test_documents PRIVATE DOCUMENTS_FILE="${CMAKE_CURRENT_SOURCE_DIR}/documents.json")
 
+dt_test (test_merges SOURCES test_merges.c LINK dt_client PkgConfig::JANSSON)
+target_compile_definitions (test_merges PRIVATE MERGES_FILE="${CMAKE_CURRENT_SOURCE_DIR}/merges.json")
+
 # The name server of every runner. It is loaded into Python and Node.js too, so it has no sanitizer.
 add_library (clients_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
 target_compile_options (clients_names PRIVATE -fno-sanitize=all)
@@ -44,6 +47,16 @@ add_test (NAME clients_moves_js COMMAND ${deps_js} ${moves} node ${js}/test/runn
 add_test (NAME clients_moves_sync COMMAND ${moves} ${python_runner} sync)
 add_test (NAME clients_moves_asyncio COMMAND ${moves} ${python_runner} asyncio)
 set_tests_properties (clients_moves_c clients_moves_js clients_moves_sync clients_moves_asyncio
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
+# The case of watches above subtrees that move, and the same at random.
+set (merged ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case merged_watches)
+add_test (NAME clients_merged_c COMMAND ${merged} $<TARGET_FILE:clients_runner>)
+add_test (NAME clients_merged_js COMMAND ${deps_js} ${merged} node ${js}/test/runner.js)
+add_test (NAME clients_merged_sync COMMAND ${merged} ${python_runner} sync)
+add_test (NAME clients_merged_random
+          COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_merged_watches.py ${CMAKE_BINARY_DIR})
+set_tests_properties (clients_merged_c clients_merged_js clients_merged_sync clients_merged_random
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
 add_test (NAME clients_switch

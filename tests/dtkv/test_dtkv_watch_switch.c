@@ -53,6 +53,7 @@ typedef struct {
     bool resumes;
     bool reports_moves;
     uint32_t filters;
+    const char *parts; // That option, in the notation of the fixture; or NULL.
 } s_wanted_t;
 
 // Add a watch in a stream of its own, and return the result.
@@ -69,7 +70,13 @@ static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
     msgpack_write_array (body, 3);
     msgpack_write_uint (body, 1);
     msgpack_write_text (body, wanted.path);
-    msgpack_write_map (body, 5);
+    msgpack_write_map (body, wanted.parts ? 7 : 5);
+    if (wanted.parts) {
+        msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_PIECES);
+        msgpack_write_bool (body, true);
+        msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_PARTS);
+        kv_pack (body, wanted.parts);
+    }
     msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_MOVES);
     msgpack_write_bool (body, wanted.reports_moves);
     msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_FILTERS);
@@ -84,7 +91,7 @@ static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
     return kv_reply (group);
 }
 
-// A push of changes is logged as "changes COUNT to INDEX;", and one of ends as its items.
+// A push of changes is logged as "changes COUNT to INDEX;" and its stop, and one of ends as its items.
 static void s_note (void *context, const dtkv_watch_client_t *client, uint64_t request_id, int code,
                     uint64_t index, const uint8_t *body, size_t bytes)
 {
@@ -104,8 +111,17 @@ static void s_note (void *context, const dtkv_watch_client_t *client, uint64_t r
         dt_buffer_append (&group->reply, items.data, items.bytes);
         snprintf (s_log + used, sizeof s_log - used, "%s", kv_reply (group));
     } else {
+        msgpack_cursor_t items = cursor;
         snprintf (s_log + used, sizeof s_log - used, "changes %u to %d;",
-                  msgpack_cursor_array (&cursor), (int) index);
+                  msgpack_cursor_array (&items), (int) index);
+        msgpack_cursor_skip (&cursor, 4);
+        msgpack_cursor_uint (&cursor);
+        if (msgpack_cursor_left (&cursor) > 0) {
+            dt_buffer_clear (&group->reply);
+            dt_buffer_append (&group->reply, cursor.place, msgpack_cursor_left (&cursor));
+            snprintf (s_log + strlen (s_log), sizeof s_log - strlen (s_log), "%s",
+                      kv_reply (group));
+        }
     }
 }
 
@@ -218,6 +234,59 @@ START_TEST (a_watch_on_the_children_of_the_parent_sees_the_mount_point)
 }
 END_TEST
 
+START_TEST (a_move_hands_a_part_over_without_an_event)
+{
+    s_watch (s_source, (s_wanted_t){"", 1001, 2, .parts = "[0 [['' 0 nil]]]"});
+    s_change_and_move ();
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1006;[[[\"a\" 2 1006]]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"", 1006, 2, .parts = "[0 [['a' 2 1006]]]"}),
+                      "[[1 0 0 2 [[\"a\" 2 1006]]]]");
+    kv_put (s_target, "own", "v", 0);
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1009;changes 0 to 1009;");
+}
+END_TEST
+
+START_TEST (a_part_is_awaited_until_it_is_attached)
+{
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"", 1005, 2, .parts = "[0 [['a' 2 1005]]]"}),
+                      "[[1 70]]");
+}
+END_TEST
+
+START_TEST (a_stream_is_held_before_an_arrival_that_it_does_not_expect)
+{
+    s_change_and_move ();
+    s_watch (s_target, (s_wanted_t){"", 1, 2, .parts = "[0 [['b' 2 1]]]"});
+    ck_assert_str_eq (s_pushes (s_target), "changes 0 to 1006;[[] \"a\" true]");
+    s_watch (s_target, (s_wanted_t){"", 1006, 2, .parts = "[1007 [['b' 2 1006]]]"});
+    ck_assert_str_eq (s_pushes (s_target), "changes 0 to 1008;");
+}
+END_TEST
+
+START_TEST (an_index_alone_does_not_resume_a_watch_above_a_mount_point)
+{
+    s_change_and_move ();
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1007, 2, .parts = "[0 [['' 0 nil]]]"}),
+                      "[[1 42]]");
+}
+END_TEST
+
+START_TEST (a_watch_without_parts_is_told_once_of_a_mount_point_below_it)
+{
+    s_watch (s_source, (s_wanted_t){"", 1001, 2, .resumes = true});
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['far' 2]"), DTKV_SUCCESS);
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1002;[[1 42 1002 43]]");
+    s_watch (s_source, (s_wanted_t){"", 1002, 2, .resumes = false});
+    ck_assert_str_eq (s_pushes (s_source), "[[1 42 1002 43]]");
+    s_watch (s_source, (s_wanted_t){"", 1002, 2, .resumes = true});
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['other' 2]"), DTKV_SUCCESS);
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1003;");
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_watch_switch");
@@ -231,6 +300,11 @@ int main (void)
     tcase_add_test (tcase, a_watch_on_the_children_of_the_parent_sees_the_mount_point);
     tcase_add_loop_test (tcase, a_watch_that_reports_moves_continues_above_the_subtree, 0, 2);
     tcase_add_test (tcase, no_filter_hides_a_move);
+    tcase_add_test (tcase, a_move_hands_a_part_over_without_an_event);
+    tcase_add_test (tcase, a_part_is_awaited_until_it_is_attached);
+    tcase_add_test (tcase, a_stream_is_held_before_an_arrival_that_it_does_not_expect);
+    tcase_add_test (tcase, an_index_alone_does_not_resume_a_watch_above_a_mount_point);
+    tcase_add_test (tcase, a_watch_without_parts_is_told_once_of_a_mount_point_below_it);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -126,7 +126,6 @@ def test_a_failure_changes_no_file(workspace: lib.Workspace) -> None:
     site.refuses(USAGE, "TEMPLATE:FILE", *RENDER, "reload")
     site.refuses(NOT_FOUND, "does not exist", "render", "--from", "shpo", "in:out")
     site.run("mount", "shop.far", "2")
-    site.refuses(ERROR, "shop.far is a mount point", *RENDER)
     check_equal(site.read("out"), "old")
     check_equal(list(site.path.glob(".*")), [], "drafts left behind")
     site.run("put", "shop.far.hots", "far")
@@ -138,9 +137,11 @@ def test_files_follow_a_subtree_to_another_group(workspace: lib.Workspace) -> No
     site = Site(workspace, workspace.node(groups="1,2").endpoint)
     site.start(*RENDER, "--watch")
     site.expect("out", "a a")
-    site.run("move-subtree", "shop", "--to", "2")
-    site.put("b")
-    site.expect("out", "b b")
+    for path, value in (("shop.sql", "b"), ("shop", "c")):
+        site.run("move-subtree", path, "--to", "2")
+        site.put(value)
+        site.expect("out", f"{value} {value}")
+        check_equal(site.run(*EXEC, "--", "printenv", "SQL_HOST").lines, [value])
 
 
 def test_a_failed_reload_is_run_again(workspace: lib.Workspace) -> None:

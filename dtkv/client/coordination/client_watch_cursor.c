@@ -45,7 +45,8 @@ static size_t s_before (const client_parts_t *self, dt_bytes_t path)
 client_part_t *client_parts_find (const client_parts_t *self, dt_bytes_t path)
 {
     const size_t at = s_before (self, path);
-    return at < self->count && s_compare (self->items[at].path, path) == 0 ? &self->items[at] : NULL;
+    return at < self->count && s_compare (self->items[at].path, path) == 0 ? &self->items[at]
+                                                                           : NULL;
 }
 
 void client_parts_set (client_parts_t *self, client_part_t part)
@@ -95,7 +96,8 @@ static bool s_read_path (const char **text, dt_buffer_t *path)
     for (const char *at = *text;; *text = at) {
         uint8_t byte = (uint8_t) *at;
         if (byte == '=' && strspn (at + 1, S_HEX) >= 2) {
-            byte = (uint8_t) ((strchr (S_HEX, at[1]) - S_HEX) << 4 | (strchr (S_HEX, at[2]) - S_HEX));
+            byte =
+                (uint8_t) ((strchr (S_HEX, at[1]) - S_HEX) << 4 | (strchr (S_HEX, at[2]) - S_HEX));
             at += 3;
         } else if (s_is_plain (byte)) {
             at++;
@@ -125,10 +127,10 @@ static bool s_read_entry (client_parts_t *self, dt_bytes_t top, const char **tex
         dt_buffer_clear (&path);
         dt_buffer_append (&path, top.data, top.bytes);
         dt_buffer_append (&path, ".", top.bytes > 0);
-        is_valid =
-            s_read_path (text, &path) && !client_parts_find (self, dt_bytes (path.data, path.bytes));
-        client_parts_set (self,
-                          (client_part_t){dt_bytes (path.data, path.bytes), (uint32_t) group, index});
+        is_valid = s_read_path (text, &path) &&
+                   !client_parts_find (self, dt_bytes (path.data, path.bytes));
+        client_parts_set (
+            self, (client_part_t){dt_bytes (path.data, path.bytes), (uint32_t) group, index});
     }
     dt_buffer_deinit (&path);
     return is_valid;
@@ -161,7 +163,7 @@ static int s_by_entry (const void *first, const void *second)
         return s_compare (one->path, other->path);
     }
     return (one->group != other->group ? one->group < other->group : one->index < other->index) ? -1
-                                                                                                 : 1;
+                                                                                                : 1;
 }
 
 static void s_write_path (dt_bytes_t top, dt_bytes_t path, dt_buffer_t *out)

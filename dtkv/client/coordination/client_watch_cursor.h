@@ -15,8 +15,8 @@
 // A subtree without the parts below it.
 typedef struct {
     dt_bytes_t path; // Owned by the list.
-    uint32_t group;  // 0: not known for the watched path; any other has left for its parent's group.
-    uint64_t index;  // CLIENT_NO_INDEX until the watch has begun; 0: it has just been mounted.
+    uint32_t group; // 0: not known for the watched path; any other has left for its parent's group.
+    uint64_t index; // CLIENT_NO_INDEX until the watch has begun; 0: it has just been mounted.
 } client_part_t;
 
 // A zeroed list is empty.

@@ -27,7 +27,8 @@ void client_watch_events_init (client_watch_events_t *self, const dt_watch_optio
         // No store comes as far as the highest index, so the one before it is as good.
         const uint64_t after = options->after_index - (options->after_index == CLIENT_NO_INDEX);
         const bool resumes = options->resume && !options->initial;
-        client_parts_set (parts, (client_part_t){options->path, 0, resumes ? after : CLIENT_NO_INDEX});
+        client_parts_set (parts,
+                          (client_part_t){options->path, 0, resumes ? after : CLIENT_NO_INDEX});
     }
     self->options.path = s_copy (options->path);
     client_merge_init (&self->merge, parts, self->tells_begin);
@@ -295,12 +296,15 @@ static bool s_give_status (client_watch_events_t *self, dt_watch_event_t *event)
     if (self->notice.code != 0 || (is_open && self->is_shown && unserved)) {
         const client_watch_source_t *source = unserved ? unserved->stream : NULL;
         event->kind = DT_WATCH_AWAY;
-        event->code = self->notice.code ? self->notice.code : source ? source->state.code : DT_MOVED;
+        event->code = self->notice.code ? self->notice.code
+                      : source          ? source->state.code
+                                        : DT_MOVED;
         self->notice.code = 0;
         self->is_shown = false;
         return true;
     }
-    if (self->has_begun ? !unserved && (!self->is_shown || self->tells_ready) : s_may_begin (self)) {
+    if (self->has_begun ? !unserved && (!self->is_shown || self->tells_ready)
+                        : s_may_begin (self)) {
         event->kind = DT_WATCH_READY;
         self->has_begun = self->is_shown = true;
         self->tells_ready = false;
@@ -319,7 +323,8 @@ static bool s_is_confirmed (const client_watch_events_t *self)
 {
     for (const client_merge_lane_t *lane = self->merge.lanes; lane; lane = lane->next) {
         const client_watch_source_t *source = lane->stream;
-        if (!source || lane->is_held || lane->wants_state || lane->reached < source->state.horizon) {
+        if (!source || lane->is_held || lane->wants_state ||
+            lane->reached < source->state.horizon) {
             return false;
         }
     }

@@ -139,10 +139,11 @@ static void s_reopen (client_merge_t *self, bool is_sequel)
         const client_merge_lane_t *old = s_lane (self, part->group);
         if (s_has_lane (self, part) && (!old || old->is_closed)) {
             client_merge_lane_t *lane = dt_malloc (sizeof *lane);
-            *lane = (client_merge_lane_t){.next = self->lanes,
-                                          .group = part->group,
-                                          .passed = old ? old->passed : 0,
-                                          .is_sequel = is_sequel && self->phase == CLIENT_MERGE_LIVE};
+            *lane =
+                (client_merge_lane_t){.next = self->lanes,
+                                      .group = part->group,
+                                      .passed = old ? old->passed : 0,
+                                      .is_sequel = is_sequel && self->phase == CLIENT_MERGE_LIVE};
             (void) s_describe (self, lane);
             self->lanes = lane;
         }
@@ -192,7 +193,8 @@ static bool s_change (client_merge_t *self, dt_bytes_t news, const client_merge_
     bool goes_on = true;
     client_part_t part;
     bool has_place;
-    for (client_news_t all = client_watch_news (news); client_news_next (&all, &part, &has_place);) {
+    for (client_news_t all = client_watch_news (news);
+         client_news_next (&all, &part, &has_place);) {
         const client_part_t *old = client_parts_find (&self->parts, part.path);
         if (!has_place || !old || old->group != part.group) {
             goes_on &= s_touch (self, s_group_at (self, part.path), source);
@@ -200,7 +202,8 @@ static bool s_change (client_merge_t *self, dt_bytes_t news, const client_merge_
             goes_on &= !has_place || s_touch (self, part.group, NULL);
         }
     }
-    for (client_news_t all = client_watch_news (news); client_news_next (&all, &part, &has_place);) {
+    for (client_news_t all = client_watch_news (news);
+         client_news_next (&all, &part, &has_place);) {
         const dt_bytes_t top = self->parts.items->path;
         if (part.path.bytes > top.bytes && !has_place) {
             client_parts_remove (&self->parts, part.path);
@@ -260,10 +263,11 @@ static void s_release (client_merge_t *self)
 void client_merge_init (client_merge_t *self, client_parts_t *parts, bool initial)
 {
     dt_assert (parts->count > 0);
-    *self = (client_merge_t){.parts = *parts,
-                             .phase = initial                                  ? CLIENT_MERGE_LOADING
-                                      : parts->items->index == CLIENT_NO_INDEX ? CLIENT_MERGE_FINDING
-                                                                               : CLIENT_MERGE_LIVE};
+    *self =
+        (client_merge_t){.parts = *parts,
+                         .phase = initial                                  ? CLIENT_MERGE_LOADING
+                                  : parts->items->index == CLIENT_NO_INDEX ? CLIENT_MERGE_FINDING
+                                                                           : CLIENT_MERGE_LIVE};
     *parts = (client_parts_t){0};
     s_reopen (self, false);
 }
@@ -410,7 +414,8 @@ void *client_merge_take (client_merge_t *self, client_merge_piece_t *piece)
     lane->has_given = true;
     lane->reached = piece->reached == CLIENT_NO_INDEX ? lane->reached : piece->reached;
     // Another group's index would be a wrong position for a program that saves it.
-    if (lane->group != top->group || (self->parts.count > 1 && piece->event.index <= s_known (top->index))) {
+    if (lane->group != top->group ||
+        (self->parts.count > 1 && piece->event.index <= s_known (top->index))) {
         piece->event.index = s_index (self, top);
     }
     if (piece->event.kind == DT_WATCH_STATE_END) {

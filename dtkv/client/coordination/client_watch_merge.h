@@ -33,13 +33,13 @@ typedef struct client_merge_lane client_merge_lane_t;
 
 struct client_merge_lane {
     client_merge_lane_t *next;
-    void *stream;     // Set by the caller, who then frees the lane once it is closed.
-    uint32_t group;   // 0: the stream has to find the watched path.
-    uint64_t after;   // Where the stream begins; CLIENT_NO_INDEX: now, or with the state.
-    uint64_t passed;  // It is not to be held before the entries up to this index.
-    uint64_t reached; // Everything up to this index has been taken; or CLIENT_NO_INDEX.
-    uint64_t horizon; // The group's index when the stream was opened; or CLIENT_NO_INDEX.
-    size_t rank;      // The states of higher directories come first.
+    void *stream;               // Set by the caller, who then frees the lane once it is closed.
+    uint32_t group;             // 0: the stream has to find the watched path.
+    uint64_t after;             // Where the stream begins; CLIENT_NO_INDEX: now, or with the state.
+    uint64_t passed;            // It is not to be held before the entries up to this index.
+    uint64_t reached;           // Everything up to this index has been taken; or CLIENT_NO_INDEX.
+    uint64_t horizon;           // The group's index when the stream was opened; or CLIENT_NO_INDEX.
+    size_t rank;                // The states of higher directories come first.
     client_merge_piece_t piece; // Set by the caller, together with `has_piece`.
     dt_bytes_t hold;            // Borrowed from a stop: the path that it waits for.
     bool has_piece;

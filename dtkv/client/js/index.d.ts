@@ -281,7 +281,9 @@ export interface Write<V> {
 
 /** A watch whose items are whole writes. */
 export interface Writes<V>
-  extends AsyncIterableIterator<Write<V>, undefined>, Pick<Changes<V>, 'ready' | 'close' | 'cursor'> {
+  extends
+    AsyncIterableIterator<Write<V>, undefined>,
+    Pick<Changes<V>, 'ready' | 'close' | 'cursor'> {
   /** A wait that the signal aborts takes no write. */
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Write<V>, undefined>>;
   [Symbol.asyncDispose](): Promise<void>;

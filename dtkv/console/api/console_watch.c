@@ -615,7 +615,8 @@ static bool s_is_elsewhere (console_call_t *call, uint32_t group)
     const uint32_t mounted = admin_mounts_group_of (call->client, path, NULL);
     const uint32_t home = mounted ? mounted : console_default_group (call);
     return group != 0 && home != 0 && group != home && group != console_default_group (call) &&
-           dt_client_get (call->client, path, &(dt_call_options_t){.group = group}, NULL) != DT_MOVED;
+           dt_client_get (call->client, path, &(dt_call_options_t){.group = group}, NULL) !=
+               DT_MOVED;
 }
 
 void console_watch (console_call_t *call)

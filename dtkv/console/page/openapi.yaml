@@ -186,7 +186,7 @@ paths:
       operationId: watch
       tags: [keys]
       summary: Stream the changes at and below a path
-      description: A watch reports no changes below a mount point.
+      description: A watch includes the subtrees that are mounted below the path.
       parameters:
         - {$ref: '#/components/parameters/watchAfter'}
         - {$ref: '#/components/parameters/initial'}

@@ -289,7 +289,8 @@ static int s_add_parts (dtkv_watches_t *self, watch_t *watch, const watch_wanted
 static int s_tell_of_mounts (dtkv_watches_t *self, watch_t *watch, const watch_wanted_t *wanted,
                              s_start_t *start)
 {
-    if (!watch_turns_blind (self, watch) || wanted->initial || wanted->resumes) {
+    const bool continues = wanted->resumes || start->after != wanted->after; // Here, or after a move.
+    if (!watch_turns_blind (self, watch) || wanted->initial || continues) {
         return 0;
     }
     if (wanted->has_after && !wanted->follows) { // It would only come back after LAGGED.

@@ -41,11 +41,11 @@ typedef struct {
 } dtkv_watch_query_t;
 
 typedef struct {
-    bool is_first;        // It continues no block: the feed began, or the store was replaced.
-    uint64_t applied;     // The store's applied index.
-    dtkv_limits_t limits; // The store's limits.
-    uint32_t group;       // The id of the store's group.
-    dt_buffer_t arriving; // Owned: the path of a subtree that is being moved here; or empty.
+    bool is_first;          // It continues no block: the feed began, or the store was replaced.
+    uint64_t applied;       // The store's applied index.
+    dtkv_limits_t limits;   // The store's limits.
+    uint32_t group;         // The id of the store's group.
+    dt_buffer_t arriving;   // Owned: the path of a subtree that is being moved here; or empty.
     bool has_arrived_whole; // Only the switch of that subtree is missing.
     dtkv_history_part_t changes; // Owned.
     dt_buffer_t mounts;          // Owned: for dtkv_mounts_replay.

@@ -19,14 +19,14 @@ typedef struct {
     bool initial;
     uint32_t filters;
     uint32_t overflow;
-    bool resumes;       // `after` is an index of this group
-    bool follows;       // it has the option `resumes`, with either value
-    bool reports_moves; // it has the option `moves`
-    bool pieces;        // it has the option `pieces`
+    bool resumes;          // `after` is an index of this group
+    bool follows;          // it has the option `resumes`, with either value
+    bool reports_moves;    // it has the option `moves`
+    bool pieces;           // it has the option `pieces`
     msgpack_slice_t parts; // The option `parts`, checked; empty if there is none.
-    bool ranged;        // of the path's children only those in
-    dtkv_range_t range; // this range, without the path itself
-    bool unknown;       // it has elements or keys that this version does not know
+    bool ranged;           // of the path's children only those in
+    dtkv_range_t range;    // this range, without the path itself
+    bool unknown;          // it has elements or keys that this version does not know
 } watch_wanted_t;
 
 // A body, opened: [ stream-id, elements ... ], or [ window ... ] of watch_open.

@@ -43,7 +43,8 @@ static size_t s_ask (dtkv_watch_page_t *page, watch_t *watch)
     const watch_part_t *part = stream->parts ? &stream->parts->items[stream->parts->paged] : NULL;
     const bool is_top = !part || part->is_top;
     const bool is_ranged = is_top && place->range;
-    const msgpack_slice_t path = part ? part->path : (msgpack_slice_t){place->path, place->path_bytes};
+    const msgpack_slice_t path =
+        part ? part->path : (msgpack_slice_t){place->path, place->path_bytes};
     const dtkv_range_t range = is_ranged ? place->range->names : (dtkv_range_t){0};
     const size_t bytes = path.bytes + cursor->bytes + range.from.bytes + range.to.bytes;
     *page = (dtkv_watch_page_t){

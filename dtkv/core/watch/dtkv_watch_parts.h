@@ -28,11 +28,11 @@ typedef struct watch_part watch_part_t;
 struct watch_part {
     msgpack_slice_t path; // Owned.
     uint32_t group;       // 0: it has left its group for that of its parent directory.
-    uint64_t index;       // It wants the entries after this one. 0: its group has just been mounted.
-    watch_part_t *above;  // The nearest part above it; or NULL.
-    bool is_own;          // It is in this group.
-    bool is_top;          // Its path is the watched one.
-    bool is_news;         // The reply to watch_add has to report it.
+    uint64_t index;      // It wants the entries after this one. 0: its group has just been mounted.
+    watch_part_t *above; // The nearest part above it; or NULL.
+    bool is_own;         // It is in this group.
+    bool is_top;         // Its path is the watched one.
+    bool is_news;        // The reply to watch_add has to report it.
 };
 
 typedef struct watch_parts {

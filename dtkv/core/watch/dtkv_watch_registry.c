@@ -514,7 +514,7 @@ static void s_check_stream (const watch_registry_t *self, const watch_stream_t *
         replaying += watch_is_replaying (watch);
     }
     dt_assert (count == stream->count);
-    dt_assert (bytes == stream->charged);
+    dt_assert (bytes + (stream->parts ? stream->parts->charged : 0) == stream->charged);
     dt_assert (watch_table_first (&self->owners, stream->owner->link.hash) == &stream->owner->link);
     dt_assert (replaying == stream->replaying);
     for (int i = 0; i < WATCH_SWEEPS; i++) {

@@ -9,7 +9,7 @@
 #include "transport/protocol/msgpack_writer.h"
 
 enum {
-    PART_COST = 64,          // Of the budget, for a part, a mount point or an event that is looked at.
+    PART_COST = 64, // Of the budget, for a part, a mount point or an event that is looked at.
     MIXED_EVENTS_MAX = 4096, // So many events of an entry can cause a hold.
 };
 
@@ -310,7 +310,8 @@ void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t
     if (watch_covers (watch, event->path, event->path_bytes)) {
         (mounts ? s_judge_mount : s_judge_unmount) (self, watch, event);
     } else if (mounts &&
-               dtkv_path_is_below (place->path, place->path_bytes, event->path, event->path_bytes) &&
+               dtkv_path_is_below (place->path, place->path_bytes, event->path,
+                                   event->path_bytes) &&
                s_concerned (watch->stream->parts, (msgpack_slice_t){place->path, place->path_bytes},
                             event->index)) {
         s_miss (self, watch, event->index);
@@ -361,7 +362,8 @@ void watch_judge_entry (dtkv_watches_t *self, watch_t *watch, uint64_t index)
 
 // --- the present mount points --------------------------------------------------------------------
 
-const dtkv_mount_t *watch_next_mount (dtkv_watches_t *self, const watch_t *watch, uint32_t *position)
+const dtkv_mount_t *watch_next_mount (dtkv_watches_t *self, const watch_t *watch,
+                                      uint32_t *position)
 {
     const dtkv_mounts_t *mounts = &self->view.mounts;
     const watch_place_t *place = watch->place;

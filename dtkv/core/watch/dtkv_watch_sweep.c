@@ -116,6 +116,7 @@ static bool s_visit_parts (dtkv_watches_t *self, watch_t *watch)
             watch_send_progress (self, watch->stream);
         }
         dt_assert (parts->has_told_stop);
+        watch->stream->asked = false; // The stop has said how far it is.
         s_destroy (self, watch);
         return true;
     }

@@ -141,8 +141,7 @@ void admin_move_write_warning (admin_move_t *self)
     if (subtree->holder == 0) {
         dt_buffer_printf (warning,
                           " Transactions, batches, renames and guarded writes that use keys both "
-                          "inside and outside the subtree will be refused, and watches above it "
-                          "will not cover it.");
+                          "inside and outside the subtree will be refused.");
     } else if (subtree->holder != subtree->target) {
         dt_buffer_printf (
             warning,

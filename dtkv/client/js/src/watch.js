@@ -90,7 +90,9 @@ export class Watch {
 
   /** The path of a part that is out of touch or still loading. */
   get late() {
-    const late = [...this.#streams.values()].find(({ current, lane }) => !current || lane.wantsState);
+    const late = [...this.#streams.values()].find(
+      ({ current, lane }) => !current || lane.wantsState,
+    );
     return late && this.merge.pathOf(late.lane);
   }
 
@@ -187,8 +189,9 @@ export class Watch {
         this.#held.push(event);
         this.#stateBytes += weight(event);
       }
-      if (kind === 'end') this.#held.push({ type: 'current', path: this.path, index: reached, initial: true });
-      else if (this.#stateBytes <= STATE_HELD_BYTES) return;
+      if (kind === 'end') {
+        this.#held.push({ type: 'current', path: this.path, index: reached, initial: true });
+      } else if (this.#stateBytes <= STATE_HELD_BYTES) return;
       [told, this.#held] = [this.#held, []];
     }
     if (!told.length) return;

@@ -20,7 +20,10 @@ const bytesOf = (path) => toBytes(path).toString('latin1');
 
 /** @param {string} bytes */
 const escape = (bytes) =>
-  bytes.replace(/[^\w.-]/g, (byte) => `=${Buffer.from(byte, 'latin1').toString('hex').toUpperCase()}`);
+  bytes.replace(
+    /[^\w.-]/g,
+    (byte) => `=${Buffer.from(byte, 'latin1').toString('hex').toUpperCase()}`,
+  );
 
 /** @param {string} text */
 function unescape(text) {
@@ -56,10 +59,16 @@ export class Position {
   text() {
     const skipped = this.top ? this.top.length + 1 : 0;
     const [first, ...others] = [...this.parts]
-      .map(([path, { group }]) => ({ group, index: this.index(path), name: bytesOf(path.slice(skipped)) }))
+      .map(([path, { group }]) => ({
+        group,
+        index: this.index(path),
+        name: bytesOf(path.slice(skipped)),
+      }))
       .sort((a, b) => (a.name < b.name ? -1 : 1));
     const entries = new Map([[`${first.group}.${first.index}`, '']]);
-    for (const { group, index, name } of others.sort((a, b) => a.group - b.group || a.index - b.index)) {
+    for (const { group, index, name } of others.sort(
+      (a, b) => a.group - b.group || a.index - b.index,
+    )) {
       const head = `${group}.${index}`;
       entries.set(head, `${entries.get(head) ?? ''}:${escape(name)}`);
     }
@@ -73,7 +82,10 @@ export function parseCursor(top, cursor) {
   const parts = new Map();
   for (const text of (/^\d+$/.test(cursor) ? `0.${cursor}` : cursor).split(',')) {
     const [, group, index, names = ''] = ENTRY.exec(text) ?? [];
-    const paths = names.split(':').slice(1).map((name) => (top && `${top}.`) + unescape(name));
+    const paths = names
+      .split(':')
+      .slice(1)
+      .map((name) => (top && `${top}.`) + unescape(name));
     if (!parts.size) paths.push(top);
     const count = parts.size + paths.length;
     if (Number(group) < 2 ** 32 && Number.isSafeInteger(Number(index))) {

@@ -100,7 +100,9 @@ export class Merge {
   /** @param {Lane} lane */
   patience(lane) {
     if (this.phase !== 'live') return PATIENCE_FINDING;
-    const isMounting = this.#near(lane).some(([path, { index }]) => index === 0 && path !== this.top);
+    const isMounting = this.#near(lane).some(
+      ([path, { index }]) => index === 0 && path !== this.top,
+    );
     return isMounting ? PATIENCE_MOUNTING : Infinity;
   }
 
@@ -196,7 +198,10 @@ export class Merge {
     let ready = lanes.filter(({ queue }) => queue.length);
     if (this.phase !== 'live') {
       if (!this.#isFound()) return undefined;
-      const first = least(lanes.filter(({ wantsState }) => wantsState), ({ rank }) => rank);
+      const first = least(
+        lanes.filter(({ wantsState }) => wantsState),
+        ({ rank }) => rank,
+      );
       ready = ready.filter((lane) => lane === first || !(lane.wantsState || lane.queue[0].stop));
     }
     return least(ready, ({ queue }) => queue[0].serial);
@@ -261,12 +266,17 @@ export class Merge {
     let replacesSource = hasStopped;
     for (const { path, place } of news) {
       if (place && this.parts.get(path)?.group === place.group) continue;
-      touched.add(this.#groupAt(path)).add(this.#groupAt(parent(path))).add(place?.group ?? source.group);
+      touched
+        .add(this.#groupAt(path))
+        .add(this.#groupAt(parent(path)))
+        .add(place?.group ?? source.group);
       replacesSource ||= place?.group === source.group;
     }
     if (!replacesSource) touched.delete(source.group);
     const groups = [...touched].filter((group) => this.lanes.has(group));
-    if (this.phase === 'loading' && groups.some((group) => this.lanes.get(group)?.hasGiven)) return false;
+    if (this.phase === 'loading' && groups.some((group) => this.lanes.get(group)?.hasGiven)) {
+      return false;
+    }
     const closed = this.#close(groups);
     this.parts = new Map(this.parts);
     for (const { path, place } of news) {
@@ -299,7 +309,9 @@ export class Merge {
     /** @type {Map<number, Parts>} */
     const wanted = new Map();
     for (const [path, part] of this.parts) {
-      if (this.#hasLane(path)) wanted.set(part.group, (wanted.get(part.group) ?? new Map()).set(path, part));
+      if (this.#hasLane(path)) {
+        wanted.set(part.group, (wanted.get(part.group) ?? new Map()).set(path, part));
+      }
     }
     this.#close([...this.lanes.keys()].filter((group) => !wanted.has(group)));
     for (const [group, parts] of wanted) {

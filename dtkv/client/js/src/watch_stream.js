@@ -46,7 +46,11 @@ const newsOf = (parts) =>
   }));
 
 /** @param {any[]} stop @returns {Stop} */
-const stopOf = ([parts, path, isMove]) => ({ news: newsOf(parts), path: path && toText(path), isMove });
+const stopOf = ([parts, path, isMove]) => ({
+  news: newsOf(parts),
+  path: path && toText(path),
+  isMove,
+});
 
 export class Stream {
   #watch;
@@ -268,7 +272,9 @@ export class Stream {
       if (this.#stream !== stream || this.#over || reply?.code !== 0) return;
       const isMissed = (/** @type {any[]} */ [path, node]) => {
         const [child] = toText(path).split('.');
-        return leadsAway(node) && compare(child, from) >= 0 && (to === null || compare(child, to) < 0);
+        return (
+          leadsAway(node) && compare(child, from) >= 0 && (to === null || compare(child, to) < 0)
+        );
       };
       if (reply.body[0].some(isMissed)) this.#tooOld(stream);
     });

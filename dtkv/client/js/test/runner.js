@@ -317,7 +317,9 @@ const calls = {
     const depth = call.children ? 1 : 2;
     /** @type {import('../index.js').WatchOptions} */
     const options = { initial, after, previous, depth, range: range && within(range) };
-    const watch = /** @type {Changes<Buffer>} */ (store[call.by_write ? 'watchWrites' : 'watch'](path, options));
+    const watch = /** @type {Changes<Buffer>} */ (
+      store[call.by_write ? 'watchWrites' : 'watch'](path, options)
+    );
     watches.set(client + name, watch);
     await watch.ready();
   },
@@ -326,7 +328,9 @@ const calls = {
     const shown = ({ type, path, value, changes, reset }) => {
       if (type === 'missed' || reset) return ['gap'];
       if (type === 'current') return ['complete'];
-      return changes?.map(shown) ?? [type, text(toBytes(path)), ...(type === 'put' ? [text(value)] : [])];
+      return (
+        changes?.map(shown) ?? [type, text(toBytes(path)), ...(type === 'put' ? [text(value)] : [])]
+      );
     };
     const watch = /** @type {Changes<Buffer>} */ (watches.get(client + name));
     const changes = [];

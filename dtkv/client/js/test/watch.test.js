@@ -73,7 +73,13 @@ const put = (/** @type {string} */ path, /** @type {number} */ index) => [
 
 test('changes are told in their order, entries whole', () => {
   const served = new Served();
-  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 7: false, 9: true, 10: [0, [[Buffer.from('app'), 0, null]]] });
+  assert.deepEqual(served.serve(), {
+    1: 2,
+    5: 0,
+    7: false,
+    9: true,
+    10: [0, [[Buffer.from('app'), 0, null]]],
+  });
   served.push(2, [put('app.a', 11)], 10);
   assert.deepEqual(served.taken(), []);
   served.push(1, [put('app.b', 11), [1, 12, 2, 'app.a']], 12);

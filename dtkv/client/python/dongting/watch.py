@@ -88,7 +88,9 @@ class Watch:
         self._ready: Promise[None] = Promise(engine.kernel)
         self._missed = ""  # why the state that is to come has to begin with "missed", if it has to
         self.missed_cause: Optional[str] = None  # of the last "missed" that was given
-        self._state = State() if initial else None  # None: none is coming, or it is given as it comes
+        self._state = (
+            State() if initial else None
+        )  # None: none is coming, or it is given as it comes
         self._position = self.merge.position()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
         self.too_old = 0  # nodes that could not include a mounted subtree
@@ -231,7 +233,9 @@ class Watch:
         if changes:
             if not self.changes:
                 self._before = {}
-            self._before.update(dict.fromkeys(map(id, changes), None if is_state else self._position))
+            self._before.update(
+                dict.fromkeys(map(id, changes), None if is_state else self._position)
+            )
             self.changes.extend(changes)
             self._news.resolve(None)
 

@@ -87,7 +87,9 @@ class Merge:
     def patience(self, lane: Lane) -> float:
         if self.phase != LIVE:
             return PATIENCE_FINDING
-        is_mounting = any(at == 0 and path != self.top for path, (_, at) in self._near(lane).items())
+        is_mounting = any(
+            at == 0 and path != self.top for path, (_, at) in self._near(lane).items()
+        )
         return PATIENCE_MOUNTING if is_mounting else float("inf")
 
     def opened(self, lane: Lane, group: int, index: int, news: List[Any], anew: bool) -> bool:
@@ -209,7 +211,9 @@ class Merge:
             other = self.lanes[self._group_at(path)]
             # Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
             goal = lane.reached if other.hold else other.horizon
-            if (goal is not None and (other.reached or 0) >= goal) or (other.is_away and not is_move):
+            if (goal is not None and (other.reached or 0) >= goal) or (
+                other.is_away and not is_move
+            ):
                 lane.passed = lane.reached + 1
                 self._reopen(self._close({lane.group}))
 

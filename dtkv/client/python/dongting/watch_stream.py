@@ -227,7 +227,9 @@ class Stream:
         self.group = group or self._engine.group
         if complete == 1 and self._reached is not None:
             self._arriving, self._origin = True, group or None
-            self._queue([], self._reached, None)  # The old group's later indexes do not count there.
+            self._queue(
+                [], self._reached, None
+            )  # The old group's later indexes do not count there.
         elif self._reached is not None and not self._arriving:
             self._watch.miss("moved")  # indexes of the old group mean nothing there
 
@@ -314,7 +316,11 @@ class Stream:
         low, high = self._watch.ends or (None, None)
         for name, node in listed.body[0] if listed and not listed.code and listed.body else ():
             child = to_path(name).partition(b".")[0]
-            if _leads_away(to_node(name, node)) and (low or b"") <= child and (high is None or child < high):
+            if (
+                _leads_away(to_node(name, node))
+                and (low or b"") <= child
+                and (high is None or child < high)
+            ):
                 return True
         return False
 
@@ -358,7 +364,9 @@ class Stream:
                 self._wants_state, self._reached = False, items[0][1]
                 watch.merge.add(self.lane, STATE_END, [], self._reached)
             elif kind != do.CHANGES_MORE:
-                if is_blind and any(_leads_away(c.node) and c.path != to_text(self._path) for c in held):
+                if is_blind and any(
+                    _leads_away(c.node) and c.path != to_text(self._path) for c in held
+                ):
                     return Reply.own(codes.MOVED, TOO_OLD)
                 self._queue(held, push.at, more[1] if len(more) > 1 else None)
                 held = []
