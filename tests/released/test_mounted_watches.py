@@ -64,7 +64,7 @@ def test_a_watch_fails_at_a_released_node_only_if_it_would_miss_a_subtree(worksp
         f"{ROOT}/dtkv/client/js/src/index.js",
     ]
     said += run([os.path.join(ROOT, "scripts/deps-js"), *script, node.endpoint]).lines
-    said += [node.ctl("watch", "app", *more, code=1).err for more in ([], ["--initial"])]
+    said += [node.ctl("watch", "app", *more, code=4).err for more in ([], ["--initial"])]
     check_equal(["too old" in line for line in said], [True] * 5, str(said))
     for words in (["app.far"], ["app", "--prefix", "x"], ["app", "--one-group"]):
         node.ctl("watch", *words, "-w", "100ms")

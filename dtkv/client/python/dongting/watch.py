@@ -93,7 +93,7 @@ class Watch:
         )  # None: none is coming, or it is given as it comes
         self._position = self.merge.position()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
-        self.too_old = 0  # nodes that could not include a mounted subtree
+        self.too_old: int = 0  # nodes that could not include a mounted subtree
         self._over = False
         self._error: Optional[DongtingError] = None  # why
         # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
@@ -110,7 +110,7 @@ class Watch:
     def at(self) -> Optional[int]:
         """Everything up to this index was taken. None while a state has not been taken completely."""
         position = self._taken()
-        return position and position.index(self.path)
+        return position and position.index_of(self.path)
 
     @property
     def cursor(self) -> Optional[str]:

@@ -25,7 +25,7 @@ class Position(NamedTuple):
     parts: Parts  # never changed
     reached: Dict[int, Optional[int]]  # by group: how far its stream has come since
 
-    def index(self, path: bytes) -> int:
+    def index_of(self, path: bytes) -> int:
         """Everything up to this index of its group has come for a part."""
         group, at = self.parts[path]
         return max(at or 0, (self.reached.get(group) or 0) if group or path == self.top else 0)
@@ -39,7 +39,7 @@ class Position(NamedTuple):
     def text(self) -> str:
         entries: Dict[Tuple[int, int], List[bytes]] = {}
         for path in sorted(self.parts):
-            entries.setdefault((self.parts[path].group, self.index(path)), []).append(path)
+            entries.setdefault((self.parts[path].group, self.index_of(path)), []).append(path)
         first, *others = entries
         skipped = len(self.top) + bool(self.top)
         return ",".join(

@@ -136,7 +136,7 @@ class Merge:
             lane.wants_state = False
             if not any(each.wants_state for each in self.lanes.values()):
                 self.phase = LIVE
-                return piece._replace(reached=self._position().index(self.top))
+                return piece._replace(reached=self._position().index_of(self.top))
         return None
 
     # --- inside ---
@@ -189,7 +189,7 @@ class Merge:
         group, at = self.parts[self.top]
         if lane.group == group and (not at or not piece.changes or piece.changes[0].at > at):
             return piece
-        index = self._position().index(self.top)
+        index = self._position().index_of(self.top)
         return piece._replace(changes=[each._replace(at=index) for each in piece.changes])
 
     def _stop(
@@ -254,7 +254,7 @@ class Merge:
         if self.phase == LIVE:
             position = self._position()
             self.parts = {
-                path: Part(part.group, position.index(path)) if part.group in groups else part
+                path: Part(part.group, position.index_of(path)) if part.group in groups else part
                 for path, part in self.parts.items()
             }
         closed = {self.lanes.pop(group) for group in groups}
