@@ -41,6 +41,21 @@ class Follower:
         lib.check(self.clients[0].do("cursor", name=self.name)["cursor"], "it has a position")
 
 
+def start_clients(workspace, node):
+    python = [sys.executable, "-B", str(ROOT / "tests/python_client/runner.py"), "asyncio"]
+    javascript = ["node", str(ROOT / "dtkv/client/js/test/runner.js")]
+    commands = [[workspace.program("tests/clients/runner")], python, javascript]
+    return [Client(workspace, command, node.endpoint) for command in commands]
+
+
+def take_state(client):
+    """The paths that a watch reports up to the end of a state."""
+    paths = set()
+    while (change := client.changes(1)[0]) != ["complete"]:
+        paths = set() if change == ["gap"] else paths | {change[1]}
+    return paths
+
+
 def latin(path):
     return path.encode().decode("latin-1")
 
@@ -64,10 +79,7 @@ def test_no_watch_notices_a_move(workspace):
     node = workspace.node(groups="1,2,3,4")
     for path in DIRECTORIES:
         node.ctl("mkdir", "-p", path)
-    python = [sys.executable, "-B", str(ROOT / "tests/python_client/runner.py"), "asyncio"]
-    javascript = ["node", str(ROOT / "dtkv/client/js/test/runner.js")]
-    commands = [[workspace.program("tests/clients/runner")], python, javascript]
-    clients = [Client(workspace, command, node.endpoint) for command in commands]
+    clients = start_clients(workspace, node)
     steady = [Follower(f"steady {number}", [client]) for number, client in enumerate(clients)]
     hopping = [Follower(f"hopping {n}", clients[n:] + clients[:n]) for n in range(3)]
     groups = dict.fromkeys(DIRECTORIES, 1)
@@ -128,6 +140,42 @@ def test_no_watch_notices_a_move(workspace):
     lib.check_equal({cursor.count(":") for cursor in cursors}, {len(parts)}, f"parts in {cursors}")
     for client in clients:
         client.close()
+
+
+def test_a_state_is_complete_while_subtrees_move(workspace):
+    node = workspace.node(groups="1,2,3")
+    paths = {"app", "app.a", "app.a.x", "app.a.x.k", "app.b", "app.b.k"}
+    for path in ("app.a.x.k", "app.b.k"):
+        node.ctl("put", "-p", path, "v")
+    clients = start_clients(workspace, node)
+    for path, target in (("app.a", 2), ("app.a.x", 3), ("app.b", 3), ("app.a", 1), ("app", 3)):
+        move = node.ctl_start("move-subtree", path, "--to", str(target))
+        while move.poll() is None:
+            for client in clients:
+                client.do("watch", path="app", name="w", initial=True)
+                lib.check_equal(take_state(client), paths)
+                client.do("unwatch", name="w")
+        lib.check_equal(move.returncode, 0, "the exit code of the move")
+
+
+def test_keys_that_come_or_go_without_events_are_a_gap(workspace):
+    def expect_gap(paths):
+        for client in clients:
+            lib.check_equal(client.changes(1), [["gap"]])
+            lib.check_equal(take_state(client), paths)
+
+    node = workspace.node(groups="1,2")
+    node.ctl("mkdir", "app")
+    node.ctl("--group", "2", "put", "-p", "app.old.k", "v")
+    index = node.ctl("--group", "2", "put", "other", "v", "-o", "json").record()["index"]
+    node.ctl("--group", "2", "forget", str(index))
+    clients = start_clients(workspace, node)
+    for client in clients:
+        client.do("watch", path="app", name="w")
+    node.ctl("mount", "app.old", "2")
+    expect_gap({"app", "app.old", "app.old.k"})
+    node.ctl("unmount", "--force", "app.old")
+    expect_gap({"app", "app.old"})
 
 
 if __name__ == "__main__":
