@@ -364,6 +364,10 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
         stream->mid_entry = false;
         stream->open_entry = 0;
     }
+    if (stream->parts) {
+        s_refund (stream, stream->parts->charged);
+        watch_parts_destroy (&stream->parts);
+    }
     watch_table_remove (&self->ids, &watch->by_id);
     watch_table_remove (&self->watches, &watch->by_place);
     *(watch->stream_prev ? &watch->stream_prev->stream_next : &stream->first) = watch->stream_next;
@@ -510,7 +514,7 @@ static void s_check_stream (const watch_registry_t *self, const watch_stream_t *
         replaying += watch_is_replaying (watch);
     }
     dt_assert (count == stream->count);
-    dt_assert (bytes == stream->charged);
+    dt_assert (bytes + (stream->parts ? stream->parts->charged : 0) == stream->charged);
     dt_assert (watch_table_first (&self->owners, stream->owner->link.hash) == &stream->owner->link);
     dt_assert (replaying == stream->replaying);
     for (int i = 0; i < WATCH_SWEEPS; i++) {

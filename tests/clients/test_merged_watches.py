@@ -1,0 +1,182 @@
+"""Watches in all languages, above subtrees that move at random while a client writes.
+
+usage: [DT_SEED=N] [DT_MOVES=N] test_merged_watches.py BUILD
+"""
+
+import os
+import random
+import sys
+import threading
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
+
+import dongting  # noqa: E402
+import lib  # noqa: E402
+from test_subtree_clients import Client  # noqa: E402
+
+DIRECTORIES = ["app", "app.a", "app.a.x", "app.a.x.p", "app.a.y", "app.b", "app.c é"]
+GROUPS = [1, 2, 3, 4]
+
+
+class Follower:
+    """Takes writes from one runner after the other, each time by the cursor of the last."""
+
+    def __init__(self, name, clients):
+        self.name, self.clients, self.taken = name, clients, []
+        self.clients[0].do("watch", path="app", name=name, by_write=True)
+
+    def take(self, count):
+        self.taken += self.clients[0].do("changes", name=self.name, count=count)["changes"]
+        lib.check(["gap"] not in self.taken, f"{self.name} has missed changes")
+
+    def pause(self):
+        self.cursor = self.clients[0].do("cursor", name=self.name)["cursor"]
+        self.clients[0].do("unwatch", name=self.name)
+
+    def resume(self):
+        self.clients = [*self.clients[1:], self.clients[0]]
+        self.clients[0].do("watch", path="app", name=self.name, by_write=True, cursor=self.cursor)
+        lib.check(self.clients[0].do("cursor", name=self.name)["cursor"], "it has a position")
+
+
+def start_clients(workspace, node):
+    python = [sys.executable, "-B", str(ROOT / "tests/python_client/runner.py"), "asyncio"]
+    javascript = ["node", str(ROOT / "dtkv/client/js/test/runner.js")]
+    commands = [[workspace.program("tests/clients/runner")], python, javascript]
+    return [Client(workspace, command, node.endpoint) for command in commands]
+
+
+def take_state(client):
+    """The paths that a watch reports up to the end of a state."""
+    paths = set()
+    while (change := client.changes(1)[0]) != ["complete"]:
+        paths = set() if change == ["gap"] else paths | {change[1]}
+    return paths
+
+
+def latin(path):
+    return path.encode().decode("latin-1")
+
+
+def is_within(path, top):
+    return f"{path}.".startswith(f"{top}.")
+
+
+def by_key(writes):
+    found = {}
+    for write in writes:
+        for change in write:
+            found.setdefault(change[1], []).append(write)
+    return found
+
+
+def test_no_watch_notices_a_move(workspace):
+    seed = int(os.environ.get("DT_SEED", 1))
+    print(f"seed {seed}")
+    chance = random.Random(seed)
+    node = workspace.node(groups="1,2,3,4")
+    for path in DIRECTORIES:
+        node.ctl("mkdir", "-p", path)
+    clients = start_clients(workspace, node)
+    steady = [Follower(f"steady {number}", [client]) for number, client in enumerate(clients)]
+    hopping = [Follower(f"hopping {n}", clients[n:] + clients[:n]) for n in range(3)]
+    groups = dict.fromkeys(DIRECTORIES, 1)
+    written = []
+    done = threading.Event()
+
+    def write(store, paths):
+        value = str(len(written))
+        store.put_many(dict.fromkeys(paths, value))
+        written.append([["put", latin(path), value] for path in paths])
+
+    def write_meanwhile(store):
+        own = random.Random(seed)
+        while not done.wait(0.004):
+            write(store, [f"{own.choice(DIRECTORIES)}.meanwhile"])
+
+    def way(path):
+        """The groups through which a request for the path goes."""
+        return tuple(dict.fromkeys(groups[each] for each in DIRECTORIES if is_within(path, each)))
+
+    def move():
+        path, target = chance.choice(DIRECTORIES), chance.choice(GROUPS)
+        source = groups[path]
+        if target == source or node.ctl("move-subtree", path, "--to", str(target), code=None).code:
+            return False
+        for other in DIRECTORIES:
+            if is_within(other, path) and groups[other] == source:
+                groups[other] = target
+        print(f"{path} to {target}")
+        return True
+
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        writer = threading.Thread(target=write_meanwhile, args=[store], daemon=True)
+        writer.start()
+        for _ in range(int(os.environ.get("DT_MOVES", 12))):
+            paused = [each for each in hopping if chance.random() < 0.5]
+            for follower in paused:
+                follower.pause()
+            while not move():
+                pass
+            for shared in sorted(set(map(way, DIRECTORIES))):
+                write(store, [f"{path}.k" for path in DIRECTORIES if way(path) == shared])
+            for follower in paused:
+                follower.resume()
+            for follower in steady + hopping:  # Some fall behind by several moves.
+                left = len(written) - len(follower.taken)
+                follower.take(chance.choice([0, 0, left // 2, left]))
+        done.set()
+        writer.join()
+        for follower in steady + hopping:
+            follower.take(len(written) - len(follower.taken))
+        write(store, ["app.last"])
+    for follower in steady + hopping:
+        follower.take(1)
+        lib.check_equal(by_key(follower.taken), by_key(written), follower.name)
+    cursors = {each.clients[0].do("cursor", name=each.name)["cursor"] for each in steady}
+    parts = [path for path in DIRECTORIES[1:] if groups[path] != groups[path.rpartition(".")[0]]]
+    lib.check_equal({cursor.count(":") for cursor in cursors}, {len(parts)}, f"parts in {cursors}")
+    for client in clients:
+        client.close()
+
+
+def test_a_state_is_complete_while_subtrees_move(workspace):
+    node = workspace.node(groups="1,2,3")
+    paths = {"app", "app.a", "app.a.x", "app.a.x.k", "app.b", "app.b.k"}
+    for path in ("app.a.x.k", "app.b.k"):
+        node.ctl("put", "-p", path, "v")
+    clients = start_clients(workspace, node)
+    for path, target in (("app.a", 2), ("app.a.x", 3), ("app.b", 3), ("app.a", 1), ("app", 3)):
+        move = node.ctl_start("move-subtree", path, "--to", str(target))
+        while move.poll() is None:
+            for client in clients:
+                client.do("watch", path="app", name="w", initial=True)
+                lib.check_equal(take_state(client), paths)
+                client.do("unwatch", name="w")
+        lib.check_equal(move.returncode, 0, "the exit code of the move")
+
+
+def test_keys_that_come_or_go_without_events_are_a_gap(workspace):
+    def expect_gap(paths):
+        for client in clients:
+            lib.check_equal(client.changes(1), [["gap"]])
+            lib.check_equal(take_state(client), paths)
+
+    node = workspace.node(groups="1,2")
+    node.ctl("mkdir", "app")
+    node.ctl("--group", "2", "put", "-p", "app.old.k", "v")
+    index = node.ctl("--group", "2", "put", "other", "v", "-o", "json").record()["index"]
+    node.ctl("--group", "2", "forget", str(index))
+    clients = start_clients(workspace, node)
+    for client in clients:
+        client.do("watch", path="app", name="w")
+    node.ctl("mount", "app.old", "2")
+    expect_gap({"app", "app.old", "app.old.k"})
+    node.ctl("unmount", "--force", "app.old")
+    expect_gap({"app", "app.old"})
+
+
+if __name__ == "__main__":
+    lib.main(globals())
