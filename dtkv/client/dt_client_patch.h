@@ -42,12 +42,26 @@ typedef struct {
 // Carry out all items or none. Everything is copied before the call returns. It takes guards, but no
 // flags, and needs the permission `write` on `path`; with if_unchanged also `read`.
 // DT_TOO_BIG: the request does not fit a frame of 8 MiB. DT_BATCH_TOO_LARGE: it has too many items.
-// DT_MOUNT_POINT: an item is in another group, or if_unchanged is set and a part of the subtree is.
+// DT_MOUNT_POINT: if_unchanged is set and a part of the subtree is in another group; use
+// dt_client_patch_if instead. Below feature level 11, also if an item is in another group.
 DT_PUBLIC int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                                      const dt_call_options_t *options, dt_callback_t *callback,
                                      void *user);
 DT_PUBLIC int dt_client_patch (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                                const dt_call_options_t *options, dt_result_t **result_p);
+
+// What an ordinary key or directory adds to the digest of a subtree. Pass its whole path, and the node as
+// read with DT_META. For a mount point, get its path, and pass the directory that you find there.
+DT_PUBLIC uint64_t dt_patch_digest (dt_bytes_t path, const dt_node_t *node);
+
+// As dt_client_patch, with a precondition that holds across groups, in place of if_unchanged: `digest`
+// must be the sum of dt_patch_digest for `path` and all that is below it. It needs feature level 11.
+DT_PUBLIC int dt_client_patch_if_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                                        uint64_t digest, const dt_call_options_t *options,
+                                        dt_callback_t *callback, void *user);
+DT_PUBLIC int dt_client_patch_if (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                                  uint64_t digest, const dt_call_options_t *options,
+                                  dt_result_t **result_p);
 
 // Set *item to the position of the item that made a patch fail. False if no single item did.
 DT_PUBLIC bool dt_result_patch_failed (const dt_result_t *result, size_t *item);

@@ -14,7 +14,7 @@
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_route.h"
-#include "dtkv/core/ops/dtkv_split.h"
+#include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
 
 struct dtkv_crossing {
@@ -25,6 +25,7 @@ struct dtkv_crossing {
     dtkv_hold_t *taken;      // Owned: the hold that the step has released; or NULL.
     dtkv_verdict_t verdict;
     dt_buffer_t freed, list, vote; // For the verdict.
+    dt_buffer_t findings;          // Likewise.
     dt_buffer_t part;              // The body of the home's part. Staged messages point into it.
 };
 
@@ -100,6 +101,7 @@ static void s_part_deinit (dtkv_part_t *part)
 {
     dt_buffer_deinit (&part->answers);
     dt_buffer_deinit (&part->refusals);
+    dt_buffer_deinit (&part->findings);
 }
 
 // --- PREPARE ---------------------------------------------------------------------------------------
@@ -147,6 +149,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
             dtkv_operation_writes (operation, self->step.body.data, self->step.body.bytes);
         hold->body = writes ? self->step.body : (msgpack_slice_t){0};
         hold->refusals = s_slice (&part.refusals);
+        dt_buffer_append (&self->findings, part.findings.data, part.findings.bytes);
         hold->tried_index = part.is_untried ? 0 : self->entry->index;
         dtkv_holds_put (self->holds, hold);
         code = s_vote (
@@ -243,7 +246,12 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
         s_release (self);
         return s_vote (self, (dtkv_vote_t){.code = (uint32_t) code, .reply = {&nil, 1}}, reply);
     }
-    if (dtkv_route_list (&store->tree, operation, &request, &store->limits, &self->list)) {
+    dtkv_routes_t routes;
+    (void) dtkv_routes_init (&routes, self->step.routes);
+    const bool is_misrouted =
+        dtkv_route_list (&store->tree, operation, &request, &store->limits, &routes, &self->list);
+    dtkv_routes_deinit (&routes);
+    if (is_misrouted) {
         s_release (self);
         return s_postpone (self, DTKV_VERDICT_REDIRECTED, reply);
     }
@@ -265,6 +273,7 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
 // --- DECIDE ----------------------------------------------------------------------------------------
 
 typedef struct {
+    dtkv_spread_t spread;
     dtkv_split_t split;
     dtkv_vote_t *votes; // Owned. The first is the home's.
     size_t parts;
@@ -282,10 +291,29 @@ static uint8_t s_next_place (void *context, msgpack_slice_t path)
     if (decision->places.bytes == 0 || *decision->places.data >= decision->parts) {
         return DTKV_PARTS_MAX;
     }
-    decision->is_misplaced |= (*decision->places.data == 0) !=
-                              !dtkv_mounts_above (decision->mounts, path.data, path.bytes);
+    const bool is_mounted = dtkv_mounts_above (decision->mounts, path.data, path.bytes);
+    // An earlier operation may remove the mount point. s_run_own checks the routes then.
+    decision->is_misplaced |=
+        *decision->places.data == 0 ? is_mounted && decision->spread.operation == 0 : !is_mounted;
     decision->places.bytes--;
     return *decision->places.data++;
+}
+
+static bool s_divide (const s_self_t *self, s_decision_t *decision)
+{
+    const dtkv_cross_step_t *step = &self->step;
+    dtkv_spread_t *spread = &decision->spread;
+    if (step->routes.bytes == 0) {
+        return dtkv_split_init (&decision->split, (uint16_t) step->operation, step->body,
+                                s_next_place, decision);
+    }
+    spread->home = self->store->group_id;
+    dtkv_buffer_set (&spread->routes, step->routes.data, step->routes.bytes);
+    dtkv_buffer_set (&spread->findings, step->findings.data, step->findings.bytes);
+    dtkv_buffer_set (&spread->vetoes, step->vetoes.data, step->vetoes.bytes);
+    return dtkv_spread_write (spread, (uint16_t) step->operation, step->body) &&
+           dtkv_split_init (&decision->split, spread->operation, s_slice (&spread->body),
+                            s_next_place, decision);
 }
 
 static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
@@ -306,8 +334,7 @@ static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
     decision->votes = (dtkv_vote_t *) (void *) votes.data;
     decision->places = self->step.places;
     return is_sound && cursor.rc == 0 && decision->parts <= DTKV_PARTS_MAX &&
-           dtkv_split_init (&decision->split, (uint16_t) self->step.operation, self->step.body,
-                            s_next_place, decision);
+           s_divide (self, decision);
 }
 
 // Carry out the home's part for the outcome, and make that its vote. Returns false if the transaction
@@ -319,6 +346,7 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
     dt_buffer_clear (&self->part);
     dt_buffer_clear (&decision->reply);
     dt_buffer_clear (&decision->part.answers);
+    dt_buffer_clear (&decision->part.findings);
     dtkv_buffer_set (&decision->tried, decision->outcome.data, decision->outcome.bytes);
     const uint16_t operation =
         dtkv_split_write (&decision->split, 0, decision->tried.data, &self->part);
@@ -327,6 +355,12 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, self->part.data, self->part.bytes,
                                     &store->limits);
+    if (code == 0 && dtkv_route_list (&store->tree, operation, &request, &store->limits,
+                                      &decision->spread.table, &self->list)) {
+        self->verdict.kind = DTKV_VERDICT_REDIRECTED;
+        store->obstacle = RAFT_OBSTACLE_SPANS;
+        return false;
+    }
     code = code ? code : dtkv_store_admit (store, &write, &request);
     if (code == DTKV_BUSY) {
         self->verdict.kind =
@@ -375,6 +409,14 @@ static bool s_complete_votes (s_self_t *self, s_decision_t *decision)
             self->store->obstacle = RAFT_OBSTACLE_HELD;
             return false;
         }
+    }
+    // The other parts must first hear what the home has found, or leave out an item that has failed.
+    if (!s_is_refused (decision) &&
+        (!dtkv_spread_confirm (&decision->spread, s_slice (&decision->part.findings)) ||
+         dtkv_spread_veto (&decision->spread, split, decision->votes, decision->parts,
+                           decision->outcome.data))) {
+        self->store->obstacle = RAFT_OBSTACLE_HELD;
+        return false;
     }
     return true;
 }
@@ -426,8 +468,8 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         self->verdict.kind = DTKV_VERDICT_ENDED;
         return dtkv_answer_nil (reply, (int) decision->votes[0].code);
     }
-    const dtkv_joined_t joined = dtkv_split_join (
-        &decision->split, decision->votes, decision->parts, decision->outcome.data, true, reply);
+    const dtkv_joined_t joined = dtkv_spread_join (
+        &decision->spread, &decision->split, decision->votes, decision->parts, decision->outcome.data, true, reply);
     if (joined.blamed == SIZE_MAX) {
         (void) dtkv_refuse (store->why, PROTOCOL_REASON_REPLY_TOO_LARGE, DTKV_JOINED_TOO_LARGE);
     }
@@ -452,7 +494,7 @@ static int s_redirect (s_self_t *self, const dtkv_request_t *request, dt_buffer_
         return DTKV_MOVED;
     }
     reply->bytes = start;
-    (void) dtkv_route_list (&store->tree, operation, request, &store->limits, &self->list);
+    (void) dtkv_route_list (&store->tree, operation, request, &store->limits, NULL, &self->list);
     return s_postpone (self, DTKV_VERDICT_REDIRECTED, reply);
 }
 
@@ -511,6 +553,7 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
         code = s_conclude (self, &decision, reply);
     }
     dtkv_split_deinit (&decision.split);
+    dtkv_spread_deinit (&decision.spread);
     free (decision.votes);
     dt_buffer_deinit (&decision.outcome);
     dt_buffer_deinit (&decision.tried);
@@ -683,6 +726,17 @@ static void s_unwrap (s_self_t *self, dt_entry_t *entry)
     }
 }
 
+// A path that comes back from another group must not get lower indexes or fencing tokens than it had.
+static void s_exceed (dtkv_store_t *store, const dt_entry_t *entry, uint64_t least)
+{
+    dtkv_migration_t *migration = &store->tree.migration;
+    const uint64_t index = entry->index + migration->index_offset;
+    if (index <= least && least < UINT64_C (1) << 53) {
+        migration->index_offset += least + 1 - index;
+        migration->is_used = true;
+    }
+}
+
 int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
                                dtkv_outcome_t *outcome)
 {
@@ -693,6 +747,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
         return dtkv_store_apply_entry (store, entry, body, outcome); // It refuses the operation.
     }
     dt_entry_t inner = *entry;
+    s_exceed (store, entry, self.step.least_index);
     s_forget (&self);
     s_unwrap (&self, &inner);
     const uint64_t sender = store->mover.sender;
@@ -707,6 +762,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     self.verdict.mounts = store->tree.mounts.digest;
     self.verdict.freed = s_slice (&self.freed);
     self.verdict.list = s_slice (&self.list);
+    self.verdict.findings = s_slice (&self.findings);
     self.verdict.vote = s_slice (&self.vote);
     self.verdict.reply = s_slice (&reply);
     dtkv_verdict_write (&self.verdict, body);
@@ -716,6 +772,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     dt_buffer_deinit (&self.freed);
     dt_buffer_deinit (&self.list);
     dt_buffer_deinit (&self.vote);
+    dt_buffer_deinit (&self.findings);
     dt_buffer_deinit (&self.part);
     return code;
 }

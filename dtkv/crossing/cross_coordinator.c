@@ -19,7 +19,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "dtkv/core/ops/dtkv_split.h"
+#include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "storage/log/log_entry.h"
@@ -42,6 +42,9 @@ typedef struct {
     dt_buffer_t text;    // and the message, with a NUL.
     dt_buffer_t outcome; // The vote points into these two.
     dt_buffer_t vote;
+    dt_buffer_t findings;        // Of its latest vote,
+    uint64_t first_index, index; // and the entries of its first and its latest one.
+    bool is_stale;               // The request has been rewritten since.
     bool is_nudged; // Its turn has come before the answer that it has to wait.
 } s_part_t;
 
@@ -63,6 +66,7 @@ typedef struct {
     uint32_t uncommitted; // Parts that have not answered their COMMIT.
     bool has_lost_commit;
     uint64_t since, mounts;
+    dtkv_spread_t spread; // If it is used, `split` divides its result.
     dtkv_split_t split;
     dt_buffer_t outcome;
     size_t count;       // Of the parts. The first is the home's.
@@ -142,6 +146,7 @@ static void s_drop_parts (s_transaction_t *transaction, size_t kept)
         dt_buffer_deinit (&part->text);
         dt_buffer_deinit (&part->outcome);
         dt_buffer_deinit (&part->vote);
+        dt_buffer_deinit (&part->findings);
     }
 }
 
@@ -150,6 +155,7 @@ static void s_free (void *argument)
     s_transaction_t *transaction = argument;
     s_drop_parts (transaction, 0);
     dtkv_split_deinit (&transaction->split);
+    dtkv_spread_deinit (&transaction->spread);
     dt_buffer_deinit (&transaction->outcome);
     dt_buffer_deinit (&transaction->kept_body);
     net_requests_free (transaction->request);
@@ -261,6 +267,18 @@ static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *
                              &self->body);
 }
 
+// The index that a part's group must exceed if it loses a mount point; otherwise 0. No other part has
+// given out a higher one for its paths, because it has held them since its first vote.
+static uint64_t s_least_index (const s_transaction_t *transaction, size_t at)
+{
+    const bool is_heir = dtkv_spread_is_heir (&transaction->spread, transaction->parts[at].group);
+    uint64_t least = 0;
+    for (size_t other = 1; is_heir && other < transaction->count; other++) {
+        least = dtkv_most (least, other == at ? 0 : transaction->parts[other].first_index);
+    }
+    return least;
+}
+
 static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, size_t at)
 {
     s_part_t *part = &transaction->parts[at];
@@ -272,6 +290,8 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
     } else {
         step.operation = s_write_part (self, transaction, at);
         step.body = s_slice (&self->body);
+        step.routes = s_slice (&transaction->spread.routes);
+        step.least_index = at > 0 ? s_least_index (transaction, at) : 0;
         dtkv_buffer_set (&part->outcome, transaction->outcome.data, transaction->outcome.bytes);
         if (dtkv_split_role (&transaction->split, (uint8_t) at, transaction->outcome.data) ==
             DTKV_PART_WRITES) {
@@ -279,7 +299,7 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
         }
     }
     part->state = ASKED;
-    part->is_nudged = false;
+    part->is_nudged = part->is_stale = false;
     self->port.send (self->port.argument, part->group, &step, s_on_heard, self);
 }
 
@@ -310,8 +330,14 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
         step.flags |= DTKV_CROSS_WHOLE | (transaction->gives_up ? DTKV_CROSS_GIVES_UP : 0);
     } else {
         step.places = s_slice (&transaction->split.places);
+        step.routes = s_slice (&transaction->spread.routes);
+        step.findings = s_slice (&transaction->spread.findings);
+        step.vetoes = s_slice (&transaction->spread.vetoes);
+        step.least_index = s_least_index (transaction, 0);
         s_write_votes (self, transaction, true);
-        if (step.body.bytes + step.places.bytes + self->votes.bytes > STEP_BYTES_MAX) {
+        if (step.body.bytes + step.places.bytes + step.routes.bytes + step.findings.bytes +
+                step.vetoes.bytes + self->votes.bytes > STEP_BYTES_MAX) {
+            step.findings.bytes = 0;
             s_write_votes (self, transaction, false);
         }
         step.votes = s_slice (&self->votes);
@@ -343,6 +369,31 @@ static bool s_has_tried_others (const s_transaction_t *transaction, size_t at)
            dtkv_split_refusal (split, transaction->votes, transaction->count) == transaction->count;
 }
 
+static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction);
+static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction);
+
+// Rewrite the request with what the parts have found. If that changes it, all votes are out of date.
+static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    dtkv_spread_t *spread = &transaction->spread;
+    dt_buffer_t before = spread->body;
+    spread->body = (dt_buffer_t){0};
+    dt_buffer_clear (&spread->findings);
+    for (size_t at = 0; at < transaction->count; at++) {
+        const dt_buffer_t *findings = &transaction->parts[at].findings;
+        dt_buffer_append (&spread->findings, findings->data, findings->bytes);
+    }
+    dtkv_split_deinit (&transaction->split);
+    transaction->gives_up = !s_split (self, transaction);
+    const bool has_changed = dtkv_slice_compare (s_slice (&before), s_slice (&spread->body)) != 0;
+    for (size_t at = 0; at < transaction->count; at++) {
+        s_part_t *part = &transaction->parts[at];
+        part->is_stale |= part->state == VOTED &&
+                          (has_changed || (at > 0 && part->index <= s_least_index (transaction, at)));
+    }
+    dt_buffer_deinit (&before);
+}
+
 // Take the next step, unless an answer is awaited.
 static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
 {
@@ -356,6 +407,16 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
             next = at;
         }
     }
+    const bool is_spread = transaction->spread.operation != 0;
+    if (is_spread) {
+        s_rewrite (self, transaction);
+    }
+    if (is_spread && transaction->gives_up) {
+        transaction->is_unsupported = true;
+        s_begin_again (self, transaction);
+        return;
+    }
+    parts = transaction->parts;
     if (!transaction->is_whole) {
         dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
                           &transaction->outcome);
@@ -365,14 +426,19 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
         return;
     }
     bool is_ready = true;
-    for (size_t at = 1; at < transaction->count; at++) {
-        if (parts[at].state == NEW || s_has_tried_others (transaction, at)) {
+    const bool needs_home = is_spread && transaction->is_ordered; // For its findings and failures.
+    for (size_t at = needs_home ? 0 : 1; at < transaction->count; at++) {
+        if (parts[at].state == NEW || parts[at].is_stale || s_has_tried_others (transaction, at)) {
             s_prepare (self, transaction, at);
             is_ready = false;
         }
     }
     if (transaction->only_makes_way) {
         s_refuse (self, transaction, (net_answer_t){0});
+    } else if (is_ready && needs_home &&
+               dtkv_spread_veto (&transaction->spread, &transaction->split, transaction->votes,
+                                 transaction->count, transaction->outcome.data)) {
+        s_advance (self, transaction);
     } else if (is_ready) {
         s_decide (self, transaction);
     }
@@ -400,7 +466,25 @@ static uint8_t s_part_of (void *context, msgpack_slice_t path)
 {
     const s_routing_t *routing = context;
     const uint32_t home = (uint32_t) routing->transaction->home->group;
-    return s_add_part (routing->transaction, cross_routes_find (routing->routes, home, path));
+    const dtkv_spread_t *spread = &routing->transaction->spread;
+    return s_add_part (routing->transaction, spread->operation != 0
+                                                 ? dtkv_spread_group (spread, path)
+                                                 : cross_routes_find (routing->routes, home, path));
+}
+
+// False if the request cannot be divided.
+static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    const net_request_t *request = transaction->request->items;
+    const msgpack_slice_t body = {request->body, request->body_bytes};
+    dtkv_spread_t *spread = &transaction->spread;
+    s_routing_t routing = {self->routes, transaction};
+    if (spread->routes.bytes == 0) {
+        return dtkv_split_init (&transaction->split, request->operation, body, s_part_of, &routing);
+    }
+    return dtkv_spread_write (spread, request->operation, body) &&
+           dtkv_split_init (&transaction->split, spread->operation, s_slice (&spread->body),
+                            s_part_of, &routing);
 }
 
 // A write that seems to belong to one group goes to the home as it is, which may answer MOVED.
@@ -409,15 +493,23 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     const net_request_t *request = transaction->request->items;
     const dtkv_split_t *split = &transaction->split;
     (void) s_add_part (transaction, (uint32_t) transaction->home->group);
-    const bool divides = !transaction->only_makes_way && !transaction->is_unsupported &&
-                         dtkv_split_init (&transaction->split, request->operation,
-                                          (msgpack_slice_t){request->body, request->body_bytes},
-                                          s_part_of, &(s_routing_t){self->routes, transaction});
+    dtkv_spread_t *spread = &transaction->spread;
+    spread->home = (uint32_t) transaction->home->group;
+    if (!transaction->is_read) {
+        cross_routes_collect (self->routes, spread->home, request->operation,
+                              (msgpack_slice_t){request->body, request->body_bytes}, &spread->routes);
+    }
+    const bool divides =
+        !transaction->only_makes_way && !transaction->is_unsupported && s_split (self, transaction);
     const bool is_elsewhere = divides && transaction->count == 2 && !transaction->is_spanning &&
                               !memchr (split->places.data, 0, split->places.bytes);
     transaction->gives_up = !divides && (transaction->is_spanning || transaction->is_unsupported);
     transaction->is_whole =
-        !divides || (!transaction->is_read && (transaction->count == 1 || is_elsewhere));
+        !divides || (!transaction->is_read && spread->operation == 0 &&
+                     (transaction->count == 1 || is_elsewhere));
+    if (transaction->is_whole) {
+        dtkv_spread_deinit (spread);
+    }
     s_drop_parts (transaction, transaction->is_whole ? 1 : transaction->count);
 }
 
@@ -445,6 +537,7 @@ static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transacti
     s_unlist (self, transaction);
     s_drop_parts (transaction, 0);
     dtkv_split_deinit (&transaction->split);
+    dtkv_spread_deinit (&transaction->spread);
     s_begin (self, transaction);
 }
 
@@ -547,6 +640,9 @@ static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transacti
     } else if (verdict->kind == DTKV_VERDICT_VOTED &&
                s_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = s_slice (&part->outcome);
+        dtkv_buffer_set (&part->findings, verdict->findings.data, verdict->findings.bytes);
+        part->index = verdict->index;
+        part->first_index = part->first_index ? part->first_index : verdict->index;
         part->state = VOTED;
         s_advance (self, transaction);
     } else if (!s_follow (self, transaction, heard)) {
@@ -563,7 +659,7 @@ static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transac
                       &transaction->outcome);
     dt_buffer_t reply = {0};
     const dtkv_joined_t joined =
-        dtkv_split_join (&transaction->split, transaction->votes, transaction->count,
+        dtkv_spread_join (&transaction->spread, &transaction->split, transaction->votes, transaction->count,
                          transaction->outcome.data, transaction->is_read, &reply);
     net_answer_t answer = {
         .code = joined.code, .index = index, .body = reply.data, .body_bytes = reply.bytes};

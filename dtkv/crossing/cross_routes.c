@@ -3,14 +3,17 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { BYTES_MAX = 16 * 1024 * 1024 }; // Then all routes are dropped, and learnt again.
 
 typedef struct {
     uint32_t home, group;
     msgpack_slice_t path; // It is in the same allocation.
+    bool is_collected;    // Only during cross_routes_collect.
 } s_route_t;
 
 static bool s_is_not_after (const void *item, const void *key)
@@ -31,16 +34,17 @@ static s_route_t *s_search (const cross_routes_t *self, uint32_t home, msgpack_s
                             size_t *end)
 {
     void *last;
-    *end = dt_ranked_search (&self->items, s_is_not_after, &(s_route_t){home, 0, path}, &last);
+    *end = dt_ranked_search (&self->items, s_is_not_after, &(s_route_t){home, 0, path, false}, &last);
     return last && ((s_route_t *) last)->home == home ? last : NULL;
 }
 
-uint32_t cross_routes_find (const cross_routes_t *self, uint32_t home, msgpack_slice_t path)
+// The longest route at or above a path; or NULL.
+static s_route_t *s_find (const cross_routes_t *self, uint32_t home, msgpack_slice_t path)
 {
     size_t end;
-    for (const s_route_t *route; path.bytes > 0 && (route = s_search (self, home, path, &end));) {
+    for (s_route_t *route; path.bytes > 0 && (route = s_search (self, home, path, &end));) {
         if (s_is_below (path, route->path)) {
-            return route->group;
+            return route;
         }
         // A route above the path would be above this one too.
         const size_t shared =
@@ -48,7 +52,13 @@ uint32_t cross_routes_find (const cross_routes_t *self, uint32_t home, msgpack_s
         const uint8_t *dot = memrchr (path.data, '.', shared);
         path.bytes = dot ? (size_t) (dot - path.data) : 0;
     }
-    return home;
+    return NULL;
+}
+
+uint32_t cross_routes_find (const cross_routes_t *self, uint32_t home, msgpack_slice_t path)
+{
+    const s_route_t *route = s_find (self, home, path);
+    return route ? route->group : home;
 }
 
 static size_t s_memory (const s_route_t *route)
@@ -101,7 +111,7 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const uint32_t group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
         has_changed |=
-            cursor.rc == 0 && path.bytes > 0 && s_learn (self, (s_route_t){home, group, path});
+            cursor.rc == 0 && path.bytes > 0 && s_learn (self, (s_route_t){home, group, path, false});
     }
     pthread_mutex_unlock (&self->lock);
     return has_changed;
@@ -121,6 +131,86 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group)
         }
     }
     pthread_mutex_unlock (&self->lock);
+}
+
+typedef struct {
+    const cross_routes_t *routes;
+    uint32_t home;
+    dt_buffer_t taken;  // The s_route_t pointers.
+    size_t home_bytes;  // Of the present place.
+    uint32_t source;    // The group of the latest move's source.
+    bool is_needed;     // An operation needs several groups.
+    bool takes_all;     // Also the routes of the other operations are wanted.
+} s_collecting_t;
+
+// One route too many is enough to refuse the request.
+static bool s_take (s_collecting_t *self, s_route_t *route)
+{
+    const bool has_room = self->taken.bytes <= DTKV_ROUTES_MAX * sizeof (s_route_t *);
+    self->is_needed |= route->path.bytes > self->home_bytes;
+    if (has_room && !route->is_collected) {
+        route->is_collected = true;
+        dt_buffer_append (&self->taken, (const void *) &route, sizeof (s_route_t *));
+    }
+    return has_room;
+}
+
+static void s_take_reached (void *context, msgpack_slice_t path, bool is_subtree)
+{
+    s_collecting_t *self = context;
+    s_route_t *route;
+    size_t at;
+    (void) s_search (self->routes, self->home, path, &at);
+    while (is_subtree && (route = dt_ranked_at (&self->routes->items, at)) &&
+           route->home == self->home && s_is_below (route->path, path) && s_take (self, route)) {
+        at++;
+    }
+    while ((route = s_find (self->routes, self->home, path)) && s_take (self, route)) {
+        const uint8_t *dot = memrchr (route->path.data, '.', route->path.bytes);
+        path.bytes = dot ? (size_t) (dot - route->path.data) : 0;
+    }
+}
+
+static void s_take_place (void *context, const dtkv_place_t *place)
+{
+    s_collecting_t *self = context;
+    const msgpack_slice_t path = {place->path.data, place->home_bytes};
+    self->home_bytes = path.bytes;
+    if (self->takes_all) {
+        s_take_reached (self, path, false);
+        return;
+    }
+    dtkv_reach (place, s_take_reached, self);
+    if (place->operation == PROTOCOL_MOVE) {
+        const uint32_t group = cross_routes_find (self->routes, self->home, path);
+        self->is_needed |= place->creates && group != self->source;
+        self->source = group;
+    }
+}
+
+void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
+                           msgpack_slice_t body, dt_buffer_t *routes)
+{
+    s_collecting_t collecting = {.routes = self, .home = home};
+    dtkv_request_t request;
+    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) != 0) {
+        return;
+    }
+    dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
+    collecting.takes_all = collecting.is_needed;
+    if (collecting.takes_all) {
+        dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
+    }
+    for (size_t at = 0; at < collecting.taken.bytes; at += sizeof (s_route_t *)) {
+        s_route_t *route;
+        memcpy ((void *) &route, collecting.taken.data + at, sizeof (s_route_t *));
+        route->is_collected = false;
+        if (collecting.is_needed) {
+            msgpack_write_bin (routes, route->path.data, (uint32_t) route->path.bytes);
+            msgpack_write_uint (routes, route->group);
+        }
+    }
+    dt_buffer_deinit (&collecting.taken);
 }
 
 typedef struct {

@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/dt_buffer.h"
 #include "base/dt_ranked.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -30,6 +31,11 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
 
 // Drop a home's routes to one group, or with group 0, all of them.
 void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
+
+// If a request has an operation that needs several groups at once, append the routes that dtkv_spread.h
+// needs for it.
+void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
+                           msgpack_slice_t body, dt_buffer_t *routes);
 
 // Whether the paths of a request are known to be in several groups.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,

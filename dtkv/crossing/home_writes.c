@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/crossing/home_internal.h"
 #include "transport/protocol/protocol_operation.h"
@@ -145,7 +146,9 @@ static bool s_uproots (uint16_t operation)
 static void s_judge_uproot (s_judge_t *self, const dtkv_place_t *place)
 {
     const msgpack_slice_t path = {place->path.data, place->path.bytes};
+    // A piece of a mounted directory is carried out together with the removal of its mount point.
     const bool is_harmless =
+        dtkv_piece_role (place->operation, place->request) == DTKV_PIECE_MOUNTED ||
         (place->operation == PROTOCOL_MOVE && place->creates) ||
         (place->operation == PROTOCOL_MKDIR_TEMP && !(place->flags & PROTOCOL_FLAG_CONVERT));
     if (is_harmless || s_is_inside (path, self->rooted) || !s_is_team (self, path)) {

@@ -35,11 +35,14 @@ static const char *s_measure (const dt_patch_t *patch, size_t *room)
     return NULL;
 }
 
-static uint8_t *s_put_body (uint8_t *place, dt_bytes_t path, const dt_patch_t *patch)
+static uint8_t *s_put_body (uint8_t *place, dt_bytes_t path, const dt_patch_t *patch,
+                            const uint64_t *digest)
 {
     place = client_put_bytes (msgpack_put_array (place, 4), path);
     place = client_put_bytes (place, patch->message);
-    if (patch->if_unchanged) {
+    if (digest) {
+        place = msgpack_put_uint (place, *digest);
+    } else if (patch->if_unchanged) {
         place = msgpack_put_uint (msgpack_put_array (place, 2), patch->read_index);
         place = msgpack_put_uint (place, patch->read_count);
     } else {
@@ -57,8 +60,9 @@ static uint8_t *s_put_body (uint8_t *place, dt_bytes_t path, const dt_patch_t *p
     return place;
 }
 
-int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
-                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
+// `digest` may be NULL.
+static int s_send (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                   const uint64_t *digest, const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
     if (!patch || (patch->count > 0 && !patch->items) || !client_bytes_valid (path) ||
         !client_bytes_valid (patch->message)) {
@@ -79,15 +83,40 @@ int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t 
     uint8_t *place;
     const int rc = client_request_begin (&request, self, &call, room, &place);
     if (rc == 0) {
-        client_request_end (&request, &call, s_put_body (place, path, patch));
+        client_request_end (&request, &call, s_put_body (place, path, patch, digest));
     }
     return rc;
+}
+
+int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
+{
+    return s_send (self, path, patch, NULL, options, callback, user);
 }
 
 int dt_client_patch (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                      const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_patch_async, path, patch, options);
+}
+
+uint64_t dt_patch_digest (dt_bytes_t path, const dt_node_t *node)
+{
+    return protocol_patch_digest (path.data, path.bytes, node->meta.modify_index, node->value.data,
+                                  node->value.bytes);
+}
+
+int dt_client_patch_if_async (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                              uint64_t digest, const dt_call_options_t *options,
+                              dt_callback_t *callback, void *user)
+{
+    return s_send (self, path, patch, &digest, options, callback, user);
+}
+
+int dt_client_patch_if (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
+                        uint64_t digest, const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, dt_client_patch_if_async, path, patch, digest, options);
 }
 
 bool dt_result_patch_failed (const dt_result_t *result, size_t *item)

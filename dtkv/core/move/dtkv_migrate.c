@@ -150,6 +150,7 @@ int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t 
 typedef struct {
     const dtkv_mover_t *mover;
     bool uproots; // The write would remove, rename or replace a directory that a move needs.
+    bool is_lasting; // It is refused for that, instead of having to wait.
     bool waits;   // The write concerns what is frozen.
 } s_verdict_t;
 
@@ -159,9 +160,19 @@ static bool s_is_at_or_above (const dtkv_path_t *path, const dt_buffer_t *other)
            dtkv_path_is_below (other->data, other->bytes, path->data, path->bytes);
 }
 
+// From feature level 11 on, what an application does to its keys waits for a move.
+static bool s_may_wait (const s_verdict_t *verdict, uint16_t operation)
+{
+    return verdict->mover->agreed->has_corrections &&
+           (operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE ||
+            operation == PROTOCOL_MOVE || operation == PROTOCOL_PATCH);
+}
+
 static void s_judge (void *context, const dtkv_place_t *place)
 {
     s_verdict_t *verdict = context;
+    const bool uprooted = verdict->uproots;
+    verdict->uproots = false;
     const dtkv_tree_t *tree = verdict->mover->tree;
     const dtkv_departure_t *departure = &tree->migration.departure;
     const dtkv_path_t *path = &place->path;
@@ -174,12 +185,16 @@ static void s_judge (void *context, const dtkv_place_t *place)
             (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
     }
     // Only a patch's own path is visited, and its items may be anywhere below that.
-    if (dtkv_operation_has (place->operation, DTKV_REACHES_BELOW)) {
+    if (place->operation == PROTOCOL_PATCH && s_may_wait (verdict, place->operation)) {
+        dtkv_definition (place->operation)->list_changes (*place->request, s_judge, verdict);
+    } else if (dtkv_operation_has (place->operation, DTKV_REACHES_BELOW)) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
             (dtkv_departure_is_copying (departure) && path->bytes < departure->path.bytes &&
              s_is_at_or_above (path, &departure->path));
     }
+    verdict->is_lasting |= verdict->uproots && !s_may_wait (verdict, place->operation);
+    verdict->uproots |= uprooted;
     if (departure->phase == PROTOCOL_SUBTREE_FROZEN) {
         verdict->waits |= dtkv_path_is_below (path->data, path->bytes, departure->path.data,
                                               departure->path.bytes);
@@ -193,7 +208,7 @@ int dtkv_migrate_admit (dtkv_mover_t *self, const dt_entry_t *entry, const dtkv_
         dtkv_visit (entry->operation, request, self->limits, s_judge, &verdict);
     }
     if (verdict.uproots) {
-        return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
+        return dtkv_refuse (self->why, verdict.is_lasting ? PROTOCOL_REASON_BEING_MOVED : DTKV_BUSY,
                             "a subtree at or below this path is being moved to another "
                             "group; try again when the move has ended");
     }

@@ -49,9 +49,13 @@ typedef struct {
     uint64_t principal, client_id;                 // Of the client's request,
     uint64_t session_id, session_seq, session_ack; // and its session in the home.
     uint64_t operation;
+    uint64_t least_index; // The group's indexes continue above it, because it takes over paths.
     msgpack_slice_t body;
     msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
     msgpack_slice_t votes;     // DECIDE: those of the other groups, in the order of their parts.
+    msgpack_slice_t routes;    // As in dtkv_spread_t, if that is used,
+    msgpack_slice_t findings;  // and for DECIDE,
+    msgpack_slice_t vetoes;    // these two as well.
     msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
 } dtkv_cross_step_t;
 
@@ -86,6 +90,7 @@ typedef struct {
     uint64_t blamed;       // The part whose failure is the answer.
     msgpack_slice_t freed; // See dtkv_holds_take.
     msgpack_slice_t list;
+    msgpack_slice_t findings; // Of the trial (dtkv_piece.h).
     msgpack_slice_t
         vote; // After DECIDE, the home's own, if the coordinator has to join the replies.
     msgpack_slice_t reply;

@@ -3,6 +3,7 @@
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
@@ -67,6 +68,9 @@ uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t b
     dtkv_request_unguard (&operation, &write);
     if (operation == PROTOCOL_TRANSACTION) {
         return dtkv_transaction_level (write.data, write.bytes);
+    }
+    if (operation == PROTOCOL_PATCH && dtkv_patch_has_digest (write)) {
+        return DT_LEVEL_CORRECTIONS;
     }
     if (operation == PROTOCOL_QUEUE_SET && s_declares_queue (write)) {
         return DT_LEVEL_NARROW_RIGHTS;

@@ -3,12 +3,14 @@
 #include <string.h>
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
+    dtkv_piece_decode (request, decoder);
     request->flags = dtkv_decoder_flags (decoder);
     // Otherwise a client could move a key to where it may read it.
     request->rights = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ;
@@ -21,7 +23,7 @@ static bool s_below (const dtkv_path_t *path, const dtkv_path_t *above)
            path->data[above->bytes] == '.';
 }
 
-static int s_may_go (const dtkv_node_t *node)
+int dtkv_move_judge_node (const dtkv_node_t *node)
 {
     if (dtkv_node_refusal (node)) {
         return dtkv_node_refusal (node);
@@ -33,7 +35,7 @@ static int s_may_go (const dtkv_node_t *node)
 static int s_check_subtree (const dtkv_context_t *self, const dtkv_node_t *node,
                             const dtkv_path_t *to)
 {
-    int code = s_may_go (node);
+    int code = dtkv_move_judge_node (node);
     if (code || !dtkv_node_is_directory (node)) {
         return code;
     }
@@ -42,7 +44,7 @@ static int s_check_subtree (const dtkv_context_t *self, const dtkv_node_t *node,
     for (const dtkv_node_t *below; !code && (below = dtkv_walk_next (&walk));) {
         bool fits = walk.path.bytes <= self->limits->key_bytes_max &&
                     to->depth + walk.count <= self->limits->depth_max;
-        code = fits ? s_may_go (below) : DTKV_KEY_TOO_LONG;
+        code = fits ? dtkv_move_judge_node (below) : DTKV_KEY_TOO_LONG;
     }
     dtkv_walk_deinit (&walk);
     return code;
@@ -61,6 +63,15 @@ static bool s_ends (const dtkv_context_t *self, const dtkv_path_t *path)
            dtkv_tree_temporary_above (dtkv_node_directory (node));
 }
 
+int dtkv_move_judge_target (const dtkv_context_t *self, const dtkv_path_t *to)
+{
+    const dtkv_node_t *there = dtkv_tree_find (self->tree, to->data, to->bytes);
+    if (there) {
+        return dtkv_node_is_directory (there) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
+    }
+    return s_ends (self, to) ? DTKV_UNDER_TEMP_DIR : 0;
+}
+
 // Everything but the parent of `to`.
 static int s_check (const dtkv_context_t *self, const dtkv_path_t *from, const dtkv_node_t *node,
                     const dtkv_path_t *to)
@@ -68,19 +79,22 @@ static int s_check (const dtkv_context_t *self, const dtkv_path_t *from, const d
     if (s_below (to, from)) {
         return DTKV_INVALID_KEY;
     }
-    const dtkv_node_t *there = dtkv_tree_find (self->tree, to->data, to->bytes);
-    if (there) {
-        return dtkv_node_is_directory (there) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
+    const int refusal = dtkv_move_judge_target (self, to);
+    if (refusal && refusal != DTKV_UNDER_TEMP_DIR) {
+        return refusal;
     }
     if (dtkv_node_subtree_nodes (node) > self->removals_left) {
         return DTKV_BATCH_TOO_LARGE;
     }
     int code = s_check_subtree (self, node, to);
-    return code ? code : s_ends (self, to) ? DTKV_UNDER_TEMP_DIR : 0;
+    return code ? code : refusal;
 }
 
 int dtkv_move (dtkv_context_t *self, const dtkv_request_t *request)
 {
+    if (request->piece.role != DTKV_PIECE_NONE) {
+        return dtkv_piece_move (self, request);
+    }
     const dtkv_path_t *from = &request->path;
     if (from->bytes == 0) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);

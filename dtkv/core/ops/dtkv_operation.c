@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_operation.h"
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -71,5 +72,9 @@ int dtkv_operation_admit (uint16_t operation, const void *body, size_t bytes,
     }
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, limits);
-    return code == 0 && request.unknown ? PROTOCOL_HAS_UNKNOWN : code;
+    if (code != 0 || !request.unknown) {
+        return code;
+    }
+    return dtkv_piece_is_inside (operation, (msgpack_slice_t){body, bytes}) ? DTKV_CLIENT_REQ_ERROR
+                                                                            : PROTOCOL_HAS_UNKNOWN;
 }

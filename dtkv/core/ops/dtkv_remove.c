@@ -1,10 +1,12 @@
 // remove, of one node or a whole subtree.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/protocol.h"
 
-int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
+static int s_remove (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags,
+                     bool takes_mounts)
 {
     if (path->bytes == 0) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);
@@ -19,8 +21,10 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
     if (dtkv_node_refusal (node) && !(is_empty_lock && self->has_corrections)) {
         return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
-    if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
-        return dtkv_reply_nil (self, DTKV_MOUNT_POINT);
+    if (!takes_mounts && dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
+        const bool has_children = self->has_corrections && !(flags & PROTOCOL_FLAG_RECURSIVE) &&
+                                  dtkv_node_subtree_nodes (node) > 1;
+        return dtkv_reply_nil (self, has_children ? DTKV_HAS_CHILDREN : DTKV_MOUNT_POINT);
     }
     if (!dtkv_may_change (self, node)) {
         return dtkv_reply_nil (self, DTKV_NOT_OWNER);
@@ -50,15 +54,33 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
     }
     self->removals_left -= nodes;
-    dtkv_types_remove (self->types, node, path);
+    dtkv_types_remove (dtkv_node_is_mount (node) ? NULL : self->types, node, path);
     dtkv_tree_remove (self->tree, &self->change, node, path);
     return DTKV_SUCCESS;
 }
 
-int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
+int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
 {
-    return dtkv_remove_node (self, &request->path, request->flags);
+    return s_remove (self, path, flags, false);
 }
 
-DTKV_WRITE (remove, 1, dtkv_decode_flags,
+int dtkv_remove_with_mounts (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
+{
+    return s_remove (self, path, flags, true);
+}
+
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_piece_decode (request, decoder);
+    request->flags = dtkv_decoder_flags (decoder);
+}
+
+int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    return request->piece.role == DTKV_PIECE_NONE
+               ? dtkv_remove_node (self, &request->path, request->flags)
+               : dtkv_piece_remove (self, request->piece.role, &request->path, request->flags);
+}
+
+DTKV_WRITE (remove, 1, s_decode,
             .traits = DTKV_RECURSES | DTKV_EDITS_RULES | DTKV_RETURNS_KEY | DTKV_UPROOTS);

@@ -94,6 +94,22 @@ typedef struct {
     msgpack_cursor_t settings;
 } dtkv_queue_request_t;
 
+// What one group does of a remove, move or patch that concerns several (dtkv_piece.h). It is stored.
+typedef enum {
+    DTKV_PIECE_NONE,    // The request is a client's.
+    DTKV_PIECE_OUTER,   // The path goes, with the mount points at and below it.
+    DTKV_PIECE_MOUNTED, // The same where the path is mounted. A mark takes its place.
+    DTKV_PIECE_ARRIVAL, // Of a move: the keys are created at the destination.
+    DTKV_PIECE_ITEMS,   // Of a patch: items that concern only this group.
+    DTKV_PIECE_DIGEST,  // Of a patch: this group's share of the precondition.
+} dtkv_piece_role_t;
+
+typedef struct {
+    dtkv_piece_role_t role;
+    uint32_t number;       // Under which it reports what it finds.
+    msgpack_slice_t cargo; // The keys that arrive.
+} dtkv_piece_t;
+
 // What the operation does not have is zero. docs/PROTOCOL.md explains the arguments.
 typedef struct {
     dtkv_path_t path;
@@ -107,7 +123,6 @@ typedef struct {
     uint64_t items_max, bytes_max; // Of the page that it asks for, clamped to the limits.
     msgpack_slice_t after;         // The path behind which that page begins; no bytes: none.
     union {                        // By the operation's family.
-        dtkv_path_t to;            // move
         bool has_values;           // A batch, whose items are [ path, value ].
         bool stops_tracking;       // track
         dtkv_key_request_t key;
@@ -128,9 +143,15 @@ typedef struct {
             msgpack_slice_t body; // It has been checked.
         } guarded;
         struct {
-            bool is_conditional;
-            uint64_t index, count; // The subtree must have so many keys, and none that is newer.
-        } patch;
+            dtkv_path_t to;     // move
+            dtkv_piece_t piece; // remove, move and patch
+            struct {
+                bool is_conditional;
+                bool has_digest;       // The precondition is `digest`,
+                uint64_t digest;       // which protocol_patch.h defines.
+                uint64_t index, count; // Otherwise there must be so many keys, and no newer one.
+            } patch;
+        };
         struct {
             uint64_t topic_id, wait_ms;
             uint64_t start, start_at; // PROTOCOL_START_..., and its offset, distance or time.

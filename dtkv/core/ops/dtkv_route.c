@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -22,7 +23,9 @@ typedef struct {
     bool spans;      // so is other
     const dtkv_mount_t *mark; // One of the mount points names group 0; or NULL.
     const dtkv_mount_t *last; // The one that was listed last,
-    dt_buffer_t *list;        // if they are listed.
+    dt_buffer_t *list;        // if they are listed,
+    const dtkv_routes_t *known; // except for these.
+    bool follows_reach;
 } s_route_t;
 
 static bool s_same_group (const dtkv_mount_t *a, const dtkv_mount_t *b)
@@ -52,7 +55,8 @@ static void s_add (void *context, const dtkv_place_t *place)
     if (found.mount && found.mount->group == 0) {
         self->mark = found.mount;
     }
-    if (self->list && found.mount && found.mount != self->last) {
+    if (self->list && found.mount && found.mount != self->last &&
+        !dtkv_routes_have (self->known, found.mount)) {
         msgpack_write_bin (self->list, found.mount->path, found.mount->path_bytes);
         msgpack_write_uint (self->list, found.mount->group);
         self->last = found.mount;
@@ -62,6 +66,16 @@ static void s_add (void *context, const dtkv_place_t *place)
         self->any = true;
     } else if (!self->spans && !s_same_group (found.mount, self->first.mount)) {
         self->other = found;
+        self->spans = true;
+    }
+    if (self->list && !found.mount) {
+        dtkv_routes_correct (self->known, self->mounts, place, self->list);
+    }
+    const dtkv_mount_t *reached = self->follows_reach && !self->spans && !found.mount
+                                      ? dtkv_reach_mount (self->mounts, place)
+                                      : NULL;
+    if (reached) {
+        self->other = (s_place_t){{reached->path, reached->path_bytes}, reached};
         self->spans = true;
     }
 }
@@ -91,7 +105,7 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
     if (__builtin_expect ((tree->mounts.count | tree->mounts.border_bytes) == 0, 1)) {
         return 0;
     }
-    s_route_t route = {.mounts = &tree->mounts};
+    s_route_t route = {.mounts = &tree->mounts, .follows_reach = tree->has_shares};
     dtkv_visit (operation, request, limits, s_add, &route);
     if (route.spans && route.mark && tree->has_shares) {
         return dtkv_reply_moved (reply, route.mark); // This group does not know where that is.
@@ -106,11 +120,13 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
 }
 
 bool dtkv_route_list (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
-                      const dtkv_limits_t *limits, dt_buffer_t *list)
+                      const dtkv_limits_t *limits, const dtkv_routes_t *routes, dt_buffer_t *list)
 {
-    s_route_t route = {.mounts = &tree->mounts, .list = list};
-    if ((tree->mounts.count | tree->mounts.border_bytes) != 0) {
+    static const dtkv_routes_t none;
+    s_route_t route = {.mounts = &tree->mounts, .list = list, .known = routes ? routes : &none};
+    const size_t before = list->bytes;
+    if ((tree->mounts.count | tree->mounts.border_bytes | route.known->count) != 0) {
         dtkv_visit (operation, request, limits, s_add, &route);
     }
-    return route.last != NULL;
+    return list->bytes > before;
 }

@@ -11,15 +11,20 @@
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
+struct dtkv_routes;
+
 // 0: it does; nothing is appended. DTKV_MOVED, with [ mount-point, group ]: all its paths go
 // through mount points of one group. DTKV_SPANS_GROUPS, with two of its paths and their groups: no
-// group can do it alone. From feature level 11 on, that is DTKV_MOVED if one of the groups is 0.
+// group can do it alone. From feature level 11 on, that is DTKV_MOVED if one of the groups is 0,
+// and a request also spans the groups that it reaches (dtkv_reach.h).
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
                 const dtkv_limits_t *limits, dt_buffer_t *reply);
 
-// Append the path and group of each mount point that a request goes through. False if there is none.
+// Append the path and group of each mount point that a request goes through or reaches, unless the
+// routes have it (dtkv_routes_correct). They may be NULL. False if nothing was appended.
 bool dtkv_route_list (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
-                      const dtkv_limits_t *limits, dt_buffer_t *list);
+                      const dtkv_limits_t *limits, const struct dtkv_routes *routes,
+                      dt_buffer_t *list);
 
 // Append [ mount-point, group ] and return DTKV_MOVED.
 int dtkv_reply_moved (dt_buffer_t *reply, const dtkv_mount_t *mount);

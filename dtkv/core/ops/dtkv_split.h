@@ -84,6 +84,7 @@ typedef struct {
     int code;
     bool is_done;  // The request has succeeded.
     size_t blamed; // Otherwise, the part that has failed first; SIZE_MAX if the reply is too large.
+    size_t failed; // One more than the position of the operation that has failed; 0 if none has.
 } dtkv_joined_t;
 
 #define DTKV_JOINED_TOO_LARGE                                                                      \

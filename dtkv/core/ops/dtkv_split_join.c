@@ -205,7 +205,7 @@ dtkv_joined_t dtkv_split_join (const dtkv_split_t *self, const dtkv_vote_t *vote
         const dtkv_vote_t *vote =
             &votes[blamed < parts ? blamed : dtkv_split_operation (self, 0)->part];
         dt_buffer_append (reply, vote->reply.data, vote->reply.bytes);
-        return (dtkv_joined_t){(int) vote->code, blamed == parts, blamed};
+        return (dtkv_joined_t){(int) vote->code, blamed == parts, blamed, 0};
     }
     s_joining_t joining;
     joining.split = self;
@@ -226,7 +226,7 @@ dtkv_joined_t dtkv_split_join (const dtkv_split_t *self, const dtkv_vote_t *vote
     }
     if (blamed < parts) {
         s_write_failure (&joining, first, (int) votes[blamed].code);
-        return (dtkv_joined_t){(int) votes[blamed].code, false, blamed};
+        return (dtkv_joined_t){(int) votes[blamed].code, false, blamed, first + 1};
     }
     if (self->number == PROTOCOL_TRANSACTION) {
         s_join_block (&joining, 0);
@@ -235,7 +235,7 @@ dtkv_joined_t dtkv_split_join (const dtkv_split_t *self, const dtkv_vote_t *vote
     }
     if (reply->bytes > joining.bytes_max && self->number == PROTOCOL_TRANSACTION) {
         reply->bytes = start;
-        return (dtkv_joined_t){dtkv_answer_nil (reply, DTKV_BATCH_TOO_LARGE), false, SIZE_MAX};
+        return (dtkv_joined_t){dtkv_answer_nil (reply, DTKV_BATCH_TOO_LARGE), false, SIZE_MAX, 0};
     }
-    return (dtkv_joined_t){DTKV_SUCCESS, true, parts};
+    return (dtkv_joined_t){DTKV_SUCCESS, true, parts, 0};
 }

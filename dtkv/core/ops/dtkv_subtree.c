@@ -206,6 +206,24 @@ static const char *s_obstacle_beside (const dtkv_tree_t *tree, const dtkv_path_t
     return obstacle;
 }
 
+// Whether a transaction has been promised a write at or above one of the enclaves.
+static bool s_is_enclave_held (const dtkv_tree_t *tree, msgpack_slice_t enclaves)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (enclaves.data, enclaves.bytes);
+    dt_buffer_t child = {0};
+    bool is_held = false;
+    while (!is_held && tree->holds.granted > 0 && msgpack_cursor_left (&cursor) > 0 &&
+           cursor.rc == 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        dtkv_buffer_set (&child, path.data, path.bytes);
+        dt_buffer_printf (&child, ".@");
+        is_held = dtkv_holds_against (&tree->holds, (msgpack_slice_t){child.data, child.bytes},
+                                      false, DTKV_HOLD_GRANTED);
+    }
+    dt_buffer_deinit (&child);
+    return is_held;
+}
+
 int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
                              const dtkv_subtree_groups_t *groups, msgpack_slice_t enclaves,
                              dt_buffer_t *why)
@@ -230,6 +248,12 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     if (obstacle) {
         return dtkv_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
                             groups->target, obstacle);
+    }
+    if (s_is_enclave_held (tree, enclaves)) {
+        return dtkv_refuse (why, DTKV_CHANGE_BUSY,
+                            "an unfinished transaction may remove a directory that the target, "
+                            "group %" PRIu32 ", already has",
+                            groups->target);
     }
     return tree->hidden.top ? s_is_busy (tree, why) : 0;
 }

@@ -14,6 +14,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_topic_lookup.h"
 #include "dtkv/core/topic/dtkv_queues.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -81,6 +82,9 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     int code = 0;
     if (context->work_ms_max > 0 && level->holds && self->looks.left == 0) {
         code = s_afford (self, context, s_estimate_condition (tree, &condition));
+    }
+    if (code == 0 && level->holds && condition.kind == DTKV_IF_ALL_COMPARE && self->looks.left == 0) {
+        code = dtkv_reach_judge_range (tree, &condition, &level->holds, context->why);
     }
     if (code == 0 && level->holds) {
         code = dtkv_compare_judge (&condition, tree, &self->looks, &level->holds);
@@ -169,6 +173,9 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
                                      ? definition->estimate (context, &request)
                                      : (uint64_t) request.item_count * DTKV_COST_OPERATION_NS;
         code = s_afford (self, context, DTKV_COST_OPERATION_NS + more_ns);
+    }
+    if (!code && number == PROTOCOL_LIST) {
+        code = dtkv_reach_judge_list (context->tree, &request, context->why);
     }
     if (code) {
         return dtkv_reply_nil (context, code);

@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_compare.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "transport/protocol/protocol_operation.h"
 
 // Of what an operation holds, where the body, the list and the item are arrays already and the
@@ -96,15 +97,18 @@ static bool s_scan_operation (const s_scan_t *self, const dtkv_transaction_item_
     if (item->operation == PROTOCOL_TRANSACTION) {
         return s_scan_nested (self, item);
     }
-    if (!protocol_may_be_inside (item->operation, PROTOCOL_INSIDE_TRANSACTION) ||
+    const bool may_be_inside = protocol_may_be_inside (item->operation, PROTOCOL_INSIDE_TRANSACTION);
+    if ((!may_be_inside && item->operation != PROTOCOL_PATCH) ||
         dtkv_request_decode (&request, item->operation, item->body.data, item->body.bytes,
                              self->limits) == DTKV_CLIENT_REQ_ERROR) {
         return false;
     }
-    found->items += request.item_count;
+    // The limit has been applied to the client's request, so its pieces do not count.
+    const bool is_piece = dtkv_piece_role (item->operation, &request) != DTKV_PIECE_NONE;
+    found->items = is_piece ? found->items - 1 : found->items + request.item_count;
     found->writes |= dtkv_operation_writes (item->operation, NULL, 0);
     found->unknown |= request.unknown;
-    return true;
+    return may_be_inside || is_piece;
 }
 
 static void s_scan_branch (const s_scan_t *self, msgpack_cursor_t *cursor)

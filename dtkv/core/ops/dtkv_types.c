@@ -265,6 +265,19 @@ void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *direct
     }
 }
 
+// 0, or why the type of a key at this path cannot be stored.
+static int s_judge_room (dtkv_types_t *self, const dtkv_directory_t *parent, const dtkv_path_t *to)
+{
+    const protocol_types_t *table = s_open (self, parent, to->data, to->parent_bytes, false);
+    if (dtkv_path_name_offset (to) + SEGMENT_BYTES > self->limits->key_bytes_max) {
+        return DTKV_KEY_TOO_LONG;
+    }
+    return protocol_types_is_editable (table ? table : &(protocol_types_t){0},
+                                       dtkv_path_name_bytes (to), self->limits->value_bytes_max)
+               ? 0
+               : DTKV_VALUE_TOO_LONG;
+}
+
 int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *to,
                            dtkv_load_t *load)
 {
@@ -276,21 +289,13 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
         return 0;
     }
     const dtkv_directory_t *parent = s_directory (self, to->data, to->parent_bytes);
-    const protocol_types_t *table = s_open (self, parent, to->data, to->parent_bytes, false);
-    const size_t name_bytes = dtkv_path_name_bytes (to);
-    load->bytes += name_bytes + strlen (",''");
+    load->bytes += dtkv_path_name_bytes (to) + strlen (",''");
     if (!s_part (parent, 0)) {
         load->nodes++;
         load->bytes +=
             strlen (PROTOCOL_TYPES_SEGMENT "{'':[]") + strlen (protocol_type_name (type));
     }
-    if (dtkv_path_name_offset (to) + SEGMENT_BYTES > self->limits->key_bytes_max) {
-        return DTKV_KEY_TOO_LONG;
-    }
-    return protocol_types_is_editable (table ? table : &(protocol_types_t){0}, name_bytes,
-                                       self->limits->value_bytes_max)
-               ? 0
-               : DTKV_VALUE_TOO_LONG;
+    return s_judge_room (self, parent, to);
 }
 
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
@@ -356,11 +361,11 @@ static bool s_is_untouched (const s_settling_t *self, const protocol_types_t *ta
     return count == table->parts.bytes;
 }
 
-void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change)
+// Write the types of the directories whose children's paths begin with a prefix.
+static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_slice_t prefix)
 {
-    dt_assert (!self->tree->undo);
     s_settling_t settling = {.types = self, .change = change};
-    for (const dtkv_row_t *row; (row = dtkv_rows_after (&self->open, (msgpack_slice_t){0}, 0));) {
+    for (const dtkv_row_t *row; (row = dtkv_rows_from (&self->open, prefix, prefix.bytes));) {
         const protocol_types_t *table = s_table (row);
         const size_t prefix_bytes = row->name_bytes - strlen (PROTOCOL_TYPES_SEGMENT);
         settling.path =
@@ -372,6 +377,42 @@ void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change)
         s_close (self, row);
     }
     dt_buffer_deinit (&settling.part);
+}
+
+uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
+                            const dtkv_node_t *node, const dtkv_path_t *path)
+{
+    if (self && self->open.bytes > 0 && dtkv_node_is_directory (node)) {
+        dt_buffer_t buffer = {0};
+        s_settle (self, change, s_prefix (&buffer, path->data, path->bytes));
+        dt_buffer_deinit (&buffer);
+    }
+    if (!self || node->flags != 0 || !s_part (node->parent, 0)) {
+        return 0;
+    }
+    return 1 + (uint32_t) s_get (self, node, path); // As in dtkv_types_move, text is set too.
+}
+
+int dtkv_types_arrive (dtkv_types_t *self, const dtkv_path_t *path, uint32_t departed)
+{
+    if (!self || departed == 0 || departed - 1 > PROTOCOL_TYPE_LIST) {
+        return 0;
+    }
+    const protocol_type_t type = (protocol_type_t) (departed - 1);
+    const dtkv_directory_t *parent = s_directory (self, path->data, path->parent_bytes);
+    const int code = dtkv_types_is_exhausted (self) ? DTKV_BATCH_TOO_LARGE
+                     : type == PROTOCOL_TYPE_TEXT   ? 0
+                                                    : s_judge_room (self, parent, path);
+    if (code == 0) {
+        s_set (self, parent, path, type);
+    }
+    return code;
+}
+
+void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change)
+{
+    dt_assert (!self->tree->undo);
+    s_settle (self, change, (msgpack_slice_t){(const uint8_t *) "", 0});
     dtkv_types_discard (self);
 }
 

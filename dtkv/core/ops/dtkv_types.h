@@ -48,6 +48,13 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
                       const dtkv_directory_t *parent, const dtkv_path_t *to);
 
+// For a move between groups. The first returns the type of a key that is about to leave. For a directory,
+// it writes the changed types at and below it. The second sets the type of a key that has arrived, and
+// returns 0 or why that cannot be stored.
+uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
+                            const dtkv_node_t *node, const dtkv_path_t *path);
+int dtkv_types_arrive (dtkv_types_t *self, const dtkv_path_t *path, uint32_t departed);
+
 // One of these ends an entry whose `work` is not 0: write the changed types, or forget them.
 void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change);
 void dtkv_types_discard (dtkv_types_t *self);

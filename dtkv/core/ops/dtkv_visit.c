@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_visit.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -29,13 +30,15 @@ static void s_visit_path (const s_visit_t *self, uint16_t operation, const dtkv_
     const uint32_t flags = request->flags;
     const protocol_row_t *row = protocol_row (operation);
     bool made_up = (flags & PROTOCOL_FLAG_SEQUENTIAL) && row->entry == PROTOCOL_ENTRY_SEQUENTIAL;
+    const bool names_entry = protocol_names_entry (operation, flags) &&
+                             dtkv_piece_role (operation, request) != DTKV_PIECE_MOUNTED;
     const dtkv_place_t place = {
         .operation = operation,
         .flags = flags,
         .item = self->item,
         .path = *path,
         // A mount point itself can be asked to go, and a name yet to be made up is beside the path.
-        .home_bytes = protocol_names_entry (operation, flags) ? path->parent_bytes : path->bytes,
+        .home_bytes = names_entry ? path->parent_bytes : path->bytes,
         .rights = request->rights ? request->rights : s_rights (row, flags),
         .right_bytes = made_up ? path->parent_bytes : path->bytes,
         .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO &&
@@ -116,8 +119,13 @@ static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_req
                       request->value.data ? &request->value : NULL);
         break;
     case PROTOCOL_PATHS_TWO:
-        s_visit_path (self, operation, request, &request->path, NULL);
-        s_visit_target (self, operation, request);
+        // A piece of a move is at only one end of it.
+        if (request->piece.role != DTKV_PIECE_ARRIVAL) {
+            s_visit_path (self, operation, request, &request->path, NULL);
+        }
+        if (request->piece.role == DTKV_PIECE_NONE || request->piece.role == DTKV_PIECE_ARRIVAL) {
+            s_visit_target (self, operation, request);
+        }
         break;
     case PROTOCOL_PATHS_SOURCE:
         s_visit_path (self, operation, request, &request->path, NULL);

@@ -12,10 +12,13 @@ typedef struct {
     uint64_t index;             // At which the reading began.
     uint64_t state_index;       // At which the path's own group had these entries. Not for a patch.
     uint64_t fingerprint;       // Of the paths, values and modify indexes that are not foreign.
+    uint64_t digest;            // Of the same, as dt_client_patch_if takes it.
+    uint32_t group;             // That has the path.
+    bool has_mounts;            // A part of the subtree is in another group.
 } document_stored_t;
 
-// Read the directory at `path` into a zeroed struct; free its entries in any case. `for_patch` refuses
-// mount points, and does not check that the pages agree, because the patch's precondition does.
+// Read the directory at `path` into a zeroed struct; free its entries in any case. `for_patch` does
+// not check that the pages agree, because the patch's precondition does.
 int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
                           bool for_patch);
 

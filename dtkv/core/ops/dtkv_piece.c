@@ -1,0 +1,132 @@
+#include "dtkv/core/ops/dtkv_piece.h"
+
+#include <inttypes.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/ops/dtkv_versions_ops.h"
+
+enum { HEADER = 0x93 }; // An array of three, where the operations themselves never have an array.
+
+void dtkv_piece_write (const dtkv_piece_t *self, dt_buffer_t *body)
+{
+    msgpack_write_array (body, 3);
+    msgpack_write_uint (body, self->role);
+    msgpack_write_uint (body, self->number);
+    msgpack_write_bin (body, self->cargo.data, (uint32_t) self->cargo.bytes);
+}
+
+void dtkv_piece_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    if (decoder->left == 0 || msgpack_cursor_left (cursor) == 0 || *cursor->place != HEADER) {
+        return;
+    }
+    decoder->left--;
+    decoder->unknown = true;
+    (void) msgpack_cursor_array (cursor);
+    request->piece.role = (dtkv_piece_role_t) msgpack_cursor_uint_max (cursor, DTKV_PIECE_DIGEST);
+    request->piece.number = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    request->piece.cargo = msgpack_cursor_bytes (cursor);
+    dtkv_require (cursor, request->piece.role != DTKV_PIECE_NONE);
+}
+
+static void s_look (void *context, uint16_t operation, msgpack_slice_t body)
+{
+    bool *is_found = context;
+    dtkv_request_t request;
+    (void) dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST);
+    *is_found |= dtkv_piece_role (operation, &request) != DTKV_PIECE_NONE;
+    if (operation == PROTOCOL_TRANSACTION) {
+        dtkv_transaction_visit (request.items, NULL, s_look, is_found);
+    }
+}
+
+bool dtkv_piece_is_inside (uint16_t operation, msgpack_slice_t body)
+{
+    bool is_found = false;
+    dtkv_request_unguard (&operation, &body);
+    s_look (&is_found, operation, body);
+    return is_found;
+}
+
+void dtkv_piece_report (const dtkv_context_t *context, const dtkv_piece_t *self,
+                        msgpack_slice_t finding)
+{
+    msgpack_write_uint (&context->part->findings, self->number);
+    msgpack_write_bin (&context->part->findings, finding.data, (uint32_t) finding.bytes);
+}
+
+void dtkv_piece_report_number (const dtkv_context_t *context, const dtkv_piece_t *self,
+                               uint64_t finding)
+{
+    uint8_t bytes[MSGPACK_HEADER_BYTES_MAX];
+    const size_t length = (size_t) (msgpack_put_uint (bytes, finding) - bytes);
+    dtkv_piece_report (context, self, (msgpack_slice_t){bytes, length});
+}
+
+// --- removing --------------------------------------------------------------------------------------
+
+// Clients with old routes still come for a mark or a left area, so those must stay.
+static bool s_has_mark_below (const dtkv_mounts_t *mounts, const dtkv_path_t *path)
+{
+    const size_t end = dtkv_by_path_end (&mounts->items, path->data, path->bytes);
+    for (size_t at = dtkv_mounts_before (mounts, path->data, path->bytes); at < end; at++) {
+        if (dtkv_mounts_at (mounts, at)->group == 0) {
+            return true;
+        }
+    }
+    return dtkv_borders_below (mounts, DTKV_LEFT_AREA, path->data, path->bytes) != NULL;
+}
+
+// What this group keeps about a mounted path would no longer apply when the path has gone back.
+static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *path)
+{
+    const dtkv_tree_t *tree = context->tree;
+    size_t at = dtkv_by_path_before (&tree->quotas.items, path->data, path->bytes);
+    const char *kept =
+        dtkv_quotas_next_own (&tree->quotas, &at, path->data, path->bytes) ? "a quota"
+        : dtkv_feeds_separated (&tree->topics->feeds, path)                ? "a change feed"
+        : dtkv_versions_judge_leaving (tree, path, DTKV_MOUNT_POINT, NULL) ? "kept versions"
+                                                                           : NULL;
+    return kept ? dtkv_refuse (context->why, DTKV_MOUNT_POINT,
+                               "group %" PRIu32 " has %s for the directory that is mounted there; "
+                               "remove only its contents, or first bring it back with dtctl "
+                               "move-subtree --to parent",
+                               tree->migration.group_id, kept)
+                : 0;
+}
+
+// The directory is missing if a client has removed it in this group alone. Then only a client that knows
+// the mount point could write below it, and a mark sends that one back as well.
+static int s_leave_mark (dtkv_context_t *context, const dtkv_path_t *path, dtkv_directory_t *parent)
+{
+    const int code = parent ? 0
+                            : dtkv_make_parent (context, path, PROTOCOL_FLAG_PARENTS,
+                                                &(dtkv_load_t){.nodes = 1}, &parent);
+    if (code == 0) {
+        dtkv_tree_create (
+            context->tree, &context->change, parent, path,
+            dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
+    }
+    return code;
+}
+
+int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dtkv_path_t *path,
+                       uint32_t flags)
+{
+    dt_assert (context->part);
+    if (s_has_mark_below (&context->tree->mounts, path)) {
+        return dtkv_reply_nil (context, DTKV_MOUNT_POINT);
+    }
+    if (role == DTKV_PIECE_OUTER) {
+        return dtkv_remove_with_mounts (context, path, flags);
+    }
+    const dtkv_node_t *node = dtkv_tree_find (context->tree, path->data, path->bytes);
+    dtkv_directory_t *parent = node ? node->parent : NULL;
+    int code = dtkv_remove_with_mounts (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
+    if (code == 0 && !context->part->is_promised) {
+        code = s_judge_leaving (context, path);
+    }
+    return code ? code : s_leave_mark (context, path, parent);
+}

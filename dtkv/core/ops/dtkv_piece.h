@@ -1,0 +1,55 @@
+// dtkv_piece - one group's share of a remove, move or patch that concerns several groups (ADR 0096).
+//
+// A piece is that operation with one more element, [ role, number, cargo ], right after its paths. Only
+// dtkv_spread.h makes pieces. No node of any version accepts one from a client.
+//
+// A piece can report a *finding* under its number, which reaches the coordinator even if the part fails
+// later: the keys that leave, a digest, or the position of the item that has failed.
+
+#ifndef DTKV_PIECE_H
+#define DTKV_PIECE_H
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+
+// Of the findings of a request. They travel in one log entry, beside the request and its replies.
+enum { DTKV_FINDINGS_BYTES_MAX = 3 * 1024 * 1024 };
+
+// The role of a decoded request, which may be NULL.
+static inline dtkv_piece_role_t dtkv_piece_role (uint16_t operation, const dtkv_request_t *request)
+{
+    const bool may_be =
+        operation == PROTOCOL_REMOVE || operation == PROTOCOL_MOVE || operation == PROTOCOL_PATCH;
+    return may_be && request ? request->piece.role : DTKV_PIECE_NONE;
+}
+
+void dtkv_piece_write (const dtkv_piece_t *self, dt_buffer_t *body);
+
+// Read the piece's element if it comes next. The request then counts as one with unknown elements.
+void dtkv_piece_decode (dtkv_request_t *request, dtkv_decoder_t *decoder);
+
+// Whether a valid request is a piece or contains one.
+bool dtkv_piece_is_inside (uint16_t operation, msgpack_slice_t body);
+
+// Append to the part's findings, which are a run of numbers, each followed by a bin.
+void dtkv_piece_report (const dtkv_context_t *context, const dtkv_piece_t *self,
+                        msgpack_slice_t finding);
+void dtkv_piece_report_number (const dtkv_context_t *context, const dtkv_piece_t *self,
+                               uint64_t finding);
+
+// As dtkv_remove_node, for the roles OUTER and MOUNTED.
+int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dtkv_path_t *path,
+                       uint32_t flags);
+
+// As dtkv_remove_node, but the mount points at and below the path go too.
+int dtkv_remove_with_mounts (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags);
+
+// Carry out a piece of a move.
+int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request);
+
+// What it shares with a move within one group: 0, or why a node cannot be moved; and why none can be
+// moved to a path, apart from its parent.
+int dtkv_move_judge_node (const dtkv_node_t *node);
+int dtkv_move_judge_target (const dtkv_context_t *self, const dtkv_path_t *to);
+
+#endif // DTKV_PIECE_H

@@ -1,0 +1,170 @@
+// The pieces of a move. Each group that has some of the keys reports them as its cargo, and removes them.
+// The destination's group gets the cargoes one after the other, and creates the keys.
+//
+// A cargo is a run of four objects for each key or directory, parents first: its whole path; its value, or
+// nil; its version, or for a directory its child version without the present children; and its type.
+
+#include "dtkv/core/ops/dtkv_piece.h"
+#include "dtkv/core/ops/dtkv_types.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+
+typedef struct {
+    msgpack_slice_t path, value;
+    bool is_directory;
+    uint64_t version;
+    uint32_t type;
+} s_key_t;
+
+// --- leaving ---------------------------------------------------------------------------------------
+
+static int s_load (const dtkv_context_t *context, const dtkv_node_t *node, msgpack_slice_t path,
+                   uint32_t type, dt_buffer_t *cargo)
+{
+    if (dtkv_node_is_mount (node)) { // The group behind it reports the directory.
+        return 0;
+    }
+    msgpack_write_bin (cargo, path.data, (uint32_t) path.bytes);
+    if (dtkv_node_is_directory (node)) {
+        const dtkv_directory_t *directory = dtkv_node_directory (node);
+        msgpack_write_nil (cargo);
+        msgpack_write_uint (cargo, dtkv_left (directory->child_version, directory->children.nodes));
+    } else {
+        msgpack_write_bin (cargo, dtkv_node_value (node), node->value_bytes);
+        msgpack_write_uint (cargo, node->version);
+    }
+    msgpack_write_uint (cargo, type);
+    raft_pacer_charge (context->tree->pacer, dtkv_cost_of_item (path.bytes + node->value_bytes));
+    if (context->part->findings.bytes + cargo->bytes > DTKV_FINDINGS_BYTES_MAX) {
+        return dtkv_refuse (context->why, DTKV_BATCH_TOO_LARGE,
+                            "one request can move only %d MiB of paths and values between groups; "
+                            "move smaller directories",
+                            DTKV_FINDINGS_BYTES_MAX >> 20);
+    }
+    return dtkv_move_judge_node (node);
+}
+
+static int s_report_cargo (const dtkv_context_t *context, const dtkv_request_t *request,
+                           const dtkv_node_t *node, uint32_t type)
+{
+    const dtkv_path_t *from = &request->path;
+    if (dtkv_node_subtree_nodes (node) > context->removals_left) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    dt_buffer_t cargo = {0};
+    int code = s_load (context, node, (msgpack_slice_t){from->data, from->bytes}, type, &cargo);
+    if (dtkv_node_is_directory (node)) {
+        dtkv_walk_t walk;
+        dtkv_walk_init (&walk, dtkv_node_directory (node), from->data, from->bytes);
+        for (const dtkv_node_t *below; code == 0 && (below = dtkv_walk_next (&walk));) {
+            code = s_load (context, below, (msgpack_slice_t){walk.path.data, walk.path.bytes}, 0,
+                           &cargo);
+        }
+        dtkv_walk_deinit (&walk);
+    }
+    if (code == 0) {
+        dtkv_piece_report (context, &request->piece, (msgpack_slice_t){cargo.data, cargo.bytes});
+    }
+    dt_buffer_deinit (&cargo);
+    return code;
+}
+
+static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const dtkv_path_t *from = &request->path, *to = &request->to;
+    const dtkv_node_t *node = dtkv_tree_find (context->tree, from->data, from->bytes);
+    int code = 0;
+    if (request->piece.role == DTKV_PIECE_OUTER) {
+        const bool is_within = dtkv_path_is_below (to->data, to->bytes, from->data, from->bytes);
+        code = from->bytes == 0          ? DTKV_INVALID_KEY
+               : !node                   ? DTKV_NOT_FOUND
+               : !is_within              ? 0
+               : to->bytes > from->bytes ? DTKV_INVALID_KEY
+                                         : DTKV_DIR_EXISTS;
+    }
+    if (code == 0 && node) {
+        const uint32_t type = dtkv_types_depart (context->types, &context->change, node, from);
+        code = context->part->is_promised ? 0 : s_report_cargo (context, request, node, type);
+    }
+    return code ? dtkv_reply_nil (context, code)
+                : dtkv_piece_remove (context, request->piece.role, from, PROTOCOL_FLAG_RECURSIVE);
+}
+
+// --- arriving --------------------------------------------------------------------------------------
+
+static s_key_t s_read_key (msgpack_cursor_t *cargo)
+{
+    s_key_t key = {.path = msgpack_cursor_bytes (cargo)};
+    key.is_directory = msgpack_cursor_take_nil (cargo);
+    key.value = key.is_directory ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cargo);
+    key.version = msgpack_cursor_uint (cargo);
+    key.type = (uint32_t) msgpack_cursor_uint_max (cargo, UINT8_MAX);
+    return key;
+}
+
+static int s_create (dtkv_context_t *context, const s_key_t *key, const dtkv_path_t *path,
+                     uint32_t flags)
+{
+    dtkv_tree_t *tree = context->tree;
+    if (!key->is_directory) {
+        tree->imported_version = key->version;
+        const int code = key->value.bytes > context->limits->value_bytes_max
+                             ? DTKV_VALUE_TOO_LONG
+                             : dtkv_put_value (context, path, key->value, flags);
+        tree->imported_version = 0;
+        return code;
+    }
+    const int code = dtkv_make_directory (context, path, flags);
+    if (code == 0) { // Sequential names continue where they were.
+        dtkv_tree_set_child_version (
+            tree, dtkv_node_directory (dtkv_tree_find (tree, path->data, path->bytes)), path->data,
+            path->bytes, key->version, context->change.index);
+    }
+    return code;
+}
+
+static int s_unload (dtkv_context_t *context, const dtkv_request_t *request, const s_key_t *key,
+                     dt_buffer_t *whole)
+{
+    const dtkv_path_t *from = &request->path;
+    if (!dtkv_path_is_below (key->path.data, key->path.bytes, from->data, from->bytes)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    if (context->removals_left == 0) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    context->removals_left--;
+    const bool is_top = key->path.bytes == from->bytes;
+    dtkv_buffer_set (whole, request->to.data, request->to.bytes);
+    dt_buffer_append (whole, key->path.data + from->bytes, key->path.bytes - from->bytes);
+    raft_pacer_charge (context->tree->pacer, dtkv_cost_of_item (whole->bytes + key->value.bytes));
+    dtkv_path_t path;
+    int code = dtkv_path_parse (&path, whole->data, whole->bytes, context->limits);
+    code = code ? code : s_create (context, key, &path, request->flags & PROTOCOL_FLAG_PARENTS);
+    return code == 0 && is_top && !key->is_directory
+               ? dtkv_types_arrive (context->types, &path, key->type)
+               : code;
+}
+
+// There is no cargo while the source has not voted.
+static int s_arrive (dtkv_context_t *context, const dtkv_request_t *request)
+{
+    const size_t reply_at = context->body->bytes;
+    msgpack_cursor_t cargo = dtkv_cursor_of (request->piece.cargo.data, request->piece.cargo.bytes);
+    dt_buffer_t whole = {0};
+    int code = request->piece.cargo.bytes == 0 ? DTKV_NOT_FOUND
+                                               : dtkv_move_judge_target (context, &request->to);
+    while (code == 0 && msgpack_cursor_left (&cargo) > 0) {
+        const s_key_t key = s_read_key (&cargo);
+        code = cargo.rc ? DTKV_CLIENT_REQ_ERROR : s_unload (context, request, &key, &whole);
+        context->body->bytes = reply_at;
+    }
+    dt_buffer_deinit (&whole);
+    return dtkv_reply_nil (context, code);
+}
+
+int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request)
+{
+    return request->piece.role == DTKV_PIECE_ARRIVAL ? s_arrive (context, request)
+                                                     : s_depart (context, request);
+}
