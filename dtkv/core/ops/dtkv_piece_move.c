@@ -3,6 +3,8 @@
 //
 // A cargo is a run of four objects for each key or directory, parents first: its whole path; its value, or
 // nil; its version, or for a directory its child version without the present children; and its type.
+// If one of them cannot be moved, the cargo is only the code that says why. The destination then fails with
+// that code, unless it has a reason that one group would have found first.
 
 #include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
@@ -44,6 +46,11 @@ static int s_load (const dtkv_context_t *context, const dtkv_node_t *node, msgpa
     return dtkv_move_judge_node (node);
 }
 
+static bool s_is_refusal (int code)
+{
+    return code != 0 && code != DTKV_BATCH_TOO_LARGE;
+}
+
 static int s_report_cargo (const dtkv_context_t *context, const dtkv_request_t *request,
                            const dtkv_node_t *node, uint32_t type)
 {
@@ -62,7 +69,9 @@ static int s_report_cargo (const dtkv_context_t *context, const dtkv_request_t *
         }
         dtkv_walk_deinit (&walk);
     }
-    if (code == 0) {
+    if (s_is_refusal (code)) {
+        dtkv_piece_report_number (context, &request->piece, (uint64_t) code);
+    } else if (code == 0) {
         dtkv_piece_report (context, &request->piece, (msgpack_slice_t){cargo.data, cargo.bytes});
     }
     dt_buffer_deinit (&cargo);
@@ -85,6 +94,9 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
     if (code == 0 && node) {
         const uint32_t type = dtkv_types_depart (context->types, &context->change, node, from);
         code = context->part->is_promised ? 0 : s_report_cargo (context, request, node, type);
+        if (s_is_refusal (code)) {
+            return dtkv_reply_nil (context, DTKV_SUCCESS);
+        }
     }
     return code ? dtkv_reply_nil (context, code)
                 : dtkv_piece_remove (context, request->piece.role, from, PROTOCOL_FLAG_RECURSIVE);
@@ -100,6 +112,15 @@ static s_key_t s_read_key (msgpack_cursor_t *cargo)
     key.version = msgpack_cursor_uint (cargo);
     key.type = (uint32_t) msgpack_cursor_uint_max (cargo, UINT8_MAX);
     return key;
+}
+
+// The code that a source has put in the place of its cargo; or 0.
+static int s_find_refusal (msgpack_cursor_t cargo)
+{
+    while (msgpack_cursor_has_bytes (&cargo)) {
+        (void) s_read_key (&cargo);
+    }
+    return (int) msgpack_cursor_uint_max (&cargo, DTKV_RESULT_COUNT - 1);
 }
 
 static int s_create (dtkv_context_t *context, const s_key_t *key, const dtkv_path_t *path,
@@ -154,6 +175,7 @@ static int s_arrive (dtkv_context_t *context, const dtkv_request_t *request)
     dt_buffer_t whole = {0};
     int code = request->piece.cargo.bytes == 0 ? DTKV_NOT_FOUND
                                                : dtkv_move_judge_target (context, &request->to);
+    code = code ? code : s_find_refusal (cargo);
     while (code == 0 && msgpack_cursor_left (&cargo) > 0) {
         const s_key_t key = s_read_key (&cargo);
         code = cargo.rc ? DTKV_CLIENT_REQ_ERROR : s_unload (context, request, &key, &whole);
