@@ -266,13 +266,16 @@ static bool s_lists_lock (dtctl_t *self, dt_bytes_t path)
     return found;
 }
 
-// For --dry-run: fail as the removal would, if the subtree has a mount point, a lock or a topic.
+// For --dry-run: fail as the removal would, if the subtree has a lock or a topic, or below feature level
+// 11 a mount point.
 static int s_check_removable (dtctl_t *self, dt_bytes_t path)
 {
     const char *start = path.data;
     const char *dot = memrchr (start, '.', path.bytes);
     const dt_bytes_t parent = dt_bytes (start, dot ? (size_t) (dot - start) : 0);
-    if (s_lists_mount (self, parent, path) || s_lists_mount (self, path, path)) {
+    dtctl_caller_t caller = dtctl_caller (self);
+    if ((s_lists_mount (self, parent, path) || s_lists_mount (self, path, path)) &&
+        !document_node_keeps_types (&caller.base, self->group)) {
         return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
     }
     return s_lists_lock (self, path) ? s_fail_lock (path) : s_check_topics (self, path);

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
 
 // --- the plan ------------------------------------------------------------------------------------
@@ -199,16 +200,22 @@ static void s_add (dt_txn_t *txn, const s_action_t *action, dt_bytes_t path)
     }
 }
 
+// At most what an action adds to a transaction.
+static size_t s_bytes (const s_action_t *action, dt_bytes_t path)
+{
+    enum { HEADERS = 40 }; // What packs a condition and an operation.
+    return 2 * path.bytes + action->step->value.bytes + HEADERS;
+}
+
 // Take the first action, and as many more as fit.
 static s_batch_t s_gather (restore_t *self, const restore_part_t *part, const s_action_t *action,
                            const s_action_t *end, uint64_t items_max)
 {
-    enum { HEADERS = 40 }; // What packs a condition and an operation.
     s_batch_t batch = {.txn = dt_txn_new ()};
     for (size_t bytes = 0; action < end; action++) {
         const dt_bytes_t path = restore_step_path (self, part, action->step);
         const uint64_t items = batch.items + action->checks + action->writes;
-        bytes += 2 * path.bytes + action->step->value.bytes + HEADERS;
+        bytes += s_bytes (action, path);
         if (batch.actions > 0 &&
             (items > items_max || bytes > self->caller->limits.frame_bytes_max / 2)) {
             break;
@@ -221,6 +228,27 @@ static s_batch_t s_gather (restore_t *self, const restore_part_t *part, const s_
     return batch;
 }
 
+// Count a batch that was written, or report why it was not.
+static int s_conclude (restore_t *self, const restore_part_t *part, const s_batch_t *batch, int code,
+                       const dt_result_t *result)
+{
+    service_caller_t *caller = self->caller;
+    dt_iterator_t iterator;
+    bool held = false;
+    if (!dt_code_is_success (code)) {
+        return caller->fail (caller, restore_bytes (&part->path), code, result);
+    }
+    if (!dt_result_txn (result, &held, &iterator)) {
+        return caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
+                               "the node's answer could not be read");
+    }
+    if (!held) {
+        return caller->refuse (caller, SERVICE_CHANGED, "another client is changing the same keys");
+    }
+    self->done += batch->changes;
+    return 0;
+}
+
 // If the group finds the batch too large, *items_max is halved, and the batch becomes empty.
 static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch,
                    uint64_t *items_max)
@@ -228,8 +256,6 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
     service_caller_t *caller = self->caller;
     const dt_call_options_t options = restore_write_options (self, part->group);
     dt_result_t *result = NULL;
-    dt_iterator_t iterator;
-    bool held = false;
     int rc = 0;
     int code = dt_client_transaction (caller->client, batch->txn, &options, &result);
     if (code == DT_BATCH_TOO_LARGE && batch->actions > 1) {
@@ -243,15 +269,8 @@ static int s_send (restore_t *self, const restore_part_t *part, s_batch_t *batch
                (code == DT_DENIED || (code == DT_OVER_QUOTA && part->beside > 0))) {
         batch->refusal = code;
         batch->actions = 0;
-    } else if (!dt_code_is_success (code)) {
-        rc = caller->fail (caller, restore_bytes (&part->path), code, result);
-    } else if (!dt_result_txn (result, &held, &iterator)) {
-        rc = caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
-                             "the node's answer could not be read");
-    } else if (!held) {
-        rc = caller->refuse (caller, SERVICE_CHANGED, "another client is changing the same keys");
     } else {
-        self->done += batch->changes;
+        rc = s_conclude (self, part, batch, code, result);
     }
     dt_result_free (&result);
     return rc;
@@ -342,10 +361,56 @@ static int s_write_part (restore_t *self, const restore_part_t *part)
     return rc;
 }
 
+// Put the actions of all parts in one batch. False if they do not fit, or are not all in one tree.
+static bool s_gather_all (restore_t *self, s_batch_t *batch)
+{
+    dt_buffer_t order = {0};
+    size_t bytes = 0;
+    bool fits = true;
+    for (const restore_part_t *part = self->parts; fits && part < self->parts + self->parts_count;
+         part++) {
+        dt_buffer_clear (&order);
+        s_order (part, &order);
+        const s_action_t *actions = (const s_action_t *) order.data;
+        for (size_t i = 0; fits && i < order.bytes / sizeof *actions; i++) {
+            const dt_bytes_t path = restore_step_path (self, part, actions[i].step);
+            bytes += s_bytes (&actions[i], path);
+            batch->items += actions[i].checks + actions[i].writes;
+            batch->changes += actions[i].writes && actions[i].step->kind != RESTORE_NOTHING;
+            fits = !part->names_group && batch->items <= self->caller->limits.batch_items_max &&
+                   bytes <= self->caller->limits.frame_bytes_max / 2;
+            s_add (batch->txn, &actions[i], path);
+        }
+    }
+    dt_buffer_deinit (&order);
+    return fits && batch->items > 0;
+}
+
+// Write a subtree with mount points in one transaction. If that is refused, as it is below feature level
+// 11, nothing has changed and *is_done stays false. The parts then show whose fault it is.
+static int s_write_together (restore_t *self, bool *is_done)
+{
+    service_caller_t *caller = self->caller;
+    s_batch_t batch = {.txn = dt_txn_new ()};
+    dt_result_t *result = NULL;
+    int rc = restore_interruption (self);
+    if (rc == 0 && s_gather_all (self, &batch)) {
+        const dt_call_options_t options = restore_write_options (self, self->parts->group);
+        const int code = dt_client_transaction (caller->client, batch.txn, &options, &result);
+        *is_done = dt_code_is_success (code) || service_may_pass (code) || !result ||
+                   result->outcome != DT_OUTCOME_NOT_DONE;
+        rc = *is_done ? s_conclude (self, self->parts, &batch, code, result) : 0;
+    }
+    dt_result_free (&result);
+    dt_txn_destroy (&batch.txn);
+    return rc;
+}
+
 int restore_write_keys (restore_t *self)
 {
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < self->parts_count; i++) {
+    bool is_done = false;
+    int rc = self->parts_count > 1 ? s_write_together (self, &is_done) : 0;
+    for (size_t i = 0; rc == 0 && !is_done && i < self->parts_count; i++) {
         rc = s_write_part (self, &self->parts[i]);
     }
     return rc;

@@ -18,7 +18,6 @@ typedef struct {
     bool is_directory;
     bool is_foreign;    // A temporary entry, a lock or a topic. What is inside it has no entries.
     bool holds_foreign; // A foreign entry is below it.
-    bool has_mount;     // It is a mounted directory, or one is below it.
     bool is_kept;       // The file does not mention it, and it stays with all that is below it.
 } document_entry_t;
 

@@ -20,6 +20,7 @@ typedef struct {
     document_move_t *move;
     dt_txn_t *txn;
     dt_buffer_t path; // Scratch space.
+    size_t items, bytes; // That a copy has so far.
     bool skips_types; // An earlier attempt with them was refused.
     bool has_types;   // The transaction changes some.
 } s_attempt_t;
@@ -32,10 +33,9 @@ static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *nod
         name = name.bytes ? name : dt_text ("the source");
         (void) snprintf (
             move->why, sizeof move->why,
-            "%.*s is temporary, a lock, a topic or a mount point, and cannot be copied",
+            "%.*s is temporary, a lock or a topic, and cannot be copied",
             (int) name.bytes, (const char *) name.data);
-        return node->flags & DT_NODE_MOUNT   ? DT_MOUNT_POINT
-               : node->flags & DT_NODE_TOPIC ? DT_IS_TOPIC
+        return node->flags & DT_NODE_TOPIC ? DT_IS_TOPIC
                : node->flags & DT_NODE_LOCK  ? DT_IS_LOCK_NODE
                                              : DT_IS_TEMP_NODE;
     }
@@ -48,28 +48,64 @@ static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *nod
     return DT_SUCCESS;
 }
 
-static int s_copy_children (s_attempt_t *self)
+static int s_copy_children (s_attempt_t *self, dt_bytes_t top);
+
+// Each mounted directory is read at a moment of its own. Paths grow with each, so the recursion ends.
+static int s_copy_mounted (s_attempt_t *self, dt_bytes_t name)
+{
+    document_move_t *move = self->move;
+    const dt_call_options_t options = move->caller->options (move->caller, 0);
+    dt_node_t node = {0};
+    dt_result_free (&move->result);
+    int code = dt_client_get (move->caller->client,
+                              document_whole_path (&self->path, move->from, name), &options,
+                              &move->result);
+    code = code == DT_SUCCESS && !dt_result_node (move->result, &node) ? DT_MALFORMED : code;
+    code = code ? code : s_copy_node (self, name, &node);
+    code = code || node.flags == 0 ? code : s_copy_children (self, name);
+    return code == DT_NOT_FOUND ? DT_SUCCESS : code;
+}
+
+// `top` is relative to the source.
+static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
 {
     document_move_t *move = self->move;
     const dt_page_t page = {.items_max = COPY_ITEMS_MAX, .bytes_max = COPY_BYTES_MAX};
     const dt_call_options_t options = move->caller->options (move->caller, DT_RECURSIVE);
     dt_iterator_t items;
     dt_bytes_t next;
+    uint64_t count;
     dt_result_free (&move->result);
-    int code = dt_client_list (move->caller->client, move->from, &page, &options, &move->result);
-    if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, NULL)) {
+    int code = dt_client_list (move->caller->client,
+                               document_whole_path (&self->path, move->from, top), &page, &options,
+                               &move->result);
+    if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, &count)) {
         return code ? code : DT_MALFORMED;
     }
-    if (next.bytes > 0) {
+    const bool is_full = self->bytes > 0 && self->bytes + move->result->body.bytes > COPY_BYTES_MAX;
+    self->items += count;
+    self->bytes += move->result->body.bytes;
+    if (next.bytes > 0 || is_full || self->items > COPY_ITEMS_MAX) {
         (void) snprintf (move->why, sizeof move->why,
                          "a copy is limited to %d keys and directories and %d bytes; use dtctl "
                          "export and dtctl apply for more",
                          COPY_ITEMS_MAX, COPY_BYTES_MAX);
         return DT_TOO_BIG;
     }
+    dt_result_t *listed = move->result; // The items point into it.
+    dt_buffer_t buffer = {0};
+    move->result = NULL;
     for (dt_list_item_t item; code == DT_SUCCESS && dt_list_item_next (&items, &item);) {
-        code = s_copy_node (self, item.name, &item.node);
+        const dt_bytes_t name = document_whole_path (&buffer, top, item.name);
+        code = item.node.flags & DT_NODE_MOUNT ? s_copy_mounted (self, name)
+                                               : s_copy_node (self, name, &item.node);
     }
+    if (move->result) {
+        dt_result_free (&listed);
+    } else {
+        move->result = listed;
+    }
+    dt_buffer_deinit (&buffer);
     return code;
 }
 
@@ -168,7 +204,7 @@ static int s_plan (s_attempt_t *self)
     if (code == DT_SUCCESS && node.flags == 0 && !self->skips_types) {
         return s_plan_types (self, group);
     }
-    return code == DT_SUCCESS && move->copies ? s_copy_children (self) : code;
+    return code == DT_SUCCESS && move->copies ? s_copy_children (self, dt_bytes (NULL, 0)) : code;
 }
 
 // *is_overtaken says that a condition was false.

@@ -8,6 +8,8 @@
 
 #include "base/dt_hash.h"
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/dt_client_patch.h"
+#include "dtkv/service/tree/document_move.h"
 
 enum { PASSES_MAX = 10, FOREIGN = DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_TOPIC };
 
@@ -18,6 +20,7 @@ typedef struct {
     bool for_patch;
     bool is_mixed;           // The pass has seen several indexes or groups.
     uint64_t child_versions; // Their sum.
+    dt_buffer_t whole;       // For document_whole_path.
 } s_pass_t;
 
 dt_bytes_t document_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative)
@@ -59,6 +62,10 @@ static int s_add (s_pass_t *self, dt_bytes_t name, const dt_node_t *node)
         entry.value = node->value;
         const uint64_t seed = dt_hash64 (name.data, name.bytes, node->meta.modify_index);
         stored->fingerprint += dt_hash64 (entry.value.data, entry.value.bytes, seed);
+        if (self->for_patch) {
+            stored->digest +=
+                dt_patch_digest (document_whole_path (&self->whole, self->path, name), node);
+        }
         self->child_versions += node->meta.child_version;
     }
     const service_room_t *room = self->caller->room;
@@ -86,6 +93,7 @@ static int s_add_top (s_pass_t *self, dt_bytes_t name)
         rc = dt_result_node (result, &node) ? s_add (self, name, &node)
                                             : service_refuse_reply (self->caller);
         self->stored->index = name.bytes == 0 ? result->index : self->stored->index;
+        self->stored->group = name.bytes == 0 ? result->group : self->stored->group;
     } else if (code != DT_NOT_FOUND) {
         rc = self->caller->fail (self->caller, path, code, result);
     } else if (name.bytes == 0 && result) {
@@ -108,11 +116,15 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
         return s_add (self, item->name, &item->node);
     }
     self->is_mixed = true;
-    return self->for_patch
-               ? s_refuse (self, item->name, SERVICE_IN_THE_WAY,
-                           "is a mount point, and a write cannot be atomic across groups; apply "
-                           "separate files to the mount point and to the directories beside it")
-               : s_add_top (self, item->name);
+    if (self->for_patch && !self->stored->has_mounts &&
+        !document_node_keeps_types (self->caller, self->stored->group)) {
+        return s_refuse (self, item->name, SERVICE_IN_THE_WAY,
+                         "is a mount point, and a write across groups needs feature level 11; run "
+                         "dtctl level raise, or apply separate files to the mount point and to the "
+                         "directories beside it");
+    }
+    self->stored->has_mounts = true;
+    return s_add_top (self, item->name);
 }
 
 static int s_list (s_pass_t *self)
@@ -156,6 +168,7 @@ int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_
         *self = (document_stored_t){0};
         int rc = s_add_top (&pass, dt_text (""));
         rc = rc || self->entries.count == 0 ? rc : s_list (&pass);
+        dt_buffer_deinit (&pass.whole);
         if (rc) {
             return rc;
         }
