@@ -155,6 +155,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
         code = s_vote (
             self,
             (dtkv_vote_t){.code = (uint32_t) code,
+                          .failed_item = part.failed_item,
                           .ticket = hold->ticket,
                           .is_provisional =
                               part.is_untried ||
@@ -375,6 +376,7 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
                          dtkv_part_can_try (decision->split.number) ? &decision->undo : NULL);
     *vote = (dtkv_vote_t){.group = store->group_id,
                           .code = (uint32_t) code,
+                          .failed_item = decision->part.failed_item,
                           .outcome = s_slice (&decision->tried),
                           .answers = s_slice (&decision->part.answers),
                           .reply = s_slice (&decision->reply)};

@@ -119,6 +119,7 @@ static int s_batch (dtkv_context_t *self, const dtkv_request_t *request, s_item_
         // Inside a transaction, which takes everything back if this fails.
         const int code = s_run (self, request, run_item, true, &failed);
         if (code != DTKV_SUCCESS && self->part) { // The batch may be the whole part.
+            self->part->failed_item = failed;
             self->body->bytes = start;
             dtkv_reply_aborted (self, request->item_count, failed, code);
         }

@@ -77,6 +77,7 @@ void dtkv_vote_write (const dtkv_vote_t *self, dt_buffer_t *out)
 {
     msgpack_write_uint (out, self->group);
     msgpack_write_uint (out, self->code);
+    msgpack_write_uint (out, self->failed_item);
     msgpack_write_uint (out, self->ticket);
     msgpack_write_bool (out, self->is_provisional);
     s_write_bytes (out, self->outcome);
@@ -88,6 +89,7 @@ bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor)
 {
     self->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     self->code = (uint32_t) msgpack_cursor_uint_max (cursor, INT8_MAX);
+    self->failed_item = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     self->ticket = msgpack_cursor_uint (cursor);
     self->is_provisional = msgpack_cursor_bool (cursor);
     self->outcome = msgpack_cursor_bytes (cursor);

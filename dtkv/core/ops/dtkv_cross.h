@@ -63,6 +63,7 @@ typedef struct {
 typedef struct {
     uint32_t group;
     uint32_t code;           // Of the part.
+    uint32_t failed_item;    // If an atomic batch has failed: at which of this group's items.
     uint64_t ticket;         // Of its hold; 0 if the part was refused without one.
     bool is_provisional;     // The reply to COMMIT will differ from `reply`, and is the true one.
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).

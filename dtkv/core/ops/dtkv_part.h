@@ -18,6 +18,7 @@ typedef struct dtkv_part {
     dtkv_growth_t margin;  // A trial counts this as used already.
     dt_buffer_t answers;   // Owned. See dtkv_vote_t.
     dt_buffer_t findings;  // Owned. See dtkv_piece.h.
+    uint32_t failed_item;  // As in dtkv_vote_t.
     uint64_t items;        // How many items of batches have been begun.
     dt_buffer_t refusals;  // Owned: the number and code of each of those that the trial refused.
     msgpack_cursor_t next; // When it is promised: at the next of these refusals.

@@ -180,6 +180,21 @@ static size_t s_find_failure (s_joining_t *self, uint8_t part)
     return 0;
 }
 
+// Several parts can fail at one batch in a transaction. Returns the position of a part's item in it.
+static uint32_t s_find_item (const s_joining_t *self, size_t at, uint8_t part)
+{
+    const dtkv_split_operation_t *batch = dtkv_split_operation (self->split, at);
+    msgpack_cursor_t items;
+    const uint32_t count = dtkv_split_items (batch, &items);
+    uint32_t item = 0;
+    for (uint32_t left = self->votes[part].failed_item; item < count; item++) {
+        if (self->split->places.data[batch->place + item] == part && left-- == 0) {
+            break;
+        }
+    }
+    return item;
+}
+
 // The reply blames the operation of the outermost transaction that contains the failed one.
 static void s_write_failure (const s_joining_t *self, size_t at, int code)
 {
@@ -221,7 +236,12 @@ dtkv_joined_t dtkv_split_join (const dtkv_split_t *self, const dtkv_vote_t *vote
                                   dtkv_split_role (self, (uint8_t) part, outcome) != DTKV_PART_IDLE
                               ? s_find_failure (&joining, (uint8_t) part)
                               : SIZE_MAX;
-        blamed = at < first ? part : blamed;
+        const bool is_tie = at == first && at != SIZE_MAX && self->number == PROTOCOL_TRANSACTION &&
+                            dtkv_split_operation (self, at)->part == DTKV_PARTS_MAX;
+        if (at < first || (is_tie && s_find_item (&joining, at, (uint8_t) part) <
+                                         s_find_item (&joining, at, (uint8_t) blamed))) {
+            blamed = part;
+        }
         first = at < first ? at : first;
     }
     if (blamed < parts) {
