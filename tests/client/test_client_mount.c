@@ -198,7 +198,7 @@ START_TEST (the_name_of_a_mount_point_belongs_to_its_directory)
     dt_result_t *result;
     dt_bytes_t path;
     ck_assert_int_eq (s_put ("m.a", "1"), DT_SUCCESS);
-    ck_assert_int_eq (dt_client_remove (client, dt_text ("m"), NULL, NULL), DT_MOUNT_POINT);
+    ck_assert_int_eq (dt_client_remove (client, dt_text ("m"), NULL, NULL), DT_HAS_CHILDREN);
     const dt_call_options_t sequential = {.flags = DT_SEQUENTIAL};
     ck_assert_int_eq (dt_client_put (client, dt_text ("m"), dt_text ("1"), &sequential, &result),
                       DT_SUCCESS);

@@ -55,7 +55,8 @@ static void s_finish (cross_call_t *call, int code, const uint8_t *body, size_t 
         msgpack_cursor_t cursor = dtkv_cursor_of (body, bytes);
         (void) msgpack_cursor_array (&cursor);
         (void) msgpack_cursor_bytes (&cursor);
-        call->home = (uint32_t) msgpack_cursor_uint (&cursor);
+        call->home = (uint32_t) dtkv_most (msgpack_cursor_uint (&cursor), 1);
+        call->sequence = 0;
     }
 }
 
@@ -219,6 +220,7 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
     const uint64_t number = (uint64_t) (call - self->calls);
     const msgpack_slice_t body = {call->body.data, call->body.bytes};
     const bool writes = dtkv_operation_writes (call->operation, body.data, body.bytes);
+    call->sequence = call->sequence ? call->sequence : ++self->sequence;
     net_batch_t batch = {0};
     net_batch_add (&batch, &(net_batch_place_t){writes ? NET_WRITE : NET_READ, call->home, NULL},
                    &(net_client_t){0},
@@ -227,7 +229,7 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
                                          .body = body,
                                          .client_id = FIRST_PRINCIPAL + number,
                                          .session_id = self->sessions[call->home],
-                                         .session_seq = number + 1});
+                                         .session_seq = call->sequence});
     net_requests_t *request = net_batch_take (&batch);
     net_batch_deinit (&batch);
     request->deadline_ns = self->now_ns + 100 * CROSS_TICK_NS;

@@ -16,7 +16,8 @@ typedef struct cross_world cross_world_t;
 typedef struct {
     uint16_t operation;
     dt_buffer_t body;
-    uint32_t home; // It follows MOVED.
+    uint32_t home;     // It follows MOVED,
+    uint64_t sequence; // and then gets a new number. 0: it has none yet.
     bool is_pending;
     int code; // Of the latest answer, without its sign.
     dt_buffer_t reply;
@@ -52,6 +53,7 @@ struct cross_world {
     size_t count;
     uint64_t entries; // How many steps have been applied.
     uint64_t lives;
+    uint64_t sequence; // The latest of a call.
     int64_t now_ns;
     // Told when a request takes effect, or is answered from the state. May be NULL.
     void (*on_effect) (cross_world_t *self, cross_call_t *call);

@@ -9,11 +9,13 @@
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { SEEDS = 150, CALLS = 120, CLIENTS = 5 };
+enum { SEEDS = 150, CALLS = 120, CLIENTS = 5, TREE_CALLS = 12, TREE_RUNS = 10 };
 
 typedef struct {
     dt_buffer_t reply;
@@ -266,24 +268,28 @@ static void s_assert_same_trees (cross_world_t *world)
     }
 }
 
-START_TEST (three_groups_answer_as_one_does)
+static cross_world_t *s_begin (uint64_t seed)
 {
-    cross_world_t *world = cross_world_new ();
-    dt_random_init (&s_random, (uint64_t) _i);
+    dt_random_init (&s_random, seed);
     memset (s_expected, 0, sizeof s_expected);
     kv_fixture_init (&s_twin, &DTKV_LIMITS_DEFAULT);
     dtkv_store_tell_level (s_twin.store, DT_LEVEL_CORRECTIONS);
-    s_add_directories (world);
+    return cross_world_new ();
+}
+
+static void s_run (cross_world_t *world, uint64_t seed, size_t calls,
+                   cross_call_t *(*new_call) (cross_world_t *) )
+{
     world->on_effect = s_on_effect;
-    const unsigned faults = _i % 3 == 0 ? 0 : _i % 3 == 1 ? 10 : 50; // In a thousand.
+    const unsigned faults = seed % 3 == 0 ? 0 : seed % 3 == 1 ? 10 : 50; // In a thousand.
     cross_call_t *clients[CLIENTS] = {0};
-    for (size_t done = 0, turns = 0; done < CALLS; turns++) {
+    for (size_t done = 0, turns = 0; done < calls; turns++) {
         if (turns == 1000000) {
             ck_abort_msg ("requests do not end");
         }
         cross_call_t **call = &clients[s_below (CLIENTS)];
-        if (!*call && world->calls_count < CALLS) {
-            *call = s_new_call (world);
+        if (!*call && world->calls_count < calls) {
+            *call = new_call (world);
         } else if (*call && s_below (4) == 0 && s_follow (world, *call)) {
             *call = NULL;
             done++;
@@ -291,12 +297,213 @@ START_TEST (three_groups_answer_as_one_does)
         s_disturb (world, faults);
     }
     cross_world_settle (world);
-    s_assert_same_trees (world);
+}
+
+static void s_end (cross_world_t *world)
+{
     cross_world_destroy (&world);
     kv_fixture_deinit (&s_twin);
     dt_buffer_deinit (&s_text);
     for (size_t i = 0; i < CALLS; i++) {
         dt_buffer_deinit (&s_expected[i].reply);
+    }
+}
+
+START_TEST (three_groups_answer_as_one_does)
+{
+    cross_world_t *world = s_begin ((uint64_t) _i);
+    s_add_directories (world);
+    s_run (world, (uint64_t) _i, CALLS, s_new_call);
+    s_assert_same_trees (world);
+    s_end (world);
+}
+END_TEST
+
+// --- removing, moving and patching subtrees ----------------------------------------------------------
+// These requests use up the mount points, so a run is short. Group 2 is also mounted at `a.m`.
+
+static const char *const s_places[] = {"a", "a.m", "b", "b.n", "c", "a.d", "b.d", "b.n.d", "c.d"};
+
+// Says a random path relative to `top`. Returns false, and says nothing, if the path is not below that.
+static bool s_say_path (const char *top)
+{
+    static const char *const names[] = {"", ".k0", ".k0", ".k1", ".k1", ".new"};
+    char path[32];
+    const char *place = s_places[s_below (sizeof s_places / sizeof *s_places)];
+    snprintf (path, sizeof path, "%s%s", place, names[s_below (6)]);
+    const size_t skip = strlen (top);
+    const bool is_below = strncmp (path, top, skip) == 0;
+    if (is_below) {
+        SAY ("'%s' ", path + skip + (skip > 0 && path[skip] == '.'));
+    }
+    return is_below;
+}
+
+static uint16_t s_tree_operation (void)
+{
+    const unsigned kind = s_below (10);
+    const unsigned recursive = s_below (4) ? PROTOCOL_FLAG_RECURSIVE : 0;
+    const unsigned parents = s_below (2) ? PROTOCOL_FLAG_PARENTS : 0;
+    SAY (kind < 2 ? "[[" : "[");
+    for (unsigned left = kind < 2 ? 1 + s_below (5) : kind < 5 ? 2 : 1; left > 0; left--) {
+        (void) s_say_path ("");
+    }
+    if (kind < 2) {
+        SAY ("] %u]", recursive | PROTOCOL_FLAG_PREVIOUS | (s_below (3) ? 0 : PROTOCOL_FLAG_ATOMIC));
+        return PROTOCOL_BATCH_REMOVE;
+    }
+    if (kind < 5) {
+        SAY ("%u]", parents);
+        return PROTOCOL_MOVE;
+    }
+    if (kind < 7) {
+        SAY ("%u]", recursive | PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_ABSENT_OK);
+        return PROTOCOL_REMOVE;
+    }
+    SAY (kind < 9 ? "'%u' %u]" : "'k' 'l']", s_below (100), parents);
+    return kind < 9 ? PROTOCOL_PUT : PROTOCOL_RANGE_REMOVE;
+}
+
+static void s_tree_transaction (void)
+{
+    SAY ("[[");
+    for (unsigned left = s_below (2); left > 0; left--) {
+        SAY ("[0 ");
+        (void) s_say_path ("");
+        SAY ("] ");
+    }
+    SAY ("] ");
+    for (int branch = 0; branch < 2; branch++) {
+        SAY ("[");
+        for (unsigned left = 1 + s_below (3); left > 0; left--) {
+            SAY ("[000 ");
+            const size_t number_at = s_text.bytes - 4;
+            char number[8];
+            snprintf (number, sizeof number, "%3u", s_tree_operation ());
+            memcpy (s_text.data + number_at, number, 3);
+            SAY ("] ");
+        }
+        SAY ("] ");
+    }
+    SAY ("]");
+}
+
+static void s_patch (void)
+{
+    static const char *const tops[] = {"", "", "a", "b"};
+    const char *top = tops[s_below (4)];
+    SAY ("['%s' 'why' %s [", top, s_below (8) ? "nil" : "12345");
+    for (unsigned left = s_below (5); left > 0; left--) {
+        const unsigned action = s_below (2) ? 0 : s_below (4);
+        SAY ("[%u ", action);
+        while (!s_say_path (top)) {
+        }
+        SAY (action == 0 ? "'p'] " : "] ");
+    }
+    SAY ("]]");
+}
+
+static cross_call_t *s_new_tree_call (cross_world_t *world)
+{
+    const unsigned kind = s_below (4);
+    uint16_t operation = kind == 0 ? PROTOCOL_PATCH : PROTOCOL_TRANSACTION;
+    dt_buffer_clear (&s_text);
+    if (kind == 0) {
+        s_patch ();
+    } else if (kind == 1) {
+        s_tree_transaction ();
+    } else {
+        operation = s_tree_operation ();
+    }
+    dt_buffer_append (&s_text, "", 1);
+    return cross_world_call (world, operation, (const char *) s_text.data);
+}
+
+// The group that has a path, and the node there.
+static const dtkv_node_t *s_find (cross_world_t *world, const void *path, size_t bytes,
+                                  uint32_t *group)
+{
+    const dtkv_tree_t *tree = dtkv_store_tree (world->groups[*group = 1].store);
+    for (const dtkv_mount_t *mount; (mount = dtkv_mounts_above (&tree->mounts, path, bytes));) {
+        ck_assert_uint_ne (*group = mount->group, 0);
+        tree = dtkv_store_tree (world->groups[*group].store);
+    }
+    return dtkv_tree_find (tree, path, bytes);
+}
+
+static void s_add_both (cross_world_t *world, uint16_t operation, const char *path, const char *rest)
+{
+    char body[96];
+    uint32_t group;
+    (void) s_find (world, path, strlen (path), &group);
+    snprintf (body, sizeof body, "['%s' %s]", path, rest);
+    ck_assert_int_eq (kv_apply_text (&s_twin, operation, body),
+                      kv_apply_text (&world->groups[group], operation, body));
+}
+
+// Each directory gets keys with types. A topic keeps one of them from being removed or moved.
+static void s_add_places (cross_world_t *world)
+{
+    enum { PLACES = sizeof s_places / sizeof *s_places, MOUNTED = 5 };
+    ck_assert_int_eq (kv_apply_text (&world->groups[1], PROTOCOL_MOUNT, "['a.m' 2]"), 0);
+    ck_assert_int_eq (kv_mkdir (&world->groups[2], "a.m", PROTOCOL_FLAG_PARENTS), 0);
+    const unsigned with_topic = s_below (2 * PLACES);
+    for (unsigned i = 0; i < PLACES; i++) {
+        char path[32];
+        if (i < MOUNTED) {
+            ck_assert_int_eq (kv_mkdir (&s_twin, s_places[i], 0), 0);
+        } else {
+            s_add_both (world, PROTOCOL_MKDIR, s_places[i], "");
+        }
+        snprintf (path, sizeof path, "%s.k0", s_places[i]);
+        for (unsigned left = s_below (4); left > 0; left--) {
+            s_add_both (world, PROTOCOL_PUT, path, "'7'");
+        }
+        snprintf (path, sizeof path, "%s.%%types", s_places[i]);
+        if (s_below (3) > 0) {
+            s_add_both (world, PROTOCOL_PUT, path, "'{\"number\":[\"k0\"]}'");
+        }
+        snprintf (path, sizeof path, "%s.t", s_places[i]);
+        if (i == with_topic) {
+            s_add_both (world, PROTOCOL_TOPIC_SET, path, "0 []");
+        }
+    }
+}
+
+static uint64_t s_count_children (const dtkv_node_t *node)
+{
+    return dtkv_node_is_directory (node) ? dtkv_node_directory (node)->children.nodes : 0;
+}
+
+static void s_assert_same_nodes (cross_world_t *world)
+{
+    const dtkv_directory_t *root = dtkv_store_tree (s_twin.store)->root;
+    ck_assert_uint_eq (dtkv_store_tree (world->groups[1].store)->root->children.nodes,
+                       root->children.nodes);
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, root, NULL, 0);
+    for (const dtkv_node_t *wanted; (wanted = dtkv_walk_next (&walk));) {
+        uint32_t group;
+        const dtkv_node_t *found = s_find (world, walk.path.data, walk.path.bytes, &group);
+        const bool is_topic = wanted->flags & DTKV_NODE_TOPIC;
+        ck_assert_msg (found && found->flags == wanted->flags && found->version == wanted->version &&
+                           s_count_children (found) == s_count_children (wanted) &&
+                           (is_topic || dtkv_bytes_compare (dtkv_node_value (found), found->value_bytes,
+                                                            dtkv_node_value (wanted),
+                                                            wanted->value_bytes) == 0),
+                       "%.*s differs in group %u", (int) walk.path.bytes, walk.path.data, group);
+    }
+    dtkv_walk_deinit (&walk);
+}
+
+START_TEST (subtrees_are_removed_moved_and_patched_as_in_one_group)
+{
+    for (uint64_t seed = (uint64_t) _i * TREE_RUNS; seed < (uint64_t) (_i + 1) * TREE_RUNS; seed++) {
+        cross_world_t *world = s_begin (seed);
+        s_add_places (world);
+        s_run (world, seed, TREE_CALLS, s_new_tree_call);
+        s_assert_same_nodes (world);
+        s_end (world);
     }
 }
 END_TEST
@@ -307,6 +514,7 @@ int main (void)
     TCase *tcase = tcase_create ("model");
     tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, three_groups_answer_as_one_does, 0, SEEDS);
+    tcase_add_loop_test (tcase, subtrees_are_removed_moved_and_patched_as_in_one_group, 0, SEEDS);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

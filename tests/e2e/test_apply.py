@@ -294,15 +294,21 @@ def test_a_terminal_gets_colours_but_no_stored_controls(workspace: Workspace) ->
     Terminal(workspace, arguments, {"TERM": "xterm"}).wait("\x1b[32m+ s.k\t\\x1b[2J\x1b[0m")
 
 
-def test_mount_points_are_exported_but_not_applied(workspace: Workspace) -> None:
+def test_a_document_covers_mount_points(workspace: Workspace) -> None:
     cluster = with_group(workspace)
     apply(cluster, {"z": 1})
     run(cluster, "mount s.m 5")
     apply(cluster, [True], to="s.m")
-    says(apply(cluster, {"z": 2}, code=4), "s.m is a mount point")
     holds(cluster, {"m": [True], "z": 1})
     diff(cluster, {"m": [True], "z": 1})
     diff(cluster, {"m": [], "z": 1}, code=4)
+    for document in ({"m": [2, None], "z": 2}, {"m": {}, "z": 3}, {"m": {"n": 1.5}}):
+        apply(cluster, document, "--prune")
+        holds(cluster, document)
+        check_equal(run(cluster, "mounts").lines, ["s.m\t5"])
+    apply(cluster, {"m": True}, "--prune")
+    holds(cluster, {"m": True})
+    check_equal(run(cluster, "mounts").lines, [])
 
 
 def test_concurrent_applies_never_mix(workspace: Workspace) -> None:

@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import lib
-from lib import Cluster, Workspace, check_equal, until
+from lib import Cluster, Workspace, check, check_equal, until
 
 sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
@@ -68,6 +68,36 @@ def test_transfers_count_once_and_keep_the_total_when_the_coordinator_dies(
         for number, worker in enumerate(workers):
             worker.result()
             check_equal(int(store.get(f"bank.west.done{number}")), done[number], "transfers")
+
+
+def test_a_sharded_directory_is_restored_moved_and_removed(workspace: Workspace) -> None:
+    cluster = _sharded(workspace)
+    backup = workspace.directory("backups") + "/one"
+    with dongting.connect(cluster.endpoints, timeout=60) as store:
+        store.put_many(dict.fromkeys(ACCOUNTS, "100"), parents=True)
+        cluster.ctl("backup", "save", backup)
+        store.put_many(dict.fromkeys(ACCOUNTS, "0"))
+        # A restore that wrote group by group would change the other two before this one refuses.
+        cluster.ctl("group", "set", "3", "read-only=yes")
+        check(cluster.ctl("backup", "restore", backup, "bank", "-y", code=None).code, "refused")
+        cluster.ctl("group", "set", "3", "read-only=default")
+        check_equal([int(value) for value in store.get_many(ACCOUNTS)], [0] * 6)
+        cluster.ctl("backup", "restore", backup, "bank", "-y")
+        check_equal([int(value) for value in store.get_many(ACCOUNTS)], [100] * 6)
+
+        cluster.ctl("mv", "bank.east", "bank.west.hill.east")
+        index = store.put("bank.west.hill.east.0", "7").index
+        with store.watch("bank.west.hill.east", after=index) as changes:
+            store.put("bank.west.hill.east.0", "8")
+            check_equal(changes.next(20).value, b"8")
+            cluster.ctl("rm", "-ry", "bank")
+            removed = {changes.next(20).path for _ in range(3)}
+        check_equal(removed, {f"bank.west.hill.east{name}" for name in ("", ".0", ".1")})
+        check_equal(cluster.ctl("mounts").lines, [])
+        store.put("bank.west.hill.0", "1", parents=True)  # It has the old mount points.
+        check_equal(cluster.ctl("--group", "1", "get", "bank.west.hill.0").lines, ["1"])
+        cluster.ctl("backup", "save", backup + ".after")
+        until(lambda: cluster.ctl("group", "rm", "3", code=None).code == 0, "it is not mounted")
 
 
 if __name__ == "__main__":

@@ -321,7 +321,7 @@ def test_the_log_shows_types_and_an_undo_loses_nothing_unasked(workspace: Worksp
     check("the other end of the move" in plan["notes"][plan["move_note"]], str(plan))
 
 
-def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:
+def test_mount_points_are_read_and_written(workspace: Workspace) -> None:
     cluster = Cluster(workspace, 1, console=PORT).start()
     cluster.ctl("group", "add", "5")
     until(lambda: cluster.ctl("level", "raise", code=None).code == 0, "patches can be used")
@@ -333,7 +333,8 @@ def test_mount_points_are_read_but_not_written(workspace: Workspace) -> None:
     tag = api.tag("s")
     api.put("s/m", [False])
     api.read("s", If_None_Match=tag)
-    says(api.put("s", {"z": 2}, 409), "s.m is a mount point")
+    api.put("s", {"m": [0], "z": "1"})
+    api.holds("s", {"m": [0], "z": "1"})
     index = api.put("other", {"a": 1})["index"]
     run(cluster, "put s.z 2")
     api.put("s/m", [True])

@@ -140,9 +140,13 @@ def test_a_copy_is_whole_or_refused(workspace: Workspace) -> None:
     api(200, "POST keys/top/far/a/x", {"do": "copy", "to": "back"})
     api(200, "POST keys/top/far/a/x", {"do": "move", "to": "top/far/y"})
     check_equal(item(api, "top/far/y")["value"], item(api, "back")["value"])
+    api(200, "POST keys/top", {"do": "copy", "to": "copied"})
+    api(200, "POST keys/top/far/y", {"do": "move", "to": "near"})
+    api(200, "POST keys/top", {"do": "move", "to": "moved"})
+    for path in ("copied/far/y", "near"):
+        check_equal(item(api, path)["value"], item(api, "back")["value"])
+    check_equal(api(200, "GET keys/moved/far/?count"), {"count": 1})
     for path, do, error in (
-        ("top/far/y", "move", "SPANS_GROUPS"),
-        ("top", "copy", "MOUNT_POINT"),
         ("mixed", "copy", "IS_TEMP_NODE"),
         ("mixed", "move", "IS_TEMP_NODE"),
     ):

@@ -92,7 +92,7 @@ def test_a_guard_in_another_group_is_named_as_the_cause(workspace):
     said = node.ctl("lock", "jobs.lock", "-p", "--", *put, code=4).err
     check("different groups" in said and "guarded by the lock jobs.lock=" in said, said)
     node.ctl("lock", "jobs.lock", "--", "env", "-u", "DTCTL_GUARD", *put)
-    said = node.ctl("mv", "far.k", "k", code=4).err
+    said = node.ctl("mv", "far.k", "far", code=4).err
     check("guard" not in said, said)
 
 

@@ -79,8 +79,6 @@ def test_what_cannot_be_mounted_is_refused_before_anything_changes(workspace):
     cluster.ctl("mount", ".", "5", code=2)
     cluster.ctl("mount", "a.b", "5", code=3)
     cluster.ctl("mount", "-p", "a.b", "5")
-    ran = cluster.ctl("rm", "-ry", "a", code=4)
-    check("dtctl mounts" in ran.err, ran.err)
     check_equal(_mounts(cluster), {"a.b": 5})
 
 
@@ -162,15 +160,11 @@ def test_a_dry_run_of_rm_fails_where_rm_fails(workspace):
     check_equal(node.ctl("rm", "-rn", "t").lines, ["would remove 3"])
     node.ctl_start("lock", "t.big.l", "--", "sleep", "60")
     lib.until(lambda: node.ctl("ls", "t.big.l", code=None).lines, "the lock is held")
-    for path, text in (
-        ("t", "a lock at or below"),
-        ("t.big.l", "a lock at or below"),
-        ("m", "mount point"),
-        ("m.sub", "mount point"),
-    ):
+    node.ctl("rm", "-rn", "m")
+    for path in ("t", "t.big.l"):
         for flag in ("--dry-run", "--yes"):
             ran = node.ctl("rm", "-r", flag, path, code=4)
-            check(text in ran.err and not ran.out, ran)
+            check("a lock at or below" in ran.err and not ran.out, ran)
 
 
 if __name__ == "__main__":

@@ -82,6 +82,14 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 '_says(_run(node, "move-subtree t --to 2", 4)',
                 '_run(node, "mkdir t.a.d"); _says(_run(node, "move-subtree t.a.d --to 2", 4)',
             ),
+            # Documents, copies and moves cross mount points.
+            (
+                "http_documents",
+                'says(api.put("s", {"z": 2}, 409), "s.m is a mount point")',
+                'api.put("s", {"m": [False], "z": "1"})',
+            ),
+            ("http_keys", '("top/far/y", "move", "SPANS_GROUPS"),', ""),
+            ("http_keys", '("top", "copy", "MOUNT_POINT"),', ""),
         ),
     },
 }

@@ -5,7 +5,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
-#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
 
 // --- the plan ------------------------------------------------------------------------------------
@@ -377,6 +376,7 @@ static bool s_gather_all (restore_t *self, s_batch_t *batch)
             bytes += s_bytes (&actions[i], path);
             batch->items += actions[i].checks + actions[i].writes;
             batch->changes += actions[i].writes && actions[i].step->kind != RESTORE_NOTHING;
+            batch->is_optional |= s_sets_types (part, &actions[i]);
             fits = !part->names_group && batch->items <= self->caller->limits.batch_items_max &&
                    bytes <= self->caller->limits.frame_bytes_max / 2;
             s_add (batch->txn, &actions[i], path);
@@ -386,8 +386,8 @@ static bool s_gather_all (restore_t *self, s_batch_t *batch)
     return fits && batch->items > 0;
 }
 
-// Write a subtree with mount points in one transaction. If that is refused, as it is below feature level
-// 11, nothing has changed and *is_done stays false. The parts then show whose fault it is.
+// Write a subtree with mount points in one transaction. *is_done stays false if the parts have to be
+// written one by one: below feature level 11, if they are too large, or if the types may be the obstacle.
 static int s_write_together (restore_t *self, bool *is_done)
 {
     service_caller_t *caller = self->caller;
@@ -397,8 +397,8 @@ static int s_write_together (restore_t *self, bool *is_done)
     if (rc == 0 && s_gather_all (self, &batch)) {
         const dt_call_options_t options = restore_write_options (self, self->parts->group);
         const int code = dt_client_transaction (caller->client, batch.txn, &options, &result);
-        *is_done = dt_code_is_success (code) || service_may_pass (code) || !result ||
-                   result->outcome != DT_OUTCOME_NOT_DONE;
+        *is_done = code != DT_SPANS_GROUPS && code != DT_MOVED && code != DT_BATCH_TOO_LARGE &&
+                   !(batch.is_optional && (code == DT_DENIED || code == DT_OVER_QUOTA));
         rc = *is_done ? s_conclude (self, self->parts, &batch, code, result) : 0;
     }
     dt_result_free (&result);

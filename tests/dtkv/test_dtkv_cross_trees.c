@@ -1,0 +1,314 @@
+// Removes, moves and patches across mount points (ADR 0096): what the twin model cannot compare.
+
+#include <check.h>
+#include <stdio.h>
+
+#include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "dtkv/core/ops/dtkv_patch.h"
+#include "tests/dtkv/cross_world.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+
+static cross_world_t *s_world;
+static kv_fixture_t *s_one, *s_two, *s_three;
+
+#define MUST(group, operation, body)                                                               \
+    ck_assert_int_eq (kv_apply_text (group, PROTOCOL_##operation, body), 0)
+#define EXPECT(operation, body, code)                                                              \
+    ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_##operation, body), DTKV_##code)
+
+static void s_setup (void)
+{
+    s_world = cross_world_new ();
+    s_one = &s_world->groups[1];
+    s_two = &s_world->groups[2];
+    s_three = &s_world->groups[3];
+    MUST (s_two, PUT, "['b.k' '2']");
+    MUST (s_three, PUT, "['b.n.k' '3']");
+}
+
+static void s_teardown (void)
+{
+    cross_world_destroy (&s_world);
+}
+
+static const dtkv_node_t *s_node (const kv_fixture_t *group, const char *path)
+{
+    return dtkv_tree_find (dtkv_store_tree (group->store), (const uint8_t *) path, strlen (path));
+}
+
+static void s_assert_untouched (void)
+{
+    ck_assert_ptr_nonnull (s_node (s_one, "b"));
+    ck_assert_ptr_nonnull (s_node (s_two, "b.k"));
+    ck_assert_ptr_nonnull (s_node (s_three, "b.n.k"));
+}
+
+static void s_open_session (kv_fixture_t *group)
+{
+    MUST (group, SESSION_OPEN, "[60000]");
+    group->context.session_id = group->outcome.index;
+}
+
+START_TEST (a_removed_directory_leaves_marks_that_send_clients_back)
+{
+    EXPECT (REMOVE, "['b' 4]", SUCCESS);
+    ck_assert_ptr_null (s_node (s_one, "b"));
+    ck_assert_int_eq (kv_put (s_two, "b.k", "late", PROTOCOL_FLAG_PARENTS), DTKV_MOVED);
+    ck_assert_str_eq (kv_reply (s_two), "[\"b\" 0]");
+    ck_assert_int_eq (kv_put (s_three, "b.n.k", "late", PROTOCOL_FLAG_PARENTS), DTKV_MOVED);
+    ck_assert_str_eq (kv_reply (s_three), "[\"b.n\" 0]");
+}
+END_TEST
+
+// The second time, the group that takes the path over is not the home.
+START_TEST (indexes_of_a_removed_path_do_not_run_backwards)
+{
+    MUST (s_three, RAISE_INDEX, "[5000]");
+    ck_assert_int_eq (kv_put (s_three, "b.n.k", "4", 0), DTKV_SUCCESS_OVERWRITE);
+    const uint64_t before = s_node (s_three, "b.n.k")->modify_index;
+    EXPECT (TRANSACTION,
+            _i ? "[[] [[6 ['a.k' '1']] [70 ['b.n' 4]] [6 ['b.n.k' '5' 1]]]]"
+               : "[[] [[70 ['b' 4]] [6 ['b.n.k' '5' 1]]]]",
+            SUCCESS);
+    ck_assert_uint_gt (before, 5000);
+    ck_assert_uint_gt (s_node (_i ? s_two : s_one, "b.n.k")->create_index, before);
+}
+END_TEST
+
+START_TEST (a_lock_in_a_mounted_group_refuses_the_whole)
+{
+    s_open_session (s_three);
+    MUST (s_three, LOCK, "['b.n.lock' 0 0]");
+    s_three->context.session_id = 0;
+    EXPECT (REMOVE, "['b' 4]", IS_LOCK_NODE);
+    EXPECT (MOVE, "['b' 'a.b']", IS_LOCK_NODE);
+    EXPECT (PATCH, "['' nil nil [[0 'a.k' '1'] [3 'b']]]", IS_TEMP_NODE);
+    ck_assert_str_eq (kv_reply (s_one), "1");
+    ck_assert_ptr_null (s_node (s_one, "a.k"));
+    s_assert_untouched ();
+}
+END_TEST
+
+START_TEST (a_removal_does_not_strand_a_quota_or_kept_versions)
+{
+    if (_i == 0) {
+        MUST (s_three, PUT, "['@quota.b/n' 'keys 5' 1]");
+    } else {
+        MUST (s_three, VERSIONS_SET, "['b.n' 5 0]");
+    }
+    EXPECT (REMOVE, "['b' 4]", MOUNT_POINT);
+    ck_assert_ptr_nonnull (
+        strstr (s_world->calls[0].text, _i ? "group 3 has kept versions" : "group 3 has a quota"));
+    s_assert_untouched ();
+}
+END_TEST
+
+START_TEST (a_move_cannot_exceed_the_quota_of_its_destination)
+{
+    MUST (s_one, PUT, "['@quota.a' 'keys 3' 1]");
+    EXPECT (MOVE, "['b' 'a.b']", OVER_QUOTA);
+    s_assert_untouched ();
+    EXPECT (MOVE, "['b.n' 'a.n']", SUCCESS);
+}
+END_TEST
+
+START_TEST (a_guard_in_any_group_fences_all_of_them)
+{
+    static const char *const writes[] = {"70 ['b' 4]", "87 ['b' 'a.b']", "160 ['' nil nil [[3 'b']]]"};
+    char body[96];
+    s_open_session (s_three);
+    MUST (s_three, LOCK, "['c.lock' 0 0]");
+    s_three->context.session_id = 0;
+    const unsigned token = (unsigned) s_three->outcome.index;
+    snprintf (body, sizeof body, "[[['c.lock' %u]] %s]", token + 1, writes[_i]);
+    EXPECT (GUARDED, body, FENCED);
+    s_assert_untouched ();
+    snprintf (body, sizeof body, "[[['c.lock' %u]] %s]", token, writes[_i]);
+    EXPECT (GUARDED, body, SUCCESS);
+    ck_assert_ptr_null (s_node (s_three, "b.n.k"));
+}
+END_TEST
+
+static uint64_t s_digest (const kv_fixture_t *group, const char *path)
+{
+    const dtkv_node_t *node = s_node (group, path);
+    return protocol_patch_digest (path, strlen (path), node->modify_index, dtkv_node_value (node),
+                                  node->value_bytes);
+}
+
+START_TEST (a_digest_notices_any_change_in_any_group)
+{
+    static const struct {
+        uint16_t operation;
+        const char *body;
+    } changes[] = {{PROTOCOL_GET, "['b.n.k']"},
+                   {PROTOCOL_PUT, "['b.n.k' '3']"},
+                   {PROTOCOL_REMOVE, "['b.n.k']"},
+                   {PROTOCOL_MKDIR, "['b.n.d']"},
+                   {PROTOCOL_REMOVE, "['b.k']"}};
+    char body[96];
+    snprintf (body, sizeof body, "['b' nil %llu [[0 'x' '1']]]",
+              (unsigned long long) (s_digest (s_two, "b") + s_digest (s_two, "b.k") +
+                                    s_digest (s_three, "b.n") + s_digest (s_three, "b.n.k")));
+    (void) cross_world_do (s_world, changes[_i].operation, changes[_i].body);
+    ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_PATCH, body), _i ? DTKV_CAS_MISMATCH : 0);
+    ck_assert_int_eq (s_node (s_two, "b.x") == NULL, _i > 0);
+}
+END_TEST
+
+START_TEST (a_mounted_group_gets_the_message_of_a_patch)
+{
+    cross_call_t *call = cross_world_call (s_world, PROTOCOL_PATCH, "['' 'why' nil [[0 'c.k' '1']]]");
+    cross_world_send (s_world, 1, call);
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    const dtkv_hold_t *hold = dtkv_holds_at (&dtkv_store_tree (s_three->store)->holds, 0);
+    const msgpack_slice_t message =
+        dtkv_patch_message ((uint16_t) hold->operation, hold->body.data, hold->body.bytes);
+    ck_assert_uint_eq (message.bytes, 3);
+    ck_assert_mem_eq (message.data, "why", 3);
+}
+END_TEST
+
+START_TEST (a_running_move_delays_only_what_removes_its_directory)
+{
+    MUST (s_three, MKDIR, "['b.n.d']");
+    MUST (s_three, SUBTREE_MOVE, "['b.n.d' 4 0 77]");
+    EXPECT (REMOVE, "['b' 4]", BUSY);
+    EXPECT (MOVE, "['b' 'a.b']", BUSY);
+    EXPECT (PATCH, "['b' nil nil [[3 'n.d']]]", BUSY);
+    EXPECT (PATCH, "['b' nil nil [[0 'k' '4'] [0 'n.d.k' '4'] [0 'n.k' '4']]]", SUCCESS);
+    MUST (s_three, SUBTREE_CANCEL, "[77]");
+    EXPECT (REMOVE, "['b' 4]", SUCCESS);
+}
+END_TEST
+
+START_TEST (no_move_begins_in_a_directory_whose_removal_is_promised)
+{
+    MUST (s_three, MKDIR, "['b.n.d']");
+    cross_world_send (s_world, 1, cross_world_call (s_world, PROTOCOL_REMOVE, "['b' 4]"));
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    ck_assert_int_eq (kv_apply_text (s_three, PROTOCOL_SUBTREE_MOVE, "['b.n.d' 4 0 77]"), DTKV_BUSY);
+}
+END_TEST
+
+START_TEST (a_group_that_is_no_longer_mounted_keeps_its_keys)
+{
+    EXPECT (BATCH_GET, "[['a' 'b.k' 'b.n.k']]", SUCCESS);
+    MUST (s_two, UNMOUNT, "['b.n']");
+    EXPECT (REMOVE, "['b' 4]", SUCCESS);
+    ck_assert_ptr_nonnull (s_node (s_three, "b.n.k"));
+}
+END_TEST
+
+START_TEST (a_mount_point_that_the_coordinator_does_not_know_is_not_abandoned)
+{
+    EXPECT (BATCH_GET, "[['a' 'b.k' 'b.n.k']]", SUCCESS);
+    MUST (s_two, MOUNT, "['b.o' 3]");
+    MUST (s_three, PUT, "['b.o.k' '1' 1]");
+    EXPECT (MOVE, "['b' 'a.b']", SUCCESS);
+    ck_assert_ptr_nonnull (s_node (s_one, "a.b.o.k"));
+    ck_assert_ptr_null (s_node (s_three, "b.o.k"));
+}
+END_TEST
+
+START_TEST (a_nested_removal_is_refused_only_if_a_later_operation_depends_on_it)
+{
+    EXPECT (TRANSACTION, "[[] [[89 <[[[0 'a']] [[70 ['b' 4]]]]>] [6 ['b.k' '1' 1]]]]", SPANS_GROUPS);
+    s_assert_untouched ();
+    EXPECT (TRANSACTION, "[[] [[89 <[[[0 'a']] [[70 ['b' 4]] [6 ['b' '1']]]]>] [6 ['c.k' '1']]]]",
+            SUCCESS);
+    ck_assert_uint_eq (s_node (s_one, "b")->flags, 0);
+}
+END_TEST
+
+START_TEST (sequential_names_continue_in_a_directory_that_has_moved)
+{
+    ck_assert_int_eq (kv_remove (s_three, "b.n.k", 0), 0);
+    MUST (s_three, PUT, "['b.n.k' '3']");
+    EXPECT (MOVE, "['b.n' 'a.n']", SUCCESS);
+    EXPECT (PUT, "['a.n.s' 'v' 1024]", SUCCESS);
+    ck_assert_str_eq (kv_reply (s_one), "\"a.n.s00000000000000000004\"");
+}
+END_TEST
+
+START_TEST (too_large_a_move_says_so_and_changes_nothing)
+{
+    static char value[1000 * 1000];
+    memset (value, 'v', sizeof value - 1);
+    for (char name[] = "b.n.0"; name[4] < '4'; name[4]++) {
+        ck_assert_int_eq (kv_put (s_three, name, value, 0), 0);
+    }
+    EXPECT (MOVE, "['b' 'a.b']", BATCH_TOO_LARGE);
+    ck_assert_ptr_nonnull (strstr (s_world->calls[0].text, "3 MiB"));
+    s_assert_untouched ();
+}
+END_TEST
+
+START_TEST (a_transaction_does_not_read_past_a_mount_point_silently)
+{
+    EXPECT (TRANSACTION, "[[] [[72 ['b' 4]]]]", MOUNT_POINT);
+    EXPECT (TRANSACTION, "[[] [[72 ['b']] [72 ['b.n' 4]]]]", SUCCESS);
+    // The value of the mount point `b.n` is "3", but a directory has no value.
+    char body[96];
+    snprintf (body, sizeof body, "[[[9 'b' [%d 0 '3' 'n' 'o']]] []]", DTKV_WHAT_VALUE);
+    EXPECT (TRANSACTION, body, SUCCESS);
+    ck_assert_str_eq (kv_reply (s_one), "[false []]");
+    snprintf (body, sizeof body, "[[[9 'b' [%d 1 0 'a' 'z']]] []]", DTKV_WHAT_MODIFY_INDEX);
+    EXPECT (TRANSACTION, body, MOUNT_POINT);
+    snprintf (body, sizeof body, "[[[9 'b' [%d 1 0 'a' 'n']]] []]", DTKV_WHAT_MODIFY_INDEX);
+    EXPECT (TRANSACTION, body, SUCCESS);
+    EXPECT (RANGE_REMOVE, "['b' 'a' 'z']", SUCCESS);
+    ck_assert_str_eq (kv_reply (s_one), "[[] nil 1]");
+    ck_assert_ptr_nonnull (s_node (s_two, "b.n"));
+}
+END_TEST
+
+START_TEST (no_client_can_send_a_piece)
+{
+    static const struct {
+        uint16_t operation;
+        const char *body;
+    } requests[] = {
+        {PROTOCOL_REMOVE, "['b' [1 0 ''] 4]"},
+        {PROTOCOL_MOVE, "['a' 'x' [3 0 ''] 0]"},
+        {PROTOCOL_PATCH, "['a' [4 0 ''] nil nil []]"},
+        {PROTOCOL_TRANSACTION, "[[] [[160 ['a' nil nil []]]]]"},
+        {PROTOCOL_TRANSACTION, "[[] [] [[70 ['.' [1 0 ''] 4]]]]"},
+        {PROTOCOL_GUARDED, "[[['l' 1]] 89 [[] [[89 <[[] [[70 ['b' [2 0 ''] 4]]]]>]]]]"},
+    };
+    dt_buffer_t body = {0};
+    kv_pack (&body, requests[_i].body);
+    ck_assert_int_eq (
+        dtkv_operation_admit (requests[_i].operation, body.data, body.bytes, &DTKV_LIMITS_DEFAULT),
+        DTKV_CLIENT_REQ_ERROR);
+    dt_buffer_deinit (&body);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("dtkv_cross_trees");
+    TCase *tcase = tcase_create ("trees");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_add_test (tcase, a_removed_directory_leaves_marks_that_send_clients_back);
+    tcase_add_loop_test (tcase, indexes_of_a_removed_path_do_not_run_backwards, 0, 2);
+    tcase_add_test (tcase, a_lock_in_a_mounted_group_refuses_the_whole);
+    tcase_add_loop_test (tcase, a_removal_does_not_strand_a_quota_or_kept_versions, 0, 2);
+    tcase_add_test (tcase, a_move_cannot_exceed_the_quota_of_its_destination);
+    tcase_add_loop_test (tcase, a_guard_in_any_group_fences_all_of_them, 0, 3);
+    tcase_add_loop_test (tcase, a_digest_notices_any_change_in_any_group, 0, 5);
+    tcase_add_test (tcase, a_mounted_group_gets_the_message_of_a_patch);
+    tcase_add_test (tcase, a_running_move_delays_only_what_removes_its_directory);
+    tcase_add_test (tcase, no_move_begins_in_a_directory_whose_removal_is_promised);
+    tcase_add_test (tcase, a_group_that_is_no_longer_mounted_keeps_its_keys);
+    tcase_add_test (tcase, a_mount_point_that_the_coordinator_does_not_know_is_not_abandoned);
+    tcase_add_test (tcase, a_nested_removal_is_refused_only_if_a_later_operation_depends_on_it);
+    tcase_add_test (tcase, sequential_names_continue_in_a_directory_that_has_moved);
+    tcase_add_test (tcase, too_large_a_move_says_so_and_changes_nothing);
+    tcase_add_test (tcase, a_transaction_does_not_read_past_a_mount_point_silently);
+    tcase_add_loop_test (tcase, no_client_can_send_a_piece, 0, 6);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
