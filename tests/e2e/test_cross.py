@@ -86,7 +86,7 @@ def test_a_sharded_directory_is_restored_moved_and_removed(workspace: Workspace)
         check_equal([int(value) for value in store.get_many(ACCOUNTS)], [100] * 6)
 
         cluster.ctl("mv", "bank.east", "bank.west.hill.east")
-        index = store.put("bank.west.hill.east.0", "7").index
+        index = store.put("bank.west.hill.east.0", "7")
         with store.watch("bank.west.hill.east", after=index) as changes:
             store.put("bank.west.hill.east.0", "8")
             check_equal(changes.next(20).value, b"8")

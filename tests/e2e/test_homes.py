@@ -124,6 +124,8 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     check("ask an administrator to unmount it or move it back" in said, said)
     guarded.admin("move-subtree", "t.shop.jobs", "--to", "parent")
     guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
+    guarded.ask(key, "rm", "-r", "-y", "t.shop.in")  # This takes the mount point along.
+    check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
 
 
 def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> None:

@@ -267,8 +267,8 @@ def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(work
         world.do("move-subtree", "top.app", "--to", 2, "--wait", "1ms", code=UNKNOWN), "continues"
     )
     _says(world.do("move-subtree", "top.app", "--to", 3, code=REFUSED), "being moved to group 2")
-    _says(world.do("--timeout", "300ms", "rm", "-ry", "top", code=UNAVAILABLE), "being moved")
-    world.do("apply", workspace.file("top.json", b'{"app": {"key": "y"}}'), "--to", "top")
+    _says(world.node.ctl("--timeout", "1s", "rm", "-ry", "top", code=UNAVAILABLE), "being moved")
+    world.do("apply", workspace.file("top.json", b'{"app": {"more": 1}}'), "--to", "top")
     _says(world.do("group", "rm", 1, code=REFUSED), "being moved out of it")
     _says(world.do("group", "rm", 2, code=REFUSED), "being moved into it")
     check_equal(_move(world, "top.app", "--cancel", "--dry-run")["state"], "running")

@@ -79,6 +79,23 @@ static bool s_has_mark_below (const dtkv_mounts_t *mounts, const dtkv_path_t *pa
     return dtkv_borders_below (mounts, DTKV_LEFT_AREA, path->data, path->bytes) != NULL;
 }
 
+// They go first, so that the rest of a large subtree can go without a visit to each key (ADR 0041).
+static void s_remove_mounts (dtkv_context_t *context, const dtkv_path_t *top)
+{
+    dtkv_tree_t *tree = context->tree;
+    dt_buffer_t bytes = {0};
+    while (dtkv_mounts_below (&tree->mounts, top->data, top->bytes)) {
+        const dtkv_mount_t *mount =
+            dtkv_mounts_at (&tree->mounts, dtkv_mounts_before (&tree->mounts, top->data, top->bytes));
+        dtkv_buffer_set (&bytes, mount->path, mount->path_bytes);
+        dtkv_path_t path;
+        const int code = dtkv_path_parse (&path, bytes.data, bytes.bytes, &DTKV_LIMITS_WIDEST);
+        dt_assert (code == 0);
+        dtkv_tree_remove (tree, &context->change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+    }
+    dt_buffer_deinit (&bytes);
+}
+
 // What this group keeps about a mounted path would no longer apply when the path has gone back.
 static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *path)
 {
@@ -116,15 +133,21 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
                        uint32_t flags)
 {
     dt_assert (context->part);
+    dt_assert (context->tree->undo); // A refusal may come after a change.
     if (s_has_mark_below (&context->tree->mounts, path)) {
         return dtkv_reply_nil (context, DTKV_MOUNT_POINT);
     }
-    if (role == DTKV_PIECE_OUTER) {
-        return dtkv_remove_with_mounts (context, path, flags);
-    }
     const dtkv_node_t *node = dtkv_tree_find (context->tree, path->data, path->bytes);
     dtkv_directory_t *parent = node ? node->parent : NULL;
-    int code = dtkv_remove_with_mounts (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
+    const bool is_mount = node && dtkv_node_is_mount (node);
+    if (is_mount || (flags & PROTOCOL_FLAG_RECURSIVE)) {
+        s_remove_mounts (context, path);
+    }
+    if (role == DTKV_PIECE_OUTER) {
+        return is_mount ? dtkv_reply_nil (context, DTKV_SUCCESS)
+                        : dtkv_remove_node (context, path, flags);
+    }
+    int code = dtkv_remove_node (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
     if (code == 0 && !context->part->is_promised) {
         code = s_judge_leaving (context, path);
     }

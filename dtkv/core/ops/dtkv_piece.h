@@ -41,9 +41,6 @@ void dtkv_piece_report_number (const dtkv_context_t *context, const dtkv_piece_t
 int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dtkv_path_t *path,
                        uint32_t flags);
 
-// As dtkv_remove_node, but the mount points at and below the path go too.
-int dtkv_remove_with_mounts (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags);
-
 // Carry out a piece of a move.
 int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request);
 

@@ -5,8 +5,7 @@
 #include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/protocol.h"
 
-static int s_remove (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags,
-                     bool takes_mounts)
+int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
 {
     if (path->bytes == 0) {
         return dtkv_reply_nil (self, DTKV_INVALID_KEY);
@@ -21,7 +20,7 @@ static int s_remove (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fla
     if (dtkv_node_refusal (node) && !(is_empty_lock && self->has_corrections)) {
         return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
-    if (!takes_mounts && dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
+    if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
         const bool has_children = self->has_corrections && !(flags & PROTOCOL_FLAG_RECURSIVE) &&
                                   dtkv_node_subtree_nodes (node) > 1;
         return dtkv_reply_nil (self, has_children ? DTKV_HAS_CHILDREN : DTKV_MOUNT_POINT);
@@ -54,19 +53,9 @@ static int s_remove (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fla
         return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
     }
     self->removals_left -= nodes;
-    dtkv_types_remove (dtkv_node_is_mount (node) ? NULL : self->types, node, path);
+    dtkv_types_remove (self->types, node, path);
     dtkv_tree_remove (self->tree, &self->change, node, path);
     return DTKV_SUCCESS;
-}
-
-int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
-{
-    return s_remove (self, path, flags, false);
-}
-
-int dtkv_remove_with_mounts (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags)
-{
-    return s_remove (self, path, flags, true);
 }
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
