@@ -470,8 +470,9 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         self->verdict.kind = DTKV_VERDICT_ENDED;
         return dtkv_answer_nil (reply, (int) decision->votes[0].code);
     }
-    const dtkv_joined_t joined = dtkv_spread_join (
-        &decision->spread, &decision->split, decision->votes, decision->parts, decision->outcome.data, true, reply);
+    const dtkv_joined_t joined =
+        dtkv_spread_join (&decision->spread, &decision->split, decision->votes, decision->parts,
+                          decision->outcome.data, true, reply);
     if (joined.blamed == SIZE_MAX) {
         (void) dtkv_refuse (store->why, PROTOCOL_REASON_REPLY_TOO_LARGE, DTKV_JOINED_TOO_LARGE);
     }

@@ -45,7 +45,7 @@ typedef struct {
     dt_buffer_t findings;        // Of its latest vote,
     uint64_t first_index, index; // and the entries of its first and its latest one.
     bool is_stale;               // The request has been rewritten since.
-    bool is_nudged; // Its turn has come before the answer that it has to wait.
+    bool is_nudged;              // Its turn has come before the answer that it has to wait.
 } s_part_t;
 
 typedef struct {
@@ -336,7 +336,8 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
         step.least_index = s_least_index (transaction, 0);
         s_write_votes (self, transaction, true);
         if (step.body.bytes + step.places.bytes + step.routes.bytes + step.findings.bytes +
-                step.vetoes.bytes + self->votes.bytes > STEP_BYTES_MAX) {
+                step.vetoes.bytes + self->votes.bytes >
+            STEP_BYTES_MAX) {
             step.findings.bytes = 0;
             s_write_votes (self, transaction, false);
         }
@@ -388,8 +389,9 @@ static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
     const bool has_changed = dtkv_slice_compare (s_slice (&before), s_slice (&spread->body)) != 0;
     for (size_t at = 0; at < transaction->count; at++) {
         s_part_t *part = &transaction->parts[at];
-        part->is_stale |= part->state == VOTED &&
-                          (has_changed || (at > 0 && part->index <= s_least_index (transaction, at)));
+        part->is_stale |=
+            part->state == VOTED &&
+            (has_changed || (at > 0 && part->index <= s_least_index (transaction, at)));
     }
     dt_buffer_deinit (&before);
 }
@@ -497,16 +499,16 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     spread->home = (uint32_t) transaction->home->group;
     if (!transaction->is_read) {
         cross_routes_collect (self->routes, spread->home, request->operation,
-                              (msgpack_slice_t){request->body, request->body_bytes}, &spread->routes);
+                              (msgpack_slice_t){request->body, request->body_bytes},
+                              &spread->routes);
     }
     const bool divides =
         !transaction->only_makes_way && !transaction->is_unsupported && s_split (self, transaction);
     const bool is_elsewhere = divides && transaction->count == 2 && !transaction->is_spanning &&
                               !memchr (split->places.data, 0, split->places.bytes);
     transaction->gives_up = !divides && (transaction->is_spanning || transaction->is_unsupported);
-    transaction->is_whole =
-        !divides || (!transaction->is_read && spread->operation == 0 &&
-                     (transaction->count == 1 || is_elsewhere));
+    transaction->is_whole = !divides || (!transaction->is_read && spread->operation == 0 &&
+                                         (transaction->count == 1 || is_elsewhere));
     if (transaction->is_whole) {
         dtkv_spread_deinit (spread);
     }
@@ -658,9 +660,9 @@ static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transac
     dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
                       &transaction->outcome);
     dt_buffer_t reply = {0};
-    const dtkv_joined_t joined =
-        dtkv_spread_join (&transaction->spread, &transaction->split, transaction->votes, transaction->count,
-                         transaction->outcome.data, transaction->is_read, &reply);
+    const dtkv_joined_t joined = dtkv_spread_join (
+        &transaction->spread, &transaction->split, transaction->votes, transaction->count,
+        transaction->outcome.data, transaction->is_read, &reply);
     net_answer_t answer = {
         .code = joined.code, .index = index, .body = reply.data, .body_bytes = reply.bytes};
     if (joined.blamed < transaction->count) {

@@ -34,7 +34,8 @@ static s_route_t *s_search (const cross_routes_t *self, uint32_t home, msgpack_s
                             size_t *end)
 {
     void *last;
-    *end = dt_ranked_search (&self->items, s_is_not_after, &(s_route_t){home, 0, path, false}, &last);
+    *end =
+        dt_ranked_search (&self->items, s_is_not_after, &(s_route_t){home, 0, path, false}, &last);
     return last && ((s_route_t *) last)->home == home ? last : NULL;
 }
 
@@ -110,8 +111,8 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
     while (msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
         const uint32_t group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-        has_changed |=
-            cursor.rc == 0 && path.bytes > 0 && s_learn (self, (s_route_t){home, group, path, false});
+        has_changed |= cursor.rc == 0 && path.bytes > 0 &&
+                       s_learn (self, (s_route_t){home, group, path, false});
     }
     pthread_mutex_unlock (&self->lock);
     return has_changed;
@@ -136,11 +137,11 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group)
 typedef struct {
     const cross_routes_t *routes;
     uint32_t home;
-    dt_buffer_t taken;  // The s_route_t pointers.
-    size_t home_bytes;  // Of the present place.
-    uint32_t source;    // The group of the latest move's source.
-    bool is_needed;     // An operation needs several groups.
-    bool takes_all;     // Also the routes of the other operations are wanted.
+    dt_buffer_t taken; // The s_route_t pointers.
+    size_t home_bytes; // Of the present place.
+    uint32_t source;   // The group of the latest move's source.
+    bool is_needed;    // An operation needs several groups.
+    bool takes_all;    // Also the routes of the other operations are wanted.
 } s_collecting_t;
 
 // One route too many is enough to refuse the request.
@@ -193,7 +194,8 @@ void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t o
 {
     s_collecting_t collecting = {.routes = self, .home = home};
     dtkv_request_t request;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) != 0) {
+    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) !=
+        0) {
         return;
     }
     dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);

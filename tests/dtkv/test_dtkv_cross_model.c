@@ -349,7 +349,8 @@ static uint16_t s_tree_operation (void)
         (void) s_say_path ("");
     }
     if (kind < 2) {
-        SAY ("] %u]", recursive | PROTOCOL_FLAG_PREVIOUS | (s_below (3) ? 0 : PROTOCOL_FLAG_ATOMIC));
+        SAY ("] %u]",
+             recursive | PROTOCOL_FLAG_PREVIOUS | (s_below (3) ? 0 : PROTOCOL_FLAG_ATOMIC));
         return PROTOCOL_BATCH_REMOVE;
     }
     if (kind < 5) {
@@ -423,7 +424,7 @@ static cross_call_t *s_new_tree_call (cross_world_t *world)
 static const dtkv_node_t *s_find (cross_world_t *world, const void *path, size_t bytes,
                                   uint32_t *group)
 {
-    const dtkv_tree_t *tree = dtkv_store_tree (world->groups[*group = 1].store);
+    const dtkv_tree_t *tree = dtkv_store_tree (world->groups[ *group = 1].store);
     for (const dtkv_mount_t *mount; (mount = dtkv_mounts_above (&tree->mounts, path, bytes));) {
         ck_assert_uint_ne (*group = mount->group, 0);
         tree = dtkv_store_tree (world->groups[*group].store);
@@ -431,7 +432,8 @@ static const dtkv_node_t *s_find (cross_world_t *world, const void *path, size_t
     return dtkv_tree_find (tree, path, bytes);
 }
 
-static void s_add_both (cross_world_t *world, uint16_t operation, const char *path, const char *rest)
+static void s_add_both (cross_world_t *world, uint16_t operation, const char *path,
+                        const char *rest)
 {
     char body[96];
     uint32_t group;
@@ -486,19 +488,21 @@ static void s_assert_same_nodes (cross_world_t *world)
         uint32_t group;
         const dtkv_node_t *found = s_find (world, walk.path.data, walk.path.bytes, &group);
         const bool is_topic = wanted->flags & DTKV_NODE_TOPIC;
-        ck_assert_msg (found && found->flags == wanted->flags && found->version == wanted->version &&
-                           s_count_children (found) == s_count_children (wanted) &&
-                           (is_topic || dtkv_bytes_compare (dtkv_node_value (found), found->value_bytes,
-                                                            dtkv_node_value (wanted),
-                                                            wanted->value_bytes) == 0),
-                       "%.*s differs in group %u", (int) walk.path.bytes, walk.path.data, group);
+        ck_assert_msg (
+            found && found->flags == wanted->flags && found->version == wanted->version &&
+                s_count_children (found) == s_count_children (wanted) &&
+                (is_topic ||
+                 dtkv_bytes_compare (dtkv_node_value (found), found->value_bytes,
+                                     dtkv_node_value (wanted), wanted->value_bytes) == 0),
+            "%.*s differs in group %u", (int) walk.path.bytes, walk.path.data, group);
     }
     dtkv_walk_deinit (&walk);
 }
 
 START_TEST (subtrees_are_removed_moved_and_patched_as_in_one_group)
 {
-    for (uint64_t seed = (uint64_t) _i * TREE_RUNS; seed < (uint64_t) (_i + 1) * TREE_RUNS; seed++) {
+    for (uint64_t seed = (uint64_t) _i * TREE_RUNS; seed < (uint64_t) (_i + 1) * TREE_RUNS;
+         seed++) {
         cross_world_t *world = s_begin (seed);
         s_add_places (world);
         s_run (world, seed, TREE_CALLS, s_new_tree_call);

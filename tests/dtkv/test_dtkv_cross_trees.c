@@ -1,11 +1,12 @@
 // Removes, moves and patches across mount points (ADR 0096): what the twin model cannot compare.
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 
+#include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
-#include "dtkv/core/ops/dtkv_patch.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
@@ -116,7 +117,8 @@ END_TEST
 
 START_TEST (a_guard_in_any_group_fences_all_of_them)
 {
-    static const char *const writes[] = {"70 ['b' 4]", "87 ['b' 'a.b']", "160 ['' nil nil [[3 'b']]]"};
+    static const char *const writes[] = {"70 ['b' 4]", "87 ['b' 'a.b']",
+                                         "160 ['' nil nil [[3 'b']]]"};
     char body[96];
     s_open_session (s_three);
     MUST (s_three, LOCK, "['c.lock' 0 0]");
@@ -149,9 +151,9 @@ START_TEST (a_digest_notices_any_change_in_any_group)
                    {PROTOCOL_MKDIR, "['b.n.d']"},
                    {PROTOCOL_REMOVE, "['b.k']"}};
     char body[96];
-    snprintf (body, sizeof body, "['b' nil %llu [[0 'x' '1']]]",
-              (unsigned long long) (s_digest (s_two, "b") + s_digest (s_two, "b.k") +
-                                    s_digest (s_three, "b.n") + s_digest (s_three, "b.n.k")));
+    const uint64_t digest = s_digest (s_two, "b") + s_digest (s_two, "b.k") +
+                            s_digest (s_three, "b.n") + s_digest (s_three, "b.n.k");
+    snprintf (body, sizeof body, "['b' nil %" PRIu64 " [[0 'x' '1']]]", digest);
     (void) cross_world_do (s_world, changes[_i].operation, changes[_i].body);
     ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_PATCH, body), _i ? DTKV_CAS_MISMATCH : 0);
     ck_assert_int_eq (s_node (s_two, "b.x") == NULL, _i > 0);
@@ -160,7 +162,8 @@ END_TEST
 
 START_TEST (a_mounted_group_gets_the_message_of_a_patch)
 {
-    cross_call_t *call = cross_world_call (s_world, PROTOCOL_PATCH, "['' 'why' nil [[0 'c.k' '1']]]");
+    cross_call_t *call =
+        cross_world_call (s_world, PROTOCOL_PATCH, "['' 'why' nil [[0 'c.k' '1']]]");
     cross_world_send (s_world, 1, call);
     cross_world_run (s_world, DTKV_CROSS_COMMIT);
     const dtkv_hold_t *hold = dtkv_holds_at (&dtkv_store_tree (s_three->store)->holds, 0);
@@ -189,7 +192,8 @@ START_TEST (no_move_begins_in_a_directory_whose_removal_is_promised)
     MUST (s_three, MKDIR, "['b.n.d']");
     cross_world_send (s_world, 1, cross_world_call (s_world, PROTOCOL_REMOVE, "['b' 4]"));
     cross_world_run (s_world, DTKV_CROSS_COMMIT);
-    ck_assert_int_eq (kv_apply_text (s_three, PROTOCOL_SUBTREE_MOVE, "['b.n.d' 4 0 77]"), DTKV_BUSY);
+    ck_assert_int_eq (kv_apply_text (s_three, PROTOCOL_SUBTREE_MOVE, "['b.n.d' 4 0 77]"),
+                      DTKV_BUSY);
 }
 END_TEST
 
@@ -215,7 +219,8 @@ END_TEST
 
 START_TEST (a_nested_removal_is_refused_only_if_a_later_operation_depends_on_it)
 {
-    EXPECT (TRANSACTION, "[[] [[89 <[[[0 'a']] [[70 ['b' 4]]]]>] [6 ['b.k' '1' 1]]]]", SPANS_GROUPS);
+    EXPECT (TRANSACTION, "[[] [[89 <[[[0 'a']] [[70 ['b' 4]]]]>] [6 ['b.k' '1' 1]]]]",
+            SPANS_GROUPS);
     s_assert_untouched ();
     EXPECT (TRANSACTION, "[[] [[89 <[[[0 'a']] [[70 ['b' 4]] [6 ['b' '1']]]]>] [6 ['c.k' '1']]]]",
             SUCCESS);

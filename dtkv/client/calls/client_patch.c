@@ -62,7 +62,8 @@ static uint8_t *s_put_body (uint8_t *place, dt_bytes_t path, const dt_patch_t *p
 
 // `digest` may be NULL.
 static int s_send (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
-                   const uint64_t *digest, const dt_call_options_t *options, dt_callback_t *callback, void *user)
+                   const uint64_t *digest, const dt_call_options_t *options,
+                   dt_callback_t *callback, void *user)
 {
     if (!patch || (patch->count > 0 && !patch->items) || !client_bytes_valid (path) ||
         !client_bytes_valid (patch->message)) {

@@ -149,9 +149,9 @@ int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t 
 
 typedef struct {
     const dtkv_mover_t *mover;
-    bool uproots; // The write would remove, rename or replace a directory that a move needs.
+    bool uproots;    // The write would remove, rename or replace a directory that a move needs.
     bool is_lasting; // It is refused for that, instead of having to wait.
-    bool waits;   // The write concerns what is frozen.
+    bool waits;      // The write concerns what is frozen.
 } s_verdict_t;
 
 static bool s_is_at_or_above (const dtkv_path_t *path, const dt_buffer_t *other)

@@ -54,7 +54,8 @@ static void s_claim (void *context, const dtkv_place_t *place)
     const dtkv_path_t *path = &place->path;
     const bool writes = place->request && row->kind == PROTOCOL_KIND_WRITE;
     self->wants_meta |= (place->flags & PROTOCOL_FLAG_META) != 0;
-    if (place->operation == PROTOCOL_SUBTREE_MOVE) { // Only a write at or above the path is in its way.
+    if (place->operation ==
+        PROTOCOL_SUBTREE_MOVE) { // Only a write at or above the path is in its way.
         s_claim_child (self, path->data, path->bytes, "@", false);
     }
     if (s_only_monitors (place, row) || (traits & DTKV_CLAIMS_NOTHING) ||

@@ -61,7 +61,8 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     (void) s_read_message (cursor);
     request->flags = PROTOCOL_FLAG_PARENTS;
     request->patch.is_conditional = !msgpack_cursor_take_nil (cursor);
-    request->rights = request->patch.is_conditional ? PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ : 0;
+    request->rights =
+        request->patch.is_conditional ? PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_READ : 0;
     request->patch.has_digest = request->patch.is_conditional && s_is_at_number (*cursor);
     if (request->patch.has_digest) {
         request->patch.digest = msgpack_cursor_uint (cursor);
@@ -226,7 +227,8 @@ static int s_admit (const dtkv_context_t *self, const dtkv_request_t *request)
         return DTKV_MOUNT_POINT;
     }
     if (request->patch.has_digest) {
-        return s_digest (self->tree, &request->path) == request->patch.digest ? 0 : DTKV_CAS_MISMATCH;
+        return s_digest (self->tree, &request->path) == request->patch.digest ? 0
+                                                                              : DTKV_CAS_MISMATCH;
     }
     return s_is_unchanged (self->tree, request) ? 0 : DTKV_CAS_MISMATCH;
 }

@@ -85,13 +85,14 @@ static void s_remove_mounts (dtkv_context_t *context, const dtkv_path_t *top)
     dtkv_tree_t *tree = context->tree;
     dt_buffer_t bytes = {0};
     while (dtkv_mounts_below (&tree->mounts, top->data, top->bytes)) {
-        const dtkv_mount_t *mount =
-            dtkv_mounts_at (&tree->mounts, dtkv_mounts_before (&tree->mounts, top->data, top->bytes));
+        const dtkv_mount_t *mount = dtkv_mounts_at (
+            &tree->mounts, dtkv_mounts_before (&tree->mounts, top->data, top->bytes));
         dtkv_buffer_set (&bytes, mount->path, mount->path_bytes);
         dtkv_path_t path;
         const int code = dtkv_path_parse (&path, bytes.data, bytes.bytes, &DTKV_LIMITS_WIDEST);
         dt_assert (code == 0);
-        dtkv_tree_remove (tree, &context->change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+        dtkv_tree_remove (tree, &context->change, dtkv_tree_find (tree, path.data, path.bytes),
+                          &path);
     }
     dt_buffer_deinit (&bytes);
 }

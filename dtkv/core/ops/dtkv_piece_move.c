@@ -162,9 +162,12 @@ static int s_unload (dtkv_context_t *context, const dtkv_request_t *request, con
     dtkv_path_t path;
     int code = dtkv_path_parse (&path, whole->data, whole->bytes, context->limits);
     code = code ? code : s_create (context, key, &path, request->flags & PROTOCOL_FLAG_PARENTS);
-    return code == 0 && is_top && !key->is_directory
-               ? dtkv_types_arrive (context->types, &path, key->type)
-               : code;
+    if (code != 0 || !is_top || key->is_directory) {
+        return code;
+    }
+    // The `%types` keys beside the path are not held, so they may have filled up since the vote.
+    code = dtkv_types_arrive (context->types, &path, key->type);
+    return context->part->is_promised ? 0 : code;
 }
 
 // There is no cargo while the source has not voted.

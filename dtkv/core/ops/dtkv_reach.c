@@ -30,17 +30,15 @@ static void s_on_item (void *context, const dtkv_place_t *item)
 void dtkv_reach (const dtkv_place_t *place, dtkv_reach_fn *fn, void *context)
 {
     const uint16_t operation = place->operation;
+    const bool is_removal = operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE;
+    const bool is_source = operation == PROTOCOL_MOVE && !place->creates;
     if (operation == PROTOCOL_PATCH && place->request->patch.has_digest) {
         fn (context, s_path (place), true);
     } else if (operation == PROTOCOL_PATCH && !place->request->patch.is_conditional) {
         dtkv_definition (operation)->list_changes (*place->request, s_on_item,
                                                    &(s_reaching_t){fn, context});
-    } else if (place->path.bytes == 0) {
-        return; // The root cannot be removed or moved.
-    } else if (operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE) {
-        fn (context, s_path (place), place->flags & PROTOCOL_FLAG_RECURSIVE);
-    } else if (operation == PROTOCOL_MOVE && !place->creates) {
-        fn (context, s_path (place), true);
+    } else if (place->path.bytes > 0 && (is_removal || is_source)) { // The root cannot go.
+        fn (context, s_path (place), is_source || (place->flags & PROTOCOL_FLAG_RECURSIVE));
     }
 }
 
@@ -243,7 +241,8 @@ int dtkv_reach_judge_list (const dtkv_tree_t *tree, const dtkv_request_t *list, 
     }
     const bool is_short =
         list->flags & PROTOCOL_FLAG_RECURSIVE
-            ? dtkv_by_path_below (&tree->mounts.items, path.data, path.bytes).of[DTKV_MOUNT_LEADS] > 0
+            ? dtkv_by_path_below (&tree->mounts.items, path.data, path.bytes).of[DTKV_MOUNT_LEADS] >
+                  0
             : (list->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) &&
                   s_has_mounted_child (tree, path, &(dtkv_range_t){.to_end = true});
     return is_short ? dtkv_refuse (why, DTKV_MOUNT_POINT,
@@ -265,7 +264,8 @@ int dtkv_reach_judge_range (const dtkv_tree_t *tree, const dtkv_compare_t *condi
     *holds = false; // A directory has no value.
     return condition->what == DTKV_WHAT_VALUE
                ? 0
-               : dtkv_refuse (why, DTKV_MOUNT_POINT,
-                              "the range of a condition includes a mounted directory, whose indexes "
-                              "belong to another group; give that directory a condition of its own");
+               : dtkv_refuse (
+                     why, DTKV_MOUNT_POINT,
+                     "the range of a condition includes a mounted directory, whose indexes "
+                     "belong to another group; give that directory a condition of its own");
 }

@@ -163,7 +163,8 @@ static void s_on_place (void *context, const dtkv_place_t *place)
     const msgpack_slice_t path = {place->path.data, place->home_bytes};
     const dtkv_hop_t *hop = s_hop (self, path);
     if (hop != dtkv_routes_above (&spread->table, path)) {
-        const s_detour_t detour = {(uint32_t) (path.data - spread->body.data), s_group (spread, hop)};
+        const s_detour_t detour = {(uint32_t) (path.data - spread->body.data),
+                                   s_group (spread, hop)};
         dt_buffer_append (&spread->detours, &detour, sizeof detour);
     }
 }
@@ -351,9 +352,9 @@ static void s_add_batch (s_writer_t *self, dtkv_request_t items)
 typedef struct {
     s_writer_t *writer;
     const dtkv_request_t *request;
-    bool *is_told;        // Whether a piece for a route has had the message. The last is for the path.
-    msgpack_slice_t top;  // The path of the open piece,
-    s_list_t items;       // and its items. `out` is NULL if none is open.
+    bool *is_told; // Whether a piece for a route has had the message. The last is for the path.
+    msgpack_slice_t top; // The path of the open piece,
+    s_list_t items;      // and its items. `out` is NULL if none is open.
     const dtkv_hop_t *hop;
 } s_patching_t;
 
@@ -398,7 +399,8 @@ static void s_write_item (s_patching_t *self, const dtkv_patch_item_t *item, msg
     self->items.count++;
     msgpack_write_array (out, item->action == PROTOCOL_PATCH_PUT ? 3 : 2);
     msgpack_write_uint (out, item->action);
-    s_write_bytes (out, path.bytes > 0 ? (msgpack_slice_t){path.data + skip, path.bytes - skip} : path);
+    s_write_bytes (out,
+                   path.bytes > 0 ? (msgpack_slice_t){path.data + skip, path.bytes - skip} : path);
     if (item->action == PROTOCOL_PATCH_PUT) {
         s_write_bytes (out, item->value);
     }
@@ -416,9 +418,10 @@ static void s_add_item (s_patching_t *self, const dtkv_patch_item_t *item, msgpa
     s_writer_t *writer = self->writer;
     const bool is_subtree = item->action == PROTOCOL_PATCH_REMOVE_TREE;
     dtkv_path_t path;
-    const bool is_below = item->name.bytes > 0 &&
-                          dtkv_path_parse (&path, whole.data, whole.bytes, &DTKV_LIMITS_WIDEST) == 0;
-    if (!is_below || item->action < PROTOCOL_PATCH_REMOVE || !s_reaches (writer, &path, is_subtree)) {
+    const bool is_below = item->name.bytes > 0 && dtkv_path_parse (&path, whole.data, whole.bytes,
+                                                                   &DTKV_LIMITS_WIDEST) == 0;
+    if (!is_below || item->action < PROTOCOL_PATCH_REMOVE ||
+        !s_reaches (writer, &path, is_subtree)) {
         const dtkv_hop_t *hop = is_below ? s_hop_below (self, whole) : NULL;
         if (!self->items.out || hop != self->hop) {
             s_open_patch (self, DTKV_PIECE_ITEMS, hop);
@@ -577,7 +580,8 @@ static void s_add_request (s_writer_t *self, uint16_t operation, msgpack_slice_t
     }
     spread->number = operation;
     dtkv_request_t request;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) != 0) {
+    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) !=
+        0) {
         self->is_possible = false;
     } else if (operation == PROTOCOL_TRANSACTION) {
         s_add_block (self, request.items);

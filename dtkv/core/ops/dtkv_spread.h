@@ -29,8 +29,8 @@ typedef struct {
     // Private.
     dt_buffer_t heirs; // The uint32_t ids of the groups that lose mount points.
     bool may_veto;     // It has a batch that is not atomic.
-    uint16_t number; // The client's operation behind the guards.
-    uint64_t digest; // That a patch expects.
+    uint16_t number;   // The client's operation behind the guards.
+    uint64_t digest;   // That a patch expects.
     dt_buffer_t bundles, slots;
     dt_buffer_t found;   // The finding of each slot, as a msgpack_slice_t.
     dt_buffer_t detours; // The paths whose mount point an earlier operation removes.

@@ -85,10 +85,10 @@ static int s_compare_bundles (const void *one, const void *other)
 static const dtkv_bundle_t *s_bundle (const dtkv_spread_t *self, uint32_t block)
 {
     const dtkv_bundle_t key = {.block = block};
-    return self->bundles.bytes == 0 ? NULL
-                                    : bsearch (&key, self->bundles.data,
-                                               self->bundles.bytes / sizeof key, sizeof key,
-                                               s_compare_bundles);
+    return self->bundles.bytes == 0
+               ? NULL
+               : bsearch (&key, self->bundles.data, self->bundles.bytes / sizeof key, sizeof key,
+                          s_compare_bundles);
 }
 
 // The slot of the operation that has failed; SIZE_MAX if it has none.
@@ -132,7 +132,8 @@ static void s_write_failure (const dtkv_spread_t *self, size_t slot, int code, d
     const dtkv_slot_t *failed = slot == SIZE_MAX ? NULL : dtkv_spread_slot (self, slot);
     if (failed && bundle->operation == PROTOCOL_BATCH_REMOVE && bundle->is_atomic) {
         dtkv_reply_aborted (&(dtkv_context_t){.body = reply}, bundle->items, failed->item, code);
-    } else if (failed && bundle->operation == PROTOCOL_PATCH && dtkv_spread_found (self, slot).data) {
+    } else if (failed && bundle->operation == PROTOCOL_PATCH &&
+               dtkv_spread_found (self, slot).data) {
         msgpack_write_uint (reply, failed->item + s_found_number (self, slot));
     } else {
         msgpack_write_nil (reply);

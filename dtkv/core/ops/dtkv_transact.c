@@ -83,7 +83,8 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     if (context->work_ms_max > 0 && level->holds && self->looks.left == 0) {
         code = s_afford (self, context, s_estimate_condition (tree, &condition));
     }
-    if (code == 0 && level->holds && condition.kind == DTKV_IF_ALL_COMPARE && self->looks.left == 0) {
+    if (code == 0 && level->holds && condition.kind == DTKV_IF_ALL_COMPARE &&
+        self->looks.left == 0) {
         code = dtkv_reach_judge_range (tree, &condition, &level->holds, context->why);
     }
     if (code == 0 && level->holds) {

@@ -228,8 +228,8 @@ static s_batch_t s_gather (restore_t *self, const restore_part_t *part, const s_
 }
 
 // Count a batch that was written, or report why it was not.
-static int s_conclude (restore_t *self, const restore_part_t *part, const s_batch_t *batch, int code,
-                       const dt_result_t *result)
+static int s_conclude (restore_t *self, const restore_part_t *part, const s_batch_t *batch,
+                       int code, const dt_result_t *result)
 {
     service_caller_t *caller = self->caller;
     dt_iterator_t iterator;

@@ -19,10 +19,10 @@ enum {
 typedef struct {
     document_move_t *move;
     dt_txn_t *txn;
-    dt_buffer_t path; // Scratch space.
+    dt_buffer_t path;    // Scratch space.
     size_t items, bytes; // That a copy has so far.
-    bool skips_types; // An earlier attempt with them was refused.
-    bool has_types;   // The transaction changes some.
+    bool skips_types;    // An earlier attempt with them was refused.
+    bool has_types;      // The transaction changes some.
 } s_attempt_t;
 
 // `name` is relative to the source, and empty for the source itself.
@@ -31,13 +31,12 @@ static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *nod
     document_move_t *move = self->move;
     if (node->flags & ~(uint32_t) DT_NODE_DIRECTORY) {
         name = name.bytes ? name : dt_text ("the source");
-        (void) snprintf (
-            move->why, sizeof move->why,
-            "%.*s is temporary, a lock or a topic, and cannot be copied",
-            (int) name.bytes, (const char *) name.data);
-        return node->flags & DT_NODE_TOPIC ? DT_IS_TOPIC
-               : node->flags & DT_NODE_LOCK  ? DT_IS_LOCK_NODE
-                                             : DT_IS_TEMP_NODE;
+        (void) snprintf (move->why, sizeof move->why,
+                         "%.*s is temporary, a lock or a topic, and cannot be copied",
+                         (int) name.bytes, (const char *) name.data);
+        return node->flags & DT_NODE_TOPIC  ? DT_IS_TOPIC
+               : node->flags & DT_NODE_LOCK ? DT_IS_LOCK_NODE
+                                            : DT_IS_TEMP_NODE;
     }
     const dt_bytes_t path = document_whole_path (&self->path, move->to, name);
     if (node->flags & DT_NODE_DIRECTORY) {
@@ -57,9 +56,9 @@ static int s_copy_mounted (s_attempt_t *self, dt_bytes_t name)
     const dt_call_options_t options = move->caller->options (move->caller, 0);
     dt_node_t node = {0};
     dt_result_free (&move->result);
-    int code = dt_client_get (move->caller->client,
-                              document_whole_path (&self->path, move->from, name), &options,
-                              &move->result);
+    int code =
+        dt_client_get (move->caller->client, document_whole_path (&self->path, move->from, name),
+                       &options, &move->result);
     code = code == DT_SUCCESS && !dt_result_node (move->result, &node) ? DT_MALFORMED : code;
     code = code ? code : s_copy_node (self, name, &node);
     code = code || node.flags == 0 ? code : s_copy_children (self, name);
@@ -76,9 +75,9 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
     dt_bytes_t next;
     uint64_t count;
     dt_result_free (&move->result);
-    int code = dt_client_list (move->caller->client,
-                               document_whole_path (&self->path, move->from, top), &page, &options,
-                               &move->result);
+    int code =
+        dt_client_list (move->caller->client, document_whole_path (&self->path, move->from, top),
+                        &page, &options, &move->result);
     if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, &count)) {
         return code ? code : DT_MALFORMED;
     }
