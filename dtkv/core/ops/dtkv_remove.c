@@ -1,6 +1,7 @@
 // remove, of one node or a whole subtree.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/protocol.h"
 
@@ -20,7 +21,9 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
-        return dtkv_reply_nil (self, DTKV_MOUNT_POINT);
+        const bool has_children = self->has_corrections && !(flags & PROTOCOL_FLAG_RECURSIVE) &&
+                                  dtkv_node_subtree_nodes (node) > 1;
+        return dtkv_reply_nil (self, has_children ? DTKV_HAS_CHILDREN : DTKV_MOUNT_POINT);
     }
     if (!dtkv_may_change (self, node)) {
         return dtkv_reply_nil (self, DTKV_NOT_OWNER);
@@ -55,10 +58,18 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
     return DTKV_SUCCESS;
 }
 
-int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
+static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
-    return dtkv_remove_node (self, &request->path, request->flags);
+    dtkv_piece_decode (request, decoder);
+    request->flags = dtkv_decoder_flags (decoder);
 }
 
-DTKV_WRITE (remove, 1, dtkv_decode_flags,
+int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    return request->piece.role == DTKV_PIECE_NONE
+               ? dtkv_remove_node (self, &request->path, request->flags)
+               : dtkv_piece_remove (self, request->piece.role, &request->path, request->flags);
+}
+
+DTKV_WRITE (remove, 1, s_decode,
             .traits = DTKV_RECURSES | DTKV_EDITS_RULES | DTKV_RETURNS_KEY | DTKV_UPROOTS);
