@@ -7,9 +7,10 @@
 //     dt_client_put_attached (client, dt_text ("app.b"), dt_text ("2"), DT_SESSION_WISHED | 4711, ...);
 //     dt_client_session_keepalive (client, DT_SESSION_WISHED | 4711, NULL, NULL); // periodically
 //
-// A session belongs to one group (options->group) and can own keys in that group only. It may own
-// 10 000 keys and directories (dt_limits_t.session_nodes_max). They are all deleted atomically when
-// it ends.
+// A session can own keys in every group: in each, 10 000 keys and directories
+// (dt_limits_t.session_nodes_max), which are deleted atomically when it ends. An id names a session of
+// the client's group, or of options->group. But once a client has opened a session with another
+// group in options->group, its ids name sessions of the group where the path lives.
 
 #ifndef DT_CLIENT_LEASE_H
 #define DT_CLIENT_LEASE_H

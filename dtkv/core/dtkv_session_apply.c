@@ -5,7 +5,7 @@
 // s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_expire.h"
@@ -182,6 +182,20 @@ static int s_permit_closing (const dtkv_store_t *self, const dtkv_session_t *ses
     return may ? 0 : DTKV_DENIED;
 }
 
+void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
+{
+    if ((dtkv_migrate_is_frozen (&self->mover) &&
+         dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) ||
+        dtkv_claims_keep_session (&self->tree, session->id)) {
+        // A client that is leaving does not try again. Its keys go when the freeze or the hold is over.
+        dtkv_sessions_set_deadline (&self->sessions, session, self->cluster_time_ms);
+        return;
+    }
+    const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
+    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms,
+                      dtkv_store_types (self));
+}
+
 static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
 {
     int refusal = s_permit_closing (self, session);
@@ -192,16 +206,10 @@ static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return dtkv_refuse (self->why, DTKV_BUSY,
                             "the session owns keys that are being moved; try again");
     }
-    if ((dtkv_migrate_is_frozen (&self->mover) &&
-         dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) ||
-        dtkv_claims_keep_session (&self->tree, session->id)) {
-        // A client that is leaving does not try again. Its keys go when the freeze or the hold is over.
-        dtkv_sessions_set_deadline (&self->sessions, session, self->cluster_time_ms);
-        return DTKV_SUCCESS;
+    if (dtkv_store_may_have_guests (self, session)) {
+        self->obstacle = RAFT_OBSTACLE_SESSION;
     }
-    const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms,
-                      dtkv_store_types (self));
+    dtkv_store_end_session (self, entry, session);
     return DTKV_SUCCESS;
 }
 

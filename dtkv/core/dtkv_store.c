@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_read.h"
+#include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -55,6 +56,7 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_topics_init (&self->topics, options->outbox);
     self->tree.topics = &self->topics;
     self->tree.access = &self->access;
+    self->tree.sessions = &self->sessions;
     self->topics.tree = &self->tree;
     self->types = (dtkv_types_t){.tree = &self->tree, .limits = &self->limits};
     dtkv_sessions_init (&self->sessions, &self->limits);
@@ -270,6 +272,9 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (!code && !dt_planted (DT_PLANTED_MOUNT_NOT_CHECKED)) {
         int elsewhere = dtkv_store_route (self, operation, &request, body);
         if (elsewhere) {
+            if (elsewhere == DTKV_MOVED && dtkv_store_is_home_of (self, entry, &request)) {
+                self->obstacle = RAFT_OBSTACLE_SESSION;
+            }
             return elsewhere;
         }
     }
@@ -475,6 +480,11 @@ static __attribute__ ((noinline)) void s_settle_versions (dtkv_store_t *self, co
     }
 }
 
+static bool s_comes_again (const dtkv_store_t *self)
+{
+    return self->obstacle != RAFT_OBSTACLE_NONE && self->obstacle != RAFT_OBSTACLE_SESSION;
+}
+
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
@@ -559,11 +569,11 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     }
     // A request that has met an obstacle comes again, and is recorded then.
     if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0) &&
-        self->obstacle == RAFT_OBSTACLE_NONE) {
+        !s_comes_again (self)) {
         dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
                              outcome);
     }
-    if (__builtin_expect (self->tree.audit != NULL, 0) && self->obstacle == RAFT_OBSTACLE_NONE) {
+    if (__builtin_expect (self->tree.audit != NULL, 0) && !s_comes_again (self)) {
         s_tell_audit (self, entry, outcome,
                       (msgpack_slice_t){body->data + start, body->bytes - start});
     }

@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_read.h"
+#include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -26,6 +27,7 @@ struct dtkv_crossing {
     dtkv_verdict_t verdict;
     dt_buffer_t freed, list, vote; // For the verdict.
     dt_buffer_t part;              // The body of the home's part. Staged messages point into it.
+    dtkv_caller_t caller;          // Of a trial outside the home, or of a commit.
 };
 
 typedef struct dtkv_crossing s_self_t;
@@ -126,17 +128,23 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     static const uint8_t nil = 0xc0;
     dtkv_store_t *store = self->store;
     const uint16_t operation = (uint16_t) self->step.operation;
-    dt_buffer_t tried = {0};
+    dt_buffer_t tried = {0}, caller = {0};
     dtkv_undo_t undo = {0};
     dtkv_part_t part = {.is_trial = true,
                         .margin = dtkv_holds_promised (self->holds, hold->writer)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
+    part.caller = hold->home != store->group_id ? &self->caller : NULL;
+    context.session = self->caller.session;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
     int code =
         part.is_untried ? dtkv_answer_nil (&tried, 0) : s_run (&context, operation, request, &undo);
     s_take_back (store, &undo);
-    if ((code == DTKV_OVER_QUOTA || part.is_over_quota) && part.margin.keys > 0) {
+    if (self->caller.unidentified) {
+        s_release (self);
+        self->verdict.kind = DTKV_VERDICT_ENDED;
+        code = dtkv_answer_nil (reply, dtkv_store_identify_owner (store, &self->caller));
+    } else if ((code == DTKV_OVER_QUOTA || part.is_over_quota) && part.margin.keys > 0) {
         s_release (self); // The answer depends on transactions that are not decided yet.
         self->verdict.kind = DTKV_VERDICT_ENDED;
         code = dtkv_answer_nil (reply, dtkv_refuse (store->why, DTKV_BUSY,
@@ -148,6 +156,10 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
         hold->body = writes ? self->step.body : (msgpack_slice_t){0};
         hold->refusals = s_slice (&part.refusals);
         hold->tried_index = part.is_untried ? 0 : self->entry->index;
+        if (part.caller && writes) {
+            dtkv_caller_write (part.caller, &caller);
+            hold->caller = s_slice (&caller);
+        }
         dtkv_holds_put (self->holds, hold);
         code = s_vote (
             self,
@@ -162,6 +174,27 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     }
     s_part_deinit (&part);
     dt_buffer_deinit (&tried);
+    dt_buffer_deinit (&caller);
+    return code;
+}
+
+// Outside the home, the part is tried with guests of the client's sessions.
+static int s_try_as_caller (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *request,
+                            bool wants_meta, dt_buffer_t *reply)
+{
+    static const uint8_t nil = 0xc0;
+    int code = hold->home != self->store->group_id
+                   ? dtkv_store_receive_caller (self->store, &self->caller, &self->step, request)
+                   : 0;
+    if (code) {
+        s_release (self);
+        code = s_vote (self, (dtkv_vote_t){.code = (uint32_t) code, .reply = {&nil, 1}}, reply);
+    } else {
+        code = s_try (self, hold, request, wants_meta, reply);
+    }
+    if (!dtkv_holds_find (self->holds, self->step.id)) {
+        dtkv_store_dismiss_caller (self->store, &self->caller);
+    }
     return code;
 }
 
@@ -190,6 +223,10 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
     dt_buffer_t claims = {0};
     const bool wants_meta =
         dtkv_claims_of ((uint16_t) step->operation, request, &self->store->limits, &claims);
+    if (step->operation == PROTOCOL_LOCK_RENEW && !(step->flags & DTKV_CROSS_ONLY_HOLDS)) {
+        // It waits for nobody in its own group, but here the lock must not move before the commit.
+        dtkv_claim_write (&claims, (msgpack_slice_t){request->path.data, request->path.bytes}, false);
+    }
     dtkv_hold_t hold = {
         .id = step->id,
         .ticket = known ? known->ticket : self->entry->index,
@@ -220,7 +257,7 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
         dtkv_holds_put (self->holds, &hold);
         code = s_vote (self, (dtkv_vote_t){.ticket = hold.ticket}, reply);
     } else {
-        code = s_try (self, &hold, request, wants_meta, reply);
+        code = s_try_as_caller (self, &hold, request, wants_meta, reply);
     }
     dt_buffer_deinit (&claims);
     return code;
@@ -441,19 +478,45 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
     return s_record (self, decision) ? DTKV_OUTCOME_UNKNOWN : joined.code;
 }
 
+// Whether the request stays with the home although all its paths live in another group.
+static bool s_stays (const s_self_t *self, const dtkv_request_t *request)
+{
+    dt_entry_t write = *self->entry;
+    write.operation = (uint16_t) self->step.operation;
+    return (self->step.flags & DTKV_CROSS_SESSIONS_HERE) &&
+           !(self->step.flags & DTKV_CROSS_GIVES_UP) &&
+           dtkv_store_is_home_of (self->store, &write, request);
+}
+
 // The coordinator's routes are out of date, or it has none yet.
 static int s_redirect (s_self_t *self, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_store_t *store = self->store;
     const uint16_t operation = (uint16_t) self->step.operation;
     const size_t start = reply->bytes;
-    if (dtkv_store_route (self->store, operation, request, reply) == DTKV_MOVED) {
+    if (dtkv_store_route (self->store, operation, request, reply) == DTKV_MOVED &&
+        !s_stays (self, request)) {
         self->verdict.kind = DTKV_VERDICT_ENDED;
         return DTKV_MOVED;
     }
     reply->bytes = start;
     (void) dtkv_route_list (&store->tree, operation, request, &store->limits, &self->list);
     return s_postpone (self, DTKV_VERDICT_REDIRECTED, reply);
+}
+
+// A key may be meant for a session of the path's group. Only the home can tell.
+static bool s_belongs_elsewhere (const s_self_t *self, const s_decision_t *decision,
+                                 const dtkv_request_t *request)
+{
+    const dtkv_store_t *store = self->store;
+    if (!(self->step.flags & DTKV_CROSS_SESSIONS_HERE) || decision->parts != 2) {
+        return false;
+    }
+    dt_buffer_t reply = {0};
+    const int code =
+        dtkv_route (&store->tree, (uint16_t) self->step.operation, request, &store->limits, &reply);
+    dt_buffer_deinit (&reply);
+    return code == DTKV_MOVED && !s_stays (self, request);
 }
 
 static int s_decide_whole (s_self_t *self, dt_buffer_t *reply)
@@ -471,7 +534,7 @@ static int s_decide_whole (s_self_t *self, dt_buffer_t *reply)
         self->verdict.kind = DTKV_VERDICT_BLOCKED;
     } else if (store->obstacle == RAFT_OBSTACLE_SPANS && (self->step.flags & DTKV_CROSS_GIVES_UP)) {
         store->obstacle = RAFT_OBSTACLE_NONE;
-    } else if (store->obstacle == RAFT_OBSTACLE_SPANS) {
+    } else if (store->obstacle == RAFT_OBSTACLE_SPANS || store->obstacle == RAFT_OBSTACLE_SESSION) {
         dtkv_request_t request;
         (void) s_decode (self, &request, write.operation, self->step.body);
         reply->bytes = start;
@@ -499,13 +562,14 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
         return s_redirect (self, &request, reply);
     }
     if ((step->since < self->holds->fence && !dt_planted (DT_PLANTED_CROSS_FENCE_IGNORED)) ||
-        step->since >= self->entry->index || dtkv_holds_find (self->holds, step->id)) {
+        step->since >= self->entry->index || dtkv_holds_find (self->holds, step->id) ||
+        ((step->flags & DTKV_CROSS_DESCRIBED) && !dtkv_store_confirm (self->store, step, &request))) {
         return s_postpone (self, DTKV_VERDICT_FENCED, reply);
     }
     s_decision_t decision = {.mounts = &store->tree.mounts};
     if (!s_read_decision (self, &decision)) {
         code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
-    } else if (decision.is_misplaced) {
+    } else if (decision.is_misplaced || s_belongs_elsewhere (self, &decision, &request)) {
         code = s_redirect (self, &request, reply);
     } else {
         code = s_conclude (self, &decision, reply);
@@ -529,6 +593,7 @@ static int s_commit (s_self_t *self, dt_buffer_t *reply)
     dtkv_limits_t limits = store->limits;
     dtkv_part_t part = {.is_promised = hold->tried_index != 0,
                         .tried_index = hold->tried_index,
+                        .caller = &self->caller,
                         .next = dtkv_cursor_of (hold->refusals.data, hold->refusals.bytes)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, reply);
     context.part = &part;
@@ -548,6 +613,10 @@ static int s_commit (s_self_t *self, dt_buffer_t *reply)
     dtkv_request_unguard (&operation, &body);
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body.data, body.bytes, &limits);
+    if (code == 0) {
+        dtkv_store_resume_caller (store, &self->caller, hold, operation, &request);
+        context.session = self->caller.session;
+    }
     code = code ? dtkv_answer_nil (reply, code) : s_run (&context, operation, &request, NULL);
     if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE && store->types.work > 0) {
         dtkv_types_discard (&store->types);
@@ -611,12 +680,24 @@ static void s_forget (s_self_t *self)
     }
 }
 
-int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *reply)
+// A request that the decision will refuse needs no sessions.
+static void s_describe (s_self_t *self)
 {
-    s_self_t *self = store->crossing;
+    dtkv_request_t request;
+    if (s_decode (self, &request, (uint16_t) self->step.operation, self->step.body) == 0) {
+        dtkv_store_describe (self->store, &self->step, &request, &self->list);
+    }
+}
+
+static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
+{
     dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
-    self->entry = entry;
     switch (self->step.kind) {
+    case DTKV_CROSS_DESCRIBE:
+        s_describe (self);
+        break;
+    case DTKV_CROSS_SURVEY:
+        return dtkv_store_survey (self->store, self->entry, &self->step, &self->list, reply);
     case DTKV_CROSS_PREPARE:
         return s_prepare (self, reply);
     case DTKV_CROSS_DECIDE:
@@ -643,6 +724,26 @@ int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
         break;
     }
     return dtkv_answer_nil (reply, 0);
+}
+
+int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *reply)
+{
+    s_self_t *self = store->crossing;
+    self->entry = entry;
+    if (self->taken) {
+        dtkv_caller_read (&self->caller, self->taken->caller);
+    }
+    const bool had_hold = self->taken != NULL;
+    const int code = s_dispatch (self, reply);
+    if (self->taken && !had_hold) { // A later round has given up the hold of an earlier one.
+        dtkv_caller_deinit (&self->caller);
+        dtkv_caller_read (&self->caller, self->taken->caller);
+    }
+    if (self->taken) {
+        dtkv_store_dismiss_caller (store, &self->caller);
+    }
+    dtkv_caller_deinit (&self->caller);
+    return code;
 }
 
 // --- the entry -------------------------------------------------------------------------------------

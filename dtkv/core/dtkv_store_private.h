@@ -118,6 +118,9 @@ int dtkv_store_check_holds (dtkv_store_t *self, uint16_t operation, const dtkv_r
 void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                             dtkv_outcome_t *outcome);
 
+// Close a session or a guest. Its keys go at once, unless a freeze or a hold delays that.
+void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session);
+
 // Open, close or keep alive a session. As dtkv_store_write.
 int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
 

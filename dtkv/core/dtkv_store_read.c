@@ -2,6 +2,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_long_read.h"
+#include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
@@ -95,6 +96,8 @@ int dtkv_store_read_at (const dtkv_store_t *self, uint16_t operation, const void
 int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operation,
                          const void *body, size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
 {
+    dtkv_store_t *noting = (dtkv_store_t *) self; // Only its obstacle is set.
+    noting->obstacle = RAFT_OBSTACLE_NONE;
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, &self->limits);
     if (!code && s_is_to_come (self, operation, &request)) {
@@ -117,7 +120,6 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
-    dtkv_store_t *noting = (dtkv_store_t *) self; // Only its obstacle is set.
     int elsewhere = dtkv_store_route (noting, operation, &request, reply);
     if (elsewhere) {
         return elsewhere;
@@ -157,5 +159,10 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .why = self->why,
     };
     code = dtkv_run_read (&view, operation, &request, reply);
+    if ((operation == PROTOCOL_SESSION_GET || operation == PROTOCOL_SESSION_NODES) && code == 0 &&
+        dtkv_store_may_have_guests (self,
+                                    dtkv_sessions_find (&self->sessions, request.session.id, 0))) {
+        noting->obstacle = RAFT_OBSTACLE_SESSION;
+    }
     return operation == PROTOCOL_RANGE_LIST ? dtkv_store_expect_page (self, reply, code) : code;
 }

@@ -22,6 +22,8 @@
 #include "dtkv/core/ops/dtkv_split.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_session.h"
+#include "dtkv/crossing/cross_survey.h"
 #include "storage/log/log_entry.h"
 
 enum {
@@ -53,6 +55,8 @@ typedef struct {
     bool only_makes_way, is_read, is_ordered;
     bool is_spanning;    // The home has said so.
     bool is_unsupported; // A group cannot take part.
+    bool is_described;   // The home has told its sessions,
+    dt_buffer_t sessions; // which are these.
 
     // Of the attempt.
     s_phase_t phase;
@@ -86,6 +90,7 @@ struct cross_coordinator {
     uint64_t next_id;
     dt_ranked_t transactions; // Owned, by id.
     dt_ranked_t homes;        // Owned, by group.
+    cross_surveys_t surveys;
     bool has_forgotten;
     dt_buffer_t body, votes; // Scratch.
 };
@@ -152,6 +157,7 @@ static void s_free (void *argument)
     dtkv_split_deinit (&transaction->split);
     dt_buffer_deinit (&transaction->outcome);
     dt_buffer_deinit (&transaction->kept_body);
+    dt_buffer_deinit (&transaction->sessions);
     net_requests_free (transaction->request);
     free (transaction->parts);
     free (transaction->votes);
@@ -234,8 +240,15 @@ static dtkv_cross_step_t s_step (const cross_coordinator_t *self,
                                  const s_transaction_t *transaction, dtkv_cross_kind_t kind)
 {
     const net_request_t *request = transaction->request->items;
+    const bool writes = !transaction->is_read;
     return (dtkv_cross_step_t){.kind = kind,
-                               .flags = request->proven ? DTKV_CROSS_PROVEN : 0,
+                               .flags = (request->proven ? DTKV_CROSS_PROVEN : 0) |
+                                        (request->names_sessions ? DTKV_CROSS_SESSIONS_HERE : 0) |
+                                        (transaction->is_described ? DTKV_CROSS_DESCRIBED : 0),
+                               .client_id = writes ? request->client_id : 0,
+                               .session_id = writes ? request->session_id : 0,
+                               .session_seq = writes ? request->session_seq : 0,
+                               .sessions = s_slice (&transaction->sessions),
                                .needs = RAFT_ROOM_NONE,
                                .id = transaction->id,
                                .home = transaction->home->group,
@@ -311,7 +324,8 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
     } else {
         step.places = s_slice (&transaction->split.places);
         s_write_votes (self, transaction, true);
-        if (step.body.bytes + step.places.bytes + self->votes.bytes > STEP_BYTES_MAX) {
+        if (step.body.bytes + step.places.bytes + step.sessions.bytes + self->votes.bytes >
+            STEP_BYTES_MAX) {
             s_write_votes (self, transaction, false);
         }
         step.votes = s_slice (&self->votes);
@@ -320,9 +334,6 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
         const bool is_whole = transaction->is_whole;
         const uint16_t own = is_whole ? request->operation : s_write_part (self, transaction, 0);
         s_set_needs (&step, own, is_whole ? step.body : s_slice (&self->body));
-        step.client_id = request->client_id;
-        step.session_id = request->session_id;
-        step.session_seq = request->session_seq;
         step.session_ack = request->session_ack;
     }
     if (forgotten->bytes <= FORGOTTEN_BYTES_MAX) {
@@ -414,11 +425,20 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
                                           (msgpack_slice_t){request->body, request->body_bytes},
                                           s_part_of, &(s_routing_t){self->routes, transaction});
     const bool is_elsewhere = divides && transaction->count == 2 && !transaction->is_spanning &&
+                              !request->names_sessions &&
                               !memchr (split->places.data, 0, split->places.bytes);
     transaction->gives_up = !divides && (transaction->is_spanning || transaction->is_unsupported);
     transaction->is_whole =
         !divides || (!transaction->is_read && (transaction->count == 1 || is_elsewhere));
     s_drop_parts (transaction, transaction->is_whole ? 1 : transaction->count);
+}
+
+// The other groups cannot open a guest, or recognize that of a chosen id, before the home has described it.
+static bool s_needs_description (const s_transaction_t *transaction)
+{
+    return !transaction->is_whole && !transaction->is_read && !transaction->is_described &&
+           (transaction->split.needs_guests ||
+            transaction->request->items->session_id >= DTKV_SESSION_CLIENT_CHOSEN);
 }
 
 static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
@@ -430,7 +450,13 @@ static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
     dt_ranked_insert (&self->transactions, s_position (&self->transactions, transaction->id),
                       transaction);
     s_divide (self, transaction);
-    s_advance (self, transaction);
+    if (!s_needs_description (transaction)) {
+        s_advance (self, transaction);
+        return;
+    }
+    const dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DESCRIBE);
+    transaction->parts[0].state = ASKED;
+    self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
 }
 
 static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction)
@@ -481,7 +507,9 @@ static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
         transaction->is_ordered &= heard->group != transaction->home->group;
     } else if (kind == DTKV_VERDICT_BLOCKED) {
         transaction->is_ordered = true;
-    } else if (kind != DTKV_VERDICT_FENCED) {
+    } else if (kind == DTKV_VERDICT_FENCED) {
+        transaction->is_described = false; // A session may have ended.
+    } else {
         return false;
     }
     s_begin_again (self, transaction);
@@ -519,6 +547,20 @@ static bool s_is_unknown (const cross_heard_t *heard)
 {
     const int rc = -(int) heard->reply->code;
     return !heard->verdict && (rc == DT_ERR_OUTCOME_UNKNOWN || rc == DT_ERR_DISK_FAILED);
+}
+
+static void s_on_described (cross_coordinator_t *self, s_transaction_t *transaction,
+                            const cross_heard_t *heard)
+{
+    transaction->parts[0].state = NEW;
+    if (!heard->verdict) {
+        s_on_trouble (self, transaction, 0, heard->reply);
+        return;
+    }
+    dtkv_buffer_set (&transaction->sessions, heard->verdict->list.data, heard->verdict->list.bytes);
+    transaction->is_described = true;
+    transaction->since = heard->verdict->index;
+    s_advance (self, transaction);
 }
 
 static bool s_take_vote (s_transaction_t *transaction, size_t at, msgpack_slice_t encoded)
@@ -689,6 +731,8 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
     dt_assert (at < transaction->count);
     if (heard->kind == DTKV_CROSS_PREPARE) {
         s_on_prepared (self, transaction, at, heard);
+    } else if (heard->kind == DTKV_CROSS_DESCRIBE) {
+        s_on_described (self, transaction, heard);
     } else if (heard->kind == DTKV_CROSS_DECIDE) {
         s_on_decided (self, transaction, heard);
     } else if (heard->kind == DTKV_CROSS_COMMIT) {
@@ -704,12 +748,17 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
 void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, cross_cause_t cause)
 {
     dt_assert (request->count == 1);
+    if (protocol_row (request->items->operation)->paths == PROTOCOL_PATHS_NONE &&
+        cause == CROSS_SESSION) {
+        cross_surveys_add (&self->surveys, request);
+        return;
+    }
     s_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);
     transaction->request = request;
     transaction->home = s_home (self, request->group_id);
     transaction->is_read = request->message.type == NET_READ;
     transaction->only_makes_way = cause == CROSS_MAKE_WAY;
-    transaction->is_ordered = cause != CROSS_SPANS;
+    transaction->is_ordered = cause != CROSS_SPANS && cause != CROSS_SESSION;
     s_begin (self, transaction);
 }
 
@@ -756,6 +805,7 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
     for (size_t at = dt_ranked_count (&self->transactions); at-- > 0;) {
         s_tick (self, dt_ranked_at (&self->transactions, at), now_ns);
     }
+    cross_surveys_tick (&self->surveys, now_ns);
     s_home_t *home;
     for (size_t at = 0; self->has_forgotten && (home = dt_ranked_at (&self->homes, at)); at++) {
         if (home->forgotten.bytes > 0) {
@@ -770,11 +820,12 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
 
 bool cross_coordinator_has_work (const cross_coordinator_t *self)
 {
-    return self->has_forgotten || dt_ranked_count (&self->transactions) > 0;
+    return self->has_forgotten || self->surveys.first || dt_ranked_count (&self->transactions) > 0;
 }
 
 void cross_coordinator_stop (cross_coordinator_t *self)
 {
+    cross_surveys_stop (&self->surveys);
     for (s_transaction_t *transaction; (transaction = dt_ranked_at (&self->transactions, 0));) {
         const bool may_commit = transaction->phase != PREPARING && !transaction->is_read;
         s_end (self, transaction,
@@ -789,6 +840,7 @@ cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_rout
     cross_coordinator_t *self = dt_zalloc (1, sizeof *self);
     self->port = *port;
     self->routes = routes;
+    self->surveys.port = &self->port;
     self->node_id = node_id;
     self->next_id = seed >> 1 | 1;
     return self;
@@ -807,6 +859,7 @@ void cross_coordinator_destroy (cross_coordinator_t **self_p)
     if (self) {
         dt_ranked_deinit (&self->transactions, s_free);
         dt_ranked_deinit (&self->homes, s_free_home);
+        cross_surveys_deinit (&self->surveys);
         dt_buffer_deinit (&self->body);
         dt_buffer_deinit (&self->votes);
         free (self);

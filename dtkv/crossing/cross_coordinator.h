@@ -17,6 +17,7 @@ typedef enum {
     CROSS_SPANS,    // The request seems to need several groups.
     CROSS_IS_HELD,  // It is a write that has met a hold.
     CROSS_MAKE_WAY, // It is a read that has. It only wants its turn, and gets no answer.
+    CROSS_SESSION,  // A session that it names reaches into other groups.
 } cross_cause_t;
 
 // The routes are borrowed. `seed` must be random, because ids are made from it.

@@ -142,9 +142,9 @@ static void s_on_place (void *context, const dtkv_place_t *place)
 }
 
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
-                        msgpack_slice_t body)
+                        msgpack_slice_t body, bool counts_home)
 {
-    s_span_t span = {self, home, 0, false};
+    s_span_t span = {self, home, counts_home ? home : 0, false};
     dtkv_request_t request;
     size_t at;
     pthread_mutex_lock (&self->lock);

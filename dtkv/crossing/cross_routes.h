@@ -31,8 +31,8 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
 // Drop a home's routes to one group, or with group 0, all of them.
 void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
 
-// Whether the paths of a request are known to be in several groups.
+// Whether the paths of a request are known to be in several groups. With `counts_home`, the home is one.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
-                        msgpack_slice_t body);
+                        msgpack_slice_t body, bool counts_home);
 
 #endif // CROSS_ROUTES_H

@@ -108,7 +108,9 @@ static bool s_take (void *self, const net_requests_t *requests, uint32_t at,
                     raft_obstacle_t obstacle)
 {
     return s_receive (self, requests, at,
-                      obstacle == RAFT_OBSTACLE_HELD ? CROSS_IS_HELD : CROSS_SPANS);
+                      obstacle == RAFT_OBSTACLE_HELD      ? CROSS_IS_HELD
+                      : obstacle == RAFT_OBSTACLE_SESSION ? CROSS_SESSION
+                                                          : CROSS_SPANS);
 }
 
 static void s_make_way (void *self, const net_requests_t *read)
@@ -119,9 +121,10 @@ static void s_make_way (void *self, const net_requests_t *read)
 static bool s_spans (cross_service_t *self, uint32_t group, const net_request_t *write)
 {
     const protocol_row_t *row = protocol_row (write->operation);
-    return row && row->paths > PROTOCOL_PATHS_ONE &&
+    return row && row->paths > (write->names_sessions ? PROTOCOL_PATHS_NONE : PROTOCOL_PATHS_ONE) &&
            cross_routes_span (&self->routes, group, write->operation,
-                              (msgpack_slice_t){write->body, write->body_bytes});
+                              (msgpack_slice_t){write->body, write->body_bytes},
+                              write->names_sessions);
 }
 
 static void s_divert (void *argument, net_requests_t *writes)

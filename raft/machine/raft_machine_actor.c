@@ -439,7 +439,8 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         if (requests) {
             uint64_t index = ops->reply_index ? ops->reply_index (self->machine) : entry.index;
             uint32_t at = (uint32_t) (logged - apply->batch->entries);
-            if (raft_machine_may_pass_on (code) && raft_machine_pass_on (self, requests, at)) {
+            if (raft_machine_may_pass_on (&requests->items[at], code) &&
+                raft_machine_pass_on (self, requests, at)) {
                 continue;
             }
             s_reply (self, requests, at, code, index);
@@ -520,7 +521,7 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
                 continue;
             }
         }
-        if (raft_machine_may_pass_on (code) && raft_machine_pass_on (self, requests, i)) {
+        if (raft_machine_may_pass_on (request, code) && raft_machine_pass_on (self, requests, i)) {
             waiting++;
             continue;
         }

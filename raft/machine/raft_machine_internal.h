@@ -146,11 +146,12 @@ void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests)
 
 // Whether the code of a refusal may stand for an obstacle (raft_relay.h). If so, call the next function,
 // which returns true if the request has been taken over, and must not be answered.
-static inline bool raft_machine_may_pass_on (int code)
+static inline bool raft_machine_may_pass_on (const net_request_t *request, int code)
 {
     enum { SPANS_GROUPS = 45 };
-    return __builtin_expect (code >= SPANS_GROUPS, 0) &&
-           (code == SPANS_GROUPS || code == -DT_ERR_BUSY);
+    return __builtin_expect (request->names_sessions, 0) ||
+           (__builtin_expect (code >= SPANS_GROUPS, 0) &&
+            (code == SPANS_GROUPS || code == -DT_ERR_BUSY));
 }
 
 bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at);

@@ -13,6 +13,9 @@ typedef enum {
     RAFT_OBSTACLE_NONE,  // The refusal is the client's answer.
     RAFT_OBSTACLE_SPANS, // The request needs other groups too.
     RAFT_OBSTACLE_HELD,  // It has to wait for a request that does.
+    // The group has answered, with any code, but a session of the request reaches into other groups.
+    // This counts only for a request with `names_sessions` (ADR 0095).
+    RAFT_OBSTACLE_SESSION,
 } raft_obstacle_t;
 
 // All zero: there is no such service. Any thread may call the functions, and they do not wait.

@@ -207,7 +207,11 @@ static int s_try_alone (cross_world_t *self, cross_call_t *call, const net_reque
     dtkv_buffer_set (&group->body, call->body.data, call->body.bytes);
     group->context.session_id = request->items->session_id;
     group->context.session_seq = request->items->session_seq;
+    group->context.principal = call->client_id;
+    dtkv_store_tell_sender (group->store, call->client_id);
     const int code = kv_apply (group, call->operation);
+    dtkv_store_tell_sender (group->store, 0);
+    group->context.principal = 0;
     group->context.session_id = group->context.session_seq = 0;
     return code;
 }
@@ -225,19 +229,24 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
                    &(protocol_request_t){.id = number,
                                          .operation = call->operation,
                                          .body = body,
-                                         .client_id = FIRST_PRINCIPAL + number,
-                                         .session_id = self->sessions[call->home],
-                                         .session_seq = number + 1});
+                                         .client_id = call->client_id ? call->client_id
+                                                                      : FIRST_PRINCIPAL + number,
+                                         .session_id =
+                                             call->named ? call->named : self->sessions[call->home],
+                                         .session_seq = call->named ? 0 : number + 1,
+                                         .sessions_here = call->named || call->sessions_here});
     net_requests_t *request = net_batch_take (&batch);
     net_batch_deinit (&batch);
     request->deadline_ns = self->now_ns + 100 * CROSS_TICK_NS;
     call->is_pending = true;
-    if (writes && cross_routes_span (&node->routes, call->home, call->operation, body)) {
+    const bool names_sessions = request->items->names_sessions;
+    if (writes &&
+        cross_routes_span (&node->routes, call->home, call->operation, body, names_sessions)) {
         cross_coordinator_add (node->coordinator, request, CROSS_SPANS);
         return;
     }
     const int code = s_try_alone (self, call, request);
-    const raft_obstacle_t obstacle = code == DTKV_BUSY || code == DTKV_SPANS_GROUPS
+    const raft_obstacle_t obstacle = code == DTKV_BUSY || code == DTKV_SPANS_GROUPS || names_sessions
                                          ? dtkv_store_obstacle (group->store)
                                          : RAFT_OBSTACLE_NONE;
     if (obstacle == RAFT_OBSTACLE_NONE || (obstacle == RAFT_OBSTACLE_HELD && !writes)) {
@@ -249,6 +258,7 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
     } else {
         cross_coordinator_add (node->coordinator, request,
                                obstacle == RAFT_OBSTACLE_SPANS ? CROSS_SPANS
+                               : obstacle == RAFT_OBSTACLE_SESSION ? CROSS_SESSION
                                : writes                        ? CROSS_IS_HELD
                                                                : CROSS_MAKE_WAY);
     }
@@ -284,7 +294,7 @@ static void s_apply (cross_world_t *self, cross_message_t *message)
                            .message = {message->reply.data + group->reply.bytes, why_bytes}};
     message->is_applied = true;
     self->entries++;
-    if (message->step.kind == DTKV_CROSS_DECIDE) {
+    if (message->step.kind == DTKV_CROSS_DECIDE && self->on_effect) {
         s_note_effect (self, &self->calls[message->step.principal - FIRST_PRINCIPAL], group, code);
     }
 }

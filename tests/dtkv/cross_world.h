@@ -17,6 +17,9 @@ typedef struct {
     uint16_t operation;
     dt_buffer_t body;
     uint32_t home; // It follows MOVED.
+    uint64_t client_id; // 0: each call has its own.
+    uint64_t named;     // The session under which it is sent without a number; or 0.
+    bool sessions_here; // It has that option. So has every call with `named`.
     bool is_pending;
     int code; // Of the latest answer, without its sign.
     dt_buffer_t reply;

@@ -193,16 +193,23 @@ def test_a_target_that_cannot_take_the_subtree_is_warned_of(workspace):
         check("Group 2 is read-only" in warning(flag), flag)
 
 
-def test_keys_of_leases_are_warned_of_and_a_later_error_names_the_session(workspace):
-    world = Single(workspace, 2)
+def test_a_session_stays_valid_wherever_its_keys_move(workspace):
+    world = Single(workspace, 2, 3)
     world.do("mkdir", "-p", "app.deep")
-    session = world.do("session", "open", "--ttl", "1h").text.strip()
+    session, brief = (world.do("session", "open", "--ttl", "1h").text.strip() for _ in range(2))
     for path in ("app.deep.key", "outside"):
         world.do("put", path, "x", "--attach", session)
-    for flags in (["-n"], []):
-        _says(world.do("move-subtree", "app", "--to", 2, *flags), "has 1 key of such sessions")
-    ran = world.do("put", "app.deep.key", "y", "--attach", session, code=NOT_FOUND)
-    _says(ran, f"session {session} is not open in group 2", "subtree was moved")
+    world.do("put", "app.first", "x", "--owned", "--session", brief)
+    for group in (2, 3):
+        check("lease" not in world.do("move-subtree", "app", "--to", group).err, "no warning")
+        world.do("put", "app.deep.key", "y", "--attach", session)
+        world.do("put", "app.first", "y", "--keep-ttl", "--session", brief)
+        world.do("put", "app.first", "z", "--keep-ttl", "--session", session, code=REFUSED)
+        world.do("put", f"app.in{group}", "y", "--owned", "--session", brief)
+    listed = world.do("session", "ls", brief).text
+    check(all(f"app.{name}" in listed for name in ("first", "in2", "in3")), listed)
+    world.do("session", "close", brief)
+    check_equal(world.do("ls", "-k", "app").lines, ["deep"])
 
     world.do("move-subtree", "app", "--to", "parent")
 

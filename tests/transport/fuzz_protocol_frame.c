@@ -31,6 +31,7 @@ static void s_check_again (protocol_request_t *request)
     dt_assert (again.read_mode == request->read_mode);
     dt_assert (again.want_digest == request->want_digest);
     dt_assert (again.want_changed == request->want_changed);
+    dt_assert (again.sessions_here == request->sessions_here);
     dt_assert (again.trace.bytes == request->trace.bytes);
     dt_assert (again.body.bytes == request->body.bytes);
     dt_assert (memcmp (again.body.data, request->body.data, request->body.bytes) == 0);

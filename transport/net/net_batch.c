@@ -5,6 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { START = 16 }; // room a batch begins with
 
@@ -131,6 +132,10 @@ void net_batch_add (net_batch_t *self, const net_batch_place_t *place, const net
     item->read_mode = (uint8_t) request->read_mode;
     item->want_digest = request->want_digest;
     item->want_stages = request->want_stages;
+    item->names_sessions = (request->sessions_here && place->kind == NET_WRITE) ||
+                           request->operation == PROTOCOL_SESSION_CLOSE ||
+                           request->operation == PROTOCOL_SESSION_GET ||
+                           request->operation == PROTOCOL_SESSION_NODES;
     item->weight = (net_weight_t){0};
     item->client = s_client_of (self, client);
     s_put_bytes (self, item, request);

@@ -108,6 +108,7 @@ typedef struct {
     uint8_t read_mode;    // protocol_read_mode_t
     bool want_digest;     //
     bool want_stages;     //
+    bool names_sessions;  // It closes or describes a session, or is a write with sessions-here.
     bool proven;          // principal is what the connection proved, not what the client says
     net_weight_t weight;  // Its reply returns this to the net actor.
 } net_request_t;

@@ -50,7 +50,8 @@ enum {
     X (TRACE, 7, "trace")                                                                          \
     X (MAX_AGE_MS, 8, "max-age-ms")                                                                \
     X (WANT_STAGES, 9, "want-stages")                                                              \
-    X (WANT_CHANGED, 10, "want-changed")
+    X (WANT_CHANGED, 10, "want-changed")                                                           \
+    X (SESSIONS_HERE, 11, "sessions-here")
 
 #define PROTOCOL_WATCH_OPTION_TABLE(X)                                                             \
     X (DEPTH, 1, "depth")                                                                          \

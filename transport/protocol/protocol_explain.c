@@ -61,6 +61,10 @@ static const s_term_t s_option_keys[] = {
     {.name = "max-age-ms", .key = PROTOCOL_OPTION_MAX_AGE_MS, .limit = UINT32_MAX},
     {.name = "want-stages", .key = PROTOCOL_OPTION_WANT_STAGES, .kind = TERM_BOOL, .added = true},
     {.name = "want-changed", .key = PROTOCOL_OPTION_WANT_CHANGED, .added = true},
+    {.name = "sessions-here",
+     .key = PROTOCOL_OPTION_SESSIONS_HERE,
+     .kind = TERM_BOOL,
+     .added = true},
     {.name = NULL},
 };
 

@@ -140,6 +140,11 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
         case PROTOCOL_OPTION_WANT_CHANGED:
             request->want_changed = self->strict ? msgpack_cursor_uint (cursor) : s_take_id (cursor);
             break;
+        case PROTOCOL_OPTION_SESSIONS_HERE:
+            request->sessions_here = self->strict
+                                         ? msgpack_cursor_bool (cursor)
+                                         : s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+            break;
         case PROTOCOL_OPTION_TRACE:
             request->trace = s_take_trace (cursor);
             break;
@@ -281,7 +286,7 @@ static uint32_t s_count_options (const protocol_request_t *request)
     return !!request->session_seq + !!request->session_id + !!request->session_ack +
            !!request->min_index + !!request->read_mode + request->want_digest +
            request->want_stages + !!request->trace.data + !!request->max_age_ms +
-           !!request->want_changed;
+           !!request->want_changed + request->sessions_here;
 }
 
 void protocol_request_open (dt_buffer_t *buffer, const protocol_request_t *request)
@@ -322,6 +327,10 @@ void protocol_request_close (dt_buffer_t *buffer, const protocol_request_t *requ
     }
     s_write_pair (buffer, PROTOCOL_OPTION_MAX_AGE_MS, request->max_age_ms);
     s_write_pair (buffer, PROTOCOL_OPTION_WANT_CHANGED, request->want_changed);
+    if (request->sessions_here) {
+        msgpack_write_uint (buffer, PROTOCOL_OPTION_SESSIONS_HERE);
+        msgpack_write_bool (buffer, true);
+    }
 }
 
 void protocol_request_write (dt_buffer_t *buffer, const protocol_request_t *request)

@@ -33,6 +33,7 @@ typedef struct {
     uint32_t max_age_ms;   // a stale read: how old its state may be; 0: any age
     bool want_digest;      // the reply carries the digest of the state
     bool want_stages;      // the reply says where the time went
+    bool sessions_here;    // The sessions that it names are this group's, wherever its paths live.
     msgpack_slice_t trace; // at most PROTOCOL_TRACE_BYTES_MAX bytes; data NULL: none
 } protocol_request_t;
 

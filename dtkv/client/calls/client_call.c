@@ -390,7 +390,7 @@ int dt_client_session_open_async (dt_client_t *self, uint32_t ttl_ms,
                                   const dt_call_options_t *options, dt_callback_t *callback,
                                   void *user)
 {
-    self->names_sessions = true;
+    client_route_note_session (self, options);
     client_call_t call = {DT_OPERATION_SESSION_OPEN, SLOT_WRITE, options, callback, user, {0}};
     return s_call_number (self, &call, ttl_ms);
 }

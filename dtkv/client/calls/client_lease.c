@@ -3,12 +3,13 @@
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/request/client_internal.h"
+#include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_cursor.h"
 
 static int s_open_as (dt_client_t *self, uint64_t id, uint64_t ttl_ms, bool shared,
                       const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
-    self->names_sessions = true;
+    client_route_note_session (self, options);
     const client_element_t body[] = {client_as_number (DT_SESSION_WISHED | id),
                                      client_as_number (ttl_ms),
                                      {.kind = CLIENT_AS_TRUE}};
@@ -28,6 +29,11 @@ int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t t
                                       void *user)
 {
     return s_open_as (self, id, ttl_ms, true, options, callback, user);
+}
+
+void client_sessions_follow_paths (dt_client_t *self)
+{
+    self->has_sessions_elsewhere = true;
 }
 
 // [ session-id, after ?, items-max ? ]

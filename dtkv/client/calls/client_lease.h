@@ -12,4 +12,7 @@ int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t t
                                       const dt_call_options_t *options, dt_callback_t *callback,
                                       void *user);
 
+// From now on, a session id of this client names a session of the group where the path lives.
+void client_sessions_follow_paths (dt_client_t *self);
+
 #endif // CLIENT_LEASE_H

@@ -37,6 +37,7 @@ int client_send (dt_client_t *self, dt_operation_t operation, const client_eleme
 {
     const uint8_t flags = protocol_is (operation, PROTOCOL_KIND_WRITE) ? SLOT_WRITE : SLOT_SAFE;
     client_call_t call = {(uint8_t) operation, flags, options, callback, user, {0}};
+    call.route.attaches = operation == DT_OPERATION_PUT_ATTACHED && body[2].number != 0;
     size_t room = MSGPACK_HEADER_BYTES_MAX;
     uint32_t elements = 0;
     for (uint32_t i = 0; i < count; i++) {

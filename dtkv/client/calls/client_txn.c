@@ -51,6 +51,7 @@ struct dt_txn {
     unsigned branch;      // being added to
     unsigned nested;      // how deep transactions stand in it
     bool writes;          // one of the operations is a write
+    bool attaches;        // One of them attaches a key to a session.
     bool invalid;         // an argument was none
 };
 
@@ -100,6 +101,7 @@ static void s_add_path (dt_txn_t *self, dt_buffer_t *packed, dt_bytes_t path, bo
 static void s_route (dt_client_t *client, const dt_txn_t *self, client_route_t *route)
 {
     const uint8_t *place = self->paths.data;
+    route->attaches = self->attaches;
     while (place < self->paths.data + self->paths.bytes) {
         s_path_t head;
         memcpy (&head, place, sizeof head);
@@ -252,6 +254,7 @@ void dt_txn_put_attached (dt_txn_t *self, dt_bytes_t path, dt_bytes_t value, uin
 {
     dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUT_ATTACHED, 4, path, flags);
     s_add_bytes (self, packed, value);
+    self->attaches |= session_id != 0;
     msgpack_write_uint (packed, session_id);
     msgpack_write_uint (packed, flags);
 }
@@ -260,6 +263,7 @@ void client_txn_put_imported (dt_txn_t *self, const client_imported_t *key)
 {
     dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUT_IMPORTED, 5, key->path, key->flags);
     s_add_bytes (self, packed, key->value);
+    self->attaches |= key->session_id != 0;
     msgpack_write_uint (packed, key->session_id);
     msgpack_write_uint (packed, key->version);
     msgpack_write_uint (packed, key->flags);
@@ -471,6 +475,7 @@ void dt_txn_nested (dt_txn_t *self, const dt_txn_t *nested)
     self->nested = self->nested > nested->nested ? self->nested : nested->nested + 1;
     self->invalid |= nested->invalid || self->nested > NESTED_MAX;
     self->writes |= nested->writes;
+    self->attaches |= nested->attaches;
     branch->count++;
     dt_buffer_t body = {0};
     const uint8_t *end = s_put_body (dt_buffer_reserve (&body, s_room (nested)), nested);

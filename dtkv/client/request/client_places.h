@@ -46,6 +46,7 @@ typedef struct {
     uint32_t group; // of all of them so far; 0: the client's own, also when they differ
     bool any;       // there was one
     bool mixed;     // they differ
+    bool attaches;  // The request attaches a key to a session.
 } client_route_t;
 
 // How long to wait for a subtree that is changing groups, after `pauses` earlier waits. The switch

@@ -21,6 +21,23 @@ static inline void client_route_call (dt_client_t *self, client_call_t *call, dt
 uint32_t client_route_group (dt_client_t *self, const client_call_t *call,
                              const dt_call_options_t *options, bool *follow);
 
+// Whether a write names a session by id, and so goes to that session's group instead (ADR 0095).
+static inline bool client_route_stays (const dt_client_t *self, const client_call_t *call,
+                                       const dt_call_options_t *options)
+{
+    return (options->session != 0 || call->route.attaches) && call->route.any &&
+           (call->flags & SLOT_WRITE) && !self->has_sessions_elsewhere;
+}
+
+// Call this when the program opens a session.
+static inline void client_route_note_session (dt_client_t *self, const dt_call_options_t *options)
+{
+    self->names_sessions = true;
+    if (options && options->group != 0 && options->group != self->options.group) {
+        self->has_sessions_elsewhere = true;
+    }
+}
+
 // A node answered that the request belongs elsewhere, or that there is no such group: send it on.
 // False: the result is final; *result says more then.
 bool client_route_answered (dt_client_t *self, uint32_t slot, dt_result_t *result);

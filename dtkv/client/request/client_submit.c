@@ -20,7 +20,7 @@
 // Array header, id, operation, group, time limit.
 #define PREFIX_BYTES_MAX (1 + 9 + 2 + 5 + 5)
 // Map header, session number, session, minimum index, read mode, digest, age.
-#define OPTIONS_BYTES_MAX (1 + 10 + 10 + 10 + 2 + 2 + 2 + 10 + 6)
+#define OPTIONS_BYTES_MAX (1 + 10 + 10 + 10 + 2 + 2 + 2 + 10 + 6 + 2)
 #define GUARDS_MAX        16
 
 bool client_on_io_thread (const dt_client_t *self)
@@ -468,6 +468,10 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     bool follow;
     bool numbered = s_is_numbered (client, call, options);
     uint32_t group = client_route_group (client, call, options, &follow);
+    self->sessions_here = client_route_stays (client, call, options);
+    if (self->sessions_here) {
+        group = options->group ? options->group : client->options.group;
+    }
     client_session_t *session = numbered ? client_session_need (client, group) : NULL;
     if (numbered && !session) {
         return client_refuse (
@@ -528,7 +532,7 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     const uint64_t tracked_id = atomic_load_explicit (&self->client->tracked_id, memory_order_relaxed);
     unsigned count = (self->sequence != 0) + (self->session_id != 0) + (options->min_index != 0) +
                      (options->read_mode != 0) + options->want_digest + (options->max_age_ms != 0) +
-                     options->want_stages + (tracked_id != 0);
+                     options->want_stages + (tracked_id != 0) + self->sessions_here;
     if (count == 0) {
         return place;
     }
@@ -546,6 +550,9 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     }
     if (options->want_stages) {
         place = msgpack_put_true (msgpack_put_uint (place, PROTOCOL_OPTION_WANT_STAGES));
+    }
+    if (self->sessions_here) {
+        place = msgpack_put_true (msgpack_put_uint (place, PROTOCOL_OPTION_SESSIONS_HERE));
     }
     place = s_put_pair (place, PROTOCOL_OPTION_WANT_CHANGED, tracked_id);
     return s_put_pair (place, PROTOCOL_OPTION_MAX_AGE_MS, options->max_age_ms);

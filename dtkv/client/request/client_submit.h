@@ -29,6 +29,7 @@ typedef struct {
     uint8_t flags; // SLOT_...
     uint8_t timeout_offset;
     bool is_renewal; // Of a lock or of jobs.
+    bool sessions_here; // It gets that option.
     bool locked;     // client->lock is to be given back at the end
 } client_request_t;
 

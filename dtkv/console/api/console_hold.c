@@ -5,6 +5,7 @@
 // state, and two callers with the same client key are different holders.
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
@@ -90,6 +91,7 @@ static int s_send (s_hold_t *self, s_step_t step)
     const dt_bytes_t path = console_call_path (self->call);
     const dt_call_options_t options = s_options (self, step);
     dt_result_t **result_p = console_reply (self->call);
+    client_sessions_follow_paths (client); // So a lock needs no other group than its own.
     const int code =
         step == S_ACQUIRE ? dt_client_lock (client, path, &self->request, &options, result_p)
         : step == S_RENEW ? dt_client_lock_renew (client, path, self->token, 0, &options, result_p)

@@ -172,7 +172,8 @@ static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
         guest.identity = *session->identity;
     } else {
         guest.identity = (dtkv_identity_t){
-            .client_id = session->identity ? session->identity->client_id : session->sender,
+            .client_id = dtkv_session_client_id (session) != 0 ? session->identity->client_id
+                                                               : session->sender,
             .home_id = session->id,
             .home_opened = session->opened,
             .home_group = page->mover->tree->migration.group_id,

@@ -90,9 +90,6 @@ int dtkv_step_for_guests (dtkv_stepping_t *self);
 // this version means that the client has yet to ask for its token.
 enum { DTKV_GRANT_UNTOLD_VERSION = 2 };
 
-// The id under which the target keeps a session of the source.
-uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id);
-
 // Open or update the guest sessions of a page. Returns 0 or the step's result code.
 int dtkv_guests_receive (dtkv_stepping_t *self);
 
@@ -104,6 +101,13 @@ int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
 // Have the leader record the client id that a session has just been used with, if its keys may have
 // left the group without that id. Their new group asks for it.
 void dtkv_guests_note_use (dtkv_mover_t *self, const dtkv_session_t *session);
+
+// Have the leader record that a session is used with a client id. It does nothing if the id is 0.
+void dtkv_guests_want_identified (dtkv_mover_t *self, const dtkv_session_t *session,
+                                  uint64_t client_id);
+
+// Close a guest if it owns nothing and cannot hold jobs.
+void dtkv_guest_close_if_idle (dtkv_mover_t *self, dtkv_session_t *guest);
 
 // Close the guests that own nothing, as those of a deleted copy do.
 void dtkv_guests_close_idle (dtkv_mover_t *self);

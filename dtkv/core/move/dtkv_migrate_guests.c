@@ -1,4 +1,5 @@
-// Guest sessions own the keys and lock contenders that have moved here with their subtree.
+// Guest sessions own the keys and lock contenders that have moved here with their subtree, and those that
+// a session of another group has created here (dtkv_store_sessions.h).
 //
 // The original session stays in its home group, where its client keeps renewing it. A guest has no
 // deadline: this group's leader asks the home group, and ends the guest when the original has ended.
@@ -14,18 +15,12 @@
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 
 enum { UNIDENTIFIED_MAX = 4096 }; // Sessions that wait for the leader. Others ask again.
-
-uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id)
-{
-    return DTKV_SESSION_CLIENT_CHOSEN | dt_hash_mix (session_id ^ dt_hash_mix (source));
-}
 
 bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *session)
 {
@@ -40,16 +35,22 @@ bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *sessi
     return owned != NULL;
 }
 
+void dtkv_guest_close_if_idle (dtkv_mover_t *self, dtkv_session_t *guest)
+{
+    if (dtkv_temporaries_owned (&self->tree->temporaries, guest->id) == 0 &&
+        guest->ack < DTKV_GUEST_HAS_TAKEN) {
+        dtkv_sessions_close (self->sessions, guest);
+    }
+}
+
 void dtkv_guests_close_idle (dtkv_mover_t *self)
 {
     const dtkv_session_t *next = dtkv_sessions_behind (self->sessions, 0);
     while (next && self->sessions->guests > 0) {
         const dtkv_session_t *session = next;
         next = dtkv_sessions_next (session);
-        if (dtkv_session_is_guest (session) &&
-            dtkv_temporaries_owned (&self->tree->temporaries, session->id) == 0) {
-            dtkv_sessions_close (self->sessions,
-                                 dtkv_sessions_find (self->sessions, session->id, 0));
+        if (dtkv_session_is_guest (session)) {
+            dtkv_guest_close_if_idle (self, dtkv_sessions_find (self->sessions, session->id, 0));
         }
     }
 }
@@ -181,8 +182,8 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node, u
     if (dt_planted (DT_PLANTED_SUBTREE_SENDER_BELIEVED)) {
         return claim->mover->sender == identity->client_id ? guest : NULL;
     }
-    claim->needs_client_id |= !session->identity;
-    return session->identity && session->identity->client_id == identity->client_id ? guest : NULL;
+    claim->needs_client_id |= dtkv_session_client_id (session) == 0;
+    return dtkv_session_client_id (session) == identity->client_id ? guest : NULL;
 }
 
 // One client id may contend with several sessions, for example one for each thread. They may swap their
@@ -239,15 +240,14 @@ static void s_claim (void *context, const dtkv_place_t *place)
     const dt_entry_t *entry = claim->entry;
     s_give (mover, &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal}, node,
             claim->session);
-    if (dtkv_temporaries_owned (&mover->tree->temporaries, guest->id) == 0) {
-        dtkv_sessions_close (mover->sessions, guest);
-    }
+    dtkv_guest_close_if_idle (mover, guest);
 }
 
-static void s_want_identified (dtkv_mover_t *self, uint64_t session_id)
+void dtkv_guests_want_identified (dtkv_mover_t *self, const dtkv_session_t *session,
+                                  uint64_t client_id)
 {
-    if (self->sender != 0 && self->unidentified_count < UNIDENTIFIED_MAX) {
-        dtkv_guest_write (&(dtkv_guest_t){.id = session_id, .identity.client_id = self->sender},
+    if (client_id != 0 && self->unidentified_count < UNIDENTIFIED_MAX) {
+        dtkv_guest_write (&(dtkv_guest_t){.id = session->id, .identity.client_id = client_id},
                           &self->unidentified);
         if (self->unidentified_count++ == 0) {
             dtkv_mover_tell_migrator (self, 0);
@@ -258,9 +258,9 @@ static void s_want_identified (dtkv_mover_t *self, uint64_t session_id)
 void dtkv_guests_note_use (dtkv_mover_t *self, const dtkv_session_t *session)
 {
     const dtkv_migration_t *migration = &self->tree->migration;
-    if (self->agreed->has_corrections && !session->identity && migration->departure.token != 0 &&
-        session->opened < migration->switch_index) {
-        s_want_identified (self, session->id);
+    if (self->agreed->has_corrections && dtkv_session_client_id (session) == 0 &&
+        migration->departure.token != 0 && session->opened < migration->switch_index) {
+        dtkv_guests_want_identified (self, session, self->sender);
     }
 }
 
@@ -280,7 +280,7 @@ int dtkv_guests_hand_over (dtkv_mover_t *self, const dt_entry_t *entry,
                                                 "has not renewed its session since; try again")
                                  : 0;
     }
-    s_want_identified (self, entry->session_id);
+    dtkv_guests_want_identified (self, claim.session, self->sender);
     return dtkv_refuse (self->why, DTKV_BUSY,
                         "the key has moved to this group with its owner; try again");
 }
@@ -336,9 +336,7 @@ static void s_return (dtkv_stepping_t *self, dtkv_session_t *guest)
     const uint64_t heir_id = dtkv_guest_heir_at_home (mover, guest);
     if (heir_id != 0) {
         s_bequeath (self, guest, dtkv_sessions_find (mover->sessions, heir_id, 0), true);
-        if (dtkv_temporaries_owned (&mover->tree->temporaries, guest->id) == 0) {
-            dtkv_sessions_close (mover->sessions, guest);
-        }
+        dtkv_guest_close_if_idle (mover, guest);
     }
 }
 
@@ -381,7 +379,8 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
     for (dtkv_guest_t named; dtkv_guest_next (&named, &cursor);) {
         dtkv_session_t *session = dtkv_sessions_find (mover->sessions, named.id, 0);
         if (kind == DTKV_STEP_IDENTIFY) {
-            if (session && !session->identity && named.identity.client_id != 0) {
+            if (session && !dtkv_session_is_guest (session) &&
+                dtkv_session_client_id (session) == 0 && named.identity.client_id != 0) {
                 dtkv_sessions_identify (mover->sessions, session,
                                         &(dtkv_identity_t){.client_id = named.identity.client_id});
             }

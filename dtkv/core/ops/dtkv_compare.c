@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_owner.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
@@ -81,7 +82,8 @@ static bool s_stands (int order, dtkv_relation_t relation)
 }
 
 // What is not there has no value, and whatever else one may ask of it is 0.
-static inline bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *node)
+static inline bool s_compares (const dtkv_compare_t *self, const dtkv_tree_t *tree,
+                               const dtkv_node_t *node)
 {
     uint64_t number = 0;
     switch (self->what) {
@@ -100,7 +102,7 @@ static inline bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *no
         number = node ? node->create_index : 0;
         break;
     case DTKV_WHAT_OWNER:
-        number = node ? dtkv_node_lifetime (node).owner : 0;
+        number = node ? dtkv_owner_shown (tree, node) : 0;
         break;
     }
     return s_stands ((number > self->number) - (number < self->number), self->relation);
@@ -108,8 +110,9 @@ static inline bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *no
 
 // Compare children from a position on, until one fails, none is left or the pacer is due.
 static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtkv_position_t at,
-                   raft_pacer_t *pacer, dtkv_looks_t *looks, bool *holds)
+                   const dtkv_tree_t *tree, dtkv_looks_t *looks, bool *holds)
 {
+    raft_pacer_t *pacer = tree->pacer;
     const uint64_t visit_ns = DTKV_COST_VISIT_NS + self->value.bytes / DTKV_COST_BYTES_PER_NS;
     const size_t field =
         self->what == DTKV_WHAT_VERSION        ? offsetof (dtkv_node_t, version)
@@ -124,7 +127,7 @@ static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtk
             for (; fetched < count && fetched <= i + SCAN_AHEAD; fetched++) {
                 __builtin_prefetch ((const uint8_t *) nodes[fetched] + field);
             }
-            if (!s_compares (self, nodes[i])) {
+            if (!s_compares (self, tree, nodes[i])) {
                 looks->left = 0;
                 *holds = false;
                 return 0;
@@ -145,7 +148,7 @@ static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtk
 
 // A range without children is like one node that is not there.
 static int s_judge_all (const dtkv_compare_t *self, const dtkv_node_t *directory,
-                        raft_pacer_t *pacer, dtkv_looks_t *looks, bool *holds)
+                        const dtkv_tree_t *tree, dtkv_looks_t *looks, bool *holds)
 {
     dtkv_position_t at = {0};
     dtkv_position_t end;
@@ -157,19 +160,19 @@ static int s_judge_all (const dtkv_compare_t *self, const dtkv_node_t *directory
         const bool is_there =
             dtkv_order_find (children, looks->next_name.data, looks->next_name.bytes, &at);
         dt_assert (is_there);
-        return s_scan (self, children, at, pacer, looks, holds);
+        return s_scan (self, children, at, tree, looks, holds);
     }
     uint64_t count = children ? dtkv_range_find (&self->range, children, &at, &end) : 0;
     if (count > looks->allowed) {
         return DTKV_BATCH_TOO_LARGE;
     }
     if (count == 0) {
-        *holds = s_compares (self, NULL);
+        *holds = s_compares (self, tree, NULL);
         return 0;
     }
     looks->allowed -= count;
     looks->left = count;
-    return s_scan (self, children, at, pacer, looks, holds);
+    return s_scan (self, children, at, tree, looks, holds);
 }
 
 static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const dtkv_node_t *node)
@@ -211,8 +214,9 @@ int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, dtk
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, self->path.data, self->path.bytes);
     if (self->kind == DTKV_IF_ALL_COMPARE) {
-        return s_judge_all (self, node, tree->pacer, looks, holds);
+        return s_judge_all (self, node, tree, looks, holds);
     }
-    *holds = self->kind == DTKV_IF_COMPARE ? s_compares (self, node) : s_holds (self, tree, node);
+    *holds =
+        self->kind == DTKV_IF_COMPARE ? s_compares (self, tree, node) : s_holds (self, tree, node);
     return 0;
 }

@@ -25,6 +25,8 @@ typedef enum {
     DTKV_CROSS_ASK = 6,     // In the home: tell whether it has committed, and if not, prevent that.
     DTKV_CROSS_DOUBT = 7,   // The home does not answer. A hold that is still waiting is released.
     DTKV_CROSS_FORGET = 8,  // In the home: only `forgotten`.
+    DTKV_CROSS_DESCRIBE = 9, // In the home: put the sessions that `body` names into `list`.
+    DTKV_CROSS_SURVEY = 10,   // Follow a request about a session (dtkv_store_sessions.c).
     DTKV_CROSS_KINDS,
 } dtkv_cross_kind_t;
 
@@ -36,6 +38,8 @@ enum {
     DTKV_CROSS_PUBLISHES = 8,  // This group's part may append messages.
     DTKV_CROSS_WHOLE = 16,     // DECIDE: the request is applied as if the client had sent it.
     DTKV_CROSS_GIVES_UP = 32,  // With the flag before: SPANS_GROUPS is the client's answer.
+    DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
+    DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
 };
 
 // A step leaves the fields that it does not need zero.
@@ -52,6 +56,7 @@ typedef struct {
     msgpack_slice_t body;
     msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
     msgpack_slice_t votes;     // DECIDE: those of the other groups, in the order of their parts.
+    msgpack_slice_t sessions;  // A run of dtkv_guest_t, in the order of their ids in the home.
     msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
 } dtkv_cross_step_t;
 

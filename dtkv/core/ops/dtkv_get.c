@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_owner.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -20,11 +21,12 @@ static uint64_t s_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
 void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t flags,
                      dt_buffer_t *reply)
 {
-    if ((flags & PROTOCOL_FLAG_META) && view->shows_left && dtkv_node_is_temporary (node)) {
-        const uint64_t left_ms = s_left_ms (view, node);
-        dtkv_pack_node (reply, node, flags, &left_ms);
+    if ((flags & PROTOCOL_FLAG_META) && dtkv_node_is_temporary (node)) {
+        const uint64_t left_ms = view->shows_left ? s_left_ms (view, node) : 0;
+        dtkv_pack_node (reply, node, flags, dtkv_owner_shown (view->tree, node),
+                        view->shows_left ? &left_ms : NULL);
     } else {
-        dtkv_pack_node (reply, node, flags, NULL);
+        dtkv_reply_node (reply, node, flags);
     }
 }
 

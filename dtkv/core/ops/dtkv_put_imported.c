@@ -4,6 +4,7 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/tree/dtkv_owner.h"
 #include "transport/protocol/protocol.h"
 
 // JavaScript counts exactly up to 2^53. The other half is left for later writes.
@@ -19,14 +20,15 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 }
 
 // A version never falls, and never stands for two contents. A change that is sent twice counts once.
-static uint64_t s_version (const dtkv_node_t *old, const dtkv_request_t *request)
+static uint64_t s_version (const dtkv_tree_t *tree, const dtkv_node_t *old,
+                           const dtkv_request_t *request)
 {
     if (!old || old->version < request->key.version) {
         return request->key.version;
     }
     const msgpack_slice_t value = request->value;
     const bool is_same =
-        dtkv_node_lifetime (old).owner == request->key.session && old->value_bytes == value.bytes &&
+        dtkv_owner_shown (tree, old) == request->key.session && old->value_bytes == value.bytes &&
         (value.bytes == 0 || memcmp (dtkv_node_value (old), value.data, value.bytes) == 0);
     return old->version + !is_same;
 }
@@ -38,7 +40,7 @@ int dtkv_put_imported (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_node_t *old = request->flags & PROTOCOL_FLAG_SEQUENTIAL
                                  ? NULL
                                  : dtkv_tree_find (tree, request->path.data, request->path.bytes);
-    tree->imported_version = s_version (old, request);
+    tree->imported_version = s_version (tree, old, request);
     if (dt_planted (DT_PLANTED_IMPORTED_VERSION_LOST)) {
         tree->imported_version = 0;
     }

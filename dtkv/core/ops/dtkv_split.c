@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_split.h"
 
+#include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_compare.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
@@ -22,22 +23,12 @@ static uint8_t s_place (const s_dividing_t *self, const uint8_t *path, size_t by
     return part;
 }
 
-// Sessions are valid only in the home.
-static bool s_needs_session (const dtkv_place_t *place)
-{
-    const bool attaches =
-        place->operation == PROTOCOL_PUT_ATTACHED || place->operation == PROTOCOL_PUT_IMPORTED;
-    const bool is_temporary =
-        place->operation == PROTOCOL_PUT_TEMP || place->operation == PROTOCOL_MKDIR_TEMP;
-    return (attaches && place->request->key.session != 0) ||
-           (is_temporary && (place->flags & PROTOCOL_FLAG_OWNED));
-}
-
 static void s_on_place (void *context, const dtkv_place_t *place)
 {
     const s_dividing_t *self = context;
     const uint8_t part = s_place (self, place->path.data, place->home_bytes);
-    self->split->is_whole &= part == 0 || !s_needs_session (place);
+    self->split->needs_guests |=
+        part != 0 && (dtkv_place_acquires (place) || dtkv_place_attaches (place) != 0);
 }
 
 static bool s_is_batch (uint16_t operation)

@@ -50,6 +50,7 @@ typedef struct {
     dt_buffer_t operations; // Those in the transaction, or else that one alone.
     dt_buffer_t places;     // All results of the dtkv_part_fn, in order.
     bool is_whole;          // No operation needs two groups at once.
+    bool needs_guests;      // A part other than the home's may give something to a session.
 } dtkv_split_t;
 
 // Divide a request. Call dtkv_split_deinit whatever this returns. False if it cannot be divided.

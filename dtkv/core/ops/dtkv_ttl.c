@@ -1,5 +1,6 @@
 // put_temp, mkdir_temp, update_ttl: nodes that end by themselves, and who may change them.
 
+#include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_quota.h"
@@ -9,7 +10,8 @@
 bool dtkv_may_change (const dtkv_context_t *self, const dtkv_node_t *node)
 {
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    return lifetime.owner == 0 || lifetime.owner == self->session || lifetime.attached;
+    return lifetime.owner == 0 || lifetime.owner == self->session || lifetime.attached ||
+           (dtkv_caller_of (self) && dtkv_caller_owns (dtkv_caller_of (self), self->sessions, node));
 }
 
 int dtkv_may_put_temporary (const dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags)
@@ -87,8 +89,8 @@ static bool s_has_same_principal (const dtkv_context_t *self, const dtkv_node_t 
 static int s_may_renew (const dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags)
 {
     if (dtkv_node_is_temporary (node)) {
-        const bool may = dtkv_may_change (self, node) ||
-                         ((flags & PROTOCOL_FLAG_TAKE_OVER) && s_has_same_principal (self, node));
+        const bool may = ((flags & PROTOCOL_FLAG_TAKE_OVER) && s_has_same_principal (self, node)) ||
+                         dtkv_may_change (self, node);
         return may ? 0 : DTKV_NOT_OWNER;
     }
     if (!(flags & PROTOCOL_FLAG_CONVERT)) {

@@ -11,7 +11,7 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 
 enum {
-    ELEMENTS = 16,
+    ELEMENTS = 17,
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
@@ -60,6 +60,7 @@ static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
     s_write_bytes (out, hold->claims);
     s_write_bytes (out, hold->body);
     s_write_bytes (out, hold->refusals);
+    s_write_bytes (out, hold->caller);
 }
 
 static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
@@ -82,6 +83,7 @@ static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
     hold.claims = msgpack_cursor_bytes (cursor);
     hold.body = msgpack_cursor_bytes (cursor);
     hold.refusals = msgpack_cursor_bytes (cursor);
+    hold.caller = msgpack_cursor_bytes (cursor);
     return hold;
 }
 

@@ -52,6 +52,7 @@ typedef struct {
     msgpack_slice_t claims; // A run of paths, each followed by whether it is written.
     msgpack_slice_t body;   // Of the write, if there is one. DECIDED: a run of groups and tickets.
     msgpack_slice_t refusals; // See dtkv_part_t.
+    msgpack_slice_t caller;   // See dtkv_caller_write. Empty in the home.
     uint32_t quiet_rounds;    // The node counts them to find orphans. It is not replicated.
 } dtkv_hold_t;
 

@@ -7,7 +7,8 @@
 
 enum { META_ELEMENTS = 9 }; // and how long the node still lives
 
-static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, const uint64_t *left_ms)
+static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, uint64_t owner,
+                            const uint64_t *left_ms)
 {
     place = msgpack_put_array (place, META_ELEMENTS + (left_ms ? 1 : 0));
     place = msgpack_put_uint (place, node->create_index);
@@ -18,12 +19,12 @@ static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, const uint6
     place = msgpack_put_uint (place, node->modify_ms);
     place = msgpack_put_uint (place, node->writer);
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    place = msgpack_put_uint (place, lifetime.owner);
+    place = msgpack_put_uint (place, owner ? owner : lifetime.owner);
     place = msgpack_put_uint (place, lifetime.ttl_ms);
     return left_ms ? msgpack_put_uint (place, *left_ms) : place;
 }
 
-void dtkv_pack_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags,
+void dtkv_pack_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags, uint64_t owner,
                      const uint64_t *left_ms)
 {
     const bool has_value = !dtkv_node_is_directory (node) && !(flags & PROTOCOL_FLAG_NO_VALUES);
@@ -40,7 +41,7 @@ void dtkv_pack_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags
         place += node->value_bytes;
     }
     if (flags & PROTOCOL_FLAG_META) {
-        place = s_put_meta (place, node, left_ms);
+        place = s_put_meta (place, node, owner, left_ms);
     }
     reply->bytes += (size_t) (place - start);
 }

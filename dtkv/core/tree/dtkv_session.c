@@ -462,14 +462,22 @@ void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
     s_digest_again (self, session);
 }
 
+static bool s_is_renamed (const dtkv_session_t *session)
+{
+    return dtkv_session_is_guest (session) &&
+           session->id != dtkv_guest_id (session->identity->home_group, session->identity->home_id);
+}
+
 void dtkv_sessions_identify (dtkv_sessions_t *self, dtkv_session_t *session,
                              const dtkv_identity_t *identity)
 {
     s_capture (self, session);
     self->guests -= dtkv_session_is_guest (session);
+    self->renamed -= s_is_renamed (session);
     free (session->identity);
     session->identity = dt_memdup (identity, sizeof *identity);
     self->guests += dtkv_session_is_guest (session);
+    self->renamed += s_is_renamed (session);
     s_digest_again (self, session);
 }
 
@@ -533,6 +541,7 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     self->count--;
     self->client_chosen -= dtkv_session_is_client_chosen (session);
     self->guests -= dtkv_session_is_guest (session);
+    self->renamed -= s_is_renamed (session);
     self->shared -= dtkv_principal_is_shared (session->principal);
     s_count (self, session, -session->bytes);
     self->ring_bytes -= s_ring_bytes (session);
@@ -743,6 +752,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
     uint32_t count = 0;
     uint32_t client_chosen = 0;
     uint32_t guests = 0;
+    uint32_t renamed = 0;
     uint32_t shared = 0;
     uint64_t bytes = 0;
     const dtkv_session_t *before = NULL;
@@ -756,6 +766,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
             bytes += session->bytes;
             client_chosen += dtkv_session_is_client_chosen (session);
             guests += dtkv_session_is_guest (session);
+            renamed += s_is_renamed (session);
             shared += dtkv_principal_is_shared (session->principal);
             count++;
         }
@@ -764,6 +775,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
     dt_assert (count == self->count);
     dt_assert (client_chosen == self->client_chosen);
     dt_assert (guests == self->guests);
+    dt_assert (renamed == self->renamed);
     dt_assert (shared == self->shared);
     dt_assert (bytes == self->bytes);
     uint64_t digest = self->digest;

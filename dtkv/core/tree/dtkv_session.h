@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "base/dt_hash.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_session_owners.h"
@@ -39,7 +40,7 @@ typedef struct {
 // Smaller client ids were probably chosen by a person, and are not taken to be unique.
 #define DTKV_CLIENT_ID_MIN (UINT64_C (1) << 32)
 
-// Whose a session is, beyond its principal. It is recorded only in groups that subtrees have moved to.
+// Whose a session is, beyond its principal. It is recorded only where guests need it (ADR 0095).
 typedef struct {
     uint64_t client_id;   // 0 if it is not known yet; 1 if the client sends none.
     uint64_t home_id;     // In a guest, the id of the session that it represents,
@@ -74,7 +75,7 @@ struct dtkv_session {
     uint64_t sender; // The client id that this node last saw it used with, or 0. Not replicated.
 };
 
-typedef struct {
+typedef struct dtkv_sessions {
     const dtkv_limits_t *limits; // borrowed
     dtkv_session_t **slots;      // owned: open addressing by id
     uint32_t slots_capacity;     // power of 2
@@ -84,6 +85,7 @@ typedef struct {
     uint32_t client_chosen;       // of count: with a client-chosen id
     uint32_t shared; // Of `count`, the shared ones (dtkv_session_shared.h).
     uint32_t guests; // Of `count`, those that represent sessions of other groups.
+    uint32_t renamed; // Of `guests`, those whose id is not the dtkv_guest_id of their original.
     dtkv_session_t *first; // opened first, the dead included
     dtkv_session_t *last;
     dtkv_session_owners_t owners;
@@ -127,6 +129,21 @@ static inline bool dtkv_session_is_client_chosen (const dtkv_session_t *self)
 static inline bool dtkv_session_is_guest (const dtkv_session_t *self)
 {
     return self->identity && self->identity->home_group != 0;
+}
+
+// The id under which a group keeps a session of another group.
+static inline uint64_t dtkv_guest_id (uint32_t group, uint64_t session_id)
+{
+    return DTKV_SESSION_CLIENT_CHOSEN | dt_hash_mix (session_id ^ dt_hash_mix (group));
+}
+
+// A guest has no replies to acknowledge. It has this `ack` once it may hold jobs.
+enum { DTKV_GUEST_HAS_TAKEN = 2 };
+
+// The client id that is recorded for a session; 0 if none is.
+static inline uint64_t dtkv_session_client_id (const dtkv_session_t *self)
+{
+    return self->identity ? self->identity->client_id : 0;
 }
 
 // The cluster time until which a session is known to live. A guest has no deadline of its own.

@@ -7,6 +7,7 @@
 #include <sys/epoll.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_track.h"
 #include "dtkv/client/dt_client_poll.h"
 #include "dtkv/client/open/client_open.h"
@@ -190,6 +191,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         dt_client_close (&client);
         return rc;
     }
+    client_sessions_follow_paths (client); // A revision is an index of the group that has the keys.
     etcd_store_t *self = s_new (loop, client, options);
     self->own_home = home ? s_new (loop, home, options) : NULL;
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;

@@ -28,6 +28,12 @@ static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer
                           "cannot go back to version 0.2.0.",
                           group, state.answers ? "will" : "may", DT_LEVEL_SUBTREES);
     }
+    if (state.answers && state.level < DT_LEVEL_CORRECTIONS && self->check.leased_keys > 0) {
+        dt_buffer_printf (warning,
+                          " Group %" PRIu32 " is below feature level %d, so the leases that have "
+                          "keys in the subtree cannot be used for writes there after the move.",
+                          group, DT_LEVEL_CORRECTIONS);
+    }
 }
 
 // Append a warning if the target has fewer voters than the source.
@@ -42,22 +48,6 @@ static void s_warn_of_voters (const admin_move_t *self, dt_buffer_t *warning)
         dt_buffer_printf (warning,
                           " The subtree will have %" PRIu32 " voter%s instead of %" PRIu32 ".",
                           voters, voters == 1 ? "" : "s", source->voters.count);
-    }
-}
-
-static void s_warn_of_sessions (const admin_move_t *self, dt_buffer_t *warning)
-{
-    const uint64_t count = self->check.leased_keys;
-    dt_buffer_printf (warning,
-                      " Sessions that clients name by id stay in group %" PRIu32
-                      ", and cannot be used for writes to the subtree.",
-                      self->plan.goal.subtree.source);
-    if (count > 0) {
-        dt_buffer_printf (
-            warning,
-            " The subtree has %" PRIu64 " key%s of such sessions (leases): programs "
-            "that write with those sessions, such as the etcd gateway, will get errors.",
-            count, count == 1 ? "" : "s");
     }
 }
 
@@ -150,7 +140,6 @@ void admin_move_write_warning (admin_move_t *self)
             "other keys of group %" PRIu32 " will be refused.",
             subtree->source);
     }
-    s_warn_of_sessions (self, warning);
     s_warn_of_voters (self, warning);
     s_warn_of_quota (self, warning);
     s_warn_of_messages (self, warning);

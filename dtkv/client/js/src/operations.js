@@ -244,6 +244,7 @@ export function put(path, bytes, options = {}) {
     number,
     body: [at, data(bytes), ...lifetime, making('put', options)],
     ...(temporary && options.keepTtl && !options.convert && !sequential && { keepsTtl: true }),
+    ...(session !== undefined && session !== 0n && { attaches: true }),
     paths: [sequential ? parent(at) : at],
     write: true,
     read: written,
@@ -660,6 +661,7 @@ export function transaction(branches, options = {}) {
     jobs: all.flatMap(({ jobs }) => jobs ?? []),
     guards: all.flatMap(({ guards }) => guards ?? []),
     ...(all.some(({ keepsTtl }) => keepsTtl) && { keepsTtl: true }),
+    ...(all.some(({ attaches }) => attaches) && { attaches: true }),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */

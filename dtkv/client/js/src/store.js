@@ -31,6 +31,7 @@ import { Worker } from './worker.js';
 
 const SEMAPHORE = 2;
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
+const SESSIONS_HERE = 11; // an option of the protocol
 const READING = ['start', 'consumer', 'follow', 'topicId', 'stale', 'minIndex'];
 const WATCHING = ['depth', 'range', 'initial', 'after', 'previous', 'values', 'moves'];
 const LOCKING = ['value', 'shared', 'permits', 'ttl', 'timeout', 'signal'];
@@ -206,6 +207,10 @@ export class Store extends WithMethods {
       request.operation = protocol.GUARDED;
       request.body = encode([guards.map(({ path, token }) => [path, token]), number, body]);
       request.paths = [...paths, ...guards.map(({ path }) => path)];
+    }
+    if (operation.attaches) {
+      request.paths = [];
+      request.options = new Map([[SESSIONS_HERE, true]]);
     }
     try {
       const reply = await this.#client.request(request, signal);

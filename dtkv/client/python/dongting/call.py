@@ -52,6 +52,7 @@ ATTEMPT_S = 2.0  # a node that is silent for so long is left
 HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2  # read-mode
+SESSIONS_HERE = 11  # an option of the protocol
 
 # The cluster may recover from these. A call follows MOVED, so it ends with that code only if the groups name each
 # other until its timeout, as the source and the target of a move do during the switch.
@@ -78,7 +79,7 @@ class Call:
         self.options = options
         self.deadline = engine.kernel.now + options.timeout
         self.home = group  # where it begins, and begins anew
-        self.group = engine.places.route(request.places) or group
+        self.group = group if request.attaches else engine.places.route(request.places) or group
         self.lane = lane  # which session of the group
         self.link: Optional[Link] = None
         self.session: Optional[Session] = None
@@ -186,6 +187,8 @@ class Call:
                 return Reply.own(SESSION_UNKNOWN)
             self.session.owns_keys |= self.request.owns
             options = {1: number, 2: self.session.id, 3: self.session.ack}
+            if self.request.attaches:
+                options[SESSIONS_HERE] = True
         link = await engine.links.choose(self.group, self.deadline)
         self.link = link
         if link is None:

@@ -235,6 +235,7 @@ class Request(Generic[T]):
         "numbered",
         "apart",
         "owns",
+        "attaches",
         "claims",
     )
 
@@ -250,6 +251,7 @@ class Request(Generic[T]):
         numbered: bool = True,
         apart: "Optional[Callable[[], List[Request[Any]]]]" = None,
         owns: bool = False,
+        attaches: bool = False,
         claims: Sequence[Claim] = (),
     ) -> None:
         self.operation = operation
@@ -261,6 +263,7 @@ class Request(Generic[T]):
         self.numbered = numbered  # False: no session makes it happen once, so it is not sent again
         self.apart = apart  # requests whose results make the same list, for paths in several groups
         self.owns = owns  # it may create a key that the store's session owns
+        self.attaches = attaches  # it names a session by id, so it goes to that session's group
         self.claims = claims  # of the jobs that it may settle
 
     def __bool__(self) -> bool:
@@ -643,6 +646,7 @@ def put(
             [key, to_value(value), to_number("session", session), flags],
             _index,
             places=[key],
+            attaches=session != 0,
         )
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
@@ -1399,6 +1403,7 @@ def transaction(
         places=places,
         reads=reads,
         owns=any(request.owns for request in both),
+        attaches=any(request.attaches for request in both),
         claims=[claim for request in both for claim in request.claims],
     )
 
@@ -1412,6 +1417,7 @@ def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request
         places=[path for path, _ in guards] + list(request.places),
         good=request.good,
         owns=request.owns,
+        attaches=request.attaches,
         claims=request.claims,
     )
 

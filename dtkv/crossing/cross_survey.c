@@ -1,0 +1,268 @@
+// A close has succeeded before it gets here, so a group that does not answer only delays the reply. That
+// group's leader ends the guest when it next asks the home. A read fails instead of leaving keys out.
+
+#include "dtkv/crossing/cross_survey.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/crossing/cross_coordinator.h"
+#include "raft/core/raft_room.h"
+#include "transport/protocol/protocol_operation.h"
+
+enum { CLOSE_TICKS = 20 }; // A close waits for a second at most.
+
+// Paths in byte order.
+typedef struct {
+    msgpack_cursor_t cursor; // At the first.
+    uint32_t count;
+    bool has_more; // Later paths are missing.
+} s_page_t;
+
+struct cross_survey {
+    cross_surveys_t *all;
+    cross_survey_t *next, **link; // `link` points to the pointer to this one.
+    net_requests_t *request;      // Owned.
+    dtkv_request_t decoded;
+    dtkv_cross_step_t step;
+    dt_buffer_t groups; // An array of those that have been asked.
+    uint32_t awaited, ticks;
+    bool is_answered;
+
+    // Of a read.
+    uint64_t session[4]; // As session_get shows it. The last number is how much it owns.
+    dt_buffer_t paths;   // What `page` points into.
+    s_page_t page;
+};
+
+static bool s_closes (const cross_survey_t *self)
+{
+    return self->step.operation == PROTOCOL_SESSION_CLOSE;
+}
+
+static void s_answer (cross_survey_t *self, net_answer_t answer)
+{
+    const cross_port_t *port = self->all->port;
+    answer.index = self->step.since;
+    if (!self->is_answered) {
+        port->answer (port->argument, self->request, &answer);
+    }
+    self->is_answered = true;
+}
+
+static void s_give_up (cross_survey_t *self, int rc, const char *text)
+{
+    s_answer (self, s_closes (self) ? (net_answer_t){0} : (net_answer_t){.code = rc, .text = text});
+}
+
+static void s_free (cross_survey_t *self)
+{
+    *self->link = self->next;
+    if (self->next) {
+        self->next->link = self->link;
+    }
+    net_requests_free (self->request);
+    dt_buffer_deinit (&self->groups);
+    dt_buffer_deinit (&self->paths);
+    free (self);
+}
+
+// --- the replies to a read -------------------------------------------------------------------------
+
+static msgpack_slice_t s_peek (s_page_t page)
+{
+    return msgpack_cursor_bytes (&page.cursor);
+}
+
+// The joined page ends where one of the two has a gap, or where it is full.
+static void s_merge (cross_survey_t *self, s_page_t other)
+{
+    s_page_t own = self->page;
+    dt_buffer_t paths = {0};
+    uint32_t count = 0;
+    while (own.count + other.count > 0 && (own.count > 0 || !own.has_more) &&
+           (other.count > 0 || !other.has_more) && count < self->decoded.items_max &&
+           paths.bytes < self->decoded.bytes_max) {
+        const bool is_own = other.count == 0 ||
+                            (own.count > 0 && dtkv_slice_compare (s_peek (own), s_peek (other)) < 0);
+        s_page_t *lower = is_own ? &own : &other;
+        const msgpack_slice_t path = msgpack_cursor_bytes (&lower->cursor);
+        msgpack_write_bin (&paths, path.data, (uint32_t) path.bytes);
+        lower->count--;
+        count++;
+    }
+    dt_buffer_deinit (&self->paths);
+    self->paths = paths;
+    self->page = (s_page_t){dtkv_cursor_of (paths.data, paths.bytes), count,
+                            own.has_more || other.has_more || own.count + other.count > 0};
+}
+
+static void s_take_replies (cross_survey_t *self, msgpack_slice_t replies)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (replies.data, replies.bytes);
+    while (cursor.rc == 0 && msgpack_cursor_left (&cursor) > 0) {
+        (void) msgpack_cursor_array (&cursor);
+        if (self->step.operation == PROTOCOL_SESSION_GET) {
+            const bool is_original = self->session[0] == 0;
+            dtkv_require_array (&cursor, 4);
+            for (size_t i = 0; i < 4; i++) {
+                const uint64_t number = msgpack_cursor_uint (&cursor);
+                self->session[i] += is_original || i == 3 ? number : 0;
+            }
+        }
+        s_page_t page = {.cursor = cursor};
+        page.count = msgpack_cursor_array (&page.cursor);
+        msgpack_cursor_skip (&cursor, 2);
+        page.has_more = !msgpack_cursor_take_nil (&cursor);
+        if (page.has_more) {
+            (void) msgpack_cursor_bytes (&cursor);
+        }
+        s_merge (self, page);
+    }
+}
+
+static void s_answer_read (cross_survey_t *self)
+{
+    const bool has_session = self->step.operation == PROTOCOL_SESSION_GET;
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2 + has_session);
+    if (has_session) {
+        msgpack_write_array (&body, 4);
+        for (size_t i = 0; i < 4; i++) {
+            msgpack_write_uint (&body, self->session[i]);
+        }
+    }
+    msgpack_write_array (&body, self->page.count);
+    dt_buffer_append (&body, self->paths.data, self->paths.bytes);
+    msgpack_slice_t last = {0};
+    for (s_page_t page = self->page; page.has_more && page.count > 0; page.count--) {
+        last = msgpack_cursor_bytes (&page.cursor);
+    }
+    if (last.data) {
+        msgpack_write_bin (&body, last.data, (uint32_t) last.bytes);
+    } else {
+        msgpack_write_nil (&body);
+    }
+    s_answer (self, (net_answer_t){.body = body.data, .body_bytes = body.bytes});
+    dt_buffer_deinit (&body);
+}
+
+// --- asking ----------------------------------------------------------------------------------------
+
+static void s_on_heard (void *argument, const cross_heard_t *heard);
+
+static void s_ask (cross_survey_t *self, uint32_t group)
+{
+    const cross_port_t *port = self->all->port;
+    const uint32_t *asked = (const void *) self->groups.data;
+    for (size_t i = 0; i < self->groups.bytes / sizeof *asked; i++) {
+        if (asked[i] == group) {
+            return;
+        }
+    }
+    dt_buffer_append (&self->groups, &group, sizeof group);
+    self->awaited++;
+    port->send (port->argument, group, &self->step, s_on_heard, self);
+}
+
+static void s_on_verdict (cross_survey_t *self, const cross_heard_t *heard)
+{
+    const dtkv_verdict_t *verdict = heard->verdict;
+    msgpack_cursor_t list = dtkv_cursor_of (verdict->list.data, verdict->list.bytes);
+    const uint64_t opened = msgpack_cursor_uint (&list);
+    if (heard->group == self->step.home) {
+        self->step.since = verdict->index;
+        self->step.ticket = opened;
+    }
+    if (heard->reply->code != 0) {
+        s_give_up (self, (int) heard->reply->code, NULL);
+        return;
+    }
+    s_take_replies (self, verdict->reply);
+    while (list.rc == 0 && msgpack_cursor_left (&list) > 0) {
+        s_ask (self, (uint32_t) msgpack_cursor_uint (&list));
+    }
+}
+
+static void s_on_heard (void *argument, const cross_heard_t *heard)
+{
+    cross_survey_t *self = argument;
+    const cross_port_t *port = self->all->port;
+    const int rc = -(int) heard->reply->code;
+    // A group with an old node or without a tree cannot tell, as before feature level 11.
+    const bool is_left_out = heard->group != self->step.home &&
+                             (rc == DT_ERR_UNKNOWN_OPERATION || rc == -DTKV_CLIENT_REQ_ERROR);
+    if (heard->verdict) {
+        s_on_verdict (self, heard);
+    } else if (!s_closes (self) && !is_left_out &&
+               !port->is_abandoned (port->argument, heard->group)) {
+        char text[96];
+        snprintf (text, sizeof text,
+                  "the session may own keys in group %" PRIu32 ", which is unavailable",
+                  heard->group);
+        s_give_up (self, DT_ERR_BUSY, text);
+    }
+    if (--self->awaited > 0) {
+        return;
+    }
+    if (s_closes (self)) {
+        s_answer (self, (net_answer_t){0});
+    } else {
+        s_answer_read (self);
+    }
+    s_free (self);
+}
+
+void cross_surveys_add (cross_surveys_t *self, net_requests_t *request)
+{
+    const net_request_t *item = request->items;
+    cross_survey_t *survey = dt_malloc (sizeof *survey);
+    *survey = (cross_survey_t){
+        .all = self, .next = self->first, .link = &self->first, .request = request};
+    if (survey->next) {
+        survey->next->link = &survey->next;
+    }
+    self->first = survey;
+    // The group has already decoded it.
+    (void) dtkv_request_decode (&survey->decoded, item->operation, item->body, item->body_bytes,
+                                &DTKV_LIMITS_DEFAULT);
+    survey->step = (dtkv_cross_step_t){.kind = DTKV_CROSS_SURVEY,
+                                       .flags = item->proven ? DTKV_CROSS_PROVEN : 0,
+                                       .needs = RAFT_ROOM_NONE,
+                                       .home = request->group_id,
+                                       .principal = item->principal,
+                                       .session_id = survey->decoded.session.id,
+                                       .operation = item->operation,
+                                       .body = {item->body, item->body_bytes}};
+    s_ask (survey, request->group_id);
+}
+
+void cross_surveys_tick (cross_surveys_t *self, int64_t now_ns)
+{
+    for (cross_survey_t *survey = self->first; survey; survey = survey->next) {
+        if (now_ns + CROSS_TICK_NS >= survey->request->deadline_ns ||
+            (s_closes (survey) && ++survey->ticks >= CLOSE_TICKS)) {
+            s_give_up (survey, DT_ERR_BUSY,
+                       "a group in which the session may own keys does not answer; try again");
+        }
+    }
+}
+
+void cross_surveys_stop (cross_surveys_t *self)
+{
+    for (cross_survey_t *survey = self->first; survey; survey = survey->next) {
+        s_give_up (survey, DT_ERR_STOPPING, "this node is stopping");
+    }
+}
+
+void cross_surveys_deinit (cross_surveys_t *self)
+{
+    while (self->first) {
+        s_free (self->first);
+    }
+}
