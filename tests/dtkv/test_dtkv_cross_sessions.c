@@ -168,13 +168,16 @@ START_TEST (a_session_that_has_ended_at_the_decision_leaves_nothing)
 {
     s_open_lease (s_one, LEASE);
     ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_BATCH_GET, "[['a' 'b']]"), 0);
-    const cross_call_t *call = s_stop_at (
+    cross_call_t *call = s_stop_at (
         DTKV_CROSS_DECIDE, _i ? s_call (0, PROTOCOL_PUT_ATTACHED, s_text ("['b.k' 'v' %" PRIu64 "]", LEASE))
                               : s_call (0, PROTOCOL_TRANSACTION, OWNED_KEY));
     ck_assert_uint_eq (s_guests (s_two), 1);
     ck_assert_int_eq (kv_session (s_one, PROTOCOL_SESSION_CLOSE, _i ? LEASE : s_world->sessions[1]),
                       0);
-    ck_assert_int_eq (s_finish (call), _i ? DTKV_NOT_FOUND : DTKV_SESSION_UNKNOWN);
+    ck_assert_int_eq (s_finish (call), _i ? DTKV_MOVED : DTKV_SESSION_UNKNOWN);
+    if (_i) { // Group 2 might have a lease with that id.
+        ck_assert_int_eq (s_send (call), DTKV_NOT_FOUND);
+    }
     ck_assert_int_eq (kv_get (s_two, "b.k", 0), DTKV_NOT_FOUND);
     ck_assert_uint_eq (s_guests (s_two), 0);
 }

@@ -128,7 +128,7 @@ const dtctl_command_t dtctl_command_session = {
     "open, list, renew or close sessions (etcd: leases)",
     "open        start a session and print its id\n"
     "ls [ID]     list the group's sessions, with the time left and the number of keys owned. With\n"
-    "            an ID or with -l, also list those keys\n"
+    "            an ID or with -l, also list those keys. Only an ID includes the keys in other groups\n"
     "keepalive   renew a session\n"
     "close       end a session\n"
     "\n"

@@ -179,6 +179,36 @@ int admin_page_owned (admin_page_t *self, dt_client_t *client, const dt_call_opt
     return s_fetch (self, client, options, DT_ADMIN_SESSION_NODES, &body, result);
 }
 
+static int s_get_session (admin_session_t *self, dt_client_t *client,
+                          const dt_call_options_t *options, uint64_t id, dt_result_t **result)
+{
+    dt_session_t read = {0};
+    int code = dt_client_session_get (client, id, dt_bytes (NULL, 0), 1, options, result);
+    if (code == DT_SUCCESS && !dt_result_session_get (*result, &read, &(dt_iterator_t){0})) {
+        code = DT_MALFORMED;
+    }
+    *self = (admin_session_t){
+        .id = read.id, .ttl_ms = read.ttl_ms, .left_ms = read.left_ms, .owned = read.nodes};
+    return code;
+}
+
+// The list counts only the keys in the session's own group. A node of 0.1.0 has no session_get.
+static int s_count_owned (admin_session_t *self, dt_client_t *client,
+                          const dt_call_options_t *options, dt_result_t **result)
+{
+    admin_session_t whole;
+    dt_result_t *other;
+    const int code = s_get_session (&whole, client, options, self->id, &other);
+    if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION) {
+        dt_result_free (result);
+        *result = other;
+        return code;
+    }
+    self->owned = code == DT_SUCCESS ? whole.owned : self->owned;
+    dt_result_free (&other);
+    return DT_SUCCESS;
+}
+
 int admin_session_find (admin_session_t *self, dt_client_t *client,
                         const dt_call_options_t *options, uint64_t id, dt_result_t **result)
 {
@@ -189,14 +219,9 @@ int admin_session_find (admin_session_t *self, dt_client_t *client,
         if (code == DT_SUCCESS && (!admin_page_next_session (&page, self) || self->id != id)) {
             code = DT_SESSION_UNKNOWN;
         }
+        code = code ? code : s_count_owned (self, client, options, result);
     } else { // Ids that clients have chosen are not listed in any order.
-        dt_session_t read = {0};
-        code = dt_client_session_get (client, id, dt_bytes (NULL, 0), 1, options, result);
-        if (code == DT_SUCCESS && !dt_result_session_get (*result, &read, &(dt_iterator_t){0})) {
-            code = DT_MALFORMED;
-        }
-        *self = (admin_session_t){
-            .id = read.id, .ttl_ms = read.ttl_ms, .left_ms = read.left_ms, .owned = read.nodes};
+        code = s_get_session (self, client, options, id, result);
     }
     if (code == DT_SESSION_UNKNOWN || code == DT_MALFORMED) {
         dt_result_free (result);
