@@ -22,7 +22,16 @@ typedef struct {
     group_route_t *routes;  // Owned.
     size_t routes_count;
     bool can_recognize; // The group's level has DTKV_STEP_RECOGNIZE.
+
+    // While neither this group nor a home applies an entry, the guests need no other look.
+    bool is_settled;     // All homes have answered in the last round, and there was nothing to do.
+    uint64_t index;      // Of this group, in that round.
+    dt_buffer_t answers; // An array of s_answer_t, from that round.
 } s_target_t;
+
+typedef struct {
+    uint64_t group, index;
+} s_answer_t;
 
 // Some guests of one home group.
 typedef struct {
@@ -34,6 +43,11 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
 {
     s_target_t *self = argument;
     const dtkv_sessions_t *sessions = dtkv_store_session_table (store);
+    self->is_settled &= self->index == dtkv_store_applied_index (store);
+    if (self->is_settled) {
+        return;
+    }
+    self->index = dtkv_store_applied_index (store);
     self->arrival = dtkv_store_tree (store)->migration.arrival;
     self->arrival.top = (dt_buffer_t){0};
     self->can_recognize = dtkv_store_mover (store)->agreed->has_corrections;
@@ -142,6 +156,7 @@ static void s_recognize (s_target_t *self, s_guests_t guests, msgpack_slice_t cl
         }
     }
     if (named.bytes > 0) { // If this fails, the next round repeats it.
+        self->is_settled = false;
         (void) migrator_step (
             self->job, NULL,
             &(dtkv_step_t){.kind = DTKV_STEP_RECOGNIZE, .guests = {named.data, named.bytes}});
@@ -157,6 +172,8 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
     dt_buffer_t named = {0};
     const bool has_answered = s_ask_status (self, home, guests, &status);
     if (has_answered) {
+        const s_answer_t answer = {home->id, self->job->reply.index};
+        dt_buffer_append (&self->answers, &answer, sizeof answer);
         for (size_t i = 0, returns = 0; i < guests.count; i++) {
             const bool has_ended =
                 status.ended.data[i] && !dt_planted (DT_PLANTED_SUBTREE_GUEST_STAYS);
@@ -172,6 +189,7 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
             dtkv_guest_write (&guests.items[i], &named);
         }
     }
+    self->is_settled &= has_answered && named.bytes == 0;
     const dtkv_step_t step = {.kind = has_answered ? DTKV_STEP_END : DTKV_STEP_STRAND,
                               .guests = {named.data, named.bytes}};
     if (named.bytes > 0 && migrator_step (self->job, NULL, &step) == 0 && !has_answered) {
@@ -194,8 +212,27 @@ static int s_compare_homes (const void *a, const void *b)
     return (one->home_opened > other->home_opened) - (one->home_opened < other->home_opened);
 }
 
+static bool s_are_homes_unchanged (s_target_t *self)
+{
+    const s_answer_t *answers = (const void *) self->answers.data;
+    for (size_t i = 0; i < self->answers.bytes / sizeof *answers; i++) {
+        protocol_subtree_status_t status;
+        if (!s_ask_status (self, s_route (self, (uint32_t) answers[i].group), (s_guests_t){0},
+                           &status) ||
+            self->job->reply.index != answers[i].index) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void s_check_all_guests (s_target_t *self)
 {
+    if (self->is_settled && s_are_homes_unchanged (self)) {
+        return;
+    }
+    self->is_settled = true;
+    dt_buffer_clear (&self->answers);
     dtkv_guest_t *all = (dtkv_guest_t *) self->guests.data;
     const size_t count = self->guests.bytes / sizeof *all;
     qsort (all, count, sizeof *all, s_compare_homes);
@@ -222,6 +259,7 @@ void migrator_ask_sources (migrator_job_t *job)
         migrator_pause (job, ASK_NS);
     }
     dt_buffer_deinit (&self.guests);
+    dt_buffer_deinit (&self.answers);
     free (self.routes);
 }
 
