@@ -312,6 +312,20 @@ START_TEST (a_named_session_holds_a_lock_and_may_repeat_its_request)
 }
 END_TEST
 
+// A second move gives a guest another id too.
+START_TEST (a_lock_is_found_under_a_guest_that_has_another_id)
+{
+    s_open_lease (s_two, dtkv_guest_id (1, LEASE));
+    s_open_lease (s_one, LEASE);
+    ck_assert_int_eq (s_do (LEASE, PROTOCOL_LOCK, "['b.l' 0 0]"), 0);
+    const char *grant = s_text ("['b.l' %" PRIu64 "]", s_two->outcome.index);
+    ck_assert_int_eq (kv_session (s_two, PROTOCOL_SESSION_CLOSE, dtkv_guest_id (1, LEASE)), 0);
+    ck_assert_int_eq (s_do (LEASE, PROTOCOL_LOCK, "['b.l' 0 0]"), DTKV_LOCK_BY_SELF);
+    ck_assert_int_eq (s_do (LEASE, PROTOCOL_UNLOCK, grant), 0);
+    ck_assert_uint_eq (s_guests (s_two), 0);
+}
+END_TEST
+
 START_TEST (a_job_comes_back_when_the_named_session_that_took_it_is_closed)
 {
     const uint64_t session = s_open (s_one);
@@ -358,6 +372,7 @@ int main (void)
     tcase_add_test (tcase, the_pages_of_a_session_cover_all_groups_in_order);
     tcase_add_loop_test (tcase, a_silent_group_fails_a_read_but_only_delays_a_close, 0, 2);
     tcase_add_test (tcase, a_named_session_holds_a_lock_and_may_repeat_its_request);
+    tcase_add_test (tcase, a_lock_is_found_under_a_guest_that_has_another_id);
     tcase_add_test (tcase, a_job_comes_back_when_the_named_session_that_took_it_is_closed);
     tcase_add_test (tcase, guests_count_towards_the_sessions_of_their_group);
     suite_add_tcase (suite, tcase);
