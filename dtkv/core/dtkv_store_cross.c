@@ -225,7 +225,8 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
         dtkv_claims_of ((uint16_t) step->operation, request, &self->store->limits, &claims);
     if (step->operation == PROTOCOL_LOCK_RENEW && !(step->flags & DTKV_CROSS_ONLY_HOLDS)) {
         // It waits for nobody in its own group, but here the lock must not move before the commit.
-        dtkv_claim_write (&claims, (msgpack_slice_t){request->path.data, request->path.bytes}, false);
+        dtkv_claim_write (&claims, (msgpack_slice_t){request->path.data, request->path.bytes},
+                          false);
     }
     dtkv_hold_t hold = {
         .id = step->id,
@@ -563,7 +564,8 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
     }
     if ((step->since < self->holds->fence && !dt_planted (DT_PLANTED_CROSS_FENCE_IGNORED)) ||
         step->since >= self->entry->index || dtkv_holds_find (self->holds, step->id) ||
-        ((step->flags & DTKV_CROSS_DESCRIBED) && !dtkv_store_confirm (self->store, step, &request))) {
+        ((step->flags & DTKV_CROSS_DESCRIBED) &&
+         !dtkv_store_confirm (self->store, step, &request))) {
         return s_postpone (self, DTKV_VERDICT_FENCED, reply);
     }
     s_decision_t decision = {.mounts = &store->tree.mounts};

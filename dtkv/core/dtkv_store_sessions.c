@@ -7,7 +7,9 @@
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 
-enum { NAMED = 1 }; // The client id in the guest of a session that a program names: no client takes over.
+enum {
+    NAMED = 1
+}; // The client id in the guest of a session that a program names: no client takes over.
 
 // --- the sessions that a request names -------------------------------------------------------------
 
@@ -228,7 +230,8 @@ int dtkv_store_receive_caller (dtkv_store_t *self, dtkv_caller_t *caller,
         if (guest.id == step->session_id) {
             caller->identity.home_opened = guest.identity.home_opened;
         }
-        if (count > 0 && bsearch (&guest.id, named.ids.data, count, sizeof guest.id, s_compare_ids)) {
+        if (count > 0 &&
+            bsearch (&guest.id, named.ids.data, count, sizeof guest.id, s_compare_ids)) {
             code = s_admit_guest (self, caller, guest);
         }
     }
@@ -389,7 +392,8 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
         dtkv_session_t *guest = dtkv_sessions_find (&self->sessions, ids[i], 0);
         const uint64_t home_opened = guest->identity->home_opened;
         if (!closes && home_opened == opened) {
-            (void) s_read_as (self, step, guest->id, reply); // It fails if the guest has just ended.
+            (void) s_read_as (self, step, guest->id,
+                              reply); // It fails if the guest has just ended.
         } else if (closes && home_opened != opened && home_opened < since &&
                    !dtkv_guest_is_needed (&self->mover, guest)) {
             dtkv_store_end_session (self, entry, guest);

@@ -53,9 +53,9 @@ typedef struct {
     struct s_home *home;
     uint32_t attempts;
     bool only_makes_way, is_read, is_ordered;
-    bool is_spanning;    // The home has said so.
-    bool is_unsupported; // A group cannot take part.
-    bool is_described;   // The home has told its sessions,
+    bool is_spanning;     // The home has said so.
+    bool is_unsupported;  // A group cannot take part.
+    bool is_described;    // The home has told its sessions,
     dt_buffer_t sessions; // which are these.
 
     // Of the attempt.

@@ -88,8 +88,9 @@ static void s_merge (cross_survey_t *self, s_page_t other)
     while (own.count + other.count > 0 && (own.count > 0 || !own.has_more) &&
            (other.count > 0 || !other.has_more) && count < self->decoded.items_max &&
            paths.bytes < self->decoded.bytes_max) {
-        const bool is_own = other.count == 0 ||
-                            (own.count > 0 && dtkv_slice_compare (s_peek (own), s_peek (other)) < 0);
+        const bool is_own =
+            other.count == 0 ||
+            (own.count > 0 && dtkv_slice_compare (s_peek (own), s_peek (other)) < 0);
         s_page_t *lower = is_own ? &own : &other;
         const msgpack_slice_t path = msgpack_cursor_bytes (&lower->cursor);
         msgpack_write_bin (&paths, path.data, (uint32_t) path.bytes);

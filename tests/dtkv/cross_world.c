@@ -226,15 +226,14 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
     net_batch_t batch = {0};
     net_batch_add (&batch, &(net_batch_place_t){writes ? NET_WRITE : NET_READ, call->home, NULL},
                    &(net_client_t){0},
-                   &(protocol_request_t){.id = number,
-                                         .operation = call->operation,
-                                         .body = body,
-                                         .client_id = call->client_id ? call->client_id
-                                                                      : FIRST_PRINCIPAL + number,
-                                         .session_id =
-                                             call->named ? call->named : self->sessions[call->home],
-                                         .session_seq = call->named ? 0 : number + 1,
-                                         .sessions_here = call->named || call->sessions_here});
+                   &(protocol_request_t){
+                       .id = number,
+                       .operation = call->operation,
+                       .body = body,
+                       .client_id = call->client_id ? call->client_id : FIRST_PRINCIPAL + number,
+                       .session_id = call->named ? call->named : self->sessions[call->home],
+                       .session_seq = call->named ? 0 : number + 1,
+                       .sessions_here = call->named || call->sessions_here});
     net_requests_t *request = net_batch_take (&batch);
     net_batch_deinit (&batch);
     request->deadline_ns = self->now_ns + 100 * CROSS_TICK_NS;
@@ -246,9 +245,10 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
         return;
     }
     const int code = s_try_alone (self, call, request);
-    const raft_obstacle_t obstacle = code == DTKV_BUSY || code == DTKV_SPANS_GROUPS || names_sessions
-                                         ? dtkv_store_obstacle (group->store)
-                                         : RAFT_OBSTACLE_NONE;
+    const raft_obstacle_t obstacle =
+        code == DTKV_BUSY || code == DTKV_SPANS_GROUPS || names_sessions
+            ? dtkv_store_obstacle (group->store)
+            : RAFT_OBSTACLE_NONE;
     if (obstacle == RAFT_OBSTACLE_NONE || (obstacle == RAFT_OBSTACLE_HELD && !writes)) {
         s_note_effect (self, call, group, code);
         s_finish (call, code, group->reply.data, group->reply.bytes, dtkv_store_why (group->store));
@@ -257,10 +257,10 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
         net_requests_free (request);
     } else {
         cross_coordinator_add (node->coordinator, request,
-                               obstacle == RAFT_OBSTACLE_SPANS ? CROSS_SPANS
+                               obstacle == RAFT_OBSTACLE_SPANS     ? CROSS_SPANS
                                : obstacle == RAFT_OBSTACLE_SESSION ? CROSS_SESSION
-                               : writes                        ? CROSS_IS_HELD
-                                                               : CROSS_MAKE_WAY);
+                               : writes                            ? CROSS_IS_HELD
+                                                                   : CROSS_MAKE_WAY);
     }
 }
 

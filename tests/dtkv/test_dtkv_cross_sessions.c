@@ -148,7 +148,8 @@ START_TEST (a_plain_write_takes_the_key_over_and_a_transaction_can_still_change_
     ck_assert_int_eq (s_do (0, PROTOCOL_TRANSACTION, OWNED_KEY), 0);
     ck_assert_int_eq (s_do_in_two (CLIENT, PROTOCOL_PUT, "['b.k' '3' 256]"), DTKV_BUSY);
     s_identify (s_two);
-    ck_assert_int_eq (s_do_in_two (CLIENT, PROTOCOL_PUT, "['b.k' '3' 256]"), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_int_eq (s_do_in_two (CLIENT, PROTOCOL_PUT, "['b.k' '3' 256]"),
+                      DTKV_SUCCESS_OVERWRITE);
     ck_assert_uint_eq (s_guests (s_two), 0);
     ck_assert_int_eq (s_do (0, PROTOCOL_TRANSACTION, CHANGE), 0);
 }
@@ -168,9 +169,10 @@ START_TEST (a_session_that_has_ended_at_the_decision_leaves_nothing)
 {
     s_open_lease (s_one, LEASE);
     ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_BATCH_GET, "[['a' 'b']]"), 0);
-    cross_call_t *call = s_stop_at (
-        DTKV_CROSS_DECIDE, _i ? s_call (0, PROTOCOL_PUT_ATTACHED, s_text ("['b.k' 'v' %" PRIu64 "]", LEASE))
-                              : s_call (0, PROTOCOL_TRANSACTION, OWNED_KEY));
+    cross_call_t *call =
+        s_stop_at (DTKV_CROSS_DECIDE,
+                   _i ? s_call (0, PROTOCOL_PUT_ATTACHED, s_text ("['b.k' 'v' %" PRIu64 "]", LEASE))
+                      : s_call (0, PROTOCOL_TRANSACTION, OWNED_KEY));
     ck_assert_uint_eq (s_guests (s_two), 1);
     ck_assert_int_eq (kv_session (s_one, PROTOCOL_SESSION_CLOSE, _i ? LEASE : s_world->sessions[1]),
                       0);
@@ -223,7 +225,8 @@ START_TEST (a_released_program_still_attaches_to_a_lease_of_the_paths_group)
         ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_BATCH_GET, "[['a' 'b']]"), 0);
     }
     s_open_lease (s_one, LEASE);
-    cross_call_t *call = s_call (0, PROTOCOL_PUT_ATTACHED, s_text ("['b.k' 'v' %" PRIu64 "]", LEASE));
+    cross_call_t *call =
+        s_call (0, PROTOCOL_PUT_ATTACHED, s_text ("['b.k' 'v' %" PRIu64 "]", LEASE));
     call->sessions_here = false;
     ck_assert_int_eq (s_send (call), DTKV_MOVED);
     ck_assert_int_eq (s_send (call), 0);
@@ -270,9 +273,10 @@ START_TEST (the_pages_of_a_session_cover_all_groups_in_order)
         ck_assert_int_eq (s_attach (paths[i], LEASE), 0);
     }
     ck_assert_int_eq (s_do (0, PROTOCOL_SESSION_GET, s_text ("[%" PRIu64 " nil 4]", LEASE)), 0);
-    ck_assert_str_eq (
-        kv_reply (s_one),
-        s_text ("[[%" PRIu64 " 60000 60000 6] [\"a.1\" \"b.a\" \"b.n.1\" \"b.z\"] \"b.z\"]", LEASE));
+    ck_assert_str_eq (kv_reply (s_one),
+                      s_text ("[[%" PRIu64
+                              " 60000 60000 6] [\"a.1\" \"b.a\" \"b.n.1\" \"b.z\"] \"b.z\"]",
+                              LEASE));
     ck_assert_int_eq (s_do (0, PROTOCOL_SESSION_NODES, s_text ("[%" PRIu64 " 'b.z' 2]", LEASE)), 0);
     ck_assert_str_eq (kv_reply (s_one), "[[\"c.1\" \"d\"] nil]");
 }

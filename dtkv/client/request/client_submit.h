@@ -28,9 +28,9 @@ typedef struct {
     uint32_t slot;
     uint8_t flags; // SLOT_...
     uint8_t timeout_offset;
-    bool is_renewal; // Of a lock or of jobs.
+    bool is_renewal;    // Of a lock or of jobs.
     bool sessions_here; // It gets that option.
-    bool locked;     // client->lock is to be given back at the end
+    bool locked;        // client->lock is to be given back at the end
 } client_request_t;
 
 // Begin a request whose body takes at most body_bytes. On 0, write the body at *place and call

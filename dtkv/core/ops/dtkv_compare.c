@@ -4,8 +4,8 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_owner.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_owner.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
 // Of what a condition holds, where the body, the list and the item are arrays already and the

@@ -26,18 +26,18 @@ typedef enum {
     DTKV_CROSS_DOUBT = 7,   // The home does not answer. A hold that is still waiting is released.
     DTKV_CROSS_FORGET = 8,  // In the home: only `forgotten`.
     DTKV_CROSS_DESCRIBE = 9, // In the home: put the sessions that `body` names into `list`.
-    DTKV_CROSS_SURVEY = 10,   // Follow a request about a session (dtkv_store_sessions.c).
+    DTKV_CROSS_SURVEY = 10,  // Follow a request about a session (dtkv_store_sessions.c).
     DTKV_CROSS_KINDS,
 } dtkv_cross_kind_t;
 
 // The flags of a step.
 enum {
-    DTKV_CROSS_PROVEN = 1,     // As in dt_entry_t.
-    DTKV_CROSS_WAITS = 2,      // PREPARE: if it is not the hold's turn, it joins the line.
-    DTKV_CROSS_ONLY_HOLDS = 4, // PREPARE: nothing is tried out.
-    DTKV_CROSS_PUBLISHES = 8,  // This group's part may append messages.
-    DTKV_CROSS_WHOLE = 16,     // DECIDE: the request is applied as if the client had sent it.
-    DTKV_CROSS_GIVES_UP = 32,  // With the flag before: SPANS_GROUPS is the client's answer.
+    DTKV_CROSS_PROVEN = 1,           // As in dt_entry_t.
+    DTKV_CROSS_WAITS = 2,            // PREPARE: if it is not the hold's turn, it joins the line.
+    DTKV_CROSS_ONLY_HOLDS = 4,       // PREPARE: nothing is tried out.
+    DTKV_CROSS_PUBLISHES = 8,        // This group's part may append messages.
+    DTKV_CROSS_WHOLE = 16,           // DECIDE: the request is applied as if the client had sent it.
+    DTKV_CROSS_GIVES_UP = 32,        // With the flag before: SPANS_GROUPS is the client's answer.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
 };
