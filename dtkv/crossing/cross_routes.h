@@ -37,8 +37,8 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
                            msgpack_slice_t body, dt_buffer_t *routes);
 
-// Whether the paths of a request are known to be in several groups.
+// Whether the paths of a request are known to be in several groups. With `counts_home`, the home is one.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
-                        msgpack_slice_t body);
+                        msgpack_slice_t body, bool counts_home);
 
 #endif // CROSS_ROUTES_H
