@@ -216,6 +216,6 @@
     X (OVER_SHARE, 280, OVER_QUOTA, "the client has used up its share of a pool", SAME,            \
        "dtctl usage shows who uses what")                                                          \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
-       "dtctl cluster shows which group is unavailable")
+       "dtctl transactions shows which group must come back, and what to do if it is lost")
 
 #endif // DT_CODE_TABLE_H

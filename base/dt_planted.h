@@ -282,6 +282,10 @@
     X (TYPE_OUTLIVES_KEY, "type-outlives-key", "a removed key leaves its type behind")             \
     X (TYPE_STAYS_BEHIND, "type-stays-behind", "a moved key becomes text")                         \
     X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")       \
+    X (BACKUP_WITHOUT_PAUSE, "backup-without-pause",                                               \
+       "a backup saves each group at its own moment, although transactions span them")             \
+    X (BACKUP_CUT_UNCHECKED, "backup-cut-unchecked",                                               \
+       "a backup does not notice that its pause has ended too early")                              \
     X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \
        "conditions and reads ignore the holds of transactions across groups")                      \
     X (CROSS_GRANTS_TWICE, "cross-grants-twice", "two transactions hold one path")                 \

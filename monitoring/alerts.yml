@@ -173,6 +173,21 @@ groups:
           summary: "A quota in group {{ $labels.group }} is almost full"
           description: "Run dtctl quota show --near, then remove keys or raise the quota."
 
+      - alert: DongtingTransactionInDoubt
+        expr: max by (group) (dongting_group_holds_in_doubt) > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: "Transactions in doubt block paths in group {{ $labels.group }}"
+          description: "Run dtctl transactions, and restore the quorum of the home group that it names. See docs/operate/TROUBLESHOOTING.md."
+
+      - alert: DongtingTransactionBroken
+        expr: max by (group) (dongting_group_broken_promises_total) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "A part of a committed transaction has failed in group {{ $labels.group }}"
+          description: "This is a bug. The node's log names the entry. See docs/operate/TROUBLESHOOTING.md."
+
       - alert: DongtingWatchersBehind
         expr: dongting_group_watch_lag > 10000
         for: 5m

@@ -185,6 +185,12 @@ int backup_fetch (backup_fetch_t *self)
     const size_t count = backup_fetch_order (self->source, self->catalog, self->group, nodes);
     int rc = DT_ERR_NO_QUORUM;
     self->why = (backup_why_t){""};
+    if (self->begun) {
+        attempts.replica = self->begun->replica;
+        rc = self->source->await (self->source->context, self->begun, &self->taken, &attempts.why);
+        rc = rc ? rc : s_copy (&attempts);
+        self->why = rc == DT_ERR_DENIED ? attempts.why : self->why;
+    }
     for (size_t i = 0; i < count && rc != 0 && s_may_start_over (&attempts, rc); i++) {
         attempts.replica.node = nodes[i];
         rc = s_try_replica (&attempts);

@@ -20,6 +20,7 @@ typedef struct {
     const backup_source_t *source;
     const cluster_catalog_t *catalog; // Names the members. NULL: only the nearest node is asked.
     uint32_t group;                   // May be 0 without a catalog: the nearest node's first group.
+    const backup_begun_t *begun;      // This snapshot is tried before any new one. May be NULL.
     const backup_sink_t *sink;
     backup_group_t *found;       // Filled on success; the caller deinits it. May be NULL.
     backup_messages_t *messages; // Gets the message files, and needs `found`. May be NULL.

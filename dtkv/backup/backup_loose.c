@@ -1,6 +1,7 @@
 #include "dtkv/backup/backup_loose.h"
 
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_cut.h"
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_reader.h"
 #include "dtkv/backup/backup_trees.h"
@@ -64,6 +65,19 @@ static void s_follow_moves (backup_loose_t *self)
     backup_queue_deinit (&due);
 }
 
+// These files are saved without a pause, so this can only find out whether that has done harm.
+static bool s_is_torn (backup_loose_t *self)
+{
+    backup_cut_t cut = {.source = self->source, .catalog = self->catalog};
+    s_note_failure (self, backup_cut_check (&cut, &self->saved, NULL));
+    const bool is_torn = *cut.why.text;
+    if (is_torn) {
+        dt_log_warn (self->env, BACKUP_LOG_PART, "%s. Use dtctl backup save", cut.why.text);
+    }
+    backup_cut_deinit (&cut);
+    return is_torn;
+}
+
 // Unfinished topics were named while their groups were saved.
 static void s_check_defects (backup_loose_t *self)
 {
@@ -77,6 +91,7 @@ static void s_check_defects (backup_loose_t *self)
         defects.disputes = reader ? backup_reader_find_disputes (reader) : 0;
     }
     backup_reader_close (&reader);
+    defects.is_torn = self->rc == 0 && s_is_torn (self);
     if (backup_defects_explain (defects, &why)) {
         dt_log_error (self->env, BACKUP_LOG_PART, "the backup is saved, but %s", why.text);
         s_note_failure (self, DT_ERR_CHANGE_BUSY);

@@ -53,7 +53,7 @@ size_t backup_manifest_message_files (const backup_manifest_t *self)
 
 backup_defects_t backup_manifest_defects (const backup_manifest_t *self)
 {
-    backup_defects_t defects = {.disputes = self->disputes};
+    backup_defects_t defects = {.disputes = self->disputes, .is_torn = self->is_torn};
     for (size_t i = 0; i < self->groups_count; i++) {
         defects.unfinished += self->groups[i].unfinished.bytes / sizeof (uint64_t);
     }
@@ -71,8 +71,11 @@ bool backup_defects_explain (backup_defects_t defects, backup_why_t *why)
         (void) backup_why (&unfinished, 0, "it lacks %zu topic%s whose restore was not finished",
                            defects.unfinished, defects.unfinished == 1 ? "" : "s");
     }
-    (void) backup_why (why, 0, "%s%s%s", disputes.text,
-                       *disputes.text && *unfinished.text ? ", and " : "", unfinished.text);
+    (void) backup_why (why, 0, "%s%s%s%s%s", disputes.text,
+                       *disputes.text && *unfinished.text ? ", and " : "", unfinished.text,
+                       defects.is_torn && (*disputes.text || *unfinished.text) ? ", and " : "",
+                       defects.is_torn ? "it may have only a part of a transaction across groups"
+                                       : "");
     return *why->text;
 }
 

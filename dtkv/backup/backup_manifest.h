@@ -28,6 +28,7 @@ typedef struct {
     uint32_t first_group; // The group that holds the root of the tree.
     bool is_searched;     // The groups were searched for subtrees in dispute (backup_dispute.h).
     uint64_t disputes;    // So many were found.
+    bool is_torn;         // It may have only a part of a transaction across groups.
     backup_stored_t catalog;
     backup_group_t *groups; // Owned, and ordered by id.
     size_t groups_count;
@@ -54,6 +55,7 @@ size_t backup_manifest_message_files (const backup_manifest_t *self);
 typedef struct {
     size_t disputes;   // Subtrees about which its groups disagree.
     size_t unfinished; // Topics whose own restore was not finished.
+    bool is_torn;      // As in the manifest.
 } backup_defects_t;
 
 // Those that the manifest records.

@@ -553,7 +553,8 @@ backup_defects_t backup_reader_defects (const backup_reader_t *self)
 {
     const size_t listed = backup_manifest_defects (&self->manifest).unfinished;
     return (backup_defects_t){self->disputes,
-                              self->unfinished > listed ? self->unfinished : listed};
+                              self->unfinished > listed ? self->unfinished : listed,
+                              self->manifest.is_torn};
 }
 
 // --- message files -------------------------------------------------------------------------------

@@ -71,6 +71,10 @@ static bool s_has_new_defect (const backup_manifest_t *old, const backup_manifes
             return true;
         }
     }
+    if (fresh->is_torn && !old->is_torn) {
+        *why = (backup_why_t){"the next backup may have only a part of a transaction"};
+        return true;
+    }
     *why = (backup_why_t){"the groups of the next backup disagree about a subtree"};
     return fresh->disputes > old->disputes;
 }

@@ -9,6 +9,9 @@
 // - Each group is then asked whether a subtree has moved in or out since its snapshot, which the
 //   mount points need not show (backup_moves.h). If so, the group becomes due.
 //
+// Groups with transactions across groups begin their snapshots together, at the start of a round
+// (backup_cut.h). If one of them is due, they all are.
+//
 // The backup is finished when a round leaves no group due. With access rules, a team can leave its
 // mount point unresolved, or keep changing it. So after the last round, a mount point then fails the
 // backup only if it leads to a group that may exist and was not saved (ADR 0089).
@@ -22,6 +25,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_cut.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_fetch.h"
 #include "dtkv/backup/backup_moves.h"
@@ -43,6 +47,7 @@ typedef struct {
     bool has_teams;             // A saved group has access rules.
     bool is_lenient;            // Changes of mount points no longer make a group due.
     backup_moves_t moves;       // Has the outcome of the last check for moves.
+    backup_cut_t cut;           // The same for transactions across groups.
     backup_messages_t messages; // Writes the message files.
     backup_queue_t due;         // The groups that have to be saved, or saved again.
     backup_queue_t failed;      // The groups that could not be saved in this round.
@@ -97,14 +102,41 @@ static bool s_may_exist (const s_save_t *self, uint32_t id)
     return !self->has_teams || !self->has_listed_all || cluster_catalog_group (&self->catalog, id);
 }
 
+static bool s_lists_mount (const cluster_catalog_t *catalog, size_t hint,
+                           const cluster_mount_t *mount)
+{
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        const cluster_mount_t *other = &catalog->mounts[(hint + i) % catalog->mounts_count];
+        if (other->parent == mount->parent && other->group == mount->group &&
+            other->path_bytes == mount->path_bytes &&
+            memcmp (other->path, mount->path, mount->path_bytes) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The survey came before the cut. So the cut's snapshots are younger than the mount points that it lists.
+static bool s_cut_shows (const s_save_t *self, uint32_t parent, const dtkv_mount_t *mount)
+{
+    const cluster_mount_t listed = {.parent = parent,
+                                    .group = mount->group,
+                                    .path = (char *) mount->path,
+                                    .path_bytes = mount->path_bytes};
+    return backup_cut_snapshot (&self->cut, mount->group) &&
+           s_lists_mount (&self->catalog, 0, &listed);
+}
+
 // Make the targets due of those mount points that `group` has and `other` lacks.
 static void s_follow_mounts (s_save_t *self, const backup_group_t *group,
-                             const backup_group_t *other)
+                             const backup_group_t *other, bool is_mounted)
 {
     for (uint32_t i = 0; group && i < group->mounts.count; i++) {
         const dtkv_mount_t *mount = dtkv_mounts_at (&group->mounts, i);
         if ((!other || !backup_group_has_mount (other, mount)) &&
-            s_may_exist (self, mount->group)) {
+            s_may_exist (self, mount->group) &&
+            !(is_mounted && s_cut_shows (self, group->id, mount))) {
+            backup_cut_discard (&self->cut, mount->group);
             backup_queue_push (&self->due, mount->group);
         }
     }
@@ -118,6 +150,7 @@ static int s_save_group (s_save_t *self, uint32_t id)
     backup_fetch_t fetch = {.source = self->source,
                             .catalog = &self->catalog,
                             .group = id,
+                            .begun = backup_cut_snapshot (&self->cut, id),
                             .sink = &sink,
                             .found = &fresh,
                             .messages = &self->messages,
@@ -140,9 +173,9 @@ static int s_save_group (s_save_t *self, uint32_t id)
     rc = rc ? rc : s_report_file (self, backup_file_finish (self->file, &fresh.stored));
     if (rc == 0) {
         const backup_group_t *before = backup_manifest_group (&self->manifest, id);
-        s_follow_mounts (self, before, &fresh);
+        s_follow_mounts (self, before, &fresh, false);
         self->has_teams |= fresh.has_rules;
-        s_follow_mounts (self, &fresh, before);
+        s_follow_mounts (self, &fresh, before, true);
         backup_manifest_put (&self->manifest, &fresh);
     }
     backup_group_deinit (&fresh);
@@ -162,20 +195,6 @@ static int s_save_due (s_save_t *self)
 }
 
 // --- the cluster ---------------------------------------------------------------------------------
-
-static bool s_lists_mount (const cluster_catalog_t *catalog, size_t hint,
-                           const cluster_mount_t *mount)
-{
-    for (size_t i = 0; i < catalog->mounts_count; i++) {
-        const cluster_mount_t *other = &catalog->mounts[(hint + i) % catalog->mounts_count];
-        if (other->parent == mount->parent && other->group == mount->group &&
-            other->path_bytes == mount->path_bytes &&
-            memcmp (other->path, mount->path, mount->path_bytes) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 // Make the parents due of those mount points that only `catalog` lists, unless the saved parent
 // already shows the change. The targets follow when the parents are saved.
@@ -286,11 +305,21 @@ static int s_check_moves (s_save_t *self)
     return rc;
 }
 
+static int s_report_cut (const s_save_t *self, int rc)
+{
+    if (rc == DT_ERR_DENIED) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "%s", self->cut.cause.text);
+    }
+    return rc;
+}
+
 static int s_run_round (s_save_t *self, bool is_last)
 {
     cluster_catalog_t before = {0};
     cluster_catalog_copy (&before, &self->catalog);
-    int rc = s_save_due (self);
+    const uint64_t wall_ms = (uint64_t) self->env->wall_ms (self->env);
+    int rc = s_report_cut (self, backup_cut_make (&self->cut, &self->due, wall_ms));
+    rc = rc ? rc : s_save_due (self);
     self->is_lenient = is_last && self->has_teams;
     if (self->is_lenient) {
         backup_queue_deinit (&self->due); // The checks below find what must not be left out.
@@ -301,6 +330,10 @@ static int s_run_round (s_save_t *self, bool is_last)
     if (rc == 0) {
         // A move explains a mount point that does not resolve, and needs no repair.
         s_check_mounts (self, is_last && !*self->moves.why.text);
+    }
+    if (rc == 0 && self->due.count == 0) {
+        backup_queue_t *due = is_last ? NULL : &self->due;
+        rc = s_report_cut (self, backup_cut_check (&self->cut, &self->manifest, due));
     }
     cluster_catalog_deinit (&before);
     return rc;
@@ -427,6 +460,7 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     dt_assert (options->recipients_count <= BACKUP_RECIPIENTS_MAX);
     s_save_t self = {.source = options->source, .env = options->env};
     self.moves = (backup_moves_t){.source = self.source, .catalog = &self.catalog};
+    self.cut = (backup_cut_t){.source = self.source, .catalog = &self.catalog};
     self.messages = (backup_messages_t){
         .source = self.source,
         .dir = &self.dir,
@@ -441,6 +475,10 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     if (rc == 0) {
         backup_manifest_warn_of_mounts (&self.manifest, self.env);
     }
+    self.manifest.is_torn = *self.cut.why.text;
+    if (rc == 0 && self.manifest.is_torn) {
+        dt_log_warn (self.env, BACKUP_LOG_PART, "%s", self.cut.why.text);
+    }
     rc = rc ? rc : s_find_disputes (&self);
     rc = rc ? rc : s_write_lists (&self);
     backup_file_destroy (&self.file);
@@ -452,6 +490,7 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
         backup_manifest_deinit (&self.manifest);
     }
     backup_messages_deinit (&self.messages);
+    backup_cut_deinit (&self.cut);
     backup_dir_close (&self.dir);
     backup_queue_deinit (&self.due);
     backup_queue_deinit (&self.failed);

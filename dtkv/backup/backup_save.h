@@ -3,11 +3,12 @@
 // The backup is fresh and whole, or the call fails and leaves the directory as it was. Fresh: it has
 // every write that was acknowledged before the call. Whole: it has every group that the source
 // knows, and each mount point in it leads to a saved group that holds the subtree. A subtree
-// that is moving is in one group. The groups are saved one after another, so they are not from the
-// same instant.
+// that is moving is in one group, and a transaction is in all of its groups or in none. Apart from
+// that, the groups are not from the same instant.
 //
-// If the cluster itself has a subtree in dispute or an unfinished topic, the call succeeds, logs a
-// warning for each, and keeps the old backup. The caller must look at backup_manifest_defects.
+// If the cluster itself has a subtree in dispute or an unfinished topic, or if transactions may be
+// partly in the backup, the call succeeds, logs a warning for each, and keeps the old backup. The
+// caller must look at backup_manifest_defects.
 //
 // The call blocks, and holds about one chunk of a snapshot and the list of message files in memory.
 // After a revival or a restore, it also holds the directories of backup_trees.h.

@@ -11,6 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/cluster/cluster_catalog.h"
+#include "transport/protocol/protocol_holds.h"
 
 // A reason for people, such as "the node has no leader".
 typedef struct {
@@ -33,6 +34,12 @@ typedef struct {
     uint64_t bytes;   // The size of its file.
     uint32_t node_id; // The node that has it. Another node's file of the same index differs.
 } backup_taken_t;
+
+// A snapshot that a node may still be writing, so its size is not known.
+typedef struct {
+    backup_replica_t replica;
+    backup_taken_t taken;
+} backup_begun_t;
 
 typedef struct {
     void *context;    // The first argument of each callback.
@@ -68,6 +75,26 @@ typedef struct {
     // DT_ERR_AGAIN: the replica has deleted the blocks, but a new snapshot may be taken there.
     int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
                        dt_buffer_t *body, backup_why_t *why);
+
+    // The rest is for backup_cut.h. They may all be NULL if there are no transactions across groups.
+
+    // Send transaction_list, without asking for items. DT_ERR_UNKNOWN_OPERATION as above.
+    int (*ask_holds) (void *context, backup_replica_t replica, bool is_stale,
+                      protocol_holds_t *holds, backup_why_t *why);
+
+    // Do all that `take` does before it asks for the snapshot.
+    int (*prepare) (void *context, backup_replica_t replica, backup_why_t *why);
+
+    // Have all nodes that answer hold back new transactions for so long, and wait for the running ones.
+    // 0 ends the pause.
+    void (*hold_back) (void *context, uint32_t duration_ms);
+
+    // Send snapshot_begin to begun->replica, and set begun->taken. DT_ERR_SNAPSHOT_BUSY.
+    int (*begin) (void *context, backup_begun_t *begun, backup_why_t *why);
+
+    // Wait until that snapshot is written. DT_ERR_AGAIN as with `read`.
+    int (*await) (void *context, const backup_begun_t *begun, backup_taken_t *taken,
+                  backup_why_t *why);
 } backup_source_t;
 
 #endif // BACKUP_SOURCE_H

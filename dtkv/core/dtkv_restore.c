@@ -721,6 +721,7 @@ int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p)
     if (dt_planted (DT_PLANTED_CROSS_HOLDS_UNSAVED)) {
         dtkv_holds_deinit (&self->store->tree.holds);
     }
+    self->store->tree.holds.written_position = dtkv_store_log_index (self->store);
     dtkv_store_report_holds (self->store);
     *store_p = self->store;
     self->store = NULL;

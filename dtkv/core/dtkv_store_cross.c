@@ -53,6 +53,13 @@ static void s_release (s_self_t *self)
     }
 }
 
+// Backups rely on this (dtkv/backup/backup_cut.h).
+static void s_note_written (s_self_t *self)
+{
+    self->holds->written_position = dtkv_store_log_index (self->store);
+    self->holds->written_ms = self->entry->wall_ms;
+}
+
 static int s_decode (const s_self_t *self, dtkv_request_t *request, uint16_t operation,
                      msgpack_slice_t body)
 {
@@ -175,12 +182,13 @@ static int s_judge_hold (const s_self_t *self, const dtkv_hold_t *hold)
     if (doubtful) { // Others would have to wait behind this one, although their paths are free.
         return dtkv_claims_refuse (doubtful, self->store->why);
     }
-    return self->holds->memory < DTKV_HOLDS_BYTES_MAX
+    const uint64_t share = dtkv_holds_share (self->holds, hold->writer);
+    return dtkv_holds_memory_of (self->holds, hold->writer) < share
                ? 0
                : dtkv_refuse (self->store->why, DTKV_BUSY,
-                              "unfinished transactions across groups take %d MiB in group %" PRIu32
-                              "; try again",
-                              DTKV_HOLDS_BYTES_MAX >> 20, self->store->group_id);
+                              "the client's unfinished transactions have used up its share of "
+                              "hold-bytes in group %" PRIu32 ", %" PRIu64 " bytes; try again",
+                              self->store->group_id, share);
 }
 
 static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_t *request,
@@ -395,6 +403,9 @@ static bool s_record (s_self_t *self, const s_decision_t *decision)
     if (is_provisional) {
         dtkv_vote_write (&decision->votes[0], &self->vote);
     }
+    if (self->list.bytes > 0) {
+        s_note_written (self);
+    }
     if (self->list.bytes > 0 && !dt_planted (DT_PLANTED_CROSS_DECISION_UNRECORDED)) {
         dtkv_holds_put (self->holds, &(dtkv_hold_t){.id = self->step.id,
                                                     .ticket = self->entry->index,
@@ -556,6 +567,7 @@ static int s_commit (s_self_t *self, dt_buffer_t *reply)
         code != dtkv_definition (operation)->harmless_code) {
         store->broken_promises++;
     }
+    s_note_written (self);
     dtkv_departure_t *departure = &store->tree.migration.departure;
     if (dtkv_migrate_is_frozen (&store->mover)) {
         departure->frozen_index = self->entry->index; // The switch needs another page.

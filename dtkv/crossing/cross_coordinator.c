@@ -773,6 +773,17 @@ bool cross_coordinator_has_work (const cross_coordinator_t *self)
     return self->has_forgotten || dt_ranked_count (&self->transactions) > 0;
 }
 
+bool cross_coordinator_is_writing (const cross_coordinator_t *self)
+{
+    const s_transaction_t *transaction;
+    for (size_t at = 0; (transaction = dt_ranked_at (&self->transactions, at)); at++) {
+        if (!transaction->is_read && transaction->count > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void cross_coordinator_stop (cross_coordinator_t *self)
 {
     for (s_transaction_t *transaction; (transaction = dt_ranked_at (&self->transactions, 0));) {

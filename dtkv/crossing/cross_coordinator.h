@@ -38,6 +38,9 @@ void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_
 void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns);
 bool cross_coordinator_has_work (const cross_coordinator_t *self);
 
+// Whether a request that writes in several groups is under way.
+bool cross_coordinator_is_writing (const cross_coordinator_t *self);
+
 // Answer all requests, because the node stops.
 void cross_coordinator_stop (cross_coordinator_t *self);
 

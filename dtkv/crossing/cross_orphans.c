@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "raft/core/raft_room.h"
+#include "transport/protocol/protocol_holds.h"
 
 enum { QUIET_ROUNDS = 3 }; // A coordinator touches its holds in every round.
 
@@ -27,6 +28,7 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
                                       .since = hold->since,
                                       .state = hold->state,
                                       .home = hold->home,
+                                      .forced = hold->forced,
                                       .body.bytes =
                                           hold->state == DTKV_HOLD_DECIDED ? hold->body.bytes : 0};
             dt_buffer_append (orphans, &copy, sizeof copy);
@@ -113,6 +115,13 @@ void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_b
             s_commit_others (self, dtkv_cursor_of (body, self->hold.body.bytes));
         } else if (self->hold.state == DTKV_HOLD_WAITING) {
             s_send (self, group, (dtkv_cross_step_t){.kind = DTKV_CROSS_DOUBT}, NULL);
+            free (self);
+        } else if (self->hold.forced != PROTOCOL_FORCED_NO) {
+            const bool commits = self->hold.forced == PROTOCOL_FORCED_COMMIT;
+            s_send (self, group,
+                    (dtkv_cross_step_t){.kind = commits ? DTKV_CROSS_COMMIT : DTKV_CROSS_RELEASE,
+                                        .ticket = self->hold.ticket},
+                    NULL);
             free (self);
         } else {
             s_send (self, self->hold.home,

@@ -6,10 +6,12 @@
 #include "dtkv/crossing/cross_coordinator.h"
 #include "dtkv/crossing/cross_links.h"
 #include "dtkv/crossing/cross_orphans.h"
+#include "dtkv/crossing/cross_pause.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/node/raft_node_inspect.h"
+#include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_operation.h"
 
 typedef struct {
@@ -23,6 +25,7 @@ struct cross_service {
     cross_routes_t routes;
     cross_links_t links;
     cross_coordinator_t *coordinator;
+    cross_pause_t pause;
     net_replies_t *replies; // Not sent yet; or NULL.
     bool is_searching;      // For orphans.
 
@@ -189,6 +192,33 @@ static void s_search (void *argument)
     self->is_searching = false;
 }
 
+// --- backups ---------------------------------------------------------------------------------------
+
+// transaction_pause. It waits for the running transactions for at most half of the pause.
+static void s_on_pause (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
+{
+    cross_service_t *self = argument;
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, asked->body, asked->bytes);
+    const uint32_t count = msgpack_cursor_array (&cursor);
+    const uint64_t duration_ms = msgpack_cursor_uint_max (&cursor, PROTOCOL_PAUSE_MS_MAX);
+    const bool waits = count > 1 && msgpack_cursor_uint_max (&cursor, 1);
+    if (cursor.rc != 0) {
+        cluster_actor_refuse (reply, DT_ERR_MALFORMED, "%s", protocol_row (asked->operation)->form);
+        return;
+    }
+    const int64_t now_ns = fiber_now_ns (), duration_ns = CLUSTER_MS ((int64_t) duration_ms);
+    self->pause.until_ns = now_ns + duration_ns;
+    group_service_count (&self->service, 0);
+    while (waits && cross_coordinator_is_writing (self->coordinator)) {
+        if (fiber_now_ns () >= now_ns + duration_ns / 2 ||
+            fiber_sleep_until (fiber_now_ns () + CLUSTER_MS (1)) != 0) {
+            cluster_actor_refuse (reply, DT_ERR_BUSY, "some transactions have not finished");
+            return;
+        }
+    }
+}
+
 // --- the main fiber --------------------------------------------------------------------------------
 
 static void s_empty_inbox (cross_service_t *self, bool is_last)
@@ -199,8 +229,12 @@ static void s_empty_inbox (cross_service_t *self, bool is_last)
     self->has_stopped = is_last;
     pthread_mutex_unlock (&self->lock);
     const s_arrival_t *arrivals = (const void *) inbox.data;
+    const int64_t now_ns = is_last ? FIBER_FOREVER : fiber_now_ns ();
+    cross_pause_resume (&self->pause, self->coordinator, now_ns);
     for (size_t i = 0; i < inbox.bytes / sizeof *arrivals; i++) {
-        cross_coordinator_add (self->coordinator, arrivals[i].request, arrivals[i].cause);
+        if (!cross_pause_takes (&self->pause, arrivals[i].request, arrivals[i].cause, now_ns)) {
+            cross_coordinator_add (self->coordinator, arrivals[i].request, arrivals[i].cause);
+        }
     }
     dt_buffer_deinit (&inbox);
 }
@@ -239,8 +273,9 @@ static void s_run (void *argument)
         search_ns =
             s_schedule (search_ns, atomic_load (&service->stores) > 0, CROSS_ORPHANS_ROUND_NS);
         if (!service->is_woken) {
-            (void) fiber_condition_wait (service->wanted,
-                                         tick_ns < search_ns ? tick_ns : search_ns);
+            const int64_t due_ns = tick_ns < search_ns ? tick_ns : search_ns;
+            const int64_t resume_ns = cross_pause_due_ns (&self->pause);
+            (void) fiber_condition_wait (service->wanted, due_ns < resume_ns ? due_ns : resume_ns);
         }
     }
     s_empty_inbox (self, true);
@@ -268,6 +303,8 @@ cross_service_t *cross_service_new (const dt_env_t *env)
     cross_service_t *self = dt_zalloc (1, sizeof *self);
     const group_service_options_t options = {"cross", self, s_run, s_on_message, CLUSTER_CROSS};
     group_service_init (&self->service, env, &options);
+    self->service.serve = s_on_pause;
+    self->service.request = PROTOCOL_TRANSACTION_PAUSE;
     self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned};
     self->links = (cross_links_t){
         .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_send_replies};

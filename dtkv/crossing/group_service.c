@@ -71,7 +71,14 @@ static void s_on_message (void *argument, const raft_call_asked_t *asked, raft_c
 static void s_on_client (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
     const group_service_t *self = argument;
-    self->inner.on_client (self->inner.argument, asked, reply);
+    if (asked->operation == self->request) {
+        self->serve (self->options.argument, asked, reply);
+    } else if (self->inner.on_client) {
+        self->inner.on_client (self->inner.argument, asked, reply);
+    } else {
+        cluster_actor_refuse (reply, DT_ERR_UNKNOWN_OPERATION,
+                              "this node does not support operations on the cluster as a whole");
+    }
 }
 
 static void s_on_client_alone (void *argument, const raft_call_asked_t *asked,
@@ -100,7 +107,7 @@ void group_service_serve (group_service_t *self, cluster_actor_t *cluster,
         .argument = self,
         .run = s_run,
         .on_message = s_on_message,
-        .on_client = self->inner.on_client ? s_on_client : NULL,
+        .on_client = self->inner.on_client || self->serve ? s_on_client : NULL,
         .on_client_alone = self->inner.on_client_alone ? s_on_client_alone : NULL,
         .greeting_operation = self->inner.greeting_operation,
         .on_request = self->inner.on_request ? s_on_request : NULL,

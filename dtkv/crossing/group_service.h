@@ -26,6 +26,8 @@ typedef struct {
     raft_calls_service_t inner;     // The service behind this one; may be all zero.
     const group_catalog_t *catalog; // The groups of this node.
     raft_calls_t *calls;
+    raft_call_handler_fn *serve; // The owner may set it. It takes the requests of clients
+    uint32_t request;            // that have this protocol_operation_t.
 
     atomic_long stores;    // Those on this node that have work for the service.
     pthread_mutex_t lock;  // Guards `fibers`.

@@ -158,6 +158,7 @@ static const struct {
     {"group_snapshot_bytes", "Size of the newest snapshot."},
     {"group_snapshot_timestamp_seconds",
      "Time when this process last took or received a snapshot."},
+    {"group_taking_snapshot", "1 while this replica is writing a snapshot."},
     {"group_backup_timestamp_seconds",
      "Time when a client last fetched a full backup from this node."},
     // A group: its state.
@@ -168,6 +169,12 @@ static const struct {
     {"group_memory_max_bytes", "Memory limit for the data of all groups on this node."},
     {"group_kept_reply_bytes", "Replies that sessions keep until clients acknowledge them."},
     {"group_lock_contenders", "Number of clients that hold or wait for locks."},
+    {"group_holds", "Unfinished transactions across groups, and writes that wait for one."},
+    {"group_holds_in_doubt", "Those of them whose home group does not answer."},
+    {"group_hold_bytes", "Memory used by those transactions and writes."},
+    {"group_broken_promises_total",
+     "Parts of committed transactions that have failed on this replica since it started or loaded "
+     "a snapshot. Anything but 0 is a bug."},
     {"group_quotas", "Number of quotas that are set."},
     {"group_quotas_near", "Quotas that have reached their warning threshold."},
     {"group_quota_use_ratio", "Usage of the fullest quota, as a fraction of its limit."},
@@ -249,6 +256,7 @@ static const metrics_item_t s_items[] = {
     {"backup_taken_ms", "group_backup_timestamp_seconds", 1e-3, false, true},
     {"history_age_ms", "group_history_age_seconds", 1e-3, false, false},
     {"quota_use_percent", "group_quota_use_ratio", 1e-2, false, false},
+    {"broken_promises", "group_broken_promises_total", 1, false, false},
     {"topic_published", "group_topic_published_total", 1, false, false},
     {"topic_timers_fired", "group_topic_timers_fired_total", 1, false, false},
     {"topic_feed_reloads", "group_topic_feed_reloads_total", 1, false, false},

@@ -207,6 +207,10 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
     protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
     protocol_status_add_uint (map, "queue_missed_messages", tree->topics->sums.missed);
+    protocol_status_add_uint (map, "holds", dt_ranked_count (&tree->holds.items));
+    protocol_status_add_uint (map, "holds_in_doubt", tree->holds.doubtful);
+    protocol_status_add_uint (map, "hold_bytes", tree->holds.memory);
+    protocol_status_add_uint (map, "broken_promises", dtkv_store_broken_promises (store));
     protocol_status_add_text (map, "downgrade_obstacle",
                               tree->versions && tree->versions->had_long_rename ? "long rename"
                               : tree->had_empty_lock                            ? "empty lock"
@@ -216,14 +220,14 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 24 + has_offset;
+        return 28 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
     machine_history_t *history = s_of_const (self)->history;
-    return 26 + has_offset + (history ? machine_history_status (history, store, map) : 0);
+    return 30 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

@@ -1,4 +1,5 @@
-// machine_warnings - logs when a group's deadlines may not be what its clients asked for, and when it loses jobs.
+// machine_warnings - logs when a group's deadlines may not be what its clients asked for, and when it loses
+// jobs or a part of a transaction.
 //
 // The cause of the first is a feature level that is too low for a request (dtkv_fallback.h). The state
 // does not depend on any of this.
@@ -15,6 +16,7 @@ typedef struct {
     uint32_t fallbacks;  // Those that have been logged.
     uint64_t started_ms; // By the wall clock.
     uint64_t quiet_ms;   // Further losses are added up until this wall time.
+    uint64_t broken_promises; // The store's count after the last entry.
 } machine_warnings_t;
 
 void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint32_t group_id);

@@ -170,6 +170,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "repairing", status.repair_until > 0);
     protocol_status_add_bool (pairs, "astray", status.astray > 0);
     protocol_status_add_bool (pairs, "snapshot_rejected", self->tally.is_snapshot_rejected);
+    protocol_status_add_bool (pairs, "taking_snapshot", status.snapshot_in_progress);
     protocol_status_add_bool (pairs, "asleep", status.asleep);
     protocol_status_add_bool (pairs, "retired", status.retired);
     protocol_status_add_bool (pairs, "joining", s_is_joining (self, &status));
@@ -190,7 +191,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     }
     s_add_alarmed (self->options.alarmed, pairs);
     protocol_status_add_bool (pairs, "superseded", status.superseded);
-    message->count = 14 + sizeof numbers / sizeof *numbers;
+    message->count = 15 + sizeof numbers / sizeof *numbers;
     message->count += s_add_setting_alarms (self->options.measures, pairs);
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
@@ -414,7 +415,7 @@ void raft_group_on_admin (raft_group_t *self, net_requests_t *requests)
     case PROTOCOL_REPLICA_REVIVE:
         raft_group_on_revive (self, requests);
         return;
-    default: // PROTOCOL_SNAPSHOT_TAKE
+    default: // PROTOCOL_SNAPSHOT_TAKE and PROTOCOL_SNAPSHOT_BEGIN
         raft_group_on_snapshot_take (self, requests);
     }
 }

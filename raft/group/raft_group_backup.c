@@ -10,10 +10,12 @@
 // A client can ask for a snapshot in memory, after the disk has had no space for one. The core takes that
 // for a snapshot that has failed, and only the client is told otherwise.
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_operation.h"
 
 static bool s_accepts_stale (const net_requests_t *requests)
 {
@@ -27,9 +29,42 @@ static bool s_wants_memory (const net_requests_t *requests)
     return protocol_number_read (body, &in_memory) == 0 && in_memory == 1;
 }
 
+// snapshot_begin is answered as soon as the snapshot's index is known. The core gets no request.
+static void s_begin (raft_group_t *self, net_requests_t *requests)
+{
+    if (requests->passed.agreed_ns == 0) {
+        raft_group_refuse_all (self, requests, DT_ERR_NO_QUORUM,
+                               "this node has not confirmed that it has all acknowledged writes");
+        return;
+    }
+    const size_t before = self->effects.count;
+    raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE});
+    dt_assert (self->effects.count > before);
+    const raft_effect_t *effect = &self->effects.items[before];
+    const bool is_new = effect->kind == RAFT_EFFECT_SNAPSHOT;
+    dt_assert (is_new || effect->kind == RAFT_EFFECT_SNAPSHOT_ANSWER);
+    if (!is_new && effect->snapshot_answer.rc != 0) {
+        raft_group_refuse_all (self, requests, effect->snapshot_answer.rc, NULL);
+        return;
+    }
+    const uint64_t index = is_new ? effect->snapshot.index : effect->snapshot_answer.index;
+    snapshot_keep_t *keep = raft_snapshots_message_new (SNAPSHOT_KEEP);
+    keep->index = index;
+    actor_answer (self->actor, self->snapshot, &keep->message);
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 1);
+    msgpack_write_uint (&body, index);
+    raft_group_answer (self, requests, 0, index, &body, NULL);
+    dt_buffer_deinit (&body);
+}
+
 // The snapshot at `bad_index` is not used again. 0: none is bad.
 static void s_take (raft_group_t *self, net_requests_t *requests, raft_index_t bad_index)
 {
+    if (requests->items[0].operation == PROTOCOL_SNAPSHOT_BEGIN) {
+        s_begin (self, requests);
+        return;
+    }
     const size_t before = self->effects.count;
     raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE,
                                            .snapshot_take = {requests, bad_index}});

@@ -46,6 +46,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (snapshot_reuse_t);
     case SNAPSHOT_ORIGIN:
         return sizeof (snapshot_origin_t);
+    case SNAPSHOT_KEEP:
+        return sizeof (snapshot_keep_t);
     case SNAPSHOT_LOADED:
         return sizeof (snapshot_loaded_t);
     case SNAPSHOT_SAVED:
@@ -115,7 +117,25 @@ static int s_prune_once (raft_snapshots_t *self)
         return 0; // how many more are needed is not known
     }
     unsigned keep = raft_snapshots_lack_room (self) ? 1 : self->options.keep;
-    return snapshot_store_prune (self->store, needed > keep ? needed : keep, NULL);
+    keep = needed > keep ? needed : keep;
+    if (fiber_now_ns () >= self->kept.until_ns || raft_snapshots_lack_room (self)) {
+        return snapshot_store_prune (self->store, keep, NULL);
+    }
+    int rc = 0;
+    for (unsigned i = keep; rc == 0 && i < (unsigned) count && i < LISTED_MAX; i++) {
+        rc = infos[i].index == self->kept.index ? 0 : snapshot_store_remove (self->store, &infos[i]);
+    }
+    return rc;
+}
+
+// The backup may have many other groups to fetch first.
+static void s_keep (raft_snapshots_t *self, uint64_t index)
+{
+    self->kept.index = index;
+    self->kept.until_ns = fiber_now_ns () + 3600 * INT64_C (1000000000);
+    if (self->files) {
+        raft_files_pin_until (self->files, index, self->kept.until_ns);
+    }
 }
 
 void raft_snapshots_see_error (raft_snapshots_t *self, int rc)
@@ -199,6 +219,9 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
         break;
     case SNAPSHOT_ORIGIN:
         self->origin = ((snapshot_origin_t *) message)->origin;
+        break;
+    case SNAPSHOT_KEEP:
+        s_keep (self, ((snapshot_keep_t *) message)->index);
         break;
     case SNAPSHOT_CANCEL:
         raft_snapshot_send_cancel (self, ((snapshot_cancel_t *) message)->node_id);

@@ -31,6 +31,7 @@ enum {
                          // also NET_ADMIN (net_requests_t), a client's snapshot_read: answered here
     SNAPSHOT_REUSE,      // snapshot_reuse_t: the client is answered here, or see SNAPSHOT_UNUSABLE
     SNAPSHOT_ORIGIN,     // snapshot_origin_t: not answered
+    SNAPSHOT_KEEP,       // snapshot_keep_t: not answered
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
@@ -54,6 +55,12 @@ typedef struct {
     actor_message_t message;
     uint64_t origin;
 } snapshot_origin_t;
+
+// A backup will fetch this snapshot later, so newer ones must not replace it for a while.
+typedef struct {
+    actor_message_t message;
+    uint64_t index;
+} snapshot_keep_t;
 
 // At any time, but one after the other, and not while the machine takes a snapshot (one that is
 // being saved all the same is given up first). Its answer tells when the machine has the state.

@@ -44,6 +44,10 @@ struct raft_snapshots {
     unsigned fibers;                  // besides main
     fiber_condition_t *ended;         // one of them has ended
     struct {
+        uint64_t index; // See snapshot_keep_t.
+        int64_t until_ns;
+    } kept;
+    struct {
         uint64_t index;   // Of the last snapshot that was checked because a receiver refused it.
         int64_t until_ns; // It is not checked for that reason again before this time.
         bool is_bad;

@@ -128,6 +128,9 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
     if (rc == 0 && !is_refused) {
         rc = s_read (self, index, offset, &got, &total);
     }
+    if (rc == 0 && got > 0 && index == owner->kept.index) {
+        owner->kept.until_ns = offset + got < total ? fiber_now_ns () + HOLD_NS : 0;
+    }
     if (is_refused) {
         const char *text = "the group has topics, and this client is too old to save their "
                            "messages: use `dtctl backup save` of version 0.3.0 or later";

@@ -81,6 +81,9 @@ bool raft_files_are_named (const raft_files_t *self, uint64_t index);
 // Keep the files of a snapshot for half a minute more, because a node or a backup is fetching them.
 void raft_files_pin (raft_files_t *self, uint64_t index);
 
+// The same until a given time, or until the snapshot is pinned again.
+void raft_files_pin_until (raft_files_t *self, uint64_t index, int64_t until_ns);
+
 // Keep the files that no snapshot names for a minute more, because a transfer may need them.
 void raft_files_keep_unnamed (raft_files_t *self);
 

@@ -25,6 +25,11 @@ typedef struct {
 
 void raft_files_pin (raft_files_t *self, uint64_t index)
 {
+    raft_files_pin_until (self, index, fiber_now_ns () + PIN_NS);
+}
+
+void raft_files_pin_until (raft_files_t *self, uint64_t index, int64_t until_ns)
+{
     if (self->table.count == 0) {
         return;
     }
@@ -35,7 +40,7 @@ void raft_files_pin (raft_files_t *self, uint64_t index)
             pin = &self->pins[i];
         }
     }
-    *pin = (files_pin_t){index, fiber_now_ns () + PIN_NS};
+    *pin = (files_pin_t){index, until_ns};
 }
 
 void raft_files_keep_unnamed (raft_files_t *self)

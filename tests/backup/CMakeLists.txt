@@ -7,5 +7,13 @@ target_link_options (test_backup_files PRIVATE
 dt_test (test_backup_messages SOURCES test_backup_messages.c fake_cluster.c LINK dt_node dt_storage_quiet dt_storage_sim)
 dt_test (test_backup_dispute SOURCES test_backup_dispute.c LINK dt_backup)
 dt_test (test_backup_topic SOURCES test_backup_topic.c LINK dt_backup dt_kv_model)
+dt_test (test_backup_cut
+    SOURCES test_backup_cut.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/backup/backup_cut.c
+    LINK dt_backup dt_cross_world)
+target_compile_definitions (test_backup_cut PRIVATE DT_PLANTED_BUGS)
+foreach (bug backup-without-pause backup-cut-unchecked)
+    add_test (NAME backup_planted_${bug} COMMAND test_backup_cut)
+    set_tests_properties (backup_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
+endforeach ()
 dt_fuzz (fuzz_backup_manifest SOURCES fuzz_backup_manifest.c LINK dt_backup)
 dt_fuzz (fuzz_backup_scan SOURCES fuzz_backup_scan.c LINK dt_backup)

@@ -55,6 +55,7 @@ dt_test (test_dtkv_topic_move_model SOURCES test_dtkv_topic_move_model.c LINK dt
 dt_test (test_dtkv_enclaves SOURCES test_dtkv_enclaves.c LINK dt_kv_model)
 dt_library (dt_cross_world SOURCES cross_world.c LINK dt_kv_model dt_crossing)
 dt_test (test_dtkv_cross SOURCES test_dtkv_cross.c LINK dt_cross_world)
+dt_test (test_dtkv_hold_ops SOURCES test_dtkv_hold_ops.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_model SOURCES test_dtkv_cross_model.c LINK dt_cross_world)
 dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)
 dt_test (test_dtkv_guests SOURCES test_dtkv_guests.c LINK dt_kv_model)

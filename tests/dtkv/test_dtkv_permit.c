@@ -93,6 +93,8 @@ static const permit_case_t s_cases[] = {
     {PROTOCOL_SUBTREE_CHECK, "['secret' 1 2 0]"},
     {PROTOCOL_SUBTREE_MOVE, "['secret' 2 0 7]"},
     {PROTOCOL_SUBTREE_CANCEL, "[7]"},
+    {PROTOCOL_TRANSACTION_LIST, "[10]"},
+    {PROTOCOL_TRANSACTION_END, "[7 0]"},
 };
 
 START_TEST (no_operation_gets_through_without_its_right)
@@ -136,6 +138,7 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_SESSION_LIST:
     case PROTOCOL_SESSION_NODES:
     case PROTOCOL_GROUP_USAGE:
+    case PROTOCOL_TRANSACTION_LIST:
     case PROTOCOL_SUBTREE_STATUS:
     case PROTOCOL_SUBTREE_CHECK:
     case PROTOCOL_SUBTREE_MOVE:
@@ -144,6 +147,7 @@ static const char *s_allowing_verbs (uint16_t operation)
     case PROTOCOL_MOUNT:
     case PROTOCOL_UNMOUNT:
     case PROTOCOL_RAISE_INDEX:
+    case PROTOCOL_TRANSACTION_END:
     case PROTOCOL_VERSIONS_FORGET:
     case PROTOCOL_TOPIC_BEGIN:
     case PROTOCOL_TOPIC_FILL:

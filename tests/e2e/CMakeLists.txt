@@ -32,7 +32,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               unloadable
               recovery
               spread
-              cross
+              cross cross_operator
               wall_clock
               turns topics queues versions
               wire topics_faults topics_large backup_publishing

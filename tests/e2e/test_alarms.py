@@ -240,6 +240,8 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
         ("dongting_memory_bytes", "", "81"),
     ],
     "DongtingQuotaNear": [("dongting_group_quotas_near", "", "1")],
+    "DongtingTransactionInDoubt": [("dongting_group_holds_in_doubt", "", "1")],
+    "DongtingTransactionBroken": [("dongting_group_broken_promises_total", "", "1")],
     "DongtingWatchersBehind": [("dongting_group_watch_lag", 'instance="db2"', "20000")],
     "DongtingBackupOld": [
         ("dongting_group_backup_timestamp_seconds", "", "1"),

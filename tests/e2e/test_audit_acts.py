@@ -33,6 +33,7 @@ ONLY_LOOK = {
     "session_nodes",
     "subtree_status",
     "subtree_check",
+    "transaction_list",
     "watch_list",
 }
 OVERRIDE, CSI = "\u202e", "\u009b"

@@ -114,7 +114,7 @@ node ls; node add 4; node drain 2; node remove 2; node replace 2 4; node setting
 balance; plan ls; plan show 1; plan follow 1; plan cancel 1; catalog show; catalog set balance yes; catalog rebuild
 members; member ls; member promote 2; member demote 2; member remove 2; config commit; config abort
 transfer-leader; level show; level raise; group ls; group add 2; group rm 2; group status 2; group restart 2
-group show 2; group set 2 sleep-after=0s; mount k 2; unmount k; mounts; move-subtree k --to 2
+group show 2; group set 2 sleep-after=0s; mount k 2; unmount k; mounts; move-subtree k --to 2; transactions
 quota set k --keys 1; quota show; quota rm k; limit set a connections 1; limit show; limit rm a
 """
 

@@ -435,6 +435,10 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "partitions_set": [PATH, None],
     "topic_file_read": [1, 1, 0, 0, 1],
     "subtree_status": [],
+    "transaction_list": [],
+    "transaction_end": [1, 0],
+    "transaction_pause": [0],
+    "snapshot_begin": None,
     "subtree_check": [b"secret", 1, 2, 0],
 }
 

@@ -86,7 +86,8 @@ START_TEST (each_operation_that_needs_operate_or_admin_is_recorded)
     }
     // Only what changes nothing and reveals no value may succeed without a line.
     ck_assert_str_eq (unrecorded, "watch_list session_list session_nodes slow report node_settings "
-                                  "cluster_get subtree_status subtree_check usage group_usage ");
+                                  "cluster_get subtree_status subtree_check usage group_usage "
+                                  "transaction_list ");
 }
 END_TEST
 

@@ -37,6 +37,8 @@
 #define RULE_CONFIG_GET        NODES, 1, "nil"
 #define RULE_CONFIG_SET        NODES, 2, "[ group-setting ]"
 #define RULE_SNAPSHOT_TAKE     NODES, 4, "nil => snapshot [ A"
+#define RULE_SNAPSHOT_BEGIN    NODES, 1, "nil => snapshot [ A"
+#define RULE_TRANSACTION_PAUSE NODES, 1, "[ 0..200 0|1 ]"
 #define RULE_SNAPSHOT_READ     NODES, 1, "?snapshot @@ [ $a 0 ]"
 
 // dtd serves the first three. The others need a group with an application's state machine.
@@ -60,6 +62,7 @@
 #define RULE_CONFIG_PREPARE    OPERATOR, 0, ""
 #define RULE_CONFIG_COMMIT     OPERATOR, 0, ""
 #define RULE_CONFIG_ABORT      OPERATOR, 0, ""
+#define RULE_TRANSACTION_END   OPERATOR, 0, ""
 #define RULE_TOPIC_FILE_READ   OPERATOR, 0, ""
 
 #define RULE_SESSION_OPEN      TEMPORARY, 1, "[ 1000|3000..20000|3000..20000|86400000 ] => session [ A"
@@ -97,6 +100,7 @@
 #define RULE_GUARDED           LOCKS, 4, "?lock [ [ [ $ $a ] ] guardable ]"
 
 #define RULE_TRANSACTION       TRANSACTIONS, 12, "[ [ conditions ] [ 5*step ] [ 2*step ] ]"
+#define RULE_TRANSACTION_LIST  TRANSACTIONS, 1, "[ 0..20 ]"
 
 #define RULE_GET_AT            HISTORY, 2, "?key [ $ $index ~META ]"
 #define RULE_DIFF              HISTORY, 2, "?key [ $parent $index 0 ~KEYS_ONLY 1..100 ]"

@@ -159,6 +159,9 @@ typedef enum {
     X (WATCHES, "watches", PRINCIPAL, GROUP, COUNT, 0, \
        "Watches, and their streams.", "`watches-max`, and 10,000 streams. Clients that have less " \
        "than a tenth of that can use a quarter more.", "TOO_MANY_WATCHES.") \
+    X (HOLD_BYTES, "hold-bytes", PRINCIPAL, GROUP, BYTES, 3, \
+       "Unfinished transactions across groups, and writes that wait for one: the group's part of the request, and " \
+       "about 100 bytes for each path.", "64 MiB.", "BUSY.") \
     X (VERSIONED, "versioned-subtrees", GRANTS, GROUP, COUNT, 3, \
        "Subtrees that keep versions.", "256.", "OVER_QUOTA.") \
     X (TRACKS, "tracked-paths", GRANTS, GROUP, COUNT, 3, \
@@ -226,13 +229,13 @@ typedef uint64_t protocol_charge_t;
 #define PROTOCOL_IN(NAME) (UINT64_C (1) << PROTOCOL_POOL_##NAME)
 
 // What an operation is charged to, besides the pools of its port. A write is also charged to `writes`
-// and `kept-bytes`.
+// and `kept-bytes`, and to `hold-bytes` if it waits for another group.
 #define PROTOCOL_CHARGE_PORT     0
 #define PROTOCOL_CHARGE_DATA     (PROTOCOL_IN (KEYS) | PROTOCOL_IN (BYTES))
 #define PROTOCOL_CHARGE_MESSAGES (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (DISK))
 #define PROTOCOL_CHARGE_INSIDE                                                                     \
     (PROTOCOL_CHARGE_RESTORE | PROTOCOL_CHARGE_TOPIC | PROTOCOL_CHARGE_FEED |                      \
-     PROTOCOL_CHARGE_VERSIONED | PROTOCOL_CHARGE_MOUNT)
+     PROTOCOL_CHARGE_VERSIONED | PROTOCOL_CHARGE_MOUNT | PROTOCOL_IN (HOLD_BYTES))
 #define PROTOCOL_CHARGE_SESSION   (PROTOCOL_IN (SESSIONS) | PROTOCOL_IN (LEASES))
 #define PROTOCOL_CHARGE_WAIT      PROTOCOL_IN (WAITS)
 #define PROTOCOL_CHARGE_WATCH     (PROTOCOL_IN (WATCHES) | PROTOCOL_IN (WATCH_BYTES))

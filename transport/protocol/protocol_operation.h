@@ -141,6 +141,8 @@ typedef enum {
        PORT, "[ dry-run ? ]", .labels = "dry run") \
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ node ? ]") \
+    X (TRANSACTION_PAUSE, 232, transaction_pause, NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       PORT, "[ duration-ms, waits ? ]; duration-ms at most 5000, waits 0 or 1", .labels = "duration-ms,waits") \
     X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
 
@@ -170,7 +172,9 @@ typedef enum {
        PORT, "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]", \
        .labels = "step,revival,from node,commit index,last index") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "[ in-memory ? ]", .labels = "in memory")
+       PORT, "[ in-memory ? ]", .labels = "in memory") \
+    X (SNAPSHOT_BEGIN,    233, snapshot_begin,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       PORT, "nil")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \
@@ -288,6 +292,10 @@ typedef enum {
        PORT, "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
     X (SUBTREE_CHECK,     130, subtree_check,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        PORT, "[ path, source, target, holder ]") \
+    X (TRANSACTION_LIST,  230, transaction_list,  READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       PORT, "[ items-max ?, first-id ? ]; items-max at most 1000") \
+    X (TRANSACTION_END,   231, transaction_end,   WRITE,  ADMIN,   NO,      CORRECTIONS, NONE,    NO,          YES,    NONE,    \
+       PORT, "[ id, commits ]; commits 0 or 1", .labels = "transaction,commits") \
     X (TOPIC_SET,         132, topic_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
        TOPIC, "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
        "mode 0 to 3, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536", \

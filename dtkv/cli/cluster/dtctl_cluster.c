@@ -14,6 +14,7 @@
 #include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_moved.h"
 #include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/cluster/admin_transactions.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
 
@@ -177,6 +178,9 @@ static int dtctl_cluster (dtctl_t *self)
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (admin_dispute_tell (DTCTL_CALLER (self), &others.view)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (admin_transactions_tell (DTCTL_CALLER (self), &others.view)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (dtctl_others_tell (&others) != 0) {

@@ -52,6 +52,9 @@ static bool s_is_disputed (const restore_t *self)
         dtctl_complain ("note: the groups disagreed when this backup was taken, but not about what "
                         "is restored now");
     }
+    if (backup_reader_defects (self->reader).is_torn) {
+        dtctl_complain ("warning: this backup may have only a part of a transaction across groups");
+    }
     return is_disputed;
 }
 

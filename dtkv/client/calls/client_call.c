@@ -86,9 +86,12 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == (dt_admin_t) DT_OPERATION_GET ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_GET ||
                  operation == (dt_admin_t) DT_OPERATION_GROUP_USAGE ||
+                 operation == (dt_admin_t) DT_OPERATION_TRANSACTION_LIST ||
+                 operation == (dt_admin_t) DT_OPERATION_TRANSACTION_PAUSE ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_KEEPALIVE ||
                  operation == (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ;
-    const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE;
+    const bool writes = operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_TAKE &&
+                        operation != (dt_admin_t) DT_OPERATION_SNAPSHOT_BEGIN;
     uint8_t flags = reads ? SLOT_SAFE : writes ? SLOT_WRITE : 0;
     client_call_t call = {(uint8_t) operation, flags, options, callback, user, {0}};
     if (body.bytes == 0) {

@@ -121,6 +121,10 @@ typedef struct {
         dtkv_publish_request_t publish;
         dtkv_queue_request_t queue;
         struct {
+            uint64_t id; // With which a page begins, or of the transaction to end.
+            bool commits;
+        } hold;
+        struct {
             bool writes, nests;
         } transaction;
         struct {

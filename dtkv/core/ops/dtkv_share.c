@@ -475,6 +475,8 @@ static void s_report_all (s_report_t *self)
     const dtkv_limits_t *limits = self->view->limits;
     s_report (self, NULL, PROTOCOL_POOL_KEPT_BYTES,
               (s_share_t){sessions->bytes, limits->session_all_bytes_max});
+    s_report (self, NULL, PROTOCOL_POOL_HOLD_BYTES,
+              (s_share_t){self->view->tree->holds.memory, DTKV_HOLDS_BYTES_MAX});
     s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
               (s_share_t){sessions->count - sessions->shared, limits->sessions_max});
     s_report (self, NULL, PROTOCOL_POOL_LEASES,
@@ -500,6 +502,9 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
             (s_share_t){kept, protocol_ledger_share (PROTOCOL_POOL_KEPT_BYTES, size - size / 4,
                                                      sessions->bytes, kept)});
     }
+    s_report (self, who, PROTOCOL_POOL_HOLD_BYTES,
+              (s_share_t){dtkv_holds_memory_of (&tree->holds, who->number),
+                          dtkv_holds_share (&tree->holds, who->number)});
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
         s_report (self, who, PROTOCOL_POOL_LEASES,
                   s_share_of_leases (tree, sessions, self->payers, who));

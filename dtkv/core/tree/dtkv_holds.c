@@ -9,9 +9,11 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "transport/protocol/protocol_holds.h"
+#include "transport/protocol/protocol_ledger.h"
 
 enum {
-    ELEMENTS = 16,
+    ELEMENTS = 17,
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
@@ -56,6 +58,7 @@ static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         msgpack_write_uint (out, numbers[i]);
     }
+    msgpack_write_uint (out, hold->forced);
     msgpack_write_bool (out, hold->is_proven);
     s_write_bytes (out, hold->claims);
     s_write_bytes (out, hold->body);
@@ -78,6 +81,7 @@ static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
     hold.node = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     hold.round = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     hold.operation = (uint32_t) msgpack_cursor_uint_max (cursor, UINT8_MAX);
+    hold.forced = (uint32_t) msgpack_cursor_uint_max (cursor, PROTOCOL_FORCED_COMMIT);
     hold.is_proven = msgpack_cursor_bool (cursor);
     hold.claims = msgpack_cursor_bytes (cursor);
     hold.body = msgpack_cursor_bytes (cursor);
@@ -178,12 +182,61 @@ static dt_figures_t s_figures (const s_claim_t *claim)
     return figures;
 }
 
+typedef struct {
+    uint64_t writer, memory;
+} s_share_t;
+
+static bool s_writer_is_before (const void *share, const void *writer)
+{
+    return ((const s_share_t *) share)->writer < *(const uint64_t *) writer;
+}
+
+// NULL if the writer has none. `*at` is its position either way.
+static s_share_t *s_find_share (const dtkv_holds_t *self, uint64_t writer, size_t *at)
+{
+    *at = dt_ranked_search (&self->shares, s_writer_is_before, &writer, NULL);
+    s_share_t *share = dt_ranked_at (&self->shares, *at);
+    return share && share->writer == writer ? share : NULL;
+}
+
+// `bytes` may be negative, modulo 2^64.
+static void s_charge (dtkv_holds_t *self, uint64_t writer, uint64_t bytes)
+{
+    size_t at;
+    s_share_t *share = s_find_share (self, writer, &at);
+    if (!share) {
+        share = dt_memdup (&(s_share_t){writer, 0}, sizeof *share);
+        dt_ranked_insert (&self->shares, at, share);
+    }
+    self->memory += bytes;
+    share->memory += bytes;
+    if (share->memory == 0) {
+        free (dt_ranked_remove (&self->shares, at));
+    }
+}
+
+uint64_t dtkv_holds_memory_of (const dtkv_holds_t *self, uint64_t writer)
+{
+    size_t at;
+    const s_share_t *share = s_find_share (self, writer, &at);
+    return share ? share->memory : 0;
+}
+
+uint64_t dtkv_holds_share (const dtkv_holds_t *self, uint64_t writer)
+{
+    return protocol_ledger_share (PROTOCOL_POOL_HOLD_BYTES, DTKV_HOLDS_BYTES_MAX, self->memory,
+                                  dtkv_holds_memory_of (self, writer));
+}
+
 // `sign` is 1 or UINT64_MAX.
 static void s_count (dtkv_holds_t *self, const s_record_t *record, uint64_t sign)
 {
     const dtkv_hold_t *hold = &record->hold;
     self->digest += sign * record->digest;
-    self->memory += sign * (CLAIM_MEMORY * (record->count + 2) + record->encoded.bytes);
+    s_charge (self, hold->writer,
+              sign * (CLAIM_MEMORY * (record->count + 2) + record->encoded.bytes));
+    self->doubtful += (uint32_t) sign * (hold->state == DTKV_HOLD_DOUBTFUL);
+    self->promises += (uint32_t) sign * (hold->state == DTKV_HOLD_GRANTED && hold->body.bytes > 0);
     self->granted += (uint32_t) sign * s_is_granted (hold);
     self->waiting += (uint32_t) sign * (hold->state == DTKV_HOLD_WAITING);
     if (s_is_granted (hold) && hold->body.bytes > 0) {
@@ -231,6 +284,11 @@ dtkv_hold_t *dtkv_holds_at (const dtkv_holds_t *self, size_t at)
     return dt_ranked_at (&self->items, at);
 }
 
+size_t dtkv_holds_position (const dtkv_holds_t *self, uint64_t id)
+{
+    return s_position (self, id);
+}
+
 dtkv_hold_t *dtkv_holds_find (const dtkv_holds_t *self, uint64_t id)
 {
     dtkv_hold_t *hold = dtkv_holds_at (self, s_position (self, id));
@@ -241,8 +299,16 @@ void dtkv_holds_deinit (dtkv_holds_t *self)
 {
     dt_ranked_deinit (&self->claims, NULL);
     dt_ranked_deinit (&self->items, free);
+    dt_ranked_deinit (&self->shares, free);
     free (self->promised);
     *self = (dtkv_holds_t){0};
+}
+
+void dtkv_holds_clear (dtkv_holds_t *self)
+{
+    const uint64_t fence = self->fence;
+    dtkv_holds_deinit (self);
+    self->fence = fence;
 }
 
 // --- conflicts -------------------------------------------------------------------------------------
@@ -427,6 +493,9 @@ void dtkv_holds_check (const dtkv_holds_t *self)
     dt_assert (counted.memory == self->memory);
     dt_assert (counted.granted == self->granted);
     dt_assert (counted.waiting == self->waiting);
+    dt_assert (counted.doubtful == self->doubtful);
+    dt_assert (counted.promises == self->promises);
+    dt_assert (dt_ranked_count (&counted.shares) == dt_ranked_count (&self->shares));
     dt_ranked_check (&self->claims);
     dtkv_holds_deinit (&counted);
 }

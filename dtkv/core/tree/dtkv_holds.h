@@ -48,6 +48,7 @@ typedef struct {
     uint32_t node;          // The node that coordinates.
     uint32_t round;         // Of the latest PREPARE.
     uint32_t operation;     // Of the write.
+    uint32_t forced;        // A protocol_forced_t: how an operator has ended it in the home's place.
     bool is_proven;         // As in dt_entry_t.
     msgpack_slice_t claims; // A run of paths, each followed by whether it is written.
     msgpack_slice_t body;   // Of the write, if there is one. DECIDED: a run of groups and tickets.
@@ -69,6 +70,11 @@ typedef struct {
     uint64_t memory;
     uint32_t granted; // Including the doubtful ones.
     uint32_t waiting;
+    uint32_t doubtful;
+    uint32_t promises;       // The holds in the state GRANTED that have a write.
+    dt_ranked_t shares;      // Owned: `memory` by writer.
+    uint64_t written_position; // As in protocol_holds_t. These two are not replicated.
+    uint64_t written_ms;
     dtkv_growth_t *promised; // Owned: DTKV_HOLDS_WRITERS sums, by the writer's remainder; or NULL.
     uint64_t retry_ms;       // No CLOCK entry is wanted before this time. It is not replicated.
 } dtkv_holds_t;
@@ -78,6 +84,9 @@ void dtkv_holds_deinit (dtkv_holds_t *self);
 // NULL if there is none.
 dtkv_hold_t *dtkv_holds_find (const dtkv_holds_t *self, uint64_t id);
 dtkv_hold_t *dtkv_holds_at (const dtkv_holds_t *self, size_t at);
+
+// Of the first hold whose id is at least this one.
+size_t dtkv_holds_position (const dtkv_holds_t *self, uint64_t id);
 
 // Add a copy of a hold, or replace the one with its id. `hold` may borrow from the one that it replaces.
 void dtkv_holds_put (dtkv_holds_t *self, const dtkv_hold_t *hold);
@@ -100,6 +109,13 @@ const dtkv_hold_t *dtkv_holds_against_any (const dtkv_holds_t *self, msgpack_sli
 bool dtkv_holds_is_turn (const dtkv_holds_t *self, msgpack_slice_t claims, uint64_t ticket);
 
 dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, uint64_t writer);
+
+// The part of `memory` that a principal's transactions take, and how much they may take.
+uint64_t dtkv_holds_memory_of (const dtkv_holds_t *self, uint64_t writer);
+uint64_t dtkv_holds_share (const dtkv_holds_t *self, uint64_t writer);
+
+// Drop all holds and records. The fence stays.
+void dtkv_holds_clear (dtkv_holds_t *self);
 
 // 0 for an empty table.
 uint64_t dtkv_holds_digest (const dtkv_holds_t *self);

@@ -112,6 +112,27 @@ static void s_forget_other_groups (const node_backup_t *backup, uint64_t index)
     dt_buffer_deinit (&payload);
 }
 
+// The groups of data directories, and those of a backup that says that it may have a part of a transaction,
+// finish their transactions among themselves. Any other backup with a manifest has none to finish. Snapshot
+// files are from different moments, and the group that would decide may not be restored at all.
+static void s_drop_holds (const restore_t *self)
+{
+    const node_backup_t *backup = &self->backup;
+    const bool has_manifest = self->reader && backup_reader_has_manifest (self->reader);
+    if (!dtkv_machine_is (backup->machine) ||
+        (has_manifest ? backup_reader_manifest (self->reader)->is_torn : backup->node_id != 0)) {
+        return;
+    }
+    dtkv_holds_t *holds = dtkv_store_visit_holds (dtkv_machine_store (backup->machine));
+    if (!has_manifest && holds->memory > 0) {
+        dt_log_warn (self->env, s_part,
+                     "the snapshot of group %" PRIu32 " has %zu unfinished transactions across "
+                     "groups. They are dropped, so the restored groups may have only a part of them",
+                     backup->group_id, dt_ranked_count (&holds->items));
+    }
+    dtkv_holds_clear (holds);
+}
+
 // A subtree that moved after the backup may have raised this group's indexes to those of any other
 // group. These are whole steps ahead if that group has been through more restores, so the difference
 // is made up. Only a manifest says where the other groups are.
@@ -146,6 +167,7 @@ static int s_raise_index (restore_t *self)
         dtkv_topics_raise_ids (dtkv_store_tree (dtkv_machine_store (backup->machine))->topics, step);
     }
     s_forget_other_groups (backup, backup->index - 1);
+    s_drop_holds (self);
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,
         .index = backup->index,

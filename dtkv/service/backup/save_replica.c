@@ -422,24 +422,177 @@ static int s_take_from (const s_visit_t *self, uint64_t index, bool node_checks,
     }
 }
 
+// Find the arguments for that function.
+static int s_get_ready (const s_visit_t *self, uint64_t *index, bool *node_checks)
+{
+    int rc = 0;
+    // Nodes do not record a denied read, so this finds most refusals without a misleading line.
+    if (self->link->client) {
+        (void) s_get (self, DTKV_ACCESS_PATH_COPY, s_plain (self, DT_READ_STALE));
+        rc = s_refuse_denied (self);
+    }
+    rc = rc ? rc : s_find_index_to_reach (self, index);
+    const bool is_current = self->options.read_mode != DT_READ_STALE;
+    *node_checks = is_current && *index == self->options.min_index;
+    if (rc == 0 && is_current) {
+        s_renew_rules (self, index);
+    }
+    return rc;
+}
+
 static int s_take (void *context, backup_replica_t replica, backup_taken_t *taken,
                    backup_why_t *why)
 {
     s_visit_t visit;
     uint64_t index = 0;
+    bool node_checks = false;
     int rc = s_begin (&visit, context, replica, why);
-    // Nodes do not record a denied read, so this finds most refusals without a misleading line.
-    if (rc == 0 && visit.link->client) {
-        (void) s_get (&visit, DTKV_ACCESS_PATH_COPY, s_plain (&visit, DT_READ_STALE));
-        rc = s_refuse_denied (&visit);
-    }
-    rc = rc ? rc : s_find_index_to_reach (&visit, &index);
-    const bool is_current = visit.options.read_mode != DT_READ_STALE;
-    const bool node_checks = is_current && index == visit.options.min_index;
-    if (rc == 0 && is_current) {
-        s_renew_rules (&visit, &index);
-    }
+    rc = rc ? rc : s_get_ready (&visit, &index, &node_checks);
     return rc ? rc : s_take_from (&visit, index, node_checks, taken);
+}
+
+// --- taking at a cut -----------------------------------------------------------------------------
+
+// Wait until the node has a snapshot from `index` on, or writes none. `*status` is the last answer.
+static int s_wait_for_snapshot (const s_visit_t *self, uint64_t index, admin_node_t *status)
+{
+    const uint64_t deadline_ms = s_now_ms (self) + self->port->busy_wait_ms;
+    for (uint32_t poll_ms = 2;; poll_ms = poll_ms < POLL_MS / 2 ? 2 * poll_ms : POLL_MS) {
+        *status = s_status (self, self->options);
+        if (!status->answers) {
+            return s_fail_request (self);
+        }
+        if (status->snapshot_index >= index || !status->is_taking_snapshot) {
+            return 0;
+        }
+        if (s_now_ms (self) >= deadline_ms) {
+            return s_fail (self, SAVE_STILL_BUSY, "it did not finish a snapshot in time");
+        }
+        if (!s_pause (self, poll_ms)) {
+            return s_fail (self, SAVE_INTERRUPTED, "interrupted; nothing is saved");
+        }
+    }
+}
+
+// The index needs no check later, because snapshot_begin is a linearizable read.
+static int s_prepare (void *context, backup_replica_t replica, backup_why_t *why)
+{
+    s_visit_t visit;
+    uint64_t index = 0;
+    bool node_checks = false;
+    int rc = s_begin (&visit, context, replica, why);
+    rc = rc ? rc : s_get_ready (&visit, &index, &node_checks);
+    if (rc != 0) {
+        return rc;
+    }
+    admin_node_t status = s_status (&visit, visit.options);
+    return status.is_taking_snapshot
+               ? s_wait_for_snapshot (&visit, status.snapshot_index + 1, &status)
+               : 0;
+}
+
+static int s_begin_snapshot (void *context, backup_begun_t *begun, backup_why_t *why)
+{
+    s_visit_t visit;
+    const int rc = s_begin (&visit, context, begun->replica, why);
+    if (rc != 0) {
+        return rc;
+    }
+    const dt_result_t *result = &visit.link->result;
+    visit.options.timeout_ms = SAVE_BEGIN_MS;
+    const int code = s_send (&visit, DT_OPERATION_SNAPSHOT_BEGIN, &(dt_buffer_t){0}, visit.options);
+    if (code != DT_SUCCESS) {
+        return code == DT_SNAPSHOT_BUSY
+                   ? backup_why (why, DT_ERR_SNAPSHOT_BUSY, "the node is writing another snapshot")
+                   : s_fail_request (&visit);
+    }
+    begun->taken = (backup_taken_t){.node_id = result->node_id};
+    const msgpack_slice_t body = {result->body.data, result->body.bytes};
+    return protocol_number_read (body, &begun->taken.index) == 0 && begun->taken.index > 0
+               ? 0
+               : s_fail (&visit, SAVE_BAD_REPLY, "its reply is malformed");
+}
+
+static int s_await (void *context, const backup_begun_t *begun, backup_taken_t *taken,
+                    backup_why_t *why)
+{
+    s_visit_t visit;
+    admin_node_t status;
+    int rc = s_begin (&visit, context, begun->replica, why);
+    rc = rc ? rc : s_wait_for_snapshot (&visit, begun->taken.index, &status);
+    if (rc != 0) {
+        return rc;
+    }
+    *taken = begun->taken;
+    taken->bytes = status.snapshot_bytes;
+    dt_bytes_t piece;
+    return status.snapshot_index == taken->index ||
+                   (s_ask_piece (&visit, taken->index, 0) == DT_SUCCESS &&
+                    dt_result_piece (&visit.link->result, &piece, &taken->bytes))
+               ? 0
+               : backup_why (why, DT_ERR_AGAIN, "the node does not have the snapshot");
+}
+
+static void s_send_pause (save_source_t *self, uint32_t duration_ms, bool waits)
+{
+    const uint32_t *nodes = (const uint32_t *) (const void *) self->paused.data;
+    for (size_t i = 0; i < self->paused.bytes / sizeof *nodes; i++) {
+        s_visit_t visit;
+        backup_why_t why;
+        if (s_begin (&visit, self, (backup_replica_t){.node = nodes[i]}, &why) == 0) {
+            dt_buffer_t body = {0};
+            msgpack_write_array (&body, 2);
+            msgpack_write_uint (&body, duration_ms);
+            msgpack_write_uint (&body, waits);
+            (void) s_send (&visit, DT_OPERATION_TRANSACTION_PAUSE, &body, visit.options);
+        }
+    }
+}
+
+// The nodes are greeted first, so that the pause waits neither for a connection nor for a dead node. A
+// node that is left out can only make the cut fail.
+static void s_hold_back (void *context, uint32_t duration_ms)
+{
+    save_source_t *self = context;
+    if (duration_ms == 0) {
+        s_send_pause (self, 0, false);
+        return;
+    }
+    dt_buffer_clear (&self->paused);
+    for (size_t i = 0; i < self->view.catalog.nodes_count; i++) {
+        const cluster_node_t *node = &self->view.catalog.nodes[i];
+        const uint32_t id = node->id == self->home.limits.node_id ? 0 : node->id;
+        s_visit_t visit;
+        backup_why_t why;
+        if (node->is_up && s_begin (&visit, self, (backup_replica_t){.node = id}, &why) == 0 &&
+            s_send (&visit, DT_OPERATION_PING, &(dt_buffer_t){0}, visit.options) == DT_SUCCESS) {
+            dt_buffer_append (&self->paused, &id, sizeof id);
+        }
+    }
+    s_send_pause (self, duration_ms, false);
+    s_send_pause (self, duration_ms, true);
+}
+
+static int s_ask_holds (void *context, backup_replica_t replica, bool is_stale,
+                        protocol_holds_t *holds, backup_why_t *why)
+{
+    s_visit_t visit;
+    const int rc = s_begin (&visit, context, replica, why);
+    if (rc != 0) {
+        return rc;
+    }
+    const dt_result_t *result = &visit.link->result;
+    const int code =
+        admin_link_ask_number (visit.link, DT_OPERATION_TRANSACTION_LIST, 0,
+                               s_plain (&visit, is_stale ? DT_READ_STALE : DT_READ_LINEARIZABLE));
+    if (code != DT_SUCCESS) {
+        return backup_why (
+            why, code == DT_UNKNOWN_OPERATION ? DT_ERR_UNKNOWN_OPERATION : s_error (&visit), "%s",
+            dt_code_text (code));
+    }
+    return protocol_holds_read (holds, (msgpack_slice_t){result->body.data, result->body.bytes})
+               ? 0
+               : backup_why (why, DT_ERR_MALFORMED, "its reply is malformed");
 }
 
 // --- reading -------------------------------------------------------------------------------------
@@ -531,4 +684,9 @@ void save_replica_connect (backup_source_t *source)
     source->read = s_read;
     source->ask_moves = s_ask_moves;
     source->ask_blocks = s_ask_blocks;
+    source->ask_holds = s_ask_holds;
+    source->prepare = s_prepare;
+    source->hold_back = s_hold_back;
+    source->begin = s_begin_snapshot;
+    source->await = s_await;
 }

@@ -287,6 +287,7 @@ void save_source_deinit (save_source_t *self)
         admin_link_close (&links[i]);
     }
     dt_buffer_deinit (&self->links);
+    dt_buffer_deinit (&self->paused);
     admin_link_close (&self->member);
     admin_link_close (&self->home);
     admin_cluster_deinit (&self->view);

@@ -11,6 +11,8 @@
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 
+enum { SAVE_BEGIN_MS = 2000 }; // The timeout of snapshot_begin, during which transactions wait.
+
 // Why a replica gives no snapshot.
 typedef enum {
     SAVE_REQUEST_FAILED, // The link has the result.
@@ -43,6 +45,7 @@ typedef struct {
     admin_link_t home;
     dt_buffer_t links;   // An admin_link_t for each other node that was needed.
     admin_link_t member; // To a node that reaches the reconciler, if the nearest one does not.
+    dt_buffer_t paused;  // The ids of the nodes that hold back transactions, as uint32_t.
     bool has_sought;     // It is looked for only once.
 } save_source_t;
 

@@ -62,6 +62,8 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"snapshot_alarms", &self->snapshot_alarms},
         {"clock_jump_ms", &self->clock_jump_ms},
         {"clock_ahead_node", &self->clock_ahead_node},
+        {"holds_in_doubt", &self->holds_in_doubt},
+        {"broken_promises", &self->broken_promises},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -73,6 +75,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"superseded", &self->superseded},   {"insecure", &self->insecure},
         {"astray", &self->diverged},         {"ready", &self->ready},
         {"rules_stale", &self->rules_stale}, {"snapshot_rejected", &self->snapshot_rejected},
+        {"taking_snapshot", &self->is_taking_snapshot},
     };
     const struct {
         const char *name;

@@ -65,6 +65,7 @@ typedef struct {
     bool diverged;          // it knows that its state is wrong, and waits for another
     bool rules_stale;       // No other node confirms its access rules.
     bool snapshot_rejected; // This group is one of `alarm_groups`.
+    bool is_taking_snapshot;
     bool differs;           // `compared` is not what the others had.
     uint64_t plain_peers;   // Open unencrypted connections from other nodes.
     uint64_t damaged_files; // Message files that need repair.
@@ -76,6 +77,8 @@ typedef struct {
     uint64_t low_disk_node;   // The member for whose disk publishes are refused, or 0.
     uint64_t id;              // Of the node.
     uint64_t origin_conflict; // The node that it refuses because their logs differ, or 0.
+    uint64_t holds_in_doubt;  // Transactions across groups whose home does not answer.
+    uint64_t broken_promises; // Parts of committed ones that have failed.
     char setting_alarms[96];  // The names of the settings that it cannot follow.
     admin_state_t compared;   // what its state was lately
 } admin_node_t;

@@ -8,6 +8,7 @@
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_subtree.h"
+#include "dtkv/service/cluster/admin_transactions.h"
 
 enum { POLL_MS = 100, SET_RETRY_MS = 50 };
 
@@ -434,6 +435,7 @@ int admin_replicas_remove (admin_roster_t *self, bool keeps_state)
     admin_work_t *work = &self->work;
     int rc = s_check_mounts (work->caller, work->group);
     rc = rc ? rc : admin_subtree_check_removal (work->caller, work->group);
+    rc = rc ? rc : admin_transactions_check_removal (work->caller, work->group);
     rc = rc || !keeps_state || work->is_dry_run ? rc : s_keep_last_state (work, self);
     rc = rc ? rc : s_remove (work, self, NULL);
     if (work->undone > 0 && !work->is_denied) {

@@ -1,0 +1,33 @@
+#include "dtkv/crossing/cross_pause.h"
+
+typedef struct {
+    net_requests_t *request;
+} s_waiting_t;
+
+bool cross_pause_takes (cross_pause_t *self, net_requests_t *request, cross_cause_t cause,
+                        int64_t now_ns)
+{
+    const bool waits =
+        now_ns < self->until_ns && cause == CROSS_SPANS && request->message.type != NET_READ;
+    if (waits) {
+        dt_buffer_append (&self->waiting, &(s_waiting_t){request}, sizeof (s_waiting_t));
+    }
+    return waits;
+}
+
+void cross_pause_resume (cross_pause_t *self, cross_coordinator_t *coordinator, int64_t now_ns)
+{
+    if (now_ns < self->until_ns) {
+        return;
+    }
+    const s_waiting_t *waiting = (const void *) self->waiting.data;
+    for (size_t i = 0; i < self->waiting.bytes / sizeof *waiting; i++) {
+        cross_coordinator_add (coordinator, waiting[i].request, CROSS_SPANS);
+    }
+    dt_buffer_deinit (&self->waiting);
+}
+
+int64_t cross_pause_due_ns (const cross_pause_t *self)
+{
+    return self->waiting.bytes > 0 ? self->until_ns : INT64_MAX;
+}

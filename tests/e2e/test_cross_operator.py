@@ -1,0 +1,96 @@
+"""Transactions across groups as an operator meets them: in backups, and while their home is down."""
+
+import os
+import random
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import lib
+from lib import Cluster, Workspace, check, check_equal, until
+from test_backup_cluster import _restore
+from test_cross import ACCOUNTS, _lead, _sharded
+
+sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
+
+import dongting  # noqa: E402  after the path
+from dongting import do  # noqa: E402
+
+
+def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
+    cluster, stop = _sharded(workspace), threading.Event()
+    folder, done = Path(workspace.path, "backup"), [0] * 3
+
+    def transfer(number: int) -> None:
+        chance = random.Random(number)
+        with dongting.connect(cluster.service[number + 1], timeout=60) as own:
+            while not stop.is_set():
+                source, target = chance.sample(ACCOUNTS, 2)
+                amount = chance.randrange(1, 1000)
+                own.transaction([], [do.increment(source, -amount), do.increment(target, amount)])
+                done[number] += 1
+
+    with dongting.connect(cluster.endpoints, timeout=60) as store, ThreadPoolExecutor(3) as pool:
+        store.put_many(dict.fromkeys(ACCOUNTS, "100"), parents=True)
+        workers = [pool.submit(transfer, number) for number in range(3)]
+        try:
+            until(lambda: min(done) >= 10, "the transfers run")
+            check_equal(cluster.ctl("backup", "save", str(folder)).err, "")
+            before = max(done)
+            until(lambda: min(done) > before, "the transfers continue")
+        finally:
+            stop.set()
+        for worker in workers:
+            worker.result()
+
+    new = Cluster(workspace, 1, cluster_id=4242)
+    new.nodes[1].data_dir += "-new"
+    _restore(new.nodes[1], folder)
+    new.start()
+    check_equal(new.ctl("transactions").lines, [])
+    with dongting.connect(new.endpoints, timeout=60) as store:
+        balances = [int(value) for value in store.get_many(ACCOUNTS)]
+    check(balances != [100] * 6 and sum(balances) == 600, f"the restored balances: {balances}")
+
+
+def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspace) -> None:
+    cluster = Cluster(workspace).start()
+    node = cluster.nodes[1]
+    for group, voters, path in ((2, "2,3", "shop"), (3, "1", "shop.stock")):
+        cluster.ctl("group", "add", str(group), "--voters", voters)
+        cluster.ctl("mount", path, str(group))
+    _lead(cluster, 1, 1)
+    _lead(cluster, 2, 2)
+    sale = [do.increment("shop.sold", 1), do.increment("shop.stock.pens", -1)]
+
+    def in_doubt() -> int:
+        return int(node.ctl("-g", "3", "status", "-o", "json").record()["holds_in_doubt"])
+
+    with dongting.connect(cluster.service[2], timeout=60) as store, ThreadPoolExecutor(1) as pool:
+        store.transaction([], sale)
+        cluster.nodes[3].pause()
+        second = pool.submit(store.transaction, [], sale)
+        until(in_doubt, "the transaction is in doubt", period_s=0.1)
+        cluster.nodes[3].kill()
+
+        with ThreadPoolExecutor() as operators:
+            listed = operators.submit(node.ctl, "transactions", "-o", "json", code=6)
+            health = operators.submit(node.ctl, "cluster", code=6)
+            node.ctl("-g", "3", "put", "shop.stock.ink", "5")
+            said = node.ctl("-g", "3", "-t", "2s", "get", "shop.stock.pens", code=6).err
+        shown = listed.result().record()
+        check_equal((shown["group"], shown["home"], shown["state"]), (3, 2, "in doubt"))
+        check_equal([path["path"]["text"] for path in shown["paths"]], ["shop.stock.pens"])
+        check(shown["id"] in said and "dtctl transactions" in said, said)
+        check("group 2" in listed.result().err, listed.result().err)
+        check("in doubt in group 3" in health.result().err, health.result().err)
+
+        cluster.nodes[3].start()
+        second.result()
+        until(lambda: not in_doubt(), "the transaction has ended", period_s=0.1)
+        check_equal([int(n) for n in store.get_many(["shop.sold", "shop.stock.pens"])], [2, -2])
+
+
+if __name__ == "__main__":
+    lib.main(globals())
