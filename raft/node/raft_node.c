@@ -117,6 +117,8 @@ static void s_new_calls (raft_node_t *self)
     }
     if (self->calls && self->peers) {
         peers_set_calls (self->peers, raft_calls_actor (self->calls));
+    }
+    if (self->calls && self->keeper) {
         raft_keeper_connect_calls (self->keeper, raft_calls_actor (self->calls));
     }
 }

@@ -57,9 +57,9 @@ def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
 def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspace) -> None:
     cluster = Cluster(workspace).start()
     node = cluster.nodes[1]
-    for group, voters, path in ((2, "2,3", "shop"), (3, "1", "shop.stock")):
-        cluster.ctl("group", "add", str(group), "--voters", voters)
-        cluster.ctl("mount", path, str(group))
+    cluster.ctl("group", "add", "2", "--voters", "2,3")
+    cluster.ctl("group", "add", "3", "--voters", "1")
+    cluster.ctl("-g", "2", "mount", "-p", "shop.stock", "3")
     _lead(cluster, 1, 1)
     _lead(cluster, 2, 2)
     sale = [do.increment("shop.sold", 1), do.increment("shop.stock.pens", -1)]
@@ -67,8 +67,10 @@ def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspa
     def in_doubt() -> int:
         return int(node.ctl("-g", "3", "status", "-o", "json").record()["holds_in_doubt"])
 
-    with dongting.connect(cluster.service[2], timeout=60) as store, ThreadPoolExecutor(1) as pool:
+    home = dongting.connect(cluster.service[2], group=2, timeout=60)
+    with home as store, ThreadPoolExecutor(1) as pool:
         store.transaction([], sale)
+        until(lambda: not node.ctl("transactions").lines, "the first sale has finished")
         cluster.nodes[3].pause()
         second = pool.submit(store.transaction, [], sale)
         until(in_doubt, "the transaction is in doubt", period_s=0.1)
@@ -77,6 +79,7 @@ def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspa
         with ThreadPoolExecutor() as operators:
             listed = operators.submit(node.ctl, "transactions", "-o", "json", code=6)
             health = operators.submit(node.ctl, "cluster", code=6)
+            removal = operators.submit(node.ctl, "group", "rm", "2", code=4)
             node.ctl("-g", "3", "put", "shop.stock.ink", "5")
             said = node.ctl("-g", "3", "-t", "2s", "get", "shop.stock.pens", code=6).err
         shown = listed.result().record()
@@ -84,6 +87,7 @@ def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspa
         check_equal([path["path"]["text"] for path in shown["paths"]], ["shop.stock.pens"])
         check(shown["id"] in said and "dtctl transactions" in said, said)
         check("group 2" in listed.result().err, listed.result().err)
+        check(f"{shown['id']} still needs it" in removal.result().err, removal.result().err)
         check("in doubt in group 3" in health.result().err, health.result().err)
 
         cluster.nodes[3].start()

@@ -126,8 +126,8 @@ static void s_drop_holds (const restore_t *self)
     dtkv_holds_t *holds = dtkv_store_visit_holds (dtkv_machine_store (backup->machine));
     if (!has_manifest && holds->memory > 0) {
         dt_log_warn (self->env, s_part,
-                     "the snapshot of group %" PRIu32 " has %zu unfinished transactions across "
-                     "groups. They are dropped, so the restored groups may have only a part of them",
+                     "the snapshot of group %" PRIu32 " has unfinished transactions across groups "
+                     "(%zu). They are dropped, so the restored groups may have only a part of them",
                      backup->group_id, dt_ranked_count (&holds->items));
     }
     dtkv_holds_clear (holds);

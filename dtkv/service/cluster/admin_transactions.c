@@ -278,7 +278,8 @@ static void s_note_need (void *context, uint32_t group, const protocol_hold_t *h
 static uint64_t s_find_need (service_caller_t *caller, uint32_t group)
 {
     s_removal_t removal = {.group = group};
-    if (s_list_group (caller, group, DT_READ_LINEARIZABLE, s_note_need, &removal) != DT_SUCCESS) {
+    if (s_list_group (caller, group, DT_READ_LINEARIZABLE, s_note_need, &removal) != DT_SUCCESS &&
+        s_list_group (caller, group, DT_READ_STALE, s_note_need, &removal) != DT_SUCCESS) {
         return removal.id;
     }
     const dt_call_options_t options = {.group = group,

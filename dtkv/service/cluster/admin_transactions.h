@@ -27,7 +27,7 @@ int admin_transactions_end (service_caller_t *caller, uint64_t id, bool commits,
 bool admin_transactions_tell (service_caller_t *caller, const admin_cluster_t *view);
 
 // Before a group is removed: wait briefly for the transactions in which it takes part, and refuse if any
-// are left. A group that does not answer is not judged, because a broken group must remain removable.
+// are left. If no replica answers, the group is not judged, because it must remain removable.
 int admin_transactions_check_removal (service_caller_t *caller, uint32_t group);
 
 #endif // ADMIN_TRANSACTIONS_H
