@@ -15,11 +15,11 @@
 #include "dtkv/backup/backup_queue.h"
 
 typedef struct {
-    uint32_t id;           // First, for dt_sorted.h.
-    bool is_busy;          // It has recently had such transactions.
-    bool is_proven;        // The snapshot at `position` belongs to the cut.
-    uint64_t position;     // In its log. The group had reached it at the cut.
-    backup_begun_t begun;  // In this round; all zero if there is none.
+    uint32_t id;          // First, for dt_sorted.h.
+    bool is_busy;         // It has recently had such transactions.
+    bool is_proven;       // The snapshot at `position` belongs to the cut.
+    uint64_t position;    // In its log. The group had reached it at the cut.
+    backup_begun_t begun; // In this round; all zero if there is none.
 } backup_cut_group_t;
 
 // The cuts of one backup. The caller sets the first two fields, and leaves the others zero.

@@ -71,11 +71,10 @@ bool backup_defects_explain (backup_defects_t defects, backup_why_t *why)
         (void) backup_why (&unfinished, 0, "it lacks %zu topic%s whose restore was not finished",
                            defects.unfinished, defects.unfinished == 1 ? "" : "s");
     }
-    (void) backup_why (why, 0, "%s%s%s%s%s", disputes.text,
-                       *disputes.text && *unfinished.text ? ", and " : "", unfinished.text,
-                       defects.is_torn && (*disputes.text || *unfinished.text) ? ", and " : "",
-                       defects.is_torn ? "it may have only a part of a transaction across groups"
-                                       : "");
+    (void) backup_why (
+        why, 0, "%s%s%s%s%s", disputes.text, *disputes.text && *unfinished.text ? ", and " : "",
+        unfinished.text, defects.is_torn && (*disputes.text || *unfinished.text) ? ", and " : "",
+        defects.is_torn ? "it may have only a part of a transaction across groups" : "");
     return *why->text;
 }
 

@@ -552,8 +552,7 @@ bool backup_reader_is_disputed (const backup_reader_t *self, const void *path, s
 backup_defects_t backup_reader_defects (const backup_reader_t *self)
 {
     const size_t listed = backup_manifest_defects (&self->manifest).unfinished;
-    return (backup_defects_t){self->disputes,
-                              self->unfinished > listed ? self->unfinished : listed,
+    return (backup_defects_t){self->disputes, self->unfinished > listed ? self->unfinished : listed,
                               self->manifest.is_torn};
 }
 

@@ -16,7 +16,7 @@ enum {
 
 static uint32_t s_timeout_ms (uint32_t operation)
 {
-    return operation == PROTOCOL_GROUP_LIST ? GREETING_MS
+    return operation == PROTOCOL_GROUP_LIST       ? GREETING_MS
            : operation == PROTOCOL_SNAPSHOT_BEGIN ? SAVE_BEGIN_MS
            : operation == PROTOCOL_SNAPSHOT_TAKE || operation == PROTOCOL_SNAPSHOT_READ ||
                    operation == PROTOCOL_TOPIC_FILE_READ

@@ -13,9 +13,9 @@
 typedef struct {
     const dt_env_t *env; // Borrowed.
     uint32_t group_id;
-    uint32_t fallbacks;  // Those that have been logged.
-    uint64_t started_ms; // By the wall clock.
-    uint64_t quiet_ms;   // Further losses are added up until this wall time.
+    uint32_t fallbacks;       // Those that have been logged.
+    uint64_t started_ms;      // By the wall clock.
+    uint64_t quiet_ms;        // Further losses are added up until this wall time.
     uint64_t broken_promises; // The store's count after the last entry.
 } machine_warnings_t;
 

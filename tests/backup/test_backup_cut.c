@@ -40,8 +40,7 @@ static void s_start_transfer (void)
     char body[128];
     snprintf (body, sizeof body, "[[] [[%d ['%s' %d]] [%d ['%s' %d]]]]", PROTOCOL_INCREMENT,
               s_accounts[from], -amount, PROTOCOL_INCREMENT, s_accounts[to], amount);
-    cross_world_send (s_bank.world, 1,
-                      cross_world_call (s_bank.world, PROTOCOL_TRANSACTION, body));
+    cross_world_send (s_bank.world, 1, cross_world_call (s_bank.world, PROTOCOL_TRANSACTION, body));
 }
 
 static void s_pass_time (void)

@@ -122,7 +122,8 @@ static void s_warn (void)
         "  - Topics get new ids, because the offsets of lost messages are given out again. "
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"
-        "  - If lost writes were part of a transaction across groups, the other groups keep theirs.\n"
+        "  - If lost writes were part of a transaction across groups, the other groups keep "
+        "theirs.\n"
         "  - Lost changes of etcd's users and roles are undone, so old passwords may work again.\n"
         "  - A move or mount that only the lost nodes knew is undone. If this command cannot\n"
         "    repair that, it names the subtree and the commands to run, as dtctl cluster does.\n",

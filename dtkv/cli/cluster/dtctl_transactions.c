@@ -132,7 +132,8 @@ static int s_end (dtctl_t *self)
                     "has decided otherwise, the transaction stays partly applied, even if the "
                     "home returns");
     if (!dtctl_args_has (&self->args, "yes") && !dtctl_confirm ("is its home lost for good?")) {
-        dtctl_complain ("nothing was changed; give --yes to confirm that its home is lost for good");
+        dtctl_complain (
+            "nothing was changed; give --yes to confirm that its home is lost for good");
         return DTCTL_EXIT_USAGE;
     }
     const int rc = dtctl_connect (self);

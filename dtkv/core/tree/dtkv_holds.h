@@ -48,7 +48,7 @@ typedef struct {
     uint32_t node;          // The node that coordinates.
     uint32_t round;         // Of the latest PREPARE.
     uint32_t operation;     // Of the write.
-    uint32_t forced;        // A protocol_forced_t: how an operator has ended it in the home's place.
+    uint32_t forced;        // A protocol_forced_t: how an operator has ended it.
     bool is_proven;         // As in dt_entry_t.
     msgpack_slice_t claims; // A run of paths, each followed by whether it is written.
     msgpack_slice_t body;   // Of the write, if there is one. DECIDED: a run of groups and tickets.
@@ -70,13 +70,14 @@ typedef struct {
     uint64_t memory;
     uint32_t granted; // Including the doubtful ones.
     uint32_t waiting;
-    uint32_t doubtful;
-    uint32_t promises;       // The holds in the state GRANTED that have a write.
-    dt_ranked_t shares;      // Owned: `memory` by writer.
-    uint64_t written_position; // As in protocol_holds_t. These two are not replicated.
-    uint64_t written_ms;
     dtkv_growth_t *promised; // Owned: DTKV_HOLDS_WRITERS sums, by the writer's remainder; or NULL.
     uint64_t retry_ms;       // No CLOCK entry is wanted before this time. It is not replicated.
+
+    uint32_t doubtful;
+    uint32_t promises;         // The holds in the state GRANTED that have a write.
+    dt_ranked_t shares;        // Owned: `memory` by writer.
+    uint64_t written_position; // As in protocol_holds_t. These two are not replicated.
+    uint64_t written_ms;
 } dtkv_holds_t;
 
 void dtkv_holds_deinit (dtkv_holds_t *self);

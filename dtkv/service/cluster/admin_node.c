@@ -71,10 +71,14 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         const char *name;
         bool *place;
     } truths[] = {
-        {"disk_full", &self->disk_full},     {"repairing", &self->repairing},
-        {"superseded", &self->superseded},   {"insecure", &self->insecure},
-        {"astray", &self->diverged},         {"ready", &self->ready},
-        {"rules_stale", &self->rules_stale}, {"snapshot_rejected", &self->snapshot_rejected},
+        {"disk_full", &self->disk_full},
+        {"repairing", &self->repairing},
+        {"superseded", &self->superseded},
+        {"insecure", &self->insecure},
+        {"astray", &self->diverged},
+        {"ready", &self->ready},
+        {"rules_stale", &self->rules_stale},
+        {"snapshot_rejected", &self->snapshot_rejected},
         {"taking_snapshot", &self->is_taking_snapshot},
     };
     const struct {

@@ -66,9 +66,9 @@ typedef struct {
     bool rules_stale;       // No other node confirms its access rules.
     bool snapshot_rejected; // This group is one of `alarm_groups`.
     bool is_taking_snapshot;
-    bool differs;           // `compared` is not what the others had.
-    uint64_t plain_peers;   // Open unencrypted connections from other nodes.
-    uint64_t damaged_files; // Message files that need repair.
+    bool differs;             // `compared` is not what the others had.
+    uint64_t plain_peers;     // Open unencrypted connections from other nodes.
+    uint64_t damaged_files;   // Message files that need repair.
     uint64_t snapshot_alarms; // The node's groups whose last snapshot was rejected.
     char alarm_groups[200];   // Their ids, as a text.
     uint64_t clock_jump_ms;   // The size of a recent jump of the node's wall clock, or 0.
