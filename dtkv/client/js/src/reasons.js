@@ -50,3 +50,5 @@ export const NODE_REMOVED = 278;
 export const GROUP_GIVEN_UP = 279;
 /** the client has used up its share of a pool */
 export const OVER_SHARE = 280;
+/** a transaction whose group does not answer holds the path */
+export const IN_DOUBT = 290;

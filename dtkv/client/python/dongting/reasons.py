@@ -53,3 +53,5 @@ NODE_REMOVED: Final = 278
 GROUP_GIVEN_UP: Final = 279
 # the client has used up its share of a pool
 OVER_SHARE: Final = 280
+# a transaction whose group does not answer holds the path
+IN_DOUBT: Final = 290
