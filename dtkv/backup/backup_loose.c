@@ -91,7 +91,7 @@ static void s_check_defects (backup_loose_t *self)
         defects.disputes = reader ? backup_reader_find_disputes (reader) : 0;
     }
     backup_reader_close (&reader);
-    defects.is_torn = self->rc == 0 && s_is_torn (self);
+    defects.is_torn = self->rc == 0 && !self->is_stale && s_is_torn (self);
     if (backup_defects_explain (defects, &why)) {
         dt_log_error (self->env, BACKUP_LOG_PART, "the backup is saved, but %s", why.text);
         s_note_failure (self, DT_ERR_CHANGE_BUSY);

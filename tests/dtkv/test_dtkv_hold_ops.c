@@ -109,6 +109,18 @@ START_TEST (only_a_transaction_in_doubt_is_ended_by_force)
 }
 END_TEST
 
+// The first step of an unmount marks the subtree as gone in its own group.
+START_TEST (a_subtree_is_not_unmounted_before_its_part_is_written)
+{
+    char body[32];
+    snprintf (body, sizeof body, "['b' 0 %d]", PROTOCOL_FLAG_RECURSIVE);
+    s_send ();
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_MOUNT, body), DTKV_BUSY);
+    ck_assert_int_eq (dtkv_store_obstacle (s_two->store), RAFT_OBSTACLE_HELD);
+}
+END_TEST
+
 static int s_prepare_large (uint64_t principal, uint64_t id)
 {
     static const uint8_t value[512 * 1024];
@@ -152,6 +164,7 @@ int main (void)
     tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, the_list_shows_each_state_in_pages);
     tcase_add_loop_test (tcase, only_a_transaction_in_doubt_is_ended_by_force, 0, 2);
+    tcase_add_test (tcase, a_subtree_is_not_unmounted_before_its_part_is_written);
     tcase_add_test (tcase, one_principal_cannot_take_all_the_memory);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -2,10 +2,11 @@
 
 import dongting_client
 import lib
-from lib import check, check_equal
+from lib import check, check_equal, until
 from test_backup import backup_time, cut_off_node
 
 SNAPSHOT_READ = 99
+SNAPSHOT_BEGIN = 233
 NO_QUORUM = 83
 STALE = {5: 2}  # the option read-mode
 
@@ -21,6 +22,25 @@ def test_a_node_that_is_cut_off_refuses_a_backup_to_any_client(workspace: lib.Wo
     )
     client.close()
     check_equal(backup_time(node), 0, "the time of the last backup")
+
+
+def test_a_begun_snapshot_is_kept_until_it_has_been_read(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    client = dongting_client.Client(node.endpoint, timeout=lib.WAIT_S)
+
+    def write_and_take() -> None:
+        node.ctl("put", "k", "LATE")
+        node.ctl("snapshot", "take")
+
+    node.ctl("put", "k", "EARLY")
+    index = client.call(SNAPSHOT_BEGIN, None).body[0]
+    until(lambda: not node.ctl("status", "-o", "json").record()["taking_snapshot"], "it is saved")
+    for _ in range(3):
+        write_and_take()
+    check(b"EARLY" in client.call(SNAPSHOT_READ, [index, 0]).body[1], "it has its own moment")
+    write_and_take()
+    client.call(SNAPSHOT_READ, [index, 0], expect=(dongting_client.NOT_FOUND,))
+    client.close()
 
 
 if __name__ == "__main__":
