@@ -218,6 +218,6 @@
     X (FOREIGN_INDEX, 281, COMPACTED, "the index belongs to another group", SAME, "")              \
     X (BEFORE_MOVE, 282, COMPACTED, "the subtree has changed groups since that index", SAME, NULL) \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
-       "dtctl cluster shows which group is unavailable")
+       "dtctl transactions shows which group must come back, and what to do if it is lost")
 
 #endif // DT_CODE_TABLE_H

@@ -54,3 +54,5 @@ export const OVER_SHARE = 280;
 export const FOREIGN_INDEX = 281;
 /** the subtree has changed groups since that index */
 export const BEFORE_MOVE = 282;
+/** a transaction whose group does not answer holds the path */
+export const IN_DOUBT = 290;

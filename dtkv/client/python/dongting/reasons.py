@@ -57,3 +57,5 @@ OVER_SHARE: Final = 280
 FOREIGN_INDEX: Final = 281
 # the subtree has changed groups since that index
 BEFORE_MOVE: Final = 282
+# a transaction whose group does not answer holds the path
+IN_DOUBT: Final = 290
