@@ -248,6 +248,11 @@ static void s_run_sender (void *argument)
     while (link->queued.items.bytes > 0 && !self->service->is_stopping) {
         s_steps_t batch = s_take_batch (link);
         s_send_batch (link, &batch);
+        // The search for orphans adds steps faster than calls to a silent group time out.
+        if (link->timeouts > 0 &&
+            link->queued.items.bytes > RAFT_CALL_ENTRIES_MAX * sizeof (s_item_t)) {
+            s_refuse_queued (link, DT_ERR_NOT_READY);
+        }
         self->settle (self->argument);
     }
     link->senders--;

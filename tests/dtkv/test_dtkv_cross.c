@@ -97,6 +97,28 @@ START_TEST (a_lock_outlives_its_lease_or_session_while_it_guards_a_write)
 }
 END_TEST
 
+START_TEST (an_expired_session_gets_no_lock_while_its_other_lock_guards_a_write)
+{
+    char body[64];
+    (void) s_lock ("['b.wanted' 0 0]");
+    const uint64_t holder = s_two->outcome.index - 1;
+    const uint64_t token = s_lock ("['b.lock' 0 0]");
+    s_two->context.session_id = token - 1;
+    ck_assert_int_eq (kv_apply_text (s_two, PROTOCOL_LOCK, "['b.wanted' 0 9000]"),
+                      DTKV_LOCK_BY_OTHER);
+    s_two->context.session_id = 0;
+    snprintf (body, sizeof body, "[[['b.lock' %u]] 6 ['a.k' 'v']]", (unsigned) token);
+    const cross_call_t *call = s_prepare (PROTOCOL_GUARDED, body);
+    s_pass_time (s_two, 500);
+    ck_assert_int_eq (kv_session (s_two, PROTOCOL_SESSION_KEEPALIVE, holder), 0);
+    s_pass_time (s_two,
+                 2000); // The waiter's session ends first, and the holder's in the same entry.
+    ck_assert_int_eq (kv_get (s_two, "b.wanted", 0), DTKV_NOT_FOUND);
+    (void) s_finish (call);
+    ck_assert_int_eq (call->code, 0);
+}
+END_TEST
+
 START_TEST (a_job_that_comes_back_after_the_vote_is_acknowledged_all_the_same)
 {
     char body[96];
@@ -204,6 +226,30 @@ START_TEST (a_dead_coordinator_leaves_all_or_nothing)
 }
 END_TEST
 
+START_TEST (steps_that_arrive_again_after_the_commit_change_nothing)
+{
+    static const dtkv_cross_kind_t kinds[] = {DTKV_CROSS_PREPARE, DTKV_CROSS_COMMIT};
+    dt_buffer_t steps[2] = {{0}};
+    cross_call_t *call = cross_world_call (s_world, PROTOCOL_TRANSACTION,
+                                           "[[] [[88 ['a.n' 1]] [88 ['b.count' 1]]]]");
+    cross_world_send (s_world, 1, call);
+    for (size_t i = 0; i < 2; i++) {
+        cross_world_run (s_world, kinds[i]);
+        const dt_buffer_t *payload = &s_world->messages[0]->payload;
+        dt_buffer_append (&steps[i], payload->data, payload->bytes);
+    }
+    (void) s_finish (call);
+    for (size_t i = 0; i < 2; i++) {
+        dtkv_buffer_set (&s_two->body, steps[i].data, steps[i].bytes);
+        ck_assert_int_eq (kv_apply (s_two, DTKV_CROSS), 0);
+        dt_buffer_deinit (&steps[i]);
+    }
+    cross_world_settle (s_world);
+    MUST (s_two, INCREMENT, "['b.count' 0]");
+    ck_assert_str_eq (kv_reply (s_two), "[1]");
+}
+END_TEST
+
 START_TEST (while_the_home_is_silent_only_the_held_paths_wait)
 {
     (void) s_prepare (PROTOCOL_TRANSACTION, BOTH);
@@ -254,6 +300,7 @@ int main (void)
     tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, the_answer_leaves_after_one_entry_in_each_group);
     tcase_add_loop_test (tcase, a_lock_outlives_its_lease_or_session_while_it_guards_a_write, 0, 2);
+    tcase_add_test (tcase, an_expired_session_gets_no_lock_while_its_other_lock_guards_a_write);
     tcase_add_test (tcase, a_job_that_comes_back_after_the_vote_is_acknowledged_all_the_same);
     tcase_add_loop_test (tcase, a_vote_is_a_promise_whatever_the_quota_says_later, 0, 2);
     tcase_add_test (tcase, votes_together_do_not_exceed_a_quota);
@@ -261,6 +308,7 @@ int main (void)
                          2);
     tcase_add_test (tcase, a_guarded_write_that_cannot_be_tried_out_gets_its_own_answer);
     tcase_add_loop_test (tcase, a_dead_coordinator_leaves_all_or_nothing, 0, 2);
+    tcase_add_test (tcase, steps_that_arrive_again_after_the_commit_change_nothing);
     tcase_add_test (tcase, while_the_home_is_silent_only_the_held_paths_wait);
     tcase_add_test (tcase, requests_for_one_key_are_served_in_order);
     suite_add_tcase (suite, tcase);

@@ -49,11 +49,19 @@ dt_library (dt_sim_plans
             sim_plans_operator.c sim_plans_order.c
     LINK dt_sim_cluster)
 
+# What must hold for the replicas of a group, whatever its entries mean.
+dt_library (dt_sim_ledger SOURCES sim_ledger.c sim_pools.c sim_revoked.c LINK dt_sim)
+
+# Clients whose requests span groups.
+dt_library (dt_sim_cross
+    SOURCES sim_cross.c sim_cross_call.c sim_cross_learn.c sim_cross_steps.c sim_cross_work.c
+    LINK dt_sim_cluster)
+
 # Subtrees that move between groups while clients use them.
 dt_library (dt_sim_moves
     SOURCES sim_moves.c sim_moves_call.c sim_moves_claim.c sim_moves_client.c sim_moves_look.c sim_moves_operator.c
             sim_moves_plans.c sim_moves_versions.c sim_moves_watch.c
-    LINK dt_sim_cluster)
+    LINK dt_sim_cross dt_sim_ledger)
 
 # Topics and their message files.
 dt_library (dt_sim_topic_disk SOURCES sim_topic_disk.c LINK dt_sim)
@@ -81,8 +89,8 @@ dt_library (dt_sim_all
             sim_all_revive.c
             sim_all_imports.c sim_all_topics.c sim_all_types.c
             sim_coverage.c sim_generator.c sim_generator_rules.c sim_generator_words.c sim_generator_write.c
-            sim_ledger.c sim_origins.c sim_pools.c sim_revoked.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
-    LINK dt_sim_access dt_sim_plans dt_service)
+            sim_origins.c sim_store.c ${PROJECT_SOURCE_DIR}/dtkv/dtd/dtd_backup_source.c
+    LINK dt_sim_access dt_sim_cross dt_sim_ledger dt_sim_plans dt_service)
 
 # The simulator, and the same with planted bugs.
 set (worlds dt_sim_access dt_sim_all dt_sim_moves dt_sim_publishing dt_sim_queues)
@@ -91,8 +99,9 @@ dt_program (dtsim_planted SOURCES dtsim.c sim_main.c LINK ${worlds})
 dt_plant_all (dtsim_planted)
 
 # The size and the speed of a large cluster.
-dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
+dt_program (dtsim_scale SOURCES dtsim_scale.c sim_load.c LINK dt_sim)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
+add_test (NAME dtsim_scale_load COMMAND dtsim_scale 6 12 --load 10 12)
 
 # Scripts for what chance brings together too rarely, with and without the planted bug.
 dt_test (test_sim_cluster SOURCES test_sim_cluster.c LINK dt_sim)
@@ -106,17 +115,17 @@ dt_plant (test_sim_slices REQUEST_UNSLICED WORK_NOT_SUMMED)
 dt_test (test_sim_ttl SOURCES test_sim_ttl.c turns_world.c LINK dt_sim)
 dt_plant (test_sim_ttl TTL_KEEPS_LATER)
 
-# sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] PLANTED bugs...)
+# sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] [LONG_OPTIONS...] PLANTED bugs...)
 # The tests of a preset. The three series follow each other, from seed 1 on. Only the sample may run each seed twice.
 # Each planted bug must be found, and the real code must pass the seed that found it.
 function (sim_preset name)
-    cmake_parse_arguments (ARG "" "SAMPLE;MANY;LONG" "OPTIONS;PLANTED" ${ARGN})
+    cmake_parse_arguments (ARG "" "SAMPLE;MANY;LONG" "OPTIONS;LONG_OPTIONS;PLANTED" ${ARGN})
     set (run dtsim --preset ${name})
     math (EXPR many_from "1 + ${ARG_SAMPLE}")
     math (EXPR long_from "${many_from} + ${ARG_MANY}")
     add_test (NAME dtsim_${name}_sample COMMAND ${run} --seeds ${ARG_SAMPLE} ${ARG_OPTIONS})
     add_test (NAME dtsim_${name}_many COMMAND ${run} --once --from ${many_from} --seeds ${ARG_MANY})
-    add_test (NAME dtsim_${name}_long COMMAND ${run} --once --from ${long_from} --seeds ${ARG_LONG})
+    add_test (NAME dtsim_${name}_long COMMAND ${run} --once --from ${long_from} --seeds ${ARG_LONG} ${ARG_LONG_OPTIONS})
     set (file ${CMAKE_CURRENT_SOURCE_DIR}/${name}_regressions.txt)
     if (name STREQUAL node)
         set (file ${CMAKE_CURRENT_SOURCE_DIR}/regressions.txt)
@@ -160,10 +169,12 @@ sim_preset (plans SAMPLE 2 MANY 9 LONG 300
     PLANTED source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone
             leftover-forgotten old-copy-taken copy-not-saved copy-saved-at-rest mounts-kept untrusted-obeyed
             catalog-is-vital removed-node-joins)
-sim_preset (moves SAMPLE 3 MANY 20 LONG 300
+sim_preset (moves SAMPLE 3 MANY 20 LONG 300 LONG_OPTIONS --cover
     PLANTED subtree-attached-early subtree-freeze-leaks subtree-changes-untracked subtree-retry-redirected
             subtree-offset-kept subtree-guest-expires subtree-deadline-kept subtree-watch-skips subtree-cancelled-late
-            subtree-sender-believed subtree-not-resumed subtree-copy-kept subtree-holder-forgotten subtree-guest-stays)
+            subtree-sender-believed subtree-not-resumed subtree-copy-kept subtree-holder-forgotten subtree-guest-stays
+            cross-reads-unclaimed cross-grants-twice cross-writes-pass cross-decision-unrecorded cross-holds-unsaved
+            cross-switch-ignores)
 sim_preset (topics SAMPLE 4 MANY 16 LONG 300
     PLANTED topic-abort-publishes topic-snapshot-early topic-directory-unsynced topic-removed-early topic-not-fetched
             topic-block-unverified)

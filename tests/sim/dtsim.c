@@ -114,7 +114,14 @@ static void s_print_moves (const void *argument)
             ", continued %" PRIu64 ", told of a gap %" PRIu64 "\n",
             totals->redirects, totals->claims_moved, totals->takeovers, totals->self_waits,
             totals->events, totals->watches_continued, totals->watches_told);
+    sim_cross_print (&totals->cross);
     s_print_lives (&totals->cluster);
+}
+
+static bool s_cover_moves (const void *totals, bool lists_pairs)
+{
+    (void) lists_pairs;
+    return sim_cross_covers (&((const sim_moves_totals_t *) totals)->cross);
 }
 
 static void s_print_topics (const void *argument)
@@ -161,6 +168,7 @@ static void s_print_all (const void *argument)
             ", topics restored in place %" PRIu64 "\n",
             totals->snapshots, totals->switches, totals->deadlines, totals->addresses,
             totals->backups, totals->topics);
+    sim_cross_print (&totals->cross);
 }
 
 static bool s_cover_all (const void *totals, bool lists_pairs)
@@ -191,7 +199,7 @@ int main (int argc, char **argv)
         {"cluster", sizeof (sim_cluster_totals_t), sim_cluster_run, s_print_cluster, NULL},
         {"access", sizeof (sim_access_totals_t), sim_access_run, s_print_access, NULL},
         {"plans", sizeof (sim_plans_totals_t), sim_plans_run, s_print_plans, NULL},
-        {"moves", sizeof (sim_moves_totals_t), sim_moves_run, s_print_moves, NULL},
+        {"moves", sizeof (sim_moves_totals_t), sim_moves_run, s_print_moves, s_cover_moves},
         {"topics", sizeof (sim_topics_totals_t), sim_topics_run, s_print_topics, NULL},
         {"queues", sizeof (sim_queues_totals_t), sim_queues_run, s_print_queues, NULL},
         {"publishing", sizeof (sim_publishing_totals_t), sim_publishing_run, s_print_publishing, NULL},

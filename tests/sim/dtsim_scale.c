@@ -2,6 +2,9 @@
 // traffic at rest, and the time that it takes to recover from the loss of a node.
 //
 //     dtsim_scale NODES GROUPS [MOVES_MAX]
+//     dtsim_scale NODES GROUPS --load CROSS_PERCENT REGION_GROUPS
+//
+// The second form measures the throughput of transactions instead (sim_load.h).
 //
 // The nodes have the default timeouts and stand in three zones. Each group is empty, and has one
 // voter in each zone. A frame takes 0.1 ms, a sync 1 ms, and computing takes no time.
@@ -15,7 +18,7 @@
 #include "base/dt_random.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "raft/group/raft_change.h"
-#include "tests/sim/sim_lan.h"
+#include "tests/sim/sim_load.h"
 #include "transport/peer/peer_protocol.h"
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
@@ -37,6 +40,7 @@ typedef struct {
     uint32_t (*voters)[ZONES];             // Owned. By group id - 1.
     uint64_t bytes;                        // Of all frames between nodes so far.
     uint64_t catalog_bytes; // Of their parts that are node calls or of the catalog group.
+    sim_load_t *load;       // Owned. NULL unless the throughput is being measured.
 } s_world_t;
 
 static void s_die (const char *why)
@@ -66,6 +70,10 @@ static void s_disk_delay (void *argument, vfs_sim_op_t op, uint64_t bytes, int64
 static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, size_t bytes)
 {
     s_world_t *self = argument;
+    if (self->load) {
+        sim_load_take (self->load, client, data, bytes);
+        return;
+    }
     msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
     for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         if (reply.code != 0) {
@@ -81,12 +89,13 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
 static void s_on_frame (void *argument, uint32_t from, uint32_t to, const uint8_t *data,
                         size_t bytes)
 {
-    (void) from;
-    (void) to;
     s_world_t *self = argument;
     peer_frame_t frame;
     peer_part_t part;
     self->bytes += bytes;
+    if (self->load) {
+        sim_load_see_frame (self->load, from, to, bytes);
+    }
     if (peer_frame_read (&frame, data, bytes) != 0) {
         s_die ("a frame is malformed");
     }
@@ -118,6 +127,7 @@ static void s_start (s_world_t *self, uint32_t id)
                              .service = node->address.service,
                              .zone = zones[(id - 1) % ZONES],
                              .has_cluster_actor = true,
+                             .has_migrator = true,
                              .groups = {{.group_id = 1, .later = id > ZONES}},
                              .groups_count = 1,
                          });
@@ -286,6 +296,21 @@ static void s_measure_loss (s_world_t *self, const char *moves_max)
     s_await (self, s_is_healthy, "the groups do not recover");
 }
 
+static void s_measure_load (s_world_t *self, int cross_percent, int region_groups)
+{
+    if (cross_percent < 0 || cross_percent > 100 || region_groups < 2 ||
+        self->groups_count % (uint32_t) region_groups != 0) {
+        s_die (
+            "CROSS_PERCENT must be from 0 to 100, and REGION_GROUPS a divisor of GROUPS above 1");
+    }
+    self->load =
+        sim_load_new (&(sim_load_options_t){&self->lan, self->voters, self->groups_count,
+                                            (uint32_t) region_groups, (uint32_t) cross_percent});
+    if (!sim_load_run (self->load)) {
+        s_die ("the load has failed");
+    }
+}
+
 // --- a run ---------------------------------------------------------------------------------------
 
 // The groups take turns on the nodes of the first zone, and are placed by chance in the others.
@@ -316,14 +341,16 @@ static void s_init (s_world_t *self)
 
 int main (int argc, char **argv)
 {
-    int nodes = argc == 3 || argc == 4 ? atoi (argv[1]) : 0;
+    const bool has_load = argc == 6 && strcmp (argv[3], "--load") == 0;
+    int nodes = argc == 3 || argc == 4 || has_load ? atoi (argv[1]) : 0;
     int groups = nodes ? atoi (argv[2]) : 0;
     if (nodes < 2 * ZONES || nodes > SIM_NET_NODES_MAX || groups < 2 * nodes ||
         groups > CLUSTER_GROUPS_MAX) {
-        fprintf (stderr,
-                 "usage: dtsim_scale NODES GROUPS [MOVES_MAX], with %d to %d nodes and at least "
-                 "twice as many groups\n",
-                 2 * ZONES, SIM_NET_NODES_MAX);
+        fprintf (
+            stderr,
+            "usage: dtsim_scale NODES GROUPS [MOVES_MAX | --load CROSS_PERCENT REGION_GROUPS], "
+            "with %d to %d nodes and at least twice as many groups\n",
+            2 * ZONES, SIM_NET_NODES_MAX);
         return 2;
     }
     setvbuf (stdout, NULL, _IOLBF, 0);
@@ -340,9 +367,14 @@ int main (int argc, char **argv)
     printf ("%d nodes: %d groups are created and in the catalog after %.1f s\n", nodes, groups,
             took_s);
     sim_lan_pass (&self->lan, 1000 * SETTLE_S);
-    s_measure_rest (self);
-    s_measure_loss (self, argc == 4 ? argv[3] : "2");
+    if (has_load) {
+        s_measure_load (self, atoi (argv[4]), atoi (argv[5]));
+    } else {
+        s_measure_rest (self);
+        s_measure_loss (self, argc == 4 ? argv[3] : "2");
+    }
     sim_lan_deinit (&self->lan);
+    sim_load_destroy (&self->load);
     free (self->voters);
     free (self);
     return 0;

@@ -17,6 +17,9 @@ enum {
     DEADLINES_AT_REST = 3,
 };
 
+// No other user writes there.
+static const char *const s_places[SIM_CROSS_PLACES] = {"north", "east", "south", "west"};
+
 bool sim_all_serves (uint32_t operation)
 {
     return sim_generator_feature (operation) != SIM_FEATURE_UNSERVED;
@@ -91,7 +94,7 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
         return; // The run has ended.
     }
     sim_all_t *self = cluster->director->self;
-    if (client - SIM_ALL_FIRST_CLIENT >= SIM_ALL_USERS) {
+    if (client - SIM_ALL_FIRST_CLIENT >= SIM_ALL_USERS && client != SIM_ALL_CROSS_CLIENT) {
         self->world_reply (cluster, client, data, bytes);
         return;
     }
@@ -99,8 +102,11 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         sim_cluster_event (cluster,
                            reply.index << 8 ^ reply.code ^ (uint64_t) sim_cluster_now_ns (cluster));
+        if (client == SIM_ALL_CROSS_CLIENT && self->cross) {
+            sim_cross_take (self->cross, &reply);
+        }
         for (sim_all_user_t *user = self->users; user < self->users + SIM_ALL_USERS; user++) {
-            if (user->sent.id == reply.id) {
+            if (client != SIM_ALL_CROSS_CLIENT && user->sent.id == reply.id) {
                 sim_all_user_take (self, user, &reply);
             }
         }
@@ -111,9 +117,13 @@ static int64_t s_act (void *argument)
 {
     sim_all_t *self = argument;
     const int64_t times_ns[] = {sim_all_users_act (self), sim_all_deadlines_act (self),
-                                self->plans ? self->plans->director.act (self->plans) : INT64_MAX};
-    const int64_t next_ns = times_ns[0] < times_ns[1] ? times_ns[0] : times_ns[1];
-    return next_ns < times_ns[2] ? next_ns : times_ns[2];
+                                self->plans ? self->plans->director.act (self->plans) : INT64_MAX,
+                                self->cross ? sim_cross_act (self->cross) : INT64_MAX};
+    int64_t next_ns = INT64_MAX;
+    for (size_t i = 0; i < sizeof times_ns / sizeof *times_ns; i++) {
+        next_ns = times_ns[i] < next_ns ? times_ns[i] : next_ns;
+    }
+    return next_ns;
 }
 
 static uint32_t s_aim (void *argument)
@@ -122,9 +132,13 @@ static uint32_t s_aim (void *argument)
     return sim_plans_aim (self->plans);
 }
 
-static void s_see_entry (void *group, const dtkv_store_t *store, const dt_entry_t *entry,
+static void s_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
                          bool is_applied)
 {
+    sim_all_group_t *group = argument;
+    if (is_applied && group->all->cross) {
+        sim_cross_see_entry (group->all->cross, group->ledger.group_id, store, entry);
+    }
     sim_all_deadlines_see_entry (group, store, entry, is_applied);
     sim_all_imports_see_entry (group, store, entry, is_applied);
     sim_all_types_see_entry (group, store, entry, is_applied);
@@ -188,6 +202,9 @@ static const char *s_group_lacks_rest (const sim_all_t *self, uint32_t group_id)
     }
     const dtkv_tree_t *tree =
         dtkv_store_tree (sim_node_store (cluster->nodes[status.leader - 1].node, group_id));
+    if (tree->holds.memory > 0) {
+        return "a group keeps a hold or a record of a transaction";
+    }
     return dtkv_departure_is_copying (&tree->migration.departure) || tree->hidden.top ||
                    tree->migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED
                ? "the move of a subtree has not ended"
@@ -250,17 +267,31 @@ static void s_set_up (sim_all_t *self)
         sim_all_user_begin (self, user, UINT32_MAX / 2);
         sim_all_await (self, s_lacks_rest);
     }
+    if (self->cross) {
+        sim_cross_set_up (self->cross);
+    }
 }
 
-// Have a plan move a subtree, which may be that of the deadlines.
-static void s_plan_move (sim_all_t *self)
+// The group that has a place of sim_cross; 0 if no leader says so.
+static uint32_t s_find_place (const sim_all_t *self, const char *path)
 {
-    const uint32_t home =
-        self->deadlines_count ? self->deadlines[self->deadlines_count - 1].group : 0;
-    const sim_fact_t deadlines = {
-        .path = SIM_ALL_DEADLINES_PATH, .group = home, .holder = home > 1};
-    const sim_fact_t *fact =
-        home && sim_all_below (self, 3) == 0 ? &deadlines : sim_generator_subtree (self->generator);
+    for (uint32_t id = 1; id <= self->groups_count; id++) {
+        raft_status_t status;
+        const dtkv_node_t *node =
+            sim_cluster_leader (self->cluster, id, &status)
+                ? dtkv_tree_find (dtkv_store_tree (sim_node_store (
+                                      self->cluster->nodes[status.leader - 1].node, id)),
+                                  (const uint8_t *) path, strlen (path))
+                : NULL;
+        if (node && dtkv_node_is_directory (node)) {
+            return id;
+        }
+    }
+    return 0;
+}
+
+static void s_submit_move (sim_all_t *self, const sim_fact_t *fact)
+{
     if (!fact || strlen (fact->path) >= CLUSTER_PATH_BYTES_MAX ||
         sim_plans_asks_open (self->plans) > SIM_PLANS_ASKS_MAX / 4) {
         return;
@@ -275,6 +306,26 @@ static void s_plan_move (sim_all_t *self)
     sim_cluster_say (self->cluster, "move %.80s from group %u to %u", fact->path, fact->group,
                      goal.subtree.target);
     sim_plans_submit (self->plans, &goal);
+}
+
+static void s_move_place (sim_all_t *self)
+{
+    const char *path = s_places[sim_all_below (self, SIM_CROSS_PLACES)];
+    const uint32_t group = s_find_place (self, path);
+    s_submit_move (self,
+                   group ? &(sim_fact_t){.path = path, .group = group, .holder = group > 1} : NULL);
+}
+
+// Have a plan move a subtree, which may be that of the deadlines.
+static void s_plan_move (sim_all_t *self)
+{
+    const uint32_t home =
+        self->deadlines_count ? self->deadlines[self->deadlines_count - 1].group : 0;
+    const sim_fact_t deadlines = {
+        .path = SIM_ALL_DEADLINES_PATH, .group = home, .holder = home > 1};
+    const sim_fact_t *fact =
+        home && sim_all_below (self, 3) == 0 ? &deadlines : sim_generator_subtree (self->generator);
+    s_submit_move (self, fact);
 }
 
 // A backup that was saved during faults must restore too.
@@ -295,11 +346,18 @@ static void s_storm (sim_all_t *self, int64_t ns)
     const bool changes_addresses = sim_all_below (self, 3) == 0;
     self->plans->operator_ns = sim_all_below (self, 4) ? sim_cluster_now_ns (cluster) : INT64_MAX;
     s_set_busy (self, true);
+    if (self->cross) {
+        s_move_place (self);
+        sim_cross_set_busy (self->cross, true);
+    }
     sim_cluster_storm_begin (cluster);
     while (sim_is_fine (self) && sim_cluster_now_ns (cluster) < until_ns) {
         sim_cluster_pass (cluster, (int64_t) sim_all_below (self, MS (3000)));
         if (sim_generator_has (self->generator, SIM_FEATURE_MOVES)) {
             s_plan_move (self);
+        }
+        if (self->cross && sim_all_below (self, 2) == 0) {
+            s_move_place (self);
         }
         if (changes_addresses && sim_all_below (self, 3) == 0) {
             sim_all_change_addresses (self, false);
@@ -309,6 +367,9 @@ static void s_storm (sim_all_t *self, int64_t ns)
         }
     }
     sim_cluster_storm_end (cluster);
+    if (self->cross) {
+        sim_cross_set_busy (self->cross, false);
+    }
     self->plans->operator_ns = INT64_MAX;
 }
 
@@ -332,6 +393,10 @@ static void s_come_to_order (sim_all_t *self)
         chore (self);
         s_set_busy (self, false);
         sim_plans_await_order (self->plans);
+    }
+    if (self->cross) {
+        sim_cross_finish (self->cross);
+        sim_cross_destroy (&self->cross);
     }
     sim_all_await (self, s_lacks_rest);
 }
@@ -412,7 +477,7 @@ static void s_init (sim_all_t *self, dt_random_t *swarm)
     options->store.history_saved_above = dt_random_chance (swarm, 1, 3);
     options->segment_bytes = SEGMENT_BYTES;
     options->memory_max = options->memory_max ? MEMORY_MAX : 0;
-    options->in_flight_max += SIM_ALL_USERS;
+    options->in_flight_max += SIM_ALL_USERS + SIM_CROSS_CLIENTS;
     self->groups_count = self->plans->kept_groups =
         cluster->groups_count - self->plans->works_by_hand;
     self->pause_ns = (int64_t) dt_random_between (swarm, MS (20), MS (200));
@@ -421,6 +486,15 @@ static void s_init (sim_all_t *self, dt_random_t *swarm)
     dt_random_init_stream (&self->random, cluster->seed, "users");
     self->plans->operator_ns = INT64_MAX;
     s_direct (self, cluster);
+    if (cluster->seed % 3 == 1) {
+        self->cross = sim_cross_new (
+            &(sim_cross_options_t){.cluster = cluster,
+                                   .totals = &self->totals->cross,
+                                   .places = {s_places[0], s_places[1], s_places[2], s_places[3]},
+                                   .groups = self->groups_count,
+                                   .client = SIM_ALL_CROSS_CLIENT,
+                                   .has_rivals = true});
+    }
 }
 
 // All phases in the first cluster. It ends with a backup, whose content is in `dump`.

@@ -8,10 +8,12 @@
 #define SIM_ALL_H
 
 #include "tests/sim/sim_coverage.h"
+#include "tests/sim/sim_cross.h"
 #include "tests/sim/sim_plans.h"
 
 typedef struct {
     sim_plans_totals_t plans;
+    sim_cross_totals_t cross;
     sim_coverage_t coverage;
     uint64_t snapshots; // That were loaded and compared.
     uint64_t switches;  // Times that a subtree has changed its group.

@@ -29,6 +29,7 @@ enum {
     SIM_ALL_ADMIN,                        // This one sends the requests of sim_all_call.
     SIM_ALL_USERS,
     SIM_ALL_FIRST_CLIENT = 800, // A user's number as a client of the world is this much higher.
+    SIM_ALL_CROSS_CLIENT = 850, // That of the clients of sim_cross.
     SIM_ALL_DEADLINES_MAX = 16,
     SIM_ALL_WITHIN_S = 90, // For everything that is awaited while there are no faults.
     SIM_ALL_RESTORED_CLUSTER_ID = 78,
@@ -95,6 +96,7 @@ struct sim_all {
     uint32_t groups_count; // The groups with data. The operator may add and remove one more.
     sim_all_group_t groups[SIM_CLUSTER_GROUPS_MAX]; // By id - 1.
 
+    sim_cross_t *cross; // Owned. NULL once its history is judged.
     sim_all_user_t users[SIM_ALL_USERS];
     bool is_busy;           // Users begin new requests.
     int64_t pause_ns;       // The longest time between two requests of a user.

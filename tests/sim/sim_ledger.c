@@ -9,6 +9,7 @@
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "tests/sim/sim_pools.h"
 #include "transport/protocol/protocol_operation.h"
@@ -21,6 +22,7 @@ typedef struct {
     uint64_t entry;       // A hash of the entry.
     uint64_t reply_index; // A repeated write has that of its first entry.
     uint64_t reply;       // A hash of the operation, the code and the body.
+    uint64_t answer;      // The same for what a client is told; 0 if that may be anything.
     uint64_t digest;      // Of the state after it.
     uint64_t snapshot;    // A hash of the snapshot at this entry; 0 if none was saved.
 } record_t;
@@ -119,6 +121,20 @@ static void s_compare (sim_ledger_t *self, const record_t *first, const record_t
     }
 }
 
+// The decision of a transaction across groups has the client's reply in it, unless that is provisional.
+static uint64_t s_hash_answer (const dt_entry_t *entry, int code, msgpack_slice_t reply)
+{
+    dtkv_cross_step_t step = {.operation = entry->operation};
+    dtkv_verdict_t verdict = {.reply = reply};
+    if (entry->operation == DTKV_CROSS &&
+        dtkv_cross_step_read (&step, (msgpack_slice_t){entry->payload, entry->payload_bytes}) &&
+        dtkv_verdict_read (&verdict, reply) && verdict.kind == DTKV_VERDICT_COMMITTED &&
+        verdict.vote.bytes > 0) {
+        return 0;
+    }
+    return s_hash (verdict.reply.data, verdict.reply.bytes, (uint64_t) code << 16 | step.operation);
+}
+
 static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t *body)
 {
     const tap_t *tap = (const tap_t *) machine->ops;
@@ -137,14 +153,16 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     const uint64_t words[] = {
         entry->term,       entry->cluster_time_ms, entry->wall_ms,   entry->principal,
         entry->session_id, entry->session_seq,     entry->operation, entry->type};
+    const msgpack_slice_t reply = {body->bytes > from ? body->data + from : NULL,
+                                   body->bytes - from};
     const record_t seen = {
         .position = entry->index,
         .index = dtkv_store_applied_index (store),
         .time_ms = entry->cluster_time_ms,
         .entry = s_hash (entry->payload, entry->payload_bytes, dt_hash64 (words, sizeof words, 0)),
         .reply_index = tap->inner->reply_index (machine),
-        .reply = s_hash (body->bytes > from ? body->data + from : NULL, body->bytes - from,
-                         (uint64_t) code << 16 | entry->operation),
+        .reply = s_hash (reply.data, reply.bytes, (uint64_t) code << 16 | entry->operation),
+        .answer = s_hash_answer (entry, code, reply),
         .digest = dtkv_store_digest (store),
     };
     if (first) {
@@ -152,6 +170,9 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         return code;
     }
     s_append (self, &seen);
+    if (dtkv_store_broken_promises (store) > 0) {
+        s_fail (self, "entry %" PRIu64 " fails to do what the group has voted for", entry->index);
+    }
     const char *pool = sim_pools_judge (store, entry, &before);
     if (pool) {
         s_fail (self, "entry %" PRIu64 " (operation %u) is not charged correctly to the pool %s",
@@ -172,8 +193,9 @@ void sim_ledger_acknowledged (sim_ledger_t *self, uint32_t operation, const prot
     const uint64_t hash =
         s_hash (reply->body.data, reply->body.bytes, (uint64_t) reply->code << 16 | operation);
     for (size_t place = s_count (self); place-- > 0;) {
-        if (s_record (self, place)->reply_index == reply->index &&
-            s_record (self, place)->reply == hash) {
+        const record_t *record = s_record (self, place);
+        if (record->reply_index == reply->index &&
+            (record->answer == hash || record->answer == 0)) {
             return;
         }
     }

@@ -8,6 +8,7 @@
 // - A saved snapshot loads, has the digest of the state at its index, passes dtkv_store_check, and gives
 //   the same bytes when it is saved again. All replicas save the same bytes.
 // - Quotas and shares count what there is, and an operation raises only its pools (sim_pools.h).
+// - No part of a transaction across groups fails after its group has voted for it.
 // - An acknowledged write is an entry that has this reply.
 // - Nothing happens under a permission that was revoked (sim_revoked.h).
 

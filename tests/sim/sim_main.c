@@ -184,7 +184,8 @@ static const char s_usage[] =
     "  --shrink       find the faults that a failing seed needs; exits with 1 if the seed passes\n"
     "  --only FAULTS  let only these faults happen, as --shrink prints them\n"
     "  --known FAULT  treat this known fault of the product as a failure\n"
-    "  --cover        fail if an operation never succeeds (presets all and store)\n"
+    "  --cover        fail if an operation never succeeds (presets all and store), or if a\n"
+    "                 step of a transaction across groups is never hit by a crash (moves)\n"
     "  --pairs        list the pairs of operations that have not met (presets all and store)\n"
     "  --planted BUG  turn this bug on, and fail unless it is found (dtsim_planted only)\n\n"
     "See docs/SIMULATOR.md. The presets are:";

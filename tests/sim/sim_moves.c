@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 
 #define MS SIM_CLUSTER_MS
@@ -49,12 +50,28 @@ const char *sim_moves_path (const sim_moves_tree_t *tree, const char *name,
 
 // --- the director of the world -------------------------------------------------------------------
 
+static dt_machine_t *s_tap (void *ledger, dt_machine_t *machine)
+{
+    return sim_ledger_tap (ledger, machine);
+}
+
+static void s_see_entry (void *argument, const dtkv_store_t *store, const dt_entry_t *entry,
+                         bool is_applied)
+{
+    const sim_moves_group_t *group = argument;
+    if (is_applied) {
+        sim_cross_see_entry (group->moves->cross, group->ledger.group_id, store, entry);
+    }
+}
+
 // The founders start with the first group. The other nodes and groups come later.
 static void s_configure (void *argument, const sim_cluster_node_t *node,
                          sim_node_options_t *options)
 {
-    const sim_moves_t *self = argument;
+    sim_moves_t *self = argument;
     for (size_t i = 0; i < options->groups_count; i++) {
+        options->groups[i].wrap = s_tap;
+        options->groups[i].wrap_argument = &self->groups[i + 1].ledger;
         options->groups[i].later = node->joins || i > 0;
     }
     options->contacts = &self->cluster->config;
@@ -73,6 +90,8 @@ static void s_take (void *argument, const protocol_reply_t *reply)
     uint32_t sender = reply->id & 0xff;
     if (sender <= SIM_MOVES_OPERATOR) {
         sim_moves_call_take (self, &self->clients[sender], reply);
+    } else if (sender == SIM_CROSS_SENDER) {
+        sim_cross_take (self->cross, reply);
     } else if (sender != SIM_MOVES_NOBODY) {
         sim_moves_watcher_take (self, &self->watchers[sender - SIM_MOVES_FIRST_WATCHER], reply);
     }
@@ -109,7 +128,7 @@ static int64_t s_act (void *argument)
 {
     sim_moves_t *self = argument;
     int64_t now_ns = sim_cluster_now_ns (self->cluster);
-    int64_t next_ns = INT64_MAX;
+    int64_t next_ns = sim_cross_act (self->cross);
     for (size_t i = 0; i <= SIM_MOVES_OPERATOR; i++) {
         sim_moves_client_t *client = &self->clients[i];
         if (client->keepalive_ns <= now_ns) {
@@ -215,6 +234,7 @@ static void s_set_up (sim_moves_t *self)
             }
         }
     }
+    sim_cross_set_up (self->cross);
 }
 
 static void s_storm (sim_moves_t *self, int64_t ns)
@@ -228,7 +248,9 @@ static void s_storm (sim_moves_t *self, int64_t ns)
         self->watchers[i].next_ns = now_ns;
     }
     self->is_busy = true;
+    sim_cross_set_busy (self->cross, true);
     sim_cluster_storm (cluster, ns);
+    sim_cross_set_busy (self->cross, false);
     self->is_busy = false;
 }
 
@@ -268,6 +290,7 @@ static void s_come_to_rest (sim_moves_t *self)
         return;
     }
     s_move_once_more (self);
+    sim_cross_finish (self->cross);
     s_read_everything (self);
     self->is_ending = true;
     s_await (self, sim_moves_is_bare);
@@ -325,7 +348,8 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     options->store.history_bytes_max = dt_random_between (swarm, 200000, 2000000);
     options->snapshot_after_bytes *= self->large_bytes == LARGE_BYTES ? 2 : 1;
     options->segment_bytes *= dt_random_chance (swarm, 1, 3) ? 8 : 1;
-    options->in_flight_max += SIM_MOVES_WATCHERS;
+    options->founding_level = cluster->seed % 6 == 5 ? DT_LEVEL_TOPICS : 0; // As after an upgrade.
+    options->in_flight_max += SIM_MOVES_WATCHERS + SIM_CROSS_CLIENTS;
     options->memory_max = options->memory_max ? MEMORY_MAX : 0;
     options->sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);
     for (uint64_t count = dt_random_between (swarm, 3, SIM_MOVES_GROUPS_MAX); count > 0; count--) {
@@ -340,10 +364,32 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     sim_director_draw_faults (cluster, 3, swarm);
 }
 
+static void s_init_cross (sim_moves_t *self)
+{
+    for (uint32_t id = 1; id <= self->cluster->groups_count; id++) {
+        sim_moves_group_t *group = &self->groups[id];
+        group->moves = self;
+        group->ledger = (sim_ledger_t){.group_id = id,
+                                       .limits = self->cluster->options.store.limits,
+                                       .on_entry = s_see_entry,
+                                       .argument = group};
+    }
+    self->cross = sim_cross_new (&(sim_cross_options_t){
+        .cluster = self->cluster,
+        .totals = &self->totals->cross,
+        .places = {"office", self->trees[0].path, self->trees[1].path, self->trees[2].path},
+        .groups = self->cluster->groups_count,
+        .client = SIM_CLUSTER_DIRECTOR});
+}
+
 static void s_deinit (sim_moves_t *self, sim_result_t *result)
 {
     self->cluster->director = NULL;
     sim_cluster_destroy (&self->cluster, result);
+    sim_cross_destroy (&self->cross);
+    for (size_t id = 1; id <= SIM_MOVES_GROUPS_MAX; id++) {
+        sim_ledger_deinit (&self->groups[id].ledger);
+    }
     for (size_t i = 0; i < SIM_MOVES_TREES; i++) {
         lin_history_deinit (&self->trees[i].history);
         dt_buffer_deinit (&self->trees[i].changes);
@@ -368,6 +414,7 @@ void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tota
     dt_random_init_stream (&self->random, seed, "users");
     s_init_users (self, &swarm);
     s_init_cluster (self, &swarm);
+    s_init_cross (self);
     s_set_up (self);
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (8000), MS (25000)));
     s_come_to_rest (self);

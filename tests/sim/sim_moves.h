@@ -7,11 +7,12 @@
 #ifndef SIM_MOVES_H
 #define SIM_MOVES_H
 
-#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_cross.h"
 #include "transport/protocol/protocol_subtree.h"
 
 typedef struct {
     sim_cluster_totals_t cluster;
+    sim_cross_totals_t cross;
     uint64_t ends[PROTOCOL_SUBTREE_CANCELLED + 1]; // Moves, by the phase in which they ended.
     uint64_t refusals;                             // Moves that the source did not accept.
     uint64_t onward, back; // Accepted moves of a mounted subtree: to a third group, to its holder.

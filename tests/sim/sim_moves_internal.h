@@ -14,6 +14,7 @@
 #define SIM_MOVES_INTERNAL_H
 
 #include "tests/sim/sim_director.h"
+#include "tests/sim/sim_ledger.h"
 #include "tests/sim/sim_moves.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -27,7 +28,6 @@ enum {
     SIM_MOVES_SESSIONS_MAX = 4096, // In a run.
     SIM_MOVES_TOKENS_MAX = 1024,   // Moves that the operator asks for in a run.
     SIM_MOVES_COPY_MAX = 128,      // Keys and directories that a watcher knows.
-    SIM_MOVES_DIGESTS = 4096,      // The latest digests of each group that are remembered.
     SIM_MOVES_PATH_BYTES = 48,
     SIM_MOVES_VERSIONS_SEEN = 32, // More than a counter keeps.
     SIM_MOVES_FIRST_GROUP = 1,    // It holds the root, and is the starting group of all clients.
@@ -160,9 +160,8 @@ typedef struct {
     bool is_target;                  // A subtree is arriving.
     const dtkv_store_t *stores[SIM_CLUSTER_NODES_MAX + 1]; // A snapshot replaces the store.
     uint64_t seen[SIM_CLUSTER_NODES_MAX + 1]; // What each node had applied at the last look.
-    struct {
-        uint64_t index, digest;
-    } digests[SIM_MOVES_DIGESTS];
+    sim_ledger_t ledger;
+    sim_moves_t *moves;
 } sim_moves_group_t;
 
 // A move that the operator has asked for. Its token is its place in the list, counted from 1.
@@ -183,6 +182,7 @@ struct sim_moves {
     sim_moves_group_t groups[SIM_MOVES_GROUPS_MAX + 1];    // By id; 0 is the cluster.
     sim_moves_client_t clients[SIM_MOVES_CLIENTS_MAX + 1]; // The last one is the operator.
     uint32_t clients_count;                                // Without the operator.
+    sim_cross_t *cross;                                    // Owned.
     sim_moves_watcher_t watchers[SIM_MOVES_WATCHERS];
     sim_moves_session_t sessions[SIM_MOVES_SESSIONS_MAX]; // All that were ever opened.
     uint32_t sessions_count;
@@ -297,7 +297,7 @@ void sim_moves_restart_failed (sim_moves_t *self);
 bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES]);
 
 // sim_moves_look.c
-// Read from a store, with a path as the body. The reply is in self->reply.
+// Read from a store, with a path as the body, or nothing if it is NULL. The reply is in self->reply.
 int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
                     const char *path);
 void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node);

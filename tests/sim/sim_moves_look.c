@@ -5,21 +5,17 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/move/dtkv_migrate.h"
 #include "tests/sim/sim_moves_internal.h"
 
 enum { LOOKS_PER_CHECK = 200 }; // dtkv_store_check reads all values.
 
-// Read from a store, with a body of one text, one number or nothing. The reply is in self->reply.
-static int s_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
-                   const char *text, uint64_t number)
+int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
+                    const char *path)
 {
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, text || number ? 1 : 0);
-    if (text) {
-        msgpack_write_text (&body, text);
-    } else if (number) {
-        msgpack_write_uint (&body, number);
+    msgpack_write_array (&body, path ? 1 : 0);
+    if (path) {
+        msgpack_write_text (&body, path);
     }
     dt_buffer_clear (&self->reply);
     int code = dtkv_store_read_at (store, operation, body.data, body.bytes,
@@ -28,24 +24,18 @@ static int s_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operat
     return code;
 }
 
-int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
-                    const char *path)
-{
-    return s_read (self, store, operation, path, 0);
-}
-
 // SUCCESS if the store serves the subtree. Each subtree has its counter from the start.
 static int s_probe (sim_moves_t *self, const dtkv_store_t *store, const sim_moves_tree_t *tree)
 {
     char path[SIM_MOVES_PATH_BYTES];
-    return s_read (self, store, PROTOCOL_GET, sim_moves_path (tree, "count", path), 0);
+    return sim_moves_read (self, store, PROTOCOL_GET, sim_moves_path (tree, "count", path));
 }
 
 // Its slices are valid until the next read.
 static protocol_subtree_status_t s_status (sim_moves_t *self, const dtkv_store_t *store)
 {
     protocol_subtree_status_t status;
-    int code = s_read (self, store, PROTOCOL_SUBTREE_STATUS, NULL, 0);
+    int code = sim_moves_read (self, store, PROTOCOL_SUBTREE_STATUS, NULL);
     dt_assert (code == DTKV_SUCCESS);
     bool is_read = protocol_subtree_status_read (
         &status, (msgpack_slice_t){self->reply.data, self->reply.bytes});
@@ -167,8 +157,8 @@ static void s_look_at_newest (sim_moves_t *self, uint32_t id, const dtkv_store_t
     for (uint32_t i = 0; i < self->sessions_count; i++) {
         sim_moves_session_t *session = &self->sessions[i];
         if (session->group == id && !session->has_ended && session->index <= applied) {
-            session->has_ended = s_read (self, store, PROTOCOL_SESSION_NODES, NULL, session->id) ==
-                                 DTKV_SESSION_UNKNOWN;
+            session->has_ended = !dtkv_sessions_find (dtkv_store_session_table (store), session->id,
+                                                      dtkv_store_cluster_time_ms (store));
         }
     }
     s_look_at_move (self, id, store);
@@ -190,19 +180,6 @@ static void s_look_at_hosts (const sim_moves_t *self, sim_moves_group_t *group,
     }
 }
 
-static void s_compare_digest (sim_moves_t *self, uint32_t id, const dtkv_store_t *store)
-{
-    sim_moves_group_t *group = &self->groups[id];
-    uint64_t index = dtkv_store_applied_index (store);
-    uint64_t digest = dtkv_store_digest (store);
-    size_t slot = index % SIM_MOVES_DIGESTS;
-    if (group->digests[slot].index == index && group->digests[slot].digest != digest) {
-        sim_fail (self, "two replicas of group %u differ at %" PRIu64, id, index);
-    }
-    group->digests[slot].index = index;
-    group->digests[slot].digest = digest;
-}
-
 static bool s_is_in_move (sim_moves_t *self, const dtkv_store_t *store)
 {
     return dtkv_store_tree (store)->hidden.top ||
@@ -213,6 +190,9 @@ void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node)
 {
     for (uint32_t id = 1; id <= self->cluster->groups_count; id++) {
         sim_moves_group_t *group = &self->groups[id];
+        if (group->ledger.failure[0]) {
+            sim_fail (self, "%s", group->ledger.failure);
+        }
         if (!sim_cluster_node_core (node, id)) {
             group->seen[node->id] = 0;
             continue;
@@ -233,7 +213,6 @@ void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node)
         }
         group->stores[node->id] = store;
         group->seen[node->id] = applied;
-        s_compare_digest (self, id, store);
         if (applied > group->applied) {
             s_look_at_hosts (self, group, sim_cluster_node_core (node, id));
             s_look_at_newest (self, id, store);
@@ -274,6 +253,9 @@ static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_WHY_BYTE
     if (status.arrival.source != 0 || status.leftover_keys != 0 ||
         dtkv_tree_nodes (dtkv_store_tree (store)) != dtkv_store_tree (store)->root->descendants) {
         return sim_lacks (why, "group %u still has a hidden subtree", id);
+    }
+    if (dtkv_store_tree (store)->holds.memory > 0) {
+        return sim_lacks (why, "group %u keeps a hold or a record of a transaction", id);
     }
     if (sim_moves_has_stray_versions (store)) {
         return sim_lacks (why, "group %u keeps versions of a subtree that it does not serve", id);
@@ -337,8 +319,7 @@ static bool s_keeps_empty_parent (const dtkv_store_t *store)
 {
     const dtkv_tree_t *tree = dtkv_store_tree (store);
     const dtkv_node_t *node = dtkv_tree_find (tree, (const uint8_t *) "teams", strlen ("teams"));
-    return node && dtkv_node_subtree_nodes (node) == 1 &&
-           dtkv_store_mover ((dtkv_store_t *) store)->agreed->has_corrections;
+    return node && dtkv_node_subtree_nodes (node) == 1;
 }
 
 bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
@@ -351,7 +332,8 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
         if (dtkv_store_tree (store)->temporaries.count != 0) {
             return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
         }
-        if (s_keeps_empty_parent (store)) {
+        // A move below feature level 11 leaves it for good.
+        if (self->cluster->options.founding_level == 0 && s_keeps_empty_parent (store)) {
             return sim_lacks (why, "group %u keeps a directory that a move has made", id);
         }
         if (dtkv_store_sessions (store) != 0) {

@@ -18,7 +18,7 @@
 #include "dtkv/crossing/migrator.h"
 #include "dtkv/crossing/quota_sync.h"
 #include "raft/hosting/raft_calls_actor.h"
-#include "raft/node/raft_node.h"
+#include "raft/node/raft_node_internal.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/hidden_groups.h"
 #include "storage/vfs/vfs_bounded.h"
@@ -348,6 +348,7 @@ static void s_start_node (sim_node_t *self)
         cross_service_serve (self->crossing, self->cluster, &options);
     }
     self->node = raft_node_new (&options);
+    atomic_store (&self->node->level, self->options.founding_level);
     free (groups);
     for (size_t i = 0; self->reserve && i < LANES_MAX; i++) {
         vfs_bounded_on_full (self->few[i], raft_node_make_room, self->node);

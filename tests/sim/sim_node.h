@@ -66,6 +66,7 @@ typedef struct {
     uint64_t cluster_id;            // 0: SIM_NODE_CLUSTER_ID
     uint32_t election_timeout_ms;   // 0: default
     bool is_read_only;              // its groups, unless their own settings say otherwise
+    uint32_t founding_level; // New groups begin at this feature level, as beside old ones; 0: the newest.
     uint32_t sleep_after_ms;        // of idle groups; 0: never
     const raft_config_t *bootstrap; // of new groups; NULL: the node joins others
     const raft_config_t *contacts;  // of a node that joins; borrowed while it lives; may be NULL

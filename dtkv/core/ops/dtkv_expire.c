@@ -191,7 +191,7 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
         if (is_session && dtkv_claims_keep_session (tree, session->id)) {
             const s_spared_t one = {session, session->deadline_ms};
             dt_buffer_append (&spared, &one, sizeof one);
-            dtkv_sessions_set_deadline (sessions, session, UINT64_MAX);
+            dtkv_sessions_set_deadline (sessions, session, DTKV_SESSION_SPARED);
         } else if (is_session) {
             work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms, types);
         } else if (dtkv_hidden_has (&tree->hidden, node) || dtkv_claims_keep_node (tree, node)) {

@@ -164,7 +164,8 @@ uint64_t dtkv_lock_leave (dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
         }
         const dtkv_session_t *session =
             dtkv_sessions_find (sessions, dtkv_node_lifetime (node).owner, now_ms);
-        if (!session || dtkv_behalf_has_lost (tree, session, node)) {
+        if (!session || session->deadline_ms == DTKV_SESSION_SPARED ||
+            dtkv_behalf_has_lost (tree, session, node)) {
             s_remove (tree, change, node);
             removed++;
             continue;

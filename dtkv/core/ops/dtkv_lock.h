@@ -28,6 +28,9 @@ enum { DTKV_LOCK_GUARDS_MAX = 16 };
 
 #define DTKV_LOCK_WAIT_FOR_EVER ((1ull << 53) - 1)
 
+// The deadline of an expired session while dtkv_expire has put it aside. Such a session gets no lock.
+#define DTKV_SESSION_SPARED (UINT64_MAX - 1)
+
 static inline bool dtkv_node_is_lock (const dtkv_node_t *self)
 {
     return self->flags & DTKV_NODE_LOCK;

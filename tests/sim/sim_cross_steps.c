@@ -1,0 +1,157 @@
+// What must hold for the steps in the logs, and the crashes that follow them.
+
+#include <inttypes.h>
+
+#include "dtkv/core/move/dtkv_migrate.h"
+#include "tests/sim/sim_cross_internal.h"
+
+#define MS SIM_CLUSTER_MS
+
+enum { LATER_WITHIN_MS = 4, DOWN_WITHIN_MS = 1500, PAUSE_WITHIN_MS = 1500 };
+
+static const char *const s_steps[DTKV_CROSS_KINDS] = {
+    NULL, "prepare", "touch", "decide", "commit", "release", "ask", "doubt", "forget"};
+static const char *const s_victims[SIM_CROSS_VICTIMS] = {"coordinator", "home's leader",
+                                                         "other leader"};
+
+// --- crashes ---------------------------------------------------------------------------------------
+
+// 0 if there is no such node now.
+static uint32_t s_find_victim (const sim_cross_t *self, const sim_cross_known_t *known,
+                               sim_cross_victim_t victim)
+{
+    raft_status_t status;
+    const uint32_t group = victim == SIM_CROSS_HOME_LEADER ? known->home : known->other;
+    return victim == SIM_CROSS_COORDINATOR                      ? known->node
+           : sim_cluster_leader (self->cluster, group, &status) ? status.leader
+                                                                : 0;
+}
+
+// A crash at once hits before the step is answered. A later one hits while the next step is on its way.
+static void s_tempt (sim_cross_t *self, uint64_t kind, const sim_cross_known_t *known)
+{
+    if (kind == DTKV_CROSS_DECIDE && self->is_source[known->other] && self->crashes_in_moves > 0) {
+        self->crashes_in_moves--; // The hold is then still there when the subtree wants to switch.
+        self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
+        self->crash = (sim_cross_crash_t){known->node, self->cluster->director_ns, kind,
+                                          SIM_CROSS_COORDINATOR};
+        return;
+    }
+    const sim_cross_victim_t victim =
+        (sim_cross_victim_t) sim_cross_below (self, SIM_CROSS_VICTIMS);
+    if (!self->wants_crash[kind][victim] ||
+        (!sim_cross_is_rare (kind) && sim_cross_below (self, 8) != 0)) {
+        return;
+    }
+    const uint64_t delay_ns =
+        sim_cross_below (self, 2) * sim_cross_below (self, MS (LATER_WITHIN_MS));
+    self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
+    self->crash =
+        (sim_cross_crash_t){s_find_victim (self, known, victim),
+                            self->cluster->director_ns + (int64_t) delay_ns, kind, victim};
+}
+
+int64_t sim_cross_crash (sim_cross_t *self)
+{
+    const sim_cross_crash_t crash = self->crash;
+    if (crash.node == 0 || crash.due_ns > sim_cluster_now_ns (self->cluster)) {
+        return crash.node ? crash.due_ns : INT64_MAX;
+    }
+    sim_cluster_node_t *node = &self->cluster->nodes[crash.node - 1];
+    self->crash.node = 0;
+    if (self->cluster->calm || !node->node) {
+        return INT64_MAX;
+    }
+    const uint64_t way = sim_cross_below (self, 4);
+    sim_say (self, "node %u, the %s, %s after %s", node->id, s_victims[crash.victim],
+             way == 0 ? "stands still" : "crashes", s_steps[crash.kind]);
+    if (way == 0) { // It continues its transactions when the others have given them up.
+        node->resume_ns = crash.due_ns + (int64_t) dt_random_between (&self->random, MS (600),
+                                                                      MS (PAUSE_WITHIN_MS));
+        return INT64_MAX;
+    }
+    sim_cluster_node_end (node, way == 1 ? sim_node_kill : sim_node_crash, MS (DOWN_WITHIN_MS));
+    self->wants_crash[crash.kind][crash.victim] = false;
+    self->options.totals->crashes[crash.kind][crash.victim]++;
+    return INT64_MAX;
+}
+
+// --- entries ---------------------------------------------------------------------------------------
+
+static void s_see_step (sim_cross_t *self, uint32_t group, const dtkv_cross_step_t *step)
+{
+    msgpack_cursor_t forgotten = sim_wire_cursor (step->forgotten.data, step->forgotten.bytes);
+    const uint64_t id =
+        step->kind == DTKV_CROSS_FORGET ? msgpack_cursor_uint (&forgotten) : step->id;
+    sim_cross_known_t *known = &self->known[id % SIM_CROSS_RECENT];
+    sim_say (self, "group %u applies %s of %016" PRIx64, group, s_steps[step->kind], id);
+    self->options.totals->steps[step->kind]++;
+    if (step->kind == DTKV_CROSS_PREPARE && step->home != group) {
+        *known = (sim_cross_known_t){id, (uint32_t) step->node, (uint32_t) step->home, group};
+    }
+    if (known->id == id && self->crash.node == 0 && !self->cluster->calm) {
+        s_tempt (self, step->kind, known);
+    }
+}
+
+void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t *store,
+                          const dt_entry_t *entry)
+{
+    self->is_source[group] =
+        dtkv_departure_is_copying (&dtkv_store_tree (store)->migration.departure);
+    if (!self->can_span[group]) {
+        self->can_span[group] = self->is_just_raised[group] =
+            dtkv_store_mover ((dtkv_store_t *) store)->agreed->has_corrections;
+    }
+    if (entry->type != DT_ENTRY_COMMAND) {
+        return;
+    }
+    const dtkv_session_t *session = entry->operation == PROTOCOL_SESSION_OPEN
+                                        ? dtkv_sessions_find (dtkv_store_session_table (store),
+                                                              dtkv_store_applied_index (store), 0)
+                                        : NULL;
+    if (session && session->ttl_ms == SIM_CROSS_SESSION_MS) {
+        dt_buffer_append (&self->opened, &(sim_cross_opened_t){group, session->id},
+                          sizeof (sim_cross_opened_t));
+    }
+    dtkv_cross_step_t step;
+    if (entry->operation == DTKV_CROSS &&
+        dtkv_cross_step_read (&step, (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
+        if (self->is_just_raised[group] && step.home == group) {
+            sim_fail (self, "a request that spans groups has raised the level of its home %u",
+                      group);
+        }
+        s_see_step (self, group, &step);
+    }
+    self->is_just_raised[group] = false;
+}
+
+// --- totals ----------------------------------------------------------------------------------------
+
+void sim_cross_print (const sim_cross_totals_t *totals)
+{
+    printf ("across groups: requests judged %" PRIu64 ", guarded %" PRIu64 ", jobs %" PRIu64
+            ", refused below level 11: %" PRIu64 "\n",
+            totals->judged, totals->guarded, totals->jobs, totals->refused);
+    printf ("steps (crashes of the coordinator, the home's leader, another leader):");
+    for (size_t kind = 1; kind < DTKV_CROSS_KINDS; kind++) {
+        const uint64_t *crashes = totals->crashes[kind];
+        printf (" %s %" PRIu64 " (%" PRIu64 " %" PRIu64 " %" PRIu64 ")", s_steps[kind],
+                totals->steps[kind], crashes[0], crashes[1], crashes[2]);
+    }
+    printf ("\n");
+}
+
+bool sim_cross_covers (const sim_cross_totals_t *totals)
+{
+    bool covers = true;
+    for (size_t kind = 1; kind < DTKV_CROSS_KINDS; kind++) {
+        for (size_t victim = 0; victim < SIM_CROSS_VICTIMS; victim++) {
+            if (totals->crashes[kind][victim] == 0) {
+                printf ("the %s has never crashed after %s\n", s_victims[victim], s_steps[kind]);
+                covers = false;
+            }
+        }
+    }
+    return covers;
+}

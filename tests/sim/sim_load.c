@@ -1,0 +1,220 @@
+#include "tests/sim/sim_load.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "transport/protocol/protocol_operation.h"
+
+#define MS(n) (INT64_C (1000000) * (n))
+
+enum { BYTE_NS = 4000, GROUP_CLIENTS = 4, WARM_UP_MS = 1500, MEASURED_MS = 1500, PATH_BYTES = 48 };
+
+// A client has one request open at a time, whose id is the client's place.
+typedef struct {
+    uint32_t group, other; // Those of its two keys.
+    bool is_open;
+    bool is_repeating;
+} s_client_t;
+
+struct sim_load {
+    sim_load_options_t options;
+    s_client_t *clients; // Owned.
+    uint32_t open;
+    bool is_charging, has_failed;
+    uint64_t done, crossed, repeated;
+    int64_t free_ns[SIM_NET_NODES_MAX + 1]; // When each node has done its work so far.
+    int64_t work_ns[SIM_NET_NODES_MAX + 1];
+};
+
+// --- time ------------------------------------------------------------------------------------------
+
+static void s_charge (sim_load_t *self, uint32_t node, size_t bytes)
+{
+    const int64_t now_ns = sim_lan_now_ns (self->options.lan);
+    const int64_t ns = self->is_charging ? BYTE_NS * (int64_t) bytes : 0;
+    self->free_ns[node] = (self->free_ns[node] > now_ns ? self->free_ns[node] : now_ns) + ns;
+    self->work_ns[node] += ns;
+}
+
+void sim_load_see_frame (sim_load_t *self, uint32_t from, uint32_t to, size_t bytes)
+{
+    s_charge (self, from, bytes);
+    s_charge (self, to, bytes);
+}
+
+static void s_step (sim_load_t *self, int64_t until_ns)
+{
+    sim_lan_t *lan = self->options.lan;
+    for (uint32_t id = 1; id <= lan->count; id++) {
+        lan->nodes[id].frozen = self->free_ns[id] > sim_lan_now_ns (lan);
+        until_ns =
+            lan->nodes[id].frozen && self->free_ns[id] < until_ns ? self->free_ns[id] : until_ns;
+    }
+    self->has_failed |= sim_lan_step (lan, until_ns) != 0;
+}
+
+// --- requests --------------------------------------------------------------------------------------
+
+static uint32_t s_first_of_region (const sim_load_t *self, uint32_t group)
+{
+    return group - (group - 1) % self->options.region_groups;
+}
+
+static uint32_t s_leader (const sim_load_t *self, uint32_t group)
+{
+    const uint32_t voter = self->options.voters[group - 1][0];
+    raft_status_t status;
+    raft_core_status (sim_node_core (self->options.lan->nodes[voter].node, group), &status);
+    return status.leader ? status.leader : voter;
+}
+
+// Frees the body.
+static void s_send (sim_load_t *self, s_client_t *client, uint32_t group, uint32_t operation,
+                    dt_buffer_t *body)
+{
+    const uint32_t node = s_leader (self, group);
+    sim_wire_send (sim_node_port (self->options.lan->nodes[node].node), node,
+                   &(protocol_request_t){.id = (uint64_t) (client - self->clients) + 1,
+                                         .operation = operation,
+                                         .group = group,
+                                         .timeout_ms = 60000,
+                                         .body = {body->data, body->bytes}});
+    s_charge (self, node, body->bytes);
+    client->is_open = true;
+    self->open++;
+    dt_buffer_deinit (body);
+}
+
+static void s_mount (sim_load_t *self, s_client_t *client)
+{
+    char path[PATH_BYTES];
+    dt_buffer_t body = {0};
+    snprintf (path, sizeof path, "g%" PRIu32, client->group);
+    msgpack_write_array (&body, 2);
+    msgpack_write_text (&body, path);
+    msgpack_write_uint (&body, client->group);
+    s_send (self, client, s_first_of_region (self, client->group), PROTOCOL_MOUNT, &body);
+}
+
+static void s_transact (sim_load_t *self, s_client_t *client)
+{
+    const sim_load_options_t *options = &self->options;
+    dt_random_t *random = &options->lan->random;
+    const uint32_t first = s_first_of_region (self, client->group);
+    if (!client->is_repeating) {
+        const uint32_t steps =
+            dt_random_chance (random, options->cross_percent, 100)
+                ? (uint32_t) dt_random_between (random, 1, options->region_groups - 1)
+                : 0;
+        client->other = first + (client->group - first + steps) % options->region_groups;
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_array (&body, 0);
+    msgpack_write_array (&body, 2);
+    for (int i = 0; i < 2; i++) {
+        char path[PATH_BYTES];
+        snprintf (path, sizeof path, "g%" PRIu32 ".account-%d-%d",
+                  i ? client->other : client->group, (int) (client - self->clients), i);
+        msgpack_write_array (&body, 2);
+        msgpack_write_uint (&body, PROTOCOL_INCREMENT);
+        msgpack_write_array (&body, 3);
+        msgpack_write_text (&body, path);
+        msgpack_write_uint (&body, 1);
+        msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+    }
+    s_send (self, client, client->other == client->group ? client->group : first,
+            PROTOCOL_TRANSACTION, &body);
+}
+
+void sim_load_take (sim_load_t *self, uint32_t node, const uint8_t *data, size_t bytes)
+{
+    s_charge (self, node, bytes);
+    msgpack_cursor_t frame = sim_wire_cursor (data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
+        s_client_t *client = &self->clients[reply.id - 1];
+        client->is_open = false;
+        client->is_repeating = reply.code != 0;
+        self->open--;
+        self->repeated += reply.code != 0;
+        self->done += reply.code == 0;
+        self->crossed += reply.code == 0 && client->other != client->group;
+        if (reply.code != 0 && (reply.code <= -DT_ERR_MALFORMED || !self->is_charging)) {
+            fprintf (stderr, "node %" PRIu32 " refuses a request with code %" PRIu32 "\n", node,
+                     reply.code);
+            self->has_failed = true;
+        }
+    }
+}
+
+// --- a run -----------------------------------------------------------------------------------------
+
+static void s_work (sim_load_t *self, int64_t ms)
+{
+    const int64_t until_ns = sim_lan_now_ns (self->options.lan) + MS (ms);
+    const uint32_t count = self->options.groups * GROUP_CLIENTS;
+    self->done = self->crossed = self->repeated = 0;
+    memset (self->work_ns, 0, sizeof self->work_ns);
+    while (!self->has_failed && sim_lan_now_ns (self->options.lan) < until_ns) {
+        for (s_client_t *client = self->clients; self->open < count; client++) {
+            if (!client->is_open) {
+                s_transact (self, client);
+            }
+        }
+        s_step (self, until_ns);
+    }
+}
+
+static void s_print (const sim_load_t *self)
+{
+    const uint32_t nodes = self->options.lan->count;
+    int64_t most_ns = 0, all_ns = 0;
+    for (uint32_t id = 1; id <= nodes; id++) {
+        most_ns = self->work_ns[id] > most_ns ? self->work_ns[id] : most_ns;
+        all_ns += self->work_ns[id];
+    }
+    printf ("%" PRIu64 " transactions/s, %" PRIu64 " of them across groups; %" PRIu64
+            " requests repeated; nodes are %" PRId64 " %% busy, and the busiest %" PRId64 " %%\n",
+            self->done * 1000 / MEASURED_MS, self->crossed * 1000 / MEASURED_MS, self->repeated,
+            all_ns * 100 / nodes / MS (MEASURED_MS), most_ns * 100 / MS (MEASURED_MS));
+}
+
+bool sim_load_run (sim_load_t *self)
+{
+    for (uint32_t group = 1; group <= self->options.groups && !self->has_failed; group++) {
+        if (group != s_first_of_region (self, group)) {
+            s_mount (self, &self->clients[group - 1]);
+        }
+        while (self->open > 0 && !self->has_failed) {
+            s_step (self, INT64_MAX);
+        }
+    }
+    self->is_charging = true;
+    s_work (self, WARM_UP_MS);
+    s_work (self, MEASURED_MS);
+    s_print (self);
+    return !self->has_failed && self->done > 0;
+}
+
+sim_load_t *sim_load_new (const sim_load_options_t *options)
+{
+    sim_load_t *self = dt_zalloc (1, sizeof *self);
+    self->options = *options;
+    self->clients = dt_zalloc ((size_t) options->groups * GROUP_CLIENTS, sizeof *self->clients);
+    for (uint32_t i = 0; i < options->groups * GROUP_CLIENTS; i++) {
+        self->clients[i].group = i % options->groups + 1;
+    }
+    return self;
+}
+
+void sim_load_destroy (sim_load_t **self_p)
+{
+    sim_load_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        free (self->clients);
+        free (self);
+    }
+}
