@@ -44,8 +44,25 @@ bool kv_model_mount_below (const kv_model_t *self, msgpack_slice_t path)
 typedef struct {
     msgpack_slice_t paths[256];
     size_t live[256]; // bytes of the part that says where it lives
+    const kv_model_node_t *uprooted[256]; // a mount point that goes away with it; or NULL
     size_t count;
 } s_paths_t;
+
+// From feature level 11 on, the last path takes a mount point at or below it along.
+static void s_uproot (const kv_model_t *self, s_paths_t *paths, bool is_recursive)
+{
+    const msgpack_slice_t path = paths->paths[paths->count - 1];
+    for (size_t i = 0; self->agreed.has_corrections && path.bytes > 0 && i < self->count; i++) {
+        const kv_model_node_t *node = &self->nodes[i];
+        const bool same =
+            node->path_bytes == path.bytes && memcmp (node->path, path.data, path.bytes) == 0;
+        if (node->mount &&
+            (same || (is_recursive && kv_model_below (node, path.data, path.bytes)))) {
+            paths->uprooted[paths->count - 1] = node->value[0] != '0' ? node : NULL;
+            return;
+        }
+    }
+}
 
 static void s_add (s_paths_t *paths, msgpack_slice_t path, bool parent)
 {
@@ -84,6 +101,7 @@ static void s_collect (const kv_model_t *self, uint16_t operation, const kv_obje
         return;
     case PROTOCOL_MOVE:
         s_add (paths, request.path, true);
+        s_uproot (self, paths, true);
         s_add (paths, request.to, false);
         return;
     case PROTOCOL_PUT:
@@ -106,6 +124,9 @@ static void s_collect (const kv_model_t *self, uint16_t operation, const kv_obje
     if (!request.items) {
         s_add (paths, request.path, in_parent);
     }
+    if (operation == PROTOCOL_REMOVE) {
+        s_uproot (self, paths, request.flags & PROTOCOL_FLAG_RECURSIVE);
+    }
     for (uint32_t i = 0; request.items && i < request.items->count; i++) {
         const kv_object_t *item = &request.items->items[i];
         msgpack_slice_t path;
@@ -114,6 +135,9 @@ static void s_collect (const kv_model_t *self, uint16_t operation, const kv_obje
         if (!kv_model_object_path (self, pair ? &item->items[0] : item, &path) &&
             (!pair || !kv_model_object_value (self, &item->items[1], &value))) {
             s_add (paths, path, in_parent);
+            if (operation == PROTOCOL_BATCH_REMOVE) {
+                s_uproot (self, paths, request.flags & PROTOCOL_FLAG_RECURSIVE);
+            }
         }
     }
 }
@@ -151,14 +175,27 @@ int kv_model_route (const kv_model_t *self, uint16_t operation, const kv_object_
     const kv_model_node_t *first =
         paths.count ? s_through (self, (msgpack_slice_t){paths.paths[0].data, paths.live[0]})
                     : NULL;
-    for (size_t i = 1; i < paths.count; i++) {
+    const kv_model_node_t *mark = NULL;
+    for (size_t i = 0; self->agreed.has_corrections && i < paths.count; i++) {
         const kv_model_node_t *node =
             s_through (self, (msgpack_slice_t){paths.paths[i].data, paths.live[i]});
+        mark = node && node->value[0] == '0' ? node : mark;
+    }
+    for (size_t i = 0; i < paths.count; i++) {
+        const kv_model_node_t *node =
+            s_through (self, (msgpack_slice_t){paths.paths[i].data, paths.live[i]});
+        msgpack_slice_t two[2] = {paths.paths[0], paths.paths[i]};
+        if (!first && !node && paths.uprooted[i]) {
+            node = paths.uprooted[i];
+            two[1] = (msgpack_slice_t){node->path, node->path_bytes};
+        }
         if (s_same_value (first, node)) {
             continue;
         }
+        if (mark) {
+            return s_moved (mark, reply);
+        }
         const kv_model_node_t *nodes[2] = {first, node};
-        const msgpack_slice_t two[2] = {paths.paths[0], paths.paths[i]};
         msgpack_write_array (reply, 2);
         for (int k = 0; k < 2; k++) {
             msgpack_write_array (reply, 2);

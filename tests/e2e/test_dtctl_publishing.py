@@ -432,8 +432,8 @@ def test_a_key_selects_the_partition_of_timers_and_transactions(workspace: Works
         node.ctl("txn", f"timer-cancel -k {key} e n")
         check_equal(run(node, "timer list e").lines, [])
         run(node, f"work {path} --consumer q --txn -n1 -- echo publish -k {key} e 3")
-    node.ctl("txn", *(f"publish -k {key} e 4" for key in keys.values()), code=4)
-    check_equal([run(node, f"read {path}").out for path in keys], [numbers(1, 4)] * 2)
+    node.ctl("txn", *(f"publish -k {key} e 4" for key in keys.values()))
+    check_equal([run(node, f"read {path}").out for path in keys], [numbers(1, 5)] * 2)
 
 
 def test_timer_set_reads_its_input(workspace: Workspace) -> None:

@@ -7,7 +7,7 @@ from lib import Workspace, check, check_equal
 from stand_in import GET, PUT, StandIn
 
 GUARDED = 94
-SESSION_ID, MIN_INDEX, READ_MODE, MAX_AGE_MS = 2, 4, 5, 8  # options of a request
+SESSION_ID, MIN_INDEX, READ_MODE, MAX_AGE_MS, SESSIONS_HERE = 2, 4, 5, 8, 11  # options
 READINDEX, STALE = 1, 2
 
 # A flag with its value, and what a read is sent with then: group, options.
@@ -55,7 +55,8 @@ def test_flags_of_reads_stand_in_the_request(workspace: Workspace) -> None:
 def test_flags_of_writes_stand_in_the_request(workspace: Workspace) -> None:
     for typed in (True, False):
         _, operation, _, _, _, *options = ask(workspace, "session", "77", typed, "put", "k", "v")
-        check_equal((operation, options), (PUT, [{SESSION_ID: 77}]), f"--session, typed: {typed}")
+        named = {SESSION_ID: 77, SESSIONS_HERE: True}
+        check_equal((operation, options), (PUT, [named]), f"--session, typed: {typed}")
         _, operation, _, _, body, *options = ask(
             workspace, "guard", "a.lock=5,b=6", typed, "put", "k", "v"
         )

@@ -335,6 +335,7 @@ def test_mount_points_are_read_and_written(workspace: Workspace) -> None:
     api.read("s", If_None_Match=tag)
     api.put("s", {"m": [0], "z": "1"})
     api.holds("s", {"m": [0], "z": "1"})
+    api.put("s", {"m": [False], "z": "1"})
     index = api.put("other", {"a": 1})["index"]
     run(cluster, "put s.z 2")
     api.put("s/m", [True])

@@ -60,14 +60,14 @@ def test_a_group_stays_while_a_subtree_lives_in_it(workspace):
     cluster.ctl("put", "m.a", "1")
 
 
-def test_a_batch_reads_from_several_groups_and_says_so(workspace):
+def test_a_stale_batch_reads_from_several_groups_and_says_so(workspace):
     cluster = _cluster(workspace)
     cluster.ctl("mount", "m", "5")
     ran = cluster.ctl("batch", "-", stdin=b"put m.a 1\nput b 2\nget m.a\nget b\nget m.a\n")
     check_equal([line.split("\t")[-1] for line in ran.lines[2:]], ["1", "2", "1"])
-    check("from 2 groups" in ran.err, ran.err)
-    ran = cluster.ctl("batch", "-", stdin=b"get m.a\n")
     check_equal(ran.err, "")
+    ran = cluster.ctl("--consistency", "stale", "batch", "-", stdin=b"get m.a\nget b\n")
+    check("from 2 groups" in ran.err, ran.err)
 
 
 def test_what_cannot_be_mounted_is_refused_before_anything_changes(workspace):

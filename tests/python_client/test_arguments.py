@@ -164,7 +164,8 @@ class Arguments(unittest.TestCase):
         with self.assertWarnsRegex(RuntimeWarning, "shared"):
             self.assertEqual(Lock(self.engine, "l", shared=True, permits=2)._mode, 2)
         with self.assertWarnsRegex(RuntimeWarning, "after"):
-            self.assertIsNone(Watch(self.engine, "w", initial=True, after=0)._reached)
+            parts = Watch(self.engine, "w", initial=True, after=0).merge.parts
+        self.assertEqual(parts, {b"w": (0, None)})
         self.world.do(do.get("a"))  # Lets the task of the watch start.
         with self.assertWarnsRegex(RuntimeWarning, "current state"):
             self.assertEqual(do.count("d", at=0).body, do.count("d").body)

@@ -545,6 +545,7 @@ void sim_cluster_add_group (sim_cluster_t *self, dt_random_t *swarm)
     watchers.pause_ns *= self->slowdown;
     watchers.check = group->check;
     watchers.group = id;
+    watchers.mounts = self->has_mounts;
     watchers.first_number = (id - 1) * SIM_CLUSTER_NUMBERS + SIM_CLUSTER_WATCHERS;
     group->watchers = sim_watchers_new (&watchers);
 }

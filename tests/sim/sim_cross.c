@@ -17,6 +17,7 @@ int64_t sim_cross_act (sim_cross_t *self)
 {
     const int64_t now_ns = sim_cluster_now_ns (self->cluster);
     int64_t next_ns = sim_cross_crash (self);
+    sim_cross_end_doubt (self);
     for (sim_cross_client_t *client = self->clients; client < self->clients + SIM_CROSS_CLIENTS;
          client++) {
         if (client->next_ns <= now_ns && client->request.operation == 0) {

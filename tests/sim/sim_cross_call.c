@@ -136,6 +136,7 @@ static bool s_take (sim_cross_t *self, sim_cross_client_t *client, const protoco
 
 void sim_cross_take (sim_cross_t *self, const protocol_reply_t *reply)
 {
+    self->options.totals->ended += reply->id == self->end_id && reply->code == DTKV_SUCCESS;
     for (sim_cross_client_t *client = self->clients; client < self->clients + SIM_CROSS_CLIENTS;
          client++) {
         if (client->request.operation == 0 || client->sent.id != reply->id) {

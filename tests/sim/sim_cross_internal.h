@@ -77,6 +77,7 @@ typedef struct {
 typedef struct {
     uint64_t id;
     uint32_t node, home, other;
+    uint64_t ticket; // Of the other group's hold, once the home has committed.
 } sim_cross_known_t;
 
 typedef struct {
@@ -108,6 +109,8 @@ struct sim_cross {
     bool is_source[SIM_CLUSTER_GROUPS_MAX + 1]; // A subtree is being copied out of the group.
     uint32_t crashes_in_moves; // So many more are wanted while a source awaits a commit.
     sim_cross_crash_t crash;
+    sim_cross_known_t doubted; // The operator is about to commit it, unless its id is 0.
+    uint64_t end_id;           // Of the operator's latest request.
 };
 
 static inline uint64_t sim_cross_below (sim_cross_t *self, uint64_t bound)
@@ -142,5 +145,6 @@ bool sim_cross_learn (sim_cross_t *self, sim_cross_client_t *client, const proto
 // sim_cross_steps.c
 // Carry out the planned crash if it is due. Returns when it will be.
 int64_t sim_cross_crash (sim_cross_t *self);
+void sim_cross_end_doubt (sim_cross_t *self);
 
 #endif // SIM_CROSS_INTERNAL_H

@@ -10,7 +10,8 @@
 enum { LATER_WITHIN_MS = 4, DOWN_WITHIN_MS = 1500, PAUSE_WITHIN_MS = 1500 };
 
 static const char *const s_steps[DTKV_CROSS_KINDS] = {
-    NULL, "prepare", "touch", "decide", "commit", "release", "ask", "doubt", "forget"};
+    NULL,  "prepare", "touch",  "decide",   "commit", "release",
+    "ask", "doubt",   "forget", "describe", "survey"};
 static const char *const s_victims[SIM_CROSS_VICTIMS] = {"coordinator", "home's leader",
                                                          "other leader"};
 
@@ -76,9 +77,45 @@ int64_t sim_cross_crash (sim_cross_t *self)
     return INT64_MAX;
 }
 
+// --- the operator ----------------------------------------------------------------------------------
+
+static void s_note_decision (sim_cross_known_t *known, const dtkv_hold_t *record)
+{
+    msgpack_cursor_t cursor = sim_wire_cursor (record->body.data, record->body.bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        const uint64_t group = msgpack_cursor_uint (&cursor);
+        const uint64_t ticket = msgpack_cursor_uint (&cursor);
+        known->ticket = group == known->other ? ticket : known->ticket;
+    }
+}
+
+// The operator knows that the home has committed, and says so to a group that is in doubt.
+void sim_cross_end_doubt (sim_cross_t *self)
+{
+    raft_status_t status;
+    const sim_cross_known_t doubted = self->doubted;
+    self->doubted.id = 0;
+    if (doubted.id == 0 || !sim_cluster_leader (self->cluster, doubted.other, &status) ||
+        !sim_cluster_node_up (&self->cluster->nodes[status.leader - 1])) {
+        return;
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, doubted.id);
+    msgpack_write_uint (&body, 1);
+    self->end_id = ++self->serial << 8 | SIM_CROSS_SENDER;
+    sim_cluster_send (&self->cluster->nodes[status.leader - 1], self->options.client,
+                      &(protocol_request_t){.id = self->end_id,
+                                            .operation = PROTOCOL_TRANSACTION_END,
+                                            .group = doubted.other,
+                                            .body = {body.data, body.bytes}});
+    dt_buffer_deinit (&body);
+}
+
 // --- entries ---------------------------------------------------------------------------------------
 
-static void s_see_step (sim_cross_t *self, uint32_t group, const dtkv_cross_step_t *step)
+static void s_see_step (sim_cross_t *self, uint32_t group, const dtkv_holds_t *holds,
+                        const dtkv_cross_step_t *step)
 {
     msgpack_cursor_t forgotten = sim_wire_cursor (step->forgotten.data, step->forgotten.bytes);
     const uint64_t id =
@@ -87,7 +124,15 @@ static void s_see_step (sim_cross_t *self, uint32_t group, const dtkv_cross_step
     sim_say (self, "group %u applies %s of %016" PRIx64, group, s_steps[step->kind], id);
     self->options.totals->steps[step->kind]++;
     if (step->kind == DTKV_CROSS_PREPARE && step->home != group) {
-        *known = (sim_cross_known_t){id, (uint32_t) step->node, (uint32_t) step->home, group};
+        *known = (sim_cross_known_t){id, (uint32_t) step->node, (uint32_t) step->home, group, 0};
+    }
+    const dtkv_hold_t *hold = known->id == id ? dtkv_holds_find (holds, id) : NULL;
+    if (hold && hold->state == DTKV_HOLD_DECIDED) {
+        s_note_decision (known, hold);
+    } else if (hold && hold->state == DTKV_HOLD_DOUBTFUL && group == known->other &&
+               hold->ticket == known->ticket) {
+        self->doubted = *known;
+        self->cluster->director_ns = sim_cluster_now_ns (self->cluster);
     }
     if (known->id == id && self->crash.node == 0 && !self->cluster->calm) {
         s_tempt (self, step->kind, known);
@@ -121,7 +166,7 @@ void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t 
             sim_fail (self, "a request that spans groups has raised the level of its home %u",
                       group);
         }
-        s_see_step (self, group, &step);
+        s_see_step (self, group, &dtkv_store_tree (store)->holds, &step);
     }
     self->is_just_raised[group] = false;
 }
@@ -131,8 +176,8 @@ void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t 
 void sim_cross_print (const sim_cross_totals_t *totals)
 {
     printf ("across groups: requests judged %" PRIu64 ", guarded %" PRIu64 ", jobs %" PRIu64
-            ", refused below level 11: %" PRIu64 "\n",
-            totals->judged, totals->guarded, totals->jobs, totals->refused);
+            ", refused below level 11: %" PRIu64 ", committed by the operator %" PRIu64 "\n",
+            totals->judged, totals->guarded, totals->jobs, totals->refused, totals->ended);
     printf ("steps (crashes of the coordinator, the home's leader, another leader):");
     for (size_t kind = 1; kind < DTKV_CROSS_KINDS; kind++) {
         const uint64_t *crashes = totals->crashes[kind];
@@ -144,8 +189,11 @@ void sim_cross_print (const sim_cross_totals_t *totals)
 
 bool sim_cross_covers (const sim_cross_totals_t *totals)
 {
-    bool covers = true;
-    for (size_t kind = 1; kind < DTKV_CROSS_KINDS; kind++) {
+    bool covers = totals->ended > 0;
+    if (!covers) {
+        printf ("transaction_end has never succeeded\n");
+    }
+    for (size_t kind = 1; kind <= DTKV_CROSS_FORGET; kind++) { // The later ones decide nothing.
         for (size_t victim = 0; victim < SIM_CROSS_VICTIMS; victim++) {
             if (totals->crashes[kind][victim] == 0) {
                 printf ("the %s has never crashed after %s\n", s_victims[victim], s_steps[kind]);

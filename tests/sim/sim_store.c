@@ -12,6 +12,7 @@
 #include "raft/core/raft_config.h"
 #include "tests/sim/sim_generator.h"
 #include "tests/sim/sim_ledger.h"
+#include "transport/protocol/protocol_holds.h"
 
 enum { USERS = 4, CLOCK_ENTRIES_MAX = 4, HISTORY_BYTES = 200000 };
 
@@ -128,11 +129,28 @@ static int s_query (const run_t *self, dt_machine_t *machine, const sim_request_
                                 request->body.bytes, reply);
 }
 
+// A replica that has loaded a snapshot assumes that a transaction across groups has written just before it.
+static void s_forget_last_part (dt_buffer_t *reply)
+{
+    protocol_holds_t holds;
+    if (protocol_holds_read (&holds, (msgpack_slice_t){reply->data, reply->bytes})) {
+        dt_buffer_t without = {0};
+        holds.written_position = holds.written_ms = 0;
+        protocol_holds_write (&holds, &without);
+        dt_buffer_deinit (reply);
+        *reply = without;
+    }
+}
+
 // A replica that has restarted lacks the history before its snapshot, and answers all else alike.
 static int s_read (run_t *self, const sim_request_t *request)
 {
     const int code = s_query (self, self->steady, request, &self->reply);
     const int other = s_query (self, self->restarted, request, &self->other_reply);
+    if (request->operation == PROTOCOL_TRANSACTION_LIST) {
+        s_forget_last_part (&self->reply);
+        s_forget_last_part (&self->other_reply);
+    }
     const bool is_same = code == other && self->reply.bytes == self->other_reply.bytes &&
                          memcmp (self->reply.data, self->other_reply.data, self->reply.bytes) == 0;
     if (!is_same && code != DTKV_COMPACTED && other != DTKV_COMPACTED && !self->ledger.failure[0]) {

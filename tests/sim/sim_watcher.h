@@ -20,6 +20,7 @@ typedef struct {
     uint32_t first_number; // SIM_WATCHERS_NUMBERS for each watcher: one for a connection
     uint32_t count;        // 0: nobody watches
     uint32_t names;        // different ones they watch
+    bool mounts;           // Mount points come and go.
     int64_t pause_ns;      // at most, between what one does
 } sim_watchers_options_t;
 

@@ -366,8 +366,11 @@ static int s_diff (s_diff_t *self)
     if (code == DT_CLIENT_REQ_ERROR) {
         return s_ask_old_node (self);
     }
-    code = code ? code : s_take (self);
-    return code == DT_SUCCESS && self->referrals.bytes > 0 ? s_follow_referrals (self) : code;
+    const int taken = code ? code : s_take (self);
+    if (self->referrals.bytes == 0) {
+        return code; // The caller gets the group's own reply.
+    }
+    return taken ? taken : s_follow_referrals (self);
 }
 
 int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,

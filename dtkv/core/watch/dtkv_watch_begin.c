@@ -134,6 +134,10 @@ static int s_place (dtkv_watches_t *self, watch_part_t *part)
         (!moves.has_left || self->view.has_arrived_whole)) {
         return DTKV_BUSY;
     }
+    if (moves.arrival && part->is_top && part->group == 0 &&
+        !dtkv_switch_translates (moves.arrival, part->index)) {
+        return DTKV_COMPACTED; // The source gave this index out after the subtree had left.
+    }
     if (moves.arrival) {
         part->index = dt_planted (DT_PLANTED_SUBTREE_WATCH_SKIPS) ? self->view.applied
                                                                   : moves.arrival->index - 1;
