@@ -507,7 +507,7 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     (void) s_add_part (transaction, (uint32_t) transaction->home->group);
     dtkv_spread_t *spread = &transaction->spread;
     spread->home = (uint32_t) transaction->home->group;
-    if (!transaction->is_read) {
+    if (!transaction->is_read || request->operation == PROTOCOL_TRANSACTION) {
         cross_routes_collect (self->routes, spread->home, request->operation,
                               (msgpack_slice_t){request->body, request->body_bytes},
                               &spread->routes);

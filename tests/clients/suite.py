@@ -20,6 +20,7 @@ import key_files  # noqa: E402
 import lib  # noqa: E402
 from arena import Arena, GuardedArena, freeze  # noqa: E402
 from names import Names  # noqa: E402
+from sharded_arena import ABOUT_GROUPS, ShardedArena  # noqa: E402
 
 ANSWER_S = 120  # for a busy machine; what the client may take is said in the case
 DEFAULTS = {"timeout_ms": 30000, "session_ttl_ms": 10000}
@@ -345,10 +346,10 @@ def main() -> int:
     workspace = lib.Workspace(os.path.abspath(arguments.build))
     arena: Arena
     if arguments.sharded:
-        from sharded import ShardedArena  # It needs pyzmq.
-
         arena = ShardedArena(workspace)
-        chosen = [case for case in chosen if not has_faults(case)]
+        chosen = [
+            case for case in chosen if not has_faults(case) and case["name"] not in ABOUT_GROUPS
+        ]
     else:
         arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
     passed = failed = 0

@@ -44,9 +44,22 @@ bool kv_model_mount_below (const kv_model_t *self, msgpack_slice_t path)
 typedef struct {
     msgpack_slice_t paths[256];
     size_t live[256]; // bytes of the part that says where it lives
-    const kv_model_node_t *uprooted[256]; // a mount point that goes away with it; or NULL
+    const kv_model_node_t *reached[256]; // a mount point at or below it that is concerned; or NULL
+    bool is_inside;
     size_t count;
 } s_paths_t;
+
+// From feature level 11 on, a recursive list in a transaction includes the mounted subtrees.
+static void s_list_mounted (const kv_model_t *self, s_paths_t *paths)
+{
+    const msgpack_slice_t path = paths->paths[paths->count - 1];
+    for (size_t i = self->count; self->agreed.has_corrections && i-- > 0;) {
+        const kv_model_node_t *node = &self->nodes[i];
+        if (node->mount && node->value[0] != '0' && kv_model_below (node, path.data, path.bytes)) {
+            paths->reached[paths->count - 1] = node;
+        }
+    }
+}
 
 // From feature level 11 on, the last path takes a mount point at or below it along.
 static void s_uproot (const kv_model_t *self, s_paths_t *paths, bool is_recursive)
@@ -58,7 +71,7 @@ static void s_uproot (const kv_model_t *self, s_paths_t *paths, bool is_recursiv
             node->path_bytes == path.bytes && memcmp (node->path, path.data, path.bytes) == 0;
         if (node->mount &&
             (same || (is_recursive && kv_model_below (node, path.data, path.bytes)))) {
-            paths->uprooted[paths->count - 1] = node->value[0] != '0' ? node : NULL;
+            paths->reached[paths->count - 1] = node->value[0] != '0' ? node : NULL;
             return;
         }
     }
@@ -89,6 +102,7 @@ static void s_collect (const kv_model_t *self, uint16_t operation, const kv_obje
         s_collect (self, (uint16_t) body->items[1].number, &body->items[2], paths);
         return;
     case PROTOCOL_TRANSACTION:
+        paths->is_inside = true;
         for (uint32_t i = 0; i < body->items[0].count; i++) {
             s_add (paths, body->items[0].items[i].items[1].bytes, false);
         }
@@ -124,7 +138,10 @@ static void s_collect (const kv_model_t *self, uint16_t operation, const kv_obje
     if (!request.items) {
         s_add (paths, request.path, in_parent);
     }
-    if (operation == PROTOCOL_REMOVE) {
+    if (operation == PROTOCOL_LIST && paths->is_inside &&
+        (request.flags & PROTOCOL_FLAG_RECURSIVE) && !(request.flags & PROTOCOL_FLAG_MOUNTS_ONLY)) {
+        s_list_mounted (self, paths);
+    } else if (operation == PROTOCOL_REMOVE) {
         s_uproot (self, paths, request.flags & PROTOCOL_FLAG_RECURSIVE);
     }
     for (uint32_t i = 0; request.items && i < request.items->count; i++) {
@@ -185,8 +202,8 @@ int kv_model_route (const kv_model_t *self, uint16_t operation, const kv_object_
         const kv_model_node_t *node =
             s_through (self, (msgpack_slice_t){paths.paths[i].data, paths.live[i]});
         msgpack_slice_t two[2] = {paths.paths[0], paths.paths[i]};
-        if (!first && !node && paths.uprooted[i]) {
-            node = paths.uprooted[i];
+        if (!first && !node && paths.reached[i]) {
+            node = paths.reached[i];
             two[1] = (msgpack_slice_t){node->path, node->path_bytes};
         }
         if (s_same_value (first, node)) {

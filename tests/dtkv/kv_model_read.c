@@ -10,7 +10,7 @@
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
-// Outside a transaction, a mount point that leads to a group counts as a directory.
+// Outside a transaction or from feature level 11 on, a mount point that leads to a group counts as a directory.
 static void s_list (const kv_model_t *self, const kv_model_request_t *request, bool is_alone,
                     dt_buffer_t *reply)
 {
@@ -41,7 +41,8 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, b
         }
         all++;
         const bool leads = is_alone && node->mount && node->value[0] != '0';
-        const bool is_directory = node->directory || leads;
+        const bool is_directory = node->directory || leads ||
+                                  (self->agreed.has_corrections && node->mount && node->value[0] != '0');
         uncounted += leads && recursive && !mounts && (request->flags & PROTOCOL_FLAG_COUNT_ONLY);
         if (more || (request->after.bytes &&
                      kv_model_path_order (name.data, name.bytes, request->after.data,

@@ -195,7 +195,7 @@ static bool s_compares (const kv_object_t *operand, const kv_model_facts_t *fact
                        operand->items[1].number);
 }
 
-// Of a range: every child in it. 0, or DTKV_BATCH_TOO_LARGE.
+// Of a range: every child in it. 0, DTKV_MOUNT_POINT or DTKV_BATCH_TOO_LARGE.
 static int s_all_compare (const kv_model_t *model, const kv_object_t *condition, uint64_t *looks,
                           bool *hold)
 {
@@ -211,6 +211,12 @@ static int s_all_compare (const kv_model_t *model, const kv_object_t *condition,
             operand->items[4].kind == MSGPACK_KIND_NIL ||
             dtkv_bytes_compare (facts.name.data, facts.name.bytes, operand->items[4].bytes.data,
                                 operand->items[4].bytes.bytes) < 0;
+        const uint64_t what = operand->items[0].number;
+        if (from && to && facts.is_mounted && what != DTKV_WHAT_VERSION &&
+            what != DTKV_WHAT_OWNER) {
+            *hold = false;
+            return what == DTKV_WHAT_VALUE ? 0 : DTKV_MOUNT_POINT;
+        }
         if (from && to) {
             count++;
             *hold = *hold && s_compares (operand, &facts);

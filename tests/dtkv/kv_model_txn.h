@@ -21,6 +21,7 @@ enum { KV_MODEL_FACT_OWNER = 8 };
 
 typedef struct {
     bool directory;
+    bool is_mounted; // It is a mount point, at a feature level that treats one as a directory.
     msgpack_slice_t name;
     msgpack_slice_t value;
     uint64_t numbers[9]; // by kind of condition, and the owner

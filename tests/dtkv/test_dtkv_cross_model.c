@@ -94,6 +94,23 @@ static uint16_t s_single (bool only_reads)
     return kinds[at].operation;
 }
 
+// Without values, because a mount point shows its group in place of one.
+static uint16_t s_list (void)
+{
+    static const char *const tops[] = {"", "", "b"};
+    static const char *const afters[] = {"",      "'a.k1'",   "'b'",   "'b.k0'", "'b.n'",
+                                         "'b.o'", "'b.n.k1'", "'c.s'", "'n.k0'"};
+    static const unsigned kinds[] = {0, 0, PROTOCOL_FLAG_COUNT_ONLY,
+                                     PROTOCOL_FLAG_DIRECTORIES_ONLY};
+    const char *top = tops[s_below (3)];
+    const unsigned flags = PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_KEYS_ONLY | kinds[s_below (4)];
+    // A page of directories may end at any key before the next directory.
+    const unsigned items_max = flags & PROTOCOL_FLAG_DIRECTORIES_ONLY ? 0 : s_below (8);
+    SAY ("['%s' %u %u 0 %s]", top, flags, items_max,
+         afters[s_below (sizeof afters / sizeof *afters)]);
+    return PROTOCOL_LIST;
+}
+
 static void s_transaction (unsigned depth, bool only_reads);
 
 static void s_branch (unsigned count, unsigned depth, bool only_reads)
@@ -108,6 +125,8 @@ static void s_branch (unsigned count, unsigned depth, bool only_reads)
             SAY ("<");
             s_transaction (depth + 1, only_reads);
             SAY (">");
+        } else if (kind == 2 && depth < 2 && s_only >= 4) {
+            operation = s_list ();
         } else {
             operation = kind == 1 && !only_reads ? s_batch () : s_single (only_reads);
         }

@@ -253,7 +253,6 @@ END_TEST
 
 START_TEST (a_transaction_does_not_read_past_a_mount_point_silently)
 {
-    EXPECT (TRANSACTION, "[[] [[72 ['b' 4]]]]", MOUNT_POINT);
     EXPECT (TRANSACTION, "[[] [[72 ['b']] [72 ['b.n' 4]]]]", SUCCESS);
     // The value of the mount point `b.n` is "3", but a directory has no value.
     char body[96];

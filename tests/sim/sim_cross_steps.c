@@ -9,9 +9,9 @@
 
 enum { LATER_WITHIN_MS = 4, DOWN_WITHIN_MS = 1500, PAUSE_WITHIN_MS = 1500 };
 
-static const char *const s_steps[DTKV_CROSS_KINDS] = {
-    NULL,  "prepare", "touch",  "decide",   "commit", "release",
-    "ask", "doubt",   "forget", "describe", "survey"};
+static const char *const s_steps[DTKV_CROSS_KINDS] = {NULL,     "prepare",  "touch", "decide",
+                                                      "commit", "release",  "ask",   "doubt",
+                                                      "forget", "describe", "survey"};
 static const char *const s_victims[SIM_CROSS_VICTIMS] = {"coordinator", "home's leader",
                                                          "other leader"};
 

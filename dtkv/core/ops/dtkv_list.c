@@ -50,7 +50,7 @@ static bool s_add (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv
     return true;
 }
 
-// The result of a list in a transaction is replicated, so it stays as it was in earlier versions.
+// The result of a list in a transaction is replicated, so it can change only with the feature level.
 static bool s_is_alone (const dtkv_view_t *view)
 {
     return view->pasts != NULL;
@@ -60,7 +60,8 @@ static bool s_is_alone (const dtkv_view_t *view)
 static bool s_is_directory (const dtkv_view_t *view, const dtkv_node_t *node)
 {
     return dtkv_node_is_directory (node) ||
-           (dtkv_node_is_mount (node) && *dtkv_node_value (node) != '0' && s_is_alone (view));
+           (dtkv_node_is_mount (node) && *dtkv_node_value (node) != '0' &&
+            (s_is_alone (view) || view->tree->has_shares));
 }
 
 // How many mounted subtrees a client has to add to a count.

@@ -27,12 +27,19 @@ static void s_on_item (void *context, const dtkv_place_t *item)
     }
 }
 
+// Outside a transaction, the client asks each group by itself.
+static bool s_lists_subtree (const dtkv_place_t *place)
+{
+    return place->is_inside && dtkv_reach_lists_subtree (place->operation, place->flags);
+}
+
 void dtkv_reach (const dtkv_place_t *place, dtkv_reach_fn *fn, void *context)
 {
     const uint16_t operation = place->operation;
     const bool is_removal = operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE;
     const bool is_source = operation == PROTOCOL_MOVE && !place->creates;
-    if (operation == PROTOCOL_PATCH && place->request->patch.has_digest) {
+    if (s_lists_subtree (place) ||
+        (operation == PROTOCOL_PATCH && place->request->patch.has_digest)) {
         fn (context, s_path (place), true);
     } else if (operation == PROTOCOL_PATCH && !place->request->patch.is_conditional) {
         dtkv_definition (operation)->list_changes (*place->request, s_on_item,
@@ -58,14 +65,17 @@ static size_t s_reached (const dtkv_mounts_t *mounts, msgpack_slice_t path, bool
 typedef struct {
     const dtkv_mounts_t *mounts;
     const dtkv_mount_t *found;
+    bool passes_marks; // A mark makes a write fail anyway, so its search ends there.
 } s_search_t;
 
-// A mark makes the operation fail anyway, so the search need not go on behind one.
 static void s_search (void *context, msgpack_slice_t path, bool is_subtree)
 {
     s_search_t *self = context;
     size_t end;
-    const size_t first = s_reached (self->mounts, path, is_subtree, &end);
+    size_t first = s_reached (self->mounts, path, is_subtree, &end);
+    while (self->passes_marks && first < end && dtkv_mounts_at (self->mounts, first)->group == 0) {
+        first++;
+    }
     if (first < end && dtkv_mounts_at (self->mounts, first)->group != 0) {
         self->found = dtkv_mounts_at (self->mounts, first);
     }
@@ -73,8 +83,9 @@ static void s_search (void *context, msgpack_slice_t path, bool is_subtree)
 
 const dtkv_mount_t *dtkv_reach_mount (const dtkv_mounts_t *mounts, const dtkv_place_t *place)
 {
-    s_search_t search = {mounts, NULL};
-    if (dtkv_operation_has (place->operation, DTKV_UPROOTS | DTKV_REACHES_BELOW) &&
+    s_search_t search = {mounts, NULL, s_lists_subtree (place)};
+    if ((search.passes_marks ||
+         dtkv_operation_has (place->operation, DTKV_UPROOTS | DTKV_REACHES_BELOW)) &&
         dtkv_mounts_below (mounts, place->path.data, place->path.bytes)) {
         dtkv_reach (place, s_search, &search);
     }
@@ -211,7 +222,7 @@ void dtkv_routes_correct (const dtkv_routes_t *self, const dtkv_mounts_t *mounts
     dtkv_reach (place, s_correct, &(s_correcting_t){self, mounts, place->home_bytes, list});
 }
 
-// --- reads inside transactions ---------------------------------------------------------------------
+// --- conditions on ranges --------------------------------------------------------------------------
 
 // Whether a child of a directory that is in a range is a mount point.
 static bool s_has_mounted_child (const dtkv_tree_t *tree, msgpack_slice_t path,
@@ -231,25 +242,6 @@ static bool s_has_mounted_child (const dtkv_tree_t *tree, msgpack_slice_t path,
         raft_pacer_charge (tree->pacer, DTKV_COST_LISTED_NS);
     }
     return false;
-}
-
-int dtkv_reach_judge_list (const dtkv_tree_t *tree, const dtkv_request_t *list, dt_buffer_t *why)
-{
-    const msgpack_slice_t path = {list->path.data, list->path.bytes};
-    if (!tree->has_shares || tree->mounts.count == 0 || (list->flags & PROTOCOL_FLAG_MOUNTS_ONLY)) {
-        return 0;
-    }
-    const bool is_short =
-        list->flags & PROTOCOL_FLAG_RECURSIVE
-            ? dtkv_by_path_below (&tree->mounts.items, path.data, path.bytes).of[DTKV_MOUNT_LEADS] >
-                  0
-            : (list->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) &&
-                  s_has_mounted_child (tree, path, &(dtkv_range_t){.to_end = true});
-    return is_short ? dtkv_refuse (why, DTKV_MOUNT_POINT,
-                                   "a list inside a transaction would leave out a mounted "
-                                   "directory; list the path outside the transaction, or list each "
-                                   "directory by itself")
-                    : 0;
 }
 
 int dtkv_reach_judge_range (const dtkv_tree_t *tree, const dtkv_compare_t *condition, bool *holds,

@@ -1,8 +1,8 @@
 // dtkv_reach - the mount points that an operation meets below its own path (ADR 0096).
 //
-// A remove, a move or a patch is sent to the group of its path, but it may *reach* other groups from there.
-// Their coordinator sends along the *routes* by which it has divided it, and each group compares those with
-// its own mount points. FROZEN: all of this decides the results of entries from feature level 11 on.
+// A remove, a move, a patch or a recursive list in a transaction may *reach* other groups from the group of
+// its path. The coordinator sends along the *routes* by which it has divided it, and each group compares
+// those with its own mount points. FROZEN: all of this decides the results of entries from level 11 on.
 
 #ifndef DTKV_REACH_H
 #define DTKV_REACH_H
@@ -10,11 +10,19 @@
 #include "dtkv/core/ops/dtkv_compare.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { DTKV_ROUTES_MAX = 4096 };
 
 // Told of a path that an operation changes or relies on, and whether that includes all below it.
 typedef void (dtkv_reach_fn) (void *context, msgpack_slice_t path, bool is_subtree);
+
+static inline bool dtkv_reach_lists_subtree (uint16_t operation, uint32_t flags)
+{
+    return operation == PROTOCOL_LIST &&
+           (flags & (PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_MOUNTS_ONLY)) ==
+               PROTOCOL_FLAG_RECURSIVE;
+}
 
 void dtkv_reach (const dtkv_place_t *place, dtkv_reach_fn *fn, void *context);
 
@@ -52,10 +60,8 @@ bool dtkv_routes_have (const dtkv_routes_t *self, const dtkv_mount_t *mount);
 void dtkv_routes_correct (const dtkv_routes_t *self, const dtkv_mounts_t *mounts,
                           const dtkv_place_t *place, dt_buffer_t *list);
 
-// Inside a transaction: 0, or DTKV_MOUNT_POINT if a list would leave out what another group has.
-int dtkv_reach_judge_list (const dtkv_tree_t *tree, const dtkv_request_t *list, dt_buffer_t *why);
-
-// The same for a condition on a range. Clears *holds if it is false because of a mounted directory.
+// 0, or DTKV_MOUNT_POINT if a condition on a range needs the indexes of a mounted directory. Clears *holds
+// if it is false because of one.
 int dtkv_reach_judge_range (const dtkv_tree_t *tree, const dtkv_compare_t *condition, bool *holds,
                             dt_buffer_t *why);
 

@@ -467,6 +467,62 @@ static void s_add_patch (s_writer_t *self, const dtkv_request_t *request)
     free (patching.is_told);
 }
 
+// --- lists -----------------------------------------------------------------------------------------
+
+// `after` is a whole path, or empty.
+static void s_write_list (s_writer_t *self, const dtkv_request_t *request, msgpack_slice_t top,
+                          msgpack_slice_t after)
+{
+    dt_buffer_t *out = self->pieces.out;
+    const size_t skip = top.bytes + (top.bytes > 0);
+    const bool continues =
+        after.bytes > skip && dtkv_path_is_below (after.data, after.bytes, top.data, top.bytes);
+    const size_t body_at = s_begin (&self->pieces, PROTOCOL_LIST);
+    (void) s_add_slot (self, DTKV_SLOT_PAGE);
+    msgpack_write_array (out, continues ? 5 : 4);
+    s_write_bytes (out, top);
+    msgpack_write_uint (out, request->flags);
+    msgpack_write_uint (out, request->items_max);
+    msgpack_write_uint (out, request->bytes_max);
+    if (continues) {
+        s_write_bytes (out, (msgpack_slice_t){after.data + skip, after.bytes - skip});
+    }
+    s_end (self, &self->pieces, PROTOCOL_LIST, body_at);
+}
+
+// A count of directories comes in pages, which cannot be cut at a common path.
+static void s_add_list (s_writer_t *self, const dtkv_request_t *request)
+{
+    const msgpack_slice_t top = s_path (&request->path);
+    const bool counts = request->flags & PROTOCOL_FLAG_COUNT_ONLY;
+    self->is_possible &= !counts || !(request->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY);
+    dt_buffer_clear (&self->scratch);
+    if (request->after.bytes > 0 && !counts) {
+        dt_buffer_append (&self->scratch, top.data, top.bytes);
+        dt_buffer_append (&self->scratch, ".", top.bytes > 0);
+        dt_buffer_append (&self->scratch, request->after.data, request->after.bytes);
+    }
+    const msgpack_slice_t after = s_slice (&self->scratch);
+    s_write_list (self, request, top, after);
+    size_t end, at = dtkv_routes_within (&self->spread->table, top, true, &end);
+    for (const dtkv_hop_t *hop; (hop = s_next_live (self, &at, end));) {
+        const msgpack_slice_t path = hop->path;
+        if (path.bytes > top.bytes &&
+            (dtkv_path_compare (after.data, after.bytes, path.data, path.bytes) < 0 ||
+             dtkv_path_is_below (after.data, after.bytes, path.data, path.bytes))) {
+            self->slot.item = (uint32_t) at;
+            s_write_list (self, request, path, after);
+        }
+    }
+}
+
+static bool s_has_mount_inside (s_writer_t *self, msgpack_slice_t top)
+{
+    size_t end, at = dtkv_routes_within (&self->spread->table, top, true, &end);
+    const dtkv_hop_t *hop = s_next_live (self, &at, end);
+    return hop && (hop->path.bytes > top.bytes || s_next_live (self, &at, end));
+}
+
 // --- the request -----------------------------------------------------------------------------------
 
 static bool s_needs_bundle (s_writer_t *self, uint16_t operation, dtkv_request_t request)
@@ -484,6 +540,9 @@ static bool s_needs_bundle (s_writer_t *self, uint16_t operation, dtkv_request_t
             request.item_count--;
         }
         return request.item_count > 0;
+    case PROTOCOL_LIST:
+        return dtkv_reach_lists_subtree (operation, request.flags) &&
+               s_has_mount_inside (self, s_path (&request.path));
     default:
         return operation == PROTOCOL_PATCH;
     }
@@ -512,6 +571,11 @@ static void s_add_bundle (s_writer_t *self, s_list_t *list, uint16_t operation,
         s_add_move (self, request);
     } else if (operation == PROTOCOL_BATCH_REMOVE) {
         s_add_batch (self, *request);
+    } else if (operation == PROTOCOL_LIST) {
+        bundle.items = (uint32_t) request->items_max;
+        bundle.bytes_max = (uint32_t) request->bytes_max;
+        bundle.path_bytes = request->path.bytes;
+        s_add_list (self, request);
     } else {
         s_add_patch (self, request);
     }
@@ -529,6 +593,9 @@ static void s_add_block (s_writer_t *self, msgpack_cursor_t cursor);
 // The request has been decoded, so this recurses only as deep as transactions may be nested.
 static void s_add_branch (s_writer_t *self, msgpack_cursor_t cursor, bool branch)
 {
+    dtkv_limits_t limits = DTKV_LIMITS_WIDEST;
+    limits.list_items_max = DTKV_LIMITS_DEFAULT.list_items_max;
+    limits.list_bytes_max = DTKV_LIMITS_DEFAULT.list_bytes_max;
     s_list_t list = s_open (&self->spread->body);
     for (uint32_t left = dtkv_transaction_choose (&cursor, branch); left > 0; left--) {
         const dtkv_transaction_item_t item = dtkv_transaction_item (&cursor);
@@ -539,7 +606,7 @@ static void s_add_branch (s_writer_t *self, msgpack_cursor_t cursor, bool branch
             s_add_block (self, dtkv_transaction_inside (&item));
             s_close_as_bin (&bin);
         } else if (dtkv_request_decode (&request, item.operation, item.body.data, item.body.bytes,
-                                        &DTKV_LIMITS_WIDEST) == 0 &&
+                                        &limits) == 0 &&
                    s_needs_bundle (self, item.operation, request)) {
             s_add_bundle (self, &list, item.operation, &request);
         } else {

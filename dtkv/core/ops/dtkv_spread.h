@@ -1,6 +1,7 @@
 // dtkv_spread - rewrites a request so that no operation in it needs two groups at once (ADR 0096).
 //
 // Each remove, move or patch that does becomes a *bundle*: a nested transaction of pieces (dtkv_piece.h).
+// So does a recursive list, whose pieces are ordinary lists.
 // The result is a transaction, which dtkv_split.h divides by its paths. When the replies have been joined,
 // those of each bundle are folded into the one reply that the client expects.
 //
@@ -60,12 +61,14 @@ dtkv_joined_t dtkv_spread_join (const dtkv_spread_t *self, const dtkv_split_t *s
                                 const dtkv_vote_t *votes, size_t parts, const uint8_t *outcome,
                                 bool may_refuse, dt_buffer_t *reply);
 
-// --- for the two files of this module --------------------------------------------------------------
+// --- for the files of this module ------------------------------------------------------------------
 
 typedef struct {
     uint32_t block;      // Its number in the dtkv_split_t.
     uint32_t first, end; // Its slots.
-    uint32_t items;      // Of a batch.
+    uint32_t items;      // Of a batch, or the most of a list's page.
+    uint32_t bytes_max;  // Of a list's page.
+    uint32_t path_bytes; // Of a list.
     uint16_t operation;
     bool is_atomic;
 } dtkv_bundle_t;
@@ -76,6 +79,7 @@ typedef enum {
     DTKV_SLOT_CARGO,  // It finds keys that leave.
     DTKV_SLOT_DIGEST, // It finds a digest.
     DTKV_SLOT_RUN,    // It is a batch of consecutive items.
+    DTKV_SLOT_PAGE, // It is a list. `item` is its route's position plus 1, or 0 at the list's path.
     DTKV_SLOT_VETOED, // It stands for an item whose pieces do not apply.
 } dtkv_slot_kind_t;
 
@@ -102,5 +106,9 @@ msgpack_slice_t dtkv_spread_found (const dtkv_spread_t *self, size_t slot);
 
 // Enter a run of findings in `found`.
 void dtkv_spread_note (dtkv_spread_t *self, msgpack_slice_t findings);
+
+// Make one page of the results of a list's bundle. The cursor is at the first result.
+void dtkv_spread_fold_pages (const dtkv_spread_t *self, const dtkv_bundle_t *bundle,
+                             msgpack_cursor_t results, dt_buffer_t *reply);
 
 #endif // DTKV_SPREAD_H

@@ -179,6 +179,10 @@ static void s_fold_bundle (const dtkv_spread_t *self, const dtkv_bundle_t *bundl
 {
     const bool is_batch = bundle->operation == PROTOCOL_BATCH_REMOVE;
     (void) s_open_results (&results);
+    if (bundle->operation == PROTOCOL_LIST) {
+        dtkv_spread_fold_pages (self, bundle, results, reply);
+        return;
+    }
     if (is_batch) {
         msgpack_write_array (reply, bundle->items);
     } else if (bundle->operation == PROTOCOL_PATCH) {

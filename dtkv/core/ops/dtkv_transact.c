@@ -175,9 +175,6 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
                                      : (uint64_t) request.item_count * DTKV_COST_OPERATION_NS;
         code = s_afford (self, context, DTKV_COST_OPERATION_NS + more_ns);
     }
-    if (!code && number == PROTOCOL_LIST) {
-        code = dtkv_reach_judge_list (context->tree, &request, context->why);
-    }
     if (code) {
         return dtkv_reply_nil (context, code);
     }

@@ -10,6 +10,7 @@ typedef struct {
     void *context;
     const dtkv_limits_t *limits;
     uint32_t item; // of a batch: being visited
+    bool is_inside;
 } s_visit_t;
 
 // A write needs the permission to read if its reply shows data.
@@ -43,6 +44,7 @@ static void s_visit_path (const s_visit_t *self, uint16_t operation, const dtkv_
         .right_bytes = made_up ? path->parent_bytes : path->bytes,
         .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO &&
                    row->paths != PROTOCOL_PATHS_SOURCE,
+        .is_inside = self->is_inside,
         .value = value,
         .request = request,
     };
@@ -155,6 +157,7 @@ static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_
 {
     s_visit_t *self = context;
     dtkv_request_t request;
+    self->is_inside = true;
     if (!dtkv_request_decode (&request, operation, body.data, body.bytes, self->limits)) {
         s_visit_request (self, operation, &request);
     }
@@ -163,6 +166,6 @@ static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_
 void dtkv_visit (uint16_t operation, const dtkv_request_t *request, const dtkv_limits_t *limits,
                  dtkv_place_fn *place, void *context)
 {
-    s_visit_t self = {place, context, limits, 0};
+    s_visit_t self = {place, context, limits, 0, false};
     s_visit_request (&self, operation, request);
 }

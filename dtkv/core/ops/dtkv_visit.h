@@ -21,6 +21,7 @@ typedef struct {
     uint32_t rights;               // protocol_right_t that doing it takes,
     uint32_t right_bytes;          // and on which part of the path
     bool creates;                  // something may come to be there, with PARENTS also above it
+    bool is_inside;                // of a transaction or behind guards
     const msgpack_slice_t *value;  // to be put there; NULL: none is
     const dtkv_request_t *request; // Of the operation; NULL for a guard, a condition or a source.
 } dtkv_place_t;

@@ -520,7 +520,7 @@ def count(
 ) -> Request[int]:
     """Return the number of keys and directories in a directory.
 
-    recursive: count the whole subtree. In a transaction, that leaves out what is behind mount points.
+    recursive: count the whole subtree.
     within, at: as for `list`.
     """
     key, flags = to_path(path), COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive)

@@ -1,0 +1,113 @@
+#!/usr/bin/python3
+"""Run a test file with a mount point at every directory, and with moves running.
+
+usage: sharded.py FILE BUILD [--except] [NAME...]
+
+A test's first node or cluster is sharded as soon as the test runs dtctl against it, unless it is encrypted. Before each
+later dtctl command, the directories that have appeared since are moved to groups of their own.
+"""
+
+import functools
+import os
+import random
+import runpy
+import sys
+import threading
+from typing import Any, Callable
+
+import lib
+
+DEPTH = 3  # No group may come twice on the way to a key, so each level has two groups of its own.
+FIRST_GROUP = 900
+DIRECTORIES_MAX = 24  # A move takes a third of a second in a cluster.
+
+
+class Sharder:
+    """Keeps the directories at and below `top` moving. `ctl` runs dtctl as an administrator."""
+
+    def __init__(self, ctl: Callable[..., lib.Ran], top: str = ".") -> None:
+        self.ctl = functools.partial(ctl, "--timeout", "60s", code=None)
+        self.top = top
+        self.moves = 0
+        self.refused: set[str] = set()
+        self.chance = random.Random(1)
+        self.moving = threading.Lock()
+        self.stopping = threading.Event()
+        for group in range(FIRST_GROUP, FIRST_GROUP + 2 * DEPTH):
+            self.ctl("group", "add", str(group))
+        self.mover = threading.Thread(target=self._keep_moving, daemon=True)
+        self.mover.start()
+
+    def _directories(self) -> list[str]:
+        """Each comes before its children."""
+        prefix = "" if self.top == "." else self.top + "."
+        names = self.ctl("ls", "-R", self.top).out.decode(errors="replace").splitlines()
+        paths = [prefix + name[:-1] for name in names if name.endswith(".")]
+        usable = [path for path in paths if "@" not in path and path.count(".") < DEPTH]
+        return ([self.top] if prefix else []) + usable[:DIRECTORIES_MAX]
+
+    def _mounts(self) -> dict[str, str]:
+        rows = (line.split("\t") for line in self.ctl("mounts").lines)
+        return {row[0]: row[1] for row in rows if len(row) > 1}
+
+    def _move(self, path: str, mounts: dict[str, str]) -> None:
+        """A move may be refused: the directory is temporary, or the test has just removed it."""
+        first = FIRST_GROUP + 2 * path.count(".")
+        target = first + (mounts.get(path) == str(first))
+        if self.ctl("move-subtree", "--to", str(target), "--", path).code == 0:
+            self.moves += 1
+        else:
+            self.refused.add(path)
+
+    def mount_all(self) -> None:
+        with self.moving:
+            mounts = self._mounts()
+            for path in self._directories():
+                if path not in mounts and path not in self.refused:
+                    self._move(path, mounts)
+
+    def _keep_moving(self) -> None:
+        while not self.stopping.wait(0.05):
+            with self.moving:
+                if paths := self._directories():
+                    self._move(self.chance.choice(paths), self._mounts())
+
+    def stop(self) -> None:
+        self.stopping.set()
+        self.mover.join()
+        print(f"{self.moves} moves")
+
+
+def main() -> None:
+    sharders: dict[lib.Workspace, Sharder] = {}
+    moves = []
+
+    def shard_before(ctl: Callable[..., lib.Ran]) -> Callable[..., lib.Ran]:
+        def run(self: Any, *arguments: Any, **options: Any) -> lib.Ran:
+            nodes = self.workspace.nodes
+            if all(node.alive() for node in nodes) and "cluster_key_file" not in self.settings:
+                if self.workspace not in sharders:
+                    sharders[self.workspace] = Sharder(functools.partial(ctl, self))
+                sharders[self.workspace].mount_all()
+            return ctl(self, *arguments, **options)
+
+        return run
+
+    def close(self: lib.Workspace, failed: bool, then: Any = lib.Workspace.close) -> None:
+        if sharder := sharders.pop(self, None):
+            sharder.stop()
+            moves.append(sharder.moves)
+        then(self, failed)
+
+    lib.Node.ctl = shard_before(lib.Node.ctl)
+    lib.Cluster.ctl = shard_before(lib.Cluster.ctl)
+    lib.Workspace.close = close
+    file = os.path.join(os.path.dirname(os.path.realpath(__file__)), sys.argv.pop(1))
+    try:
+        runpy.run_path(file, run_name="__main__")
+    finally:
+        lib.check(sum(moves) > 0, "some directory has moved")
+
+
+if __name__ == "__main__":
+    main()
