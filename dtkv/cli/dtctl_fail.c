@@ -150,7 +150,7 @@ static void s_hint_guard (dt_buffer_t *text, int code)
                           "write without the guard, unset DTCTL_GUARD or give --guard ''",
                           s_guard,
                           code == DT_FENCED ? "and are refused once that lock is no longer held"
-                                            : "which must be in the same group as the keys");
+                                            : "which must be in the keys' group below feature level 11");
     }
 }
 

@@ -59,6 +59,15 @@ add_test (NAME clients_merged_random
 set_tests_properties (clients_merged_c clients_merged_js clients_merged_sync clients_merged_random
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+# The cases without faults, with every directory mounted and moving.
+set (sharded ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --sharded)
+add_test (NAME clients_sharded_c COMMAND ${sharded} $<TARGET_FILE:clients_runner>)
+add_test (NAME clients_sharded_js COMMAND ${deps_js} ${sharded} node ${js}/test/runner.js)
+add_test (NAME clients_sharded_sync COMMAND ${sharded} ${python_runner} sync)
+add_test (NAME clients_sharded_asyncio COMMAND ${sharded} ${python_runner} asyncio)
+set_tests_properties (clients_sharded_c clients_sharded_js clients_sharded_sync clients_sharded_asyncio
+                      PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 900)
+
 add_test (NAME clients_switch
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_switch.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_switch PROPERTIES LABELS e2e TIMEOUT 300)

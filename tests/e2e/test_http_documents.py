@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -336,6 +337,7 @@ def test_mount_points_are_read_and_written(workspace: Workspace) -> None:
     api.put("s", {"m": [0], "z": "1"})
     api.holds("s", {"m": [0], "z": "1"})
     api.put("s", {"m": [False], "z": "1"})
+    time.sleep(0.01)  # A revert cannot order the writes of two groups within one millisecond.
     index = api.put("other", {"a": 1})["index"]
     run(cluster, "put s.z 2")
     api.put("s/m", [True])

@@ -90,6 +90,11 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ),
             ("http_keys", '("top/far/y", "move", "SPANS_GROUPS"),', ""),
             ("http_keys", '("top", "copy", "MOUNT_POINT"),', ""),
+            (
+                "dtctl_publishing",  # So does a transaction, which used to be refused.
+                'node.ctl("txn", *(f"publish -k {key} e 4" for key in keys.values()), code=4)',
+                "",
+            ),
         ),
     },
 }

@@ -220,7 +220,7 @@ paths:
       tags: [keys]
       summary: Apply several operations together or not at all
       description: >-
-        All paths must be in one group. If a condition is false and there is no `else`, the status is 412. The body may
+        If a condition is false and there is no `else`, the status is 412. The body may
         also be the JSON of `dtctl txn`, whose items have a `verb`; the schema does not describe that spelling.
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
       responses:
