@@ -249,7 +249,7 @@ int dtctl_fail_watch (const char *action, dt_bytes_t path, dt_watch_t *watch, in
                       const char *right)
 {
     char text[DT_WATCH_MESSAGE_BYTES];
-    if (code != DT_TOO_MANY_WATCHES && code != DT_MOVED) {
+    if (code != DT_TOO_MANY_WATCHES) {
         return dtctl_fail_right (action, path, code, right);
     }
     const dt_result_t refused = {.code = code,

@@ -12,8 +12,9 @@
 //
 // A single key has its type only if the principal may also watch the key's directory.
 //
-// A mirror includes the subtrees that are mounted below its path. Writes to different groups may reach
-// it in any order. Its indexes belong to the group of its path.
+// A mirror includes the subtrees that are mounted below its path. A view has all of a transaction or
+// none, but other writes to different groups may reach it in any order.
+// Its indexes belong to the group of its path.
 
 #ifndef DT_CLIENT_MIRROR_H
 #define DT_CLIENT_MIRROR_H
@@ -35,10 +36,10 @@ typedef enum {
     DT_MIRROR_LOADING, // The whole subtree is arriving: at the start, or after missed changes.
     DT_MIRROR_LIVE,    // The view follows the writes.
     DT_MIRROR_INVALID, // The subtree has a malformed `%types` or two keys with the same name
-                       // (DT_MALFORMED). A later write can repair it.
-    DT_MIRROR_ENDED, // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), DT_MOVED: the
-                     // nodes are too old to include a mounted subtree, or
-                     // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.
+                       // (DT_MALFORMED), or a mount point that the nodes are too old to include
+                       // (DT_MOVED). A later write can repair it.
+    DT_MIRROR_ENDED,   // DT_DENIED, DT_CLOSED, a wrong path, DT_TOO_BIG (see bytes_max), or
+                       // DT_CLIENT_REQ_ERROR: the endpoints now belong to another cluster.
 } dt_mirror_state_t;
 
 typedef struct {

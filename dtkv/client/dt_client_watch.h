@@ -18,6 +18,10 @@
 // groups may come in any order. If the watched path itself moves, a second DT_WATCH_READY separates the
 // changes of the two groups, and indexes keep rising.
 //
+// A transaction across groups comes in one DT_WATCH_CHANGES, which may also have the writes that came between
+// its parts. If these are more than 16,384 or 64 MiB, DT_WATCH_GAP follows with DT_LAGGED. While a part
+// is in doubt, the watch is DT_WATCH_AWAY with DT_BUSY.
+//
 // Every index of an event or a status belongs to the watched path's group. Changes in a mounted subtree
 // carry the index that the watch has reached there, so several writes can have the same one. Their nodes
 // have their own indexes. To resume a watch over several groups, save dt_watch_cursor. An index alone
@@ -177,8 +181,8 @@ DT_PUBLIC void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status);
 // If every node refuses a watch because of a limit, the watch reports DT_WATCH_AWAY with the code
 // DT_TOO_MANY_WATCHES, even before its first DT_WATCH_READY, and keeps trying. This call then copies
 // the node's message, which names the limit, to `text` and returns `text`. The text is empty if there
-// is no such message. It also explains DT_WATCH_ENDED with DT_MOVED from nodes that are too old to include
-// a mounted subtree. DT_WATCH_MESSAGE_BYTES are enough.
+// is no such message. It also explains DT_WATCH_AWAY with DT_BUSY. While the watch is served, a text
+// means that its nodes are too old to include a mounted subtree. DT_WATCH_MESSAGE_BYTES are enough.
 DT_PUBLIC const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes);
 
 #ifdef __cplusplus

@@ -4,6 +4,7 @@
 //   [EVENT, index, path, before, after]        An image is a bin, which is empty if there was no key.
 //                                              `before` may instead be a number N: the image is `after` of
 //                                              the Nth event before this one, in the same stream.
+//   [TIE, tie]                                 From version 2 on, after the last event of an entry (dtkv_tie.h).
 //   [RESTART, after]                           Changes were lost while the stream was written. Everything
 //                                              so far is void, and the history begins after this index.
 //   [END]                                      Last.
@@ -23,7 +24,7 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
-typedef enum { RECORD_HEADER = 1, RECORD_EVENT, RECORD_RESTART, RECORD_END } s_record_t;
+typedef enum { RECORD_HEADER = 1, RECORD_EVENT, RECORD_RESTART, RECORD_END, RECORD_TIE } s_record_t;
 
 enum {
     PREFIX_BYTES = 5, // Of a bin 32.
@@ -99,7 +100,8 @@ static void s_close_record (dt_buffer_t *out, size_t start)
 static void s_write_header (dtkv_history_writer_t *self, dt_buffer_t *out)
 {
     const size_t start = s_open_record (out, RECORD_HEADER, 4);
-    msgpack_write_uint (out, DTKV_HISTORY_STREAM_VERSION);
+    msgpack_write_uint (out, self->history->tied_index > self->after ? DTKV_HISTORY_STREAM_VERSION
+                                                                     : DTKV_HISTORY_STREAM_UNTIED);
     msgpack_write_uint (out, self->history->bytes_max);
     msgpack_write_uint (out, self->after);
     msgpack_write_uint (out, self->last);
@@ -151,6 +153,12 @@ static void s_write_event (dtkv_history_writer_t *self, dt_buffer_t *out)
     }
     msgpack_write_bin (out, dtkv_event_after (event), event->after_bytes);
     s_close_record (out, start);
+    if (event->has_tie) {
+        const msgpack_slice_t tie = dtkv_event_tie (event);
+        const size_t tie_start = s_open_record (out, RECORD_TIE, 1);
+        msgpack_write_bin (out, tie.data, (uint32_t) tie.bytes);
+        s_close_record (out, tie_start);
+    }
     self->next++;
 }
 
@@ -287,6 +295,16 @@ static int s_take_event (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
     return 0;
 }
 
+static int s_take_tie (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
+{
+    const msgpack_slice_t tie = msgpack_cursor_bytes (cursor);
+    if (!msgpack_cursor_finished (cursor) || self->history.next == self->start) {
+        return DT_ERR_CORRUPT;
+    }
+    dtkv_history_tie (&self->history, self->index_min, tie);
+    return 0;
+}
+
 static int s_take_restart (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
 {
     const uint64_t after = msgpack_cursor_uint_max (cursor, self->last);
@@ -307,6 +325,9 @@ static int s_take_record (dtkv_history_loader_t *self, const uint8_t *data, size
     }
     if (kind == RECORD_EVENT && elements == 5) {
         return s_take_event (self, &cursor);
+    }
+    if (kind == RECORD_TIE && elements == 2) {
+        return s_take_tie (self, &cursor);
     }
     if (kind == RECORD_RESTART && elements == 2) {
         return s_take_restart (self, &cursor);

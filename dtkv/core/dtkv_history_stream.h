@@ -10,7 +10,10 @@
 
 #include "dtkv/core/dtkv_store.h"
 
-enum { DTKV_HISTORY_STREAM_VERSION = 1 };
+enum {
+    DTKV_HISTORY_STREAM_UNTIED = 1, // Written if no entry of the stream has a tie.
+    DTKV_HISTORY_STREAM_VERSION = 2,
+};
 
 typedef struct dtkv_history_writer dtkv_history_writer_t;
 typedef struct dtkv_history_loader dtkv_history_loader_t;

@@ -17,6 +17,7 @@
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/protocol_index.h"
 
 struct dtkv_crossing {
@@ -27,7 +28,7 @@ struct dtkv_crossing {
     dtkv_hold_t *taken;      // Owned: the hold that the step has released; or NULL.
     dtkv_verdict_t verdict;
     dt_buffer_t freed, list, vote; // For the verdict.
-    dt_buffer_t findings;          // Likewise.
+    dt_buffer_t findings, tie;     // Likewise.
     dt_buffer_t part;              // The body of the home's part. Staged messages point into it.
     dtkv_caller_t caller;          // Of a trial outside the home, or of a commit.
 };
@@ -138,7 +139,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     static const uint8_t nil = 0xc0;
     dtkv_store_t *store = self->store;
     const uint16_t operation = (uint16_t) self->step.operation;
-    dt_buffer_t tried = {0}, caller = {0};
+    dt_buffer_t tried = {0}, caller = {0}, changed = {0};
     dtkv_undo_t undo = {0};
     dtkv_part_t part = {.is_trial = true,
                         .margin = dtkv_holds_promised (self->holds, hold->writer)};
@@ -149,6 +150,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
     int code =
         part.is_untried ? dtkv_answer_nil (&tried, 0) : s_run (&context, operation, request, &undo);
+    dtkv_tie_write_paths (&undo, &changed);
     s_take_back (store, &undo);
     if (self->caller.unidentified) {
         s_release (self);
@@ -181,12 +183,14 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                               part.is_untried ||
                               (writes && wants_meta && s_names_index (&tried, self->entry->index)),
                           .answers = s_slice (&part.answers),
+                          .changed = s_slice (&changed),
                           .reply = part.is_untried ? (msgpack_slice_t){&nil, 1} : s_slice (&tried)},
             reply);
     }
     s_part_deinit (&part);
     dt_buffer_deinit (&tried);
     dt_buffer_deinit (&caller);
+    dt_buffer_deinit (&changed);
     return code;
 }
 
@@ -470,14 +474,41 @@ static bool s_complete_votes (s_self_t *self, s_decision_t *decision)
     return true;
 }
 
+static bool s_writes (const s_decision_t *decision, size_t part)
+{
+    return dtkv_split_role (&decision->split, (uint8_t) part, decision->outcome.data) ==
+           DTKV_PART_WRITES;
+}
+
+// The home's changes are still in the undo log.
+static void s_write_tie (s_self_t *self, const s_decision_t *decision)
+{
+    dt_buffer_t own = {0};
+    dtkv_tie_write_paths (&decision->undo, &own);
+    size_t count = 0;
+    for (size_t part = 0; part < decision->parts; part++) {
+        const dtkv_vote_t *vote = &decision->votes[part];
+        const dtkv_tie_member_t member = {vote->group,
+                                          part == 0 ? self->entry->index : vote->ticket,
+                                          part == 0 ? s_slice (&own) : vote->changed};
+        if (member.paths.bytes > 0 && s_writes (decision, part)) {
+            dtkv_tie_add (&self->tie, member);
+            count++;
+        }
+    }
+    if (count < 2) {
+        dt_buffer_clear (&self->tie);
+    }
+    dt_buffer_deinit (&own);
+}
+
 // Record the decision until the other groups have written. Returns whether one of them has not tried.
 static bool s_record (s_self_t *self, const s_decision_t *decision)
 {
     bool is_provisional = false;
     for (size_t part = 1; part < decision->parts; part++) {
         const dtkv_vote_t *vote = &decision->votes[part];
-        if (dtkv_split_role (&decision->split, (uint8_t) part, decision->outcome.data) ==
-            DTKV_PART_WRITES) {
+        if (s_writes (decision, part)) {
             msgpack_write_uint (&self->list, vote->group);
             msgpack_write_uint (&self->list, vote->ticket);
             is_provisional |= vote->is_provisional;
@@ -497,7 +528,8 @@ static bool s_record (s_self_t *self, const s_decision_t *decision)
                                                     .state = DTKV_HOLD_DECIDED,
                                                     .home = self->store->group_id,
                                                     .node = (uint32_t) self->step.node,
-                                                    .body = s_slice (&self->list)});
+                                                    .body = s_slice (&self->list),
+                                                    .tie = s_slice (&self->tie)});
     }
     const bool is_unknown = is_provisional && !dtkv_part_can_try (decision->split.number);
     if (is_unknown) { // Snapshots keep such a reply only in the version that they have with a fence.
@@ -532,6 +564,7 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         s_take_back (store, &decision->undo);
         return joined.code;
     }
+    s_write_tie (self, decision);
     dtkv_undo_commit (&decision->undo);
     return s_record (self, decision) ? DTKV_OUTCOME_UNKNOWN : joined.code;
 }
@@ -700,6 +733,7 @@ static void s_ask (s_self_t *self)
     const dtkv_hold_t *record = dtkv_holds_find (self->holds, self->step.id);
     if (record && record->state == DTKV_HOLD_DECIDED) {
         dt_buffer_append (&self->list, record->body.data, record->body.bytes);
+        dt_buffer_append (&self->tie, record->tie.data, record->tie.bytes);
         self->verdict.kind = DTKV_VERDICT_COMMITTED;
         return;
     }
@@ -884,10 +918,16 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     self.verdict.mounts = store->tree.mounts.digest;
     self.verdict.freed = s_slice (&self.freed);
     self.verdict.list = s_slice (&self.list);
+    self.verdict.tie = s_slice (&self.tie);
     self.verdict.findings = s_slice (&self.findings);
     self.verdict.vote = s_slice (&self.vote);
     self.verdict.reply = s_slice (&reply);
     dtkv_verdict_write (&self.verdict, body);
+    if (store->history.bytes_max > 0 && self.step.kind != DTKV_CROSS_ASK) {
+        dtkv_history_tie (&store->history, store->applied_index,
+                          self.step.kind == DTKV_CROSS_COMMIT ? self.step.tie : self.verdict.tie);
+        dtkv_history_trim (&store->history);
+    }
     dtkv_store_report_holds (store);
     free (self.taken);
     dt_buffer_deinit (&reply);
@@ -895,6 +935,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     dt_buffer_deinit (&self.list);
     dt_buffer_deinit (&self.vote);
     dt_buffer_deinit (&self.findings);
+    dt_buffer_deinit (&self.tie);
     dt_buffer_deinit (&self.part);
     return code;
 }

@@ -29,10 +29,12 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
                                       .state = hold->state,
                                       .home = hold->home,
                                       .forced = hold->forced,
+                                      .tie.bytes = hold->tie.bytes,
                                       .body.bytes =
                                           hold->state == DTKV_HOLD_DECIDED ? hold->body.bytes : 0};
             dt_buffer_append (orphans, &copy, sizeof copy);
             dt_buffer_append (orphans, hold->body.data, copy.body.bytes);
+            dt_buffer_append (orphans, hold->tie.data, copy.tie.bytes);
         }
     }
 }
@@ -63,6 +65,7 @@ static void s_on_answer (void *argument, const cross_heard_t *heard)
     dtkv_cross_step_t step = {.kind = DTKV_CROSS_RELEASE, .ticket = self->hold.ticket};
     if (verdict && verdict->kind == DTKV_VERDICT_COMMITTED && s_is_listed (self, verdict->list)) {
         step.kind = DTKV_CROSS_COMMIT;
+        step.tie = verdict->tie;
     } else if (!verdict && !self->port->is_abandoned (self->port->argument, self->hold.home)) {
         step.kind = DTKV_CROSS_DOUBT;
     }
@@ -89,14 +92,15 @@ static void s_on_committed (void *argument, const cross_heard_t *heard)
     free (self);
 }
 
-static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list)
+static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_slice_t tie)
 {
     self->unanswered = 1;
     while (msgpack_cursor_left (&list) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&list);
         const uint64_t ticket = msgpack_cursor_uint (&list);
         self->unanswered++;
-        s_send (self, group, (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT, .ticket = ticket},
+        s_send (self, group,
+                (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT, .ticket = ticket, .tie = tie},
                 s_on_committed);
     }
     s_on_committed (self, NULL);
@@ -110,9 +114,10 @@ void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_b
         self->group = group;
         memcpy (&self->hold, orphans->data + at, sizeof self->hold);
         const uint8_t *body = orphans->data + at + sizeof self->hold;
-        at += sizeof self->hold + self->hold.body.bytes;
+        at += sizeof self->hold + self->hold.body.bytes + self->hold.tie.bytes;
         if (self->hold.state == DTKV_HOLD_DECIDED) {
-            s_commit_others (self, dtkv_cursor_of (body, self->hold.body.bytes));
+            s_commit_others (self, dtkv_cursor_of (body, self->hold.body.bytes),
+                             (msgpack_slice_t){body + self->hold.body.bytes, self->hold.tie.bytes});
         } else if (self->hold.state == DTKV_HOLD_WAITING) {
             s_send (self, group, (dtkv_cross_step_t){.kind = DTKV_CROSS_DOUBT}, NULL);
             free (self);

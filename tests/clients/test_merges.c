@@ -16,6 +16,12 @@ static client_merge_t s_merge;
 static dt_buffer_t s_bytes[STEPS_MAX];          // By step. The merge borrows them.
 static client_merge_lane_t *s_lanes[STEPS_MAX]; // By step: a lane that it has given a stream.
 
+// By step: a piece that waits in a stream, because a lane has only one.
+static struct {
+    client_merge_lane_t *lane;
+    client_merge_piece_t piece;
+} s_waiting[STEPS_MAX];
+
 static void s_encode (const json_t *value, dt_buffer_t *out)
 {
     if (json_is_array (value)) {
@@ -65,15 +71,34 @@ static void s_expect_cursor (const char *expected)
     dt_buffer_deinit (&cursor);
 }
 
-static void s_expect_writes (const json_t *indexes)
+static bool s_take (client_merge_piece_t *piece)
 {
-    size_t count = 0;
-    for (client_merge_piece_t piece; client_merge_take (&s_merge, &piece);) {
-        if (piece.event.kind == DT_WATCH_CHANGES) {
-            ck_assert_uint_eq (piece.event.index, s_number (indexes, count++));
+    for (size_t i = 0; i < STEPS_MAX; i++) {
+        client_merge_lane_t *lane = s_waiting[i].lane;
+        if (lane && !lane->has_piece) {
+            lane->has_piece = true;
+            lane->piece = s_waiting[i].piece;
+            s_waiting[i].lane = NULL;
         }
     }
-    ck_assert_uint_eq (count, json_array_size (indexes));
+    return client_merge_take (&s_merge, piece, &(void *){NULL});
+}
+
+// A write is an index, or an index and the number of its changes.
+static void s_expect_writes (const json_t *writes)
+{
+    size_t count = 0;
+    for (client_merge_piece_t piece; s_take (&piece);) {
+        if (piece.event.kind == DT_WATCH_CHANGES) {
+            const json_t *write = json_array_get (writes, count);
+            const bool is_pair = json_is_array (write);
+            ck_assert_uint_eq (piece.event.index,
+                               is_pair ? s_number (write, 0) : s_number (writes, count));
+            ck_assert_uint_eq (piece.event.count, is_pair ? s_number (write, 1) : 1);
+            count++;
+        }
+    }
+    ck_assert_uint_eq (count, json_array_size (writes));
 }
 
 static void s_step_in_lane (const json_t *step, size_t number, client_merge_lane_t *lane)
@@ -91,15 +116,24 @@ static void s_step_in_lane (const json_t *step, size_t number, client_merge_lane
         const client_merge_answer_t answer = {
             .group = (uint32_t) s_number (step, 2), .index = s_number (step, 3), .news = last};
         ck_assert (client_merge_opened (&s_merge, lane, &answer));
+    } else if (strcmp (kind, "settled") == 0) {
+        lane->settled = (client_settled_t){s_number (step, 2), s_number (step, 3), false};
     } else {
-        const bool stops = strcmp (kind, "stop") == 0;
-        lane->has_piece = true;
-        lane->piece =
-            (client_merge_piece_t){.event = {.kind = stops ? DT_WATCH_PROGRESS : DT_WATCH_CHANGES,
-                                             .index = s_number (step, 2)},
-                                   .reached = s_number (step, 2),
-                                   .stop = stops ? last : dt_bytes (NULL, 0),
-                                   .serial = number};
+        client_merge_piece_t piece = {
+            .event = {.kind = DT_WATCH_PROGRESS, .index = s_number (step, 2)},
+            .reached = s_number (step, 2),
+            .serial = number};
+        if (strcmp (kind, "stop") == 0) {
+            piece.stop = last;
+        } else {
+            const uint8_t *bytes = last.data;
+            piece.event.kind = DT_WATCH_CHANGES;
+            piece.event.count = 1;
+            piece.event.changes = (dt_iterator_t){bytes, bytes + 1, 1, false};
+            piece.tie = dt_bytes (bytes + 1, json_array_size (step) > 3 ? last.bytes - 1 : 0);
+        }
+        s_waiting[number].lane = lane;
+        s_waiting[number].piece = piece;
     }
 }
 
@@ -155,7 +189,7 @@ START_TEST (a_merge_does_what_its_case_says)
     for (size_t i = 0; i < STEPS_MAX; i++) {
         dt_buffer_deinit (&s_bytes[i]);
         free (s_lanes[i]);
-        s_lanes[i] = NULL;
+        s_lanes[i] = s_waiting[i].lane = NULL;
     }
 }
 END_TEST

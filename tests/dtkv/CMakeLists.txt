@@ -62,6 +62,7 @@ dt_test (test_dtkv_cross_model SOURCES test_dtkv_cross_model.c LINK dt_cross_wor
 dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)
 dt_test (test_dtkv_guests SOURCES test_dtkv_guests.c LINK dt_kv_model)
 dt_test (test_dtkv_watch_switch SOURCES test_dtkv_watch_switch.c LINK dt_kv_model)
+dt_test (test_dtkv_watch_tie SOURCES test_dtkv_watch_tie.c LINK dt_cross_world)
 dt_fuzz (fuzz_dtkv_cross SOURCES fuzz_dtkv_cross.c LINK dt_cross_world)
 dt_fuzz (fuzz_dtkv_step SOURCES fuzz_dtkv_step.c LINK dt_kv_model)
 dt_test (test_dtkv_order SOURCES test_dtkv_order.c LINK dt_dtkv_core)

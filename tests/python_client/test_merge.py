@@ -10,6 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "dtkv/client/python"))
 
 from dongting.watch_cursor import parse_cursor  # noqa: E402
+from dongting.watch_gather import Settled, Tie  # noqa: E402
 from dongting.watch_merge import WRITES, Merge  # noqa: E402
 from dongting.watch_stream import Change  # noqa: E402
 
@@ -40,8 +41,9 @@ class MergeTest(unittest.TestCase):
 
     def step(self, merge, kind, first, *rest):
         if kind == "take":
-            taken = [change.at for piece in iter(merge.take, None) for change in piece.changes]
-            self.assertEqual(taken, first)
+            taken = [[change.at for change in piece.changes] for piece in iter(merge.take, None)]
+            writes = [[each] if isinstance(each, int) else [each[0]] * each[1] for each in first]
+            self.assertEqual([write for write in taken if write], writes)
         elif kind == "cursor":
             self.assertEqual(merge.position() and merge.position().text(), first)
         elif kind == "request":
@@ -50,7 +52,11 @@ class MergeTest(unittest.TestCase):
         elif kind == "opened":
             self.assertTrue(merge.opened(merge.lanes[first], *encoded(list(rest)), False))
         elif kind == "write":
-            merge.add(merge.lanes[first], WRITES, [Change("put", "k", b"", rest[0])], rest[0])
+            at, *ties = rest
+            changes = [Tie(at, tie[0], list(zip(tie[1::2], tie[2::2]))) for tie in ties]
+            merge.add(merge.lanes[first], WRITES, [*changes, Change("put", "k", b"", at)], at)
+        elif kind == "settled":
+            merge.lanes[first].settled = Settled(*rest)
         else:
             merge.add(merge.lanes[first], WRITES, [], rest[0], encoded(rest[1]))
 

@@ -51,6 +51,8 @@ typedef struct {
     const char *from;    // the cursor to begin after; or NULL
     dt_buffer_t cursor;  // after the present event, with a terminating zero
     dt_buffer_t done;    // the same for what was dealt with, command included
+    bool is_ready;  // By the last event that says so.
+    bool has_noted; // That the nodes are too old.
 } s_run_t;
 
 static void s_note_cursor (s_run_t *self, dt_buffer_t *cursor)
@@ -275,6 +277,13 @@ static int s_fail_gap (const dt_watch_event_t *event)
             event->index, event->oldest_index);
         return DTCTL_EXIT_GAP;
     }
+    if (event->code == DT_LAGGED) {
+        dtctl_complain ("cannot continue from index %" PRIu64
+                        ": too many transactions across groups overlap to show each of them whole; "
+                        "give --restart to watch from the current state instead",
+                        event->index);
+        return DTCTL_EXIT_GAP;
+    }
     if (event->oldest_index == 0) {
         dtctl_complain ("cannot resume from index %" PRIu64
                         ": the nodes no longer have all changes since then (see history-bytes-max); "
@@ -305,6 +314,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_PROGRESS:
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
+        self->is_ready = false;
         if (event->code == DT_MOVED) {
             dtctl_complain ("note: the path, or a subtree below it, is changing groups; the watch "
                             "continues by itself");
@@ -315,6 +325,11 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                 dtctl_fail_watch (self->has_begun ? "still trying to resume the watch on" : "watch",
                                   self->options.path, self->watch, event->code, "watch");
             return self->has_begun ? 0 : rc;
+        }
+        char text[DT_WATCH_MESSAGE_BYTES];
+        if (event->code == DT_BUSY && *dt_watch_message (self->watch, text, sizeof text)) {
+            dtctl_complain ("note: %s", text);
+            return 0;
         }
         if (event->code == DT_DENIED) { // It ends as soon as the other nodes have refused it too.
             return 0;
@@ -331,7 +346,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
         return dtctl_fail_watch ("watch", self->options.path, self->watch, event->code,
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
     case DT_WATCH_READY:
-        self->has_begun = true;
+        self->has_begun = self->is_ready = true;
         break;
     }
     return 0;
@@ -350,6 +365,20 @@ static int s_fail_unserved (const s_run_t *self)
     return dtctl_fail_watch ("could not begin to watch", self->options.path, self->watch,
                              status.code == DT_TOO_MANY_WATCHES ? status.code : DT_TIMEOUT,
                              "watch");
+}
+
+// A watch that is ready has a message only if it leaves out a mounted subtree.
+static void s_note_old_nodes (s_run_t *self)
+{
+    char text[DT_WATCH_MESSAGE_BYTES];
+    dt_watch_status_t status;
+    if (self->is_ready && !self->has_noted && *dt_watch_message (self->watch, text, sizeof text)) {
+        dt_watch_status (self->watch, &status);
+        self->has_noted = status.served;
+        if (status.served) {
+            dtctl_complain ("note: %s", text);
+        }
+    }
 }
 
 static int s_follow (s_run_t *self)
@@ -373,6 +402,7 @@ static int s_follow (s_run_t *self)
         if (rc || dtctl_interrupted ()) {
             return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
         }
+        s_note_old_nodes (self);
         dtctl_output_flush (self->ctl->out);
         if (!self->runs && dtctl_output_is_unread (self->ctl->out)) {
             return DTCTL_EXIT_OK;

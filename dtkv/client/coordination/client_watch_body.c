@@ -6,7 +6,7 @@
 #include "dtkv/client/wire/client_body.h"
 #include "transport/protocol/protocol.h"
 
-enum { WATCH = 1, ITEM_DEPTH = 4 };
+enum { WATCH = 1, ITEM_DEPTH = 4, TIE = 3 };
 
 void client_watch_write_open (dt_buffer_t *out, uint32_t window_bytes)
 {
@@ -143,6 +143,28 @@ void client_watch_read_change (msgpack_cursor_t *cursor, uint64_t *index, dt_wat
     }
 }
 
+// [ watch, index, 3, ticket, group, ticket ... ]
+bool client_watch_read_tie (msgpack_cursor_t *cursor, uint64_t *index, dt_bytes_t *tie)
+{
+    msgpack_cursor_t ahead = *cursor;
+    uint32_t left = s_array (&ahead, 4);
+    const uint64_t watch = msgpack_cursor_uint (&ahead);
+    const uint64_t entry = msgpack_cursor_uint (&ahead);
+    if (msgpack_cursor_uint (&ahead) != TIE || watch != WATCH || left % 2 != 0) {
+        return false;
+    }
+    const uint8_t *start = ahead.place;
+    (void) msgpack_cursor_uint (&ahead);
+    for (; left > 0 && ahead.rc == 0; left -= 2) {
+        (void) msgpack_cursor_uint_max (&ahead, UINT32_MAX);
+        (void) msgpack_cursor_uint (&ahead);
+    }
+    *cursor = ahead;
+    *index = entry;
+    *tie = dt_bytes (start, (size_t) (ahead.place - start));
+    return true;
+}
+
 bool dt_watch_change_next (dt_iterator_t *changes, dt_watch_change_t *change)
 {
     if (changes->left == 0 || changes->malformed) {
@@ -165,7 +187,10 @@ static void s_read_items (msgpack_cursor_t *cursor, client_push_t *push)
     for (uint32_t i = 0; i < push->count && !cursor->rc; i++) {
         dt_watch_change_t change;
         uint64_t index;
-        client_watch_read_change (cursor, &index, &change);
+        if (push->kind == CLIENT_PUSH_STATE ||
+            !client_watch_read_tie (cursor, &index, &(dt_bytes_t){0})) {
+            client_watch_read_change (cursor, &index, &change);
+        }
         if (index < last || (push->kind == CLIENT_PUSH_STATE && change.removed)) {
             msgpack_cursor_fail (cursor); // entries come in their order, states of what is there
         }
@@ -225,11 +250,16 @@ bool client_watch_read_push (dt_bytes_t body, client_push_t *push)
     default:
         return false;
     }
+    push->settled = UINT64_MAX;
     push->applied = left ? msgpack_cursor_uint (&cursor) : 0;
     if (left > 1 && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_ARRAY) {
         const msgpack_slice_t stop = msgpack_cursor_object (&cursor, ITEM_DEPTH);
         push->stop = dt_bytes (stop.data, stop.bytes);
         left--;
+    } else if (left > 3 && msgpack_cursor_take_nil (&cursor)) {
+        push->settled = msgpack_cursor_uint (&cursor);
+        push->is_in_doubt = msgpack_cursor_bool (&cursor);
+        left -= 3;
     }
     s_skip (&cursor, left ? left - 1 : 0);
     return msgpack_cursor_finished (&cursor) &&

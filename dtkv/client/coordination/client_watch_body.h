@@ -83,7 +83,12 @@ typedef struct {
     bool spans_move;  // ENDED: because a subtree below the path has changed groups
     uint64_t applied; // how far the node is
     dt_bytes_t stop;  // the stream ends with this push: see client_watch_read_stop
+    uint64_t settled; // No more entries with tickets up to this one will come; UINT64_MAX: its index.
+    bool is_in_doubt; // A transaction in doubt keeps that from rising.
 } client_push_t;
+
+// If the next item is a tie (client_watch_gather.h), read it and return true.
+bool client_watch_read_tie (msgpack_cursor_t *cursor, uint64_t *index, dt_bytes_t *tie);
 
 // Read and check one. False: it is not what the protocol says, or of a kind nobody knows.
 bool client_watch_read_push (dt_bytes_t body, client_push_t *push);

@@ -84,7 +84,8 @@ void client_watch_events_prepare (client_watch_events_t *self, client_watch_sour
 {
     client_watch_state_t *state = &source->state;
     dt_buffer_clear (&state->parts);
-    if (!(self->options.filters & DT_WATCH_MOVES)) {
+    self->is_alone &= !source->was_ready;
+    if (!(self->options.filters & DT_WATCH_MOVES) && !self->is_alone) {
         client_merge_write_request (&self->merge, source->lane, &state->parts);
     }
     state->needs_parts = self->merge.parts.count > 1;
@@ -122,7 +123,7 @@ static void s_restart (client_watch_events_t *self)
 // A stream cannot continue, so all begin again. A state that was under way is simply given once more.
 static void s_miss (client_watch_events_t *self, int code, uint64_t oldest_index)
 {
-    if (self->merge.phase == CLIENT_MERGE_LIVE && !self->options.restart) {
+    if (client_merge_is_live (&self->merge) && !self->options.restart) {
         s_finish (self, (dt_watch_event_t){
                             .kind = DT_WATCH_GAP, .code = code, .oldest_index = oldest_index});
         return;
@@ -176,7 +177,13 @@ static void s_offer (client_watch_source_t *source, const dt_watch_event_t *even
     client_merge_lane_t *lane = source->lane;
     lane->has_piece = true;
     lane->piece = (client_merge_piece_t){
-        .event = *event, .reached = event->index, .serial = first ? first->serial : state->serial};
+        .event = *event,
+        .reached = event->index,
+        .tie = state->given_tie,
+        .serial = first ? first->serial : state->serial};
+    if (event->kind == DT_WATCH_CHANGES && event->count == 0) {
+        lane->piece.event.kind = DT_WATCH_PROGRESS;
+    }
     if (first && first->index < event->index) { // Not beyond what the push vouches for.
         lane->piece.reached = first->index;
     }
@@ -184,7 +191,7 @@ static void s_offer (client_watch_source_t *source, const dt_watch_event_t *even
         lane->piece.reached = CLIENT_NO_INDEX;
     }
     const bool is_last =
-        !first || (event->kind == DT_WATCH_CHANGES && !first->next && event->count == first->left);
+        !first || (event->kind == DT_WATCH_CHANGES && !first->next && state->given_count == first->left);
     if (state->stop.bytes > 0 && is_last) {
         lane->piece.stop = dt_bytes (state->stop.data, state->stop.bytes);
         lane->piece.reached = state->index;
@@ -217,7 +224,10 @@ static void s_take_trouble (client_watch_events_t *self, client_watch_source_t *
     if (self->last.code != 0) {
         return;
     }
-    if (event->kind == DT_WATCH_GAP) {
+    if (event->kind == DT_WATCH_GAP && event->code == DT_UNKNOWN_OPERATION) {
+        self->is_alone = true;
+        s_miss (self, DT_MOVED, 0);
+    } else if (event->kind == DT_WATCH_GAP) {
         s_miss (self, event->code, is_top ? event->oldest_index : 0);
     } else if (event->kind == DT_WATCH_AWAY) {
         self->notice = event->code == DT_TOO_MANY_WATCHES ? *event : self->notice;
@@ -236,6 +246,7 @@ static bool s_fill (client_watch_events_t *self, client_watch_source_t *source)
     const uint64_t generation = self->merge.generation;
     dt_watch_event_t event;
     lane->is_away = state->failures >= AWAY_AFTER;
+    lane->settled = state->entries;
     while (!lane->has_piece && !lane->is_held && generation == self->merge.generation) {
         if (!client_watch_state_take (state, &event)) {
             if (state->stop.bytes > 0) {
@@ -293,17 +304,19 @@ static bool s_give_status (client_watch_events_t *self, dt_watch_event_t *event)
 {
     const client_merge_lane_t *unserved = s_unserved (self);
     const bool is_open = self->last.code == 0;
-    if (self->notice.code != 0 || (is_open && self->is_shown && unserved)) {
+    const bool is_stuck = unserved || client_merge_is_in_doubt (&self->merge);
+    if (self->notice.code != 0 || (is_open && self->is_shown && is_stuck)) {
         const client_watch_source_t *source = unserved ? unserved->stream : NULL;
         event->kind = DT_WATCH_AWAY;
         event->code = self->notice.code ? self->notice.code
                       : source          ? source->state.code
-                                        : DT_MOVED;
+                      : unserved        ? DT_MOVED
+                                        : DT_BUSY;
         self->notice.code = 0;
         self->is_shown = false;
         return true;
     }
-    if (self->has_begun ? !unserved && (!self->is_shown || self->tells_ready)
+    if (self->has_begun ? !is_stuck && (!self->is_shown || self->tells_ready)
                         : s_may_begin (self)) {
         event->kind = DT_WATCH_READY;
         self->has_begun = self->is_shown = true;
@@ -328,18 +341,23 @@ static bool s_is_confirmed (const client_watch_events_t *self)
             return false;
         }
     }
-    return true;
+    return !self->merge.gathering;
 }
 
 // Take a piece from the merge. False: there is none.
 static bool s_take_piece (client_watch_events_t *self, client_merge_piece_t *piece)
 {
     const uint32_t group = self->merge.parts.items->group;
-    self->giver = self->has_begun ? client_merge_take (&self->merge, piece) : NULL;
+    void *stream = NULL;
+    const bool has_taken = self->has_begun && client_merge_take (&self->merge, piece, &stream);
+    self->giver = stream;
+    self->has_kept |= has_taken && self->merge.gathering;
     if (self->stays && self->merge.parts.items->group != group) {
         client_watch_events_end (self, DT_MOVED);
+    } else if (self->last.code == 0 && self->merge.gathering && client_watch_gather_is_full (&self->merge.gather)) {
+        s_miss (self, DT_LAGGED, 0);
     }
-    return self->giver != NULL;
+    return has_taken;
 }
 
 bool client_watch_events_take (client_watch_events_t *self, dt_watch_event_t *event)
@@ -357,7 +375,7 @@ bool client_watch_events_take (client_watch_events_t *self, dt_watch_event_t *ev
         }
         const bool is_progress = piece.event.kind == DT_WATCH_PROGRESS;
         if (!is_progress || (self->options.progress && piece.stop.bytes == 0 &&
-                             self->merge.phase == CLIENT_MERGE_LIVE)) {
+                             self->merge.phase == CLIENT_MERGE_LIVE && !self->merge.gathering)) {
             self->taken = is_progress ? piece.event.index : self->taken;
             *event = piece.event;
             return true;
@@ -414,6 +432,14 @@ const char *client_watch_events_message (const client_watch_events_t *self)
         if (source && source->state.limit) {
             return source->state.limit;
         }
+        if (source && source->state.phase == CLIENT_WATCH_LIVE &&
+            (source->state.has_mounts || self->is_alone)) {
+            return "a subtree is mounted below the path, and the nodes are too old to include it in "
+                   "this watch; upgrade them, or watch each mount point separately";
+        }
     }
-    return "";
+    return client_merge_is_in_doubt (&self->merge)
+               ? "the watch waits for a transaction that is in doubt, because the group that decides "
+                 "it does not answer"
+               : "";
 }

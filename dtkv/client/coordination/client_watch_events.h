@@ -22,6 +22,8 @@ typedef struct {
     dt_range_t range;           // Its names are owned.
     bool is_ranged;
     bool stays; // It ends if the watched path leaves its group.
+    bool is_alone; // A group has only nodes that ignore the parts, so the next stream is sent none.
+    bool has_kept; // A write has been taken from its stream and kept back. The caller resets this.
     client_merge_t merge;
     uint64_t serial; // Counts replies.
 
@@ -82,7 +84,7 @@ void client_watch_events_end (client_watch_events_t *self, int code);
 
 void client_watch_events_status (const client_watch_events_t *self, dt_watch_status_t *status);
 
-// What a node has said about a refusal; never NULL.
+// What a node has said about a refusal, or that the watch leaves out a subtree; never NULL.
 const char *client_watch_events_message (const client_watch_events_t *self);
 
 #endif // CLIENT_WATCH_EVENTS_H

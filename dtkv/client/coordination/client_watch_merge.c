@@ -258,6 +258,125 @@ static void s_release (client_merge_t *self)
     }
 }
 
+// --- gathering -----------------------------------------------------------------------------------
+
+static bool s_is_settled (const client_merge_lane_t *lane, uint64_t ticket)
+{
+    return ticket <= lane->settled.ticket && s_known (lane->reached) >= lane->settled.index;
+}
+
+// Mark the lanes that may still bring a missing entry, and return whether there is one. If its group has no
+// lane, another lane may have a handover to that group on its way.
+static bool s_await (client_merge_t *self, const client_missing_t *entry)
+{
+    client_merge_lane_t *own = entry->group != 0 ? s_lane (self, entry->group) : NULL;
+    bool may_come = false;
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        if (own ? lane == own && !s_is_settled (lane, entry->ticket)
+                : (entry->group == 0 || lane->group != entry->source) &&
+                      !s_is_settled (lane, lane->horizon)) {
+            lane->is_awaited = may_come = true;
+        }
+    }
+    return may_come;
+}
+
+// Open all streams anew, so that their horizons are later than what the gathering knows.
+static void s_seek (client_merge_t *self)
+{
+    client_missing_t *missing;
+    for (size_t i = client_watch_gather_missing (&self->gather, &missing); i-- > 0;) {
+        missing[i].is_sought = true;
+    }
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        s_close (self, lane);
+    }
+    s_reopen (self, true);
+}
+
+// A held lane needs the lane that it waits for.
+static void s_await_holds (client_merge_t *self)
+{
+    for (const client_merge_lane_t *lane = self->lanes; lane;) {
+        client_merge_lane_t *other =
+            lane->is_awaited && lane->is_held ? s_lane (self, s_group_at (self, lane->hold)) : NULL;
+        if (other && !other->is_awaited) {
+            other->is_awaited = true;
+            lane = self->lanes;
+        } else {
+            lane = lane->next;
+        }
+    }
+}
+
+// Forget the missing entries that will not come, and mark the lanes that the others need. False: none is left.
+static bool s_lacks_entries (client_merge_t *self)
+{
+    client_missing_t *missing;
+    const size_t count = client_watch_gather_missing (&self->gather, &missing);
+    size_t kept = 0;
+    bool is_seeking = false, must_seek = false;
+    for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
+        lane->is_awaited = false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        const bool has_lane = missing[i].group != 0 && s_lane (self, missing[i].group);
+        const bool is_new = !has_lane && !missing[i].is_sought;
+        if (is_new || s_await (self, &missing[i])) {
+            must_seek |= is_new;
+            is_seeking |= !has_lane && !is_new;
+            missing[kept++] = missing[i];
+        }
+    }
+    self->gather.missing.bytes = kept * sizeof *missing;
+    if (must_seek && !is_seeking) {
+        s_seek (self);
+        return s_lacks_entries (self);
+    }
+    s_await_holds (self);
+    return kept > 0;
+}
+
+static void s_begin_gathering (client_merge_t *self, client_gathering_t gathering)
+{
+    dt_assert (self->gathering == CLIENT_GATHERS_NOTHING);
+    client_watch_gather_deinit (&self->gather);
+    dt_buffer_clear (&self->cursor_before);
+    if (gathering == CLIENT_GATHERS_WRITES) {
+        self->index_before = client_merge_index (self);
+        client_merge_write_cursor (self, &self->cursor_before);
+    } else {
+        self->index_before = 0;
+        dt_buffer_append (&self->gather.missing, &(client_missing_t){0}, sizeof (client_missing_t));
+    }
+    self->gathering = gathering;
+}
+
+static client_merge_piece_t s_end_gathering (client_merge_t *self)
+{
+    const client_watch_gather_t *gather = &self->gather;
+    dt_watch_event_t event = {.kind = self->gathering == CLIENT_GATHERS_STATE ? DT_WATCH_STATE_END
+                                                                              : DT_WATCH_PROGRESS,
+                              .index = s_index (self, self->parts.items)};
+    if (gather->count > 0) {
+        const uint8_t *changes = gather->changes.data;
+        event.kind = DT_WATCH_CHANGES;
+        event.count = gather->count;
+        event.changes = (dt_iterator_t){changes, changes + gather->changes.bytes, event.count, false};
+    }
+    self->gathering = CLIENT_GATHERS_NOTHING;
+    return (client_merge_piece_t){.event = event};
+}
+
+bool client_merge_is_in_doubt (const client_merge_t *self)
+{
+    const client_merge_lane_t *lane = self->gathering ? self->lanes : NULL;
+    while (lane && !(lane->is_awaited && lane->settled.is_in_doubt && !lane->has_piece)) {
+        lane = lane->next;
+    }
+    return lane != NULL;
+}
+
 // --- the interface -------------------------------------------------------------------------------
 
 void client_merge_init (client_merge_t *self, client_parts_t *parts, bool initial)
@@ -276,16 +395,29 @@ void client_merge_deinit (client_merge_t *self)
 {
     s_drop_all (self);
     client_parts_deinit (&self->parts);
+    client_watch_gather_deinit (&self->gather);
+    dt_buffer_deinit (&self->cursor_before);
+}
+
+bool client_merge_is_live (const client_merge_t *self)
+{
+    return self->phase == CLIENT_MERGE_LIVE && self->gathering != CLIENT_GATHERS_STATE;
 }
 
 uint64_t client_merge_index (const client_merge_t *self)
 {
+    if (self->gathering) {
+        return self->index_before;
+    }
     return self->phase == CLIENT_MERGE_LIVE ? s_index (self, self->parts.items) : 0;
 }
 
 void client_merge_write_cursor (const client_merge_t *self, dt_buffer_t *out)
 {
-    if (self->phase != CLIENT_MERGE_LIVE) {
+    if (self->gathering) {
+        dt_buffer_append (out, self->cursor_before.data, self->cursor_before.bytes);
+    }
+    if (self->gathering || self->phase != CLIENT_MERGE_LIVE) {
         return;
     }
     client_part_t *parts = dt_memdup (self->parts.items, self->parts.count * sizeof *parts);
@@ -300,8 +432,10 @@ void client_merge_restart (client_merge_t *self)
 {
     client_parts_t parts = {0};
     client_parts_set (&parts, (client_part_t){self->parts.items->path, 0, CLIENT_NO_INDEX});
-    client_merge_deinit (self);
+    s_drop_all (self);
+    client_parts_deinit (&self->parts);
     self->parts = parts;
+    self->gathering = CLIENT_GATHERS_NOTHING;
     self->phase = self->phase == CLIENT_MERGE_FINDING ? CLIENT_MERGE_FINDING : CLIENT_MERGE_LOADING;
     s_reopen (self, false);
 }
@@ -384,7 +518,6 @@ static client_merge_lane_t *s_loading (const client_merge_t *self)
 // The lane whose piece is to be taken next.
 static client_merge_lane_t *s_choose (client_merge_t *self)
 {
-    s_release (self);
     const bool is_live = self->phase == CLIENT_MERGE_LIVE;
     if (!is_live && !s_is_found (self)) {
         return NULL;
@@ -393,7 +526,8 @@ static client_merge_lane_t *s_choose (client_merge_t *self)
     client_merge_lane_t *chosen = NULL;
     for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
         const bool may_give =
-            is_live || lane == loading || (!lane->wants_state && lane->piece.stop.bytes == 0);
+            is_live ? !self->gathering || lane->is_awaited
+                    : lane == loading || (!lane->wants_state && lane->piece.stop.bytes == 0);
         if (lane->has_piece && may_give && (!chosen || lane->piece.serial < chosen->piece.serial)) {
             chosen = lane;
         }
@@ -401,13 +535,24 @@ static client_merge_lane_t *s_choose (client_merge_t *self)
     return chosen;
 }
 
-void *client_merge_take (client_merge_t *self, client_merge_piece_t *piece)
+bool client_merge_take (client_merge_t *self, client_merge_piece_t *piece, void **stream)
 {
+    *stream = NULL;
+    s_release (self);
+    if (self->gathering && !s_lacks_entries (self)) {
+        *piece = s_end_gathering (self);
+        return true;
+    }
     client_merge_lane_t *lane = s_choose (self);
     if (!lane) {
-        return NULL;
+        return false;
     }
-    void *stream = lane->stream;
+    // With a single part, the other entries of a transaction were before the watch began.
+    if (lane->piece.tie.bytes > 0 && self->phase == CLIENT_MERGE_LIVE && !self->gathering &&
+        self->parts.count > 1) {
+        s_begin_gathering (self, CLIENT_GATHERS_WRITES);
+    }
+    *stream = lane->stream;
     const client_part_t *top = self->parts.items;
     *piece = lane->piece;
     lane->has_piece = false;
@@ -418,13 +563,23 @@ void *client_merge_take (client_merge_t *self, client_merge_piece_t *piece)
         (self->parts.count > 1 && piece->event.index <= s_known (top->index))) {
         piece->event.index = s_index (self, top);
     }
+    if (self->gathering) {
+        client_watch_gather_note (&self->gather, lane->group, piece->tie);
+    }
+    if (self->gathering == CLIENT_GATHERS_WRITES) {
+        client_watch_gather_keep (&self->gather, &piece->event);
+        piece->event.kind = DT_WATCH_PROGRESS;
+    }
     if (piece->event.kind == DT_WATCH_STATE_END) {
         lane->wants_state = false;
         self->phase = s_loading (self) ? CLIENT_MERGE_LOADING : CLIENT_MERGE_LIVE;
-        piece->event.kind = s_loading (self) ? DT_WATCH_PROGRESS : DT_WATCH_STATE_END;
+        if (!s_loading (self) && self->parts.count > 1) {
+            s_begin_gathering (self, CLIENT_GATHERS_STATE);
+        }
+        piece->event.kind = client_merge_is_live (self) ? DT_WATCH_STATE_END : DT_WATCH_PROGRESS;
     }
     if (piece->stop.bytes > 0) {
         s_stop (self, lane, piece->stop);
     }
-    return stream;
+    return true;
 }

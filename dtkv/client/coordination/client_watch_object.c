@@ -357,12 +357,14 @@ static void s_release (dt_watch_t *self)
     s_free (self);
 }
 
-static bool s_has_new_lanes (dt_watch_t *self)
+// Whether taking has left something to send, although it has given no event.
+static bool s_has_taken_quietly (dt_watch_t *self)
 {
     pthread_mutex_lock (&self->mutex);
-    const bool has_new = self->generation != self->events.merge.generation;
+    const bool has_taken = self->generation != self->events.merge.generation || self->events.has_kept;
+    self->events.has_kept = false;
     pthread_mutex_unlock (&self->mutex);
-    return has_new;
+    return has_taken;
 }
 
 // Bring one watch up to date.
@@ -381,7 +383,7 @@ static void s_run (dt_watch_t *self)
         while (s_tell (self)) {
             again = true;
         }
-        again = again || (self->callback && s_has_new_lanes (self));
+        again = again || (self->callback && s_has_taken_quietly (self));
     } while (again);
     if (self->weigh && !self->mute) { // Only this thread destroys such a watch.
         size_t bytes = 0;

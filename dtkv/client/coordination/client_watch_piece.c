@@ -58,22 +58,26 @@ static void s_give_changes (client_watch_state_t *self, dt_watch_event_t *event)
     const uint8_t *place = piece->items.data + piece->place;
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, place, piece->items.bytes - piece->place);
-    for (self->given_count = 0; self->given_count < piece->left; self->given_count++) {
+    const bool has_tie = client_watch_read_tie (&cursor, &self->given_index, &self->given_tie);
+    place = cursor.place;
+    for (self->given_count = has_tie; self->given_count < piece->left; self->given_count++) {
         msgpack_cursor_t ahead = cursor;
         dt_watch_change_t change;
         uint64_t index;
         client_watch_read_change (&ahead, &index, &change);
-        dt_assert (ahead.rc == 0); // it was checked when it came
-        if (self->given_count && index != self->given_index && piece->kind == DT_WATCH_CHANGES) {
+        // The items were checked when they came, so only the next tie cannot be read as a change.
+        if (ahead.rc != 0 ||
+            (self->given_count && index != self->given_index && piece->kind == DT_WATCH_CHANGES)) {
             break;
         }
         self->given_index = index;
         cursor = ahead;
     }
+    dt_assert (self->given_count > 0);
     self->given_end = cursor.place;
     event->index = self->given_index;
-    event->count = self->given_count;
-    event->changes = (dt_iterator_t){place, cursor.place, self->given_count, false};
+    event->count = self->given_count - has_tie;
+    event->changes = (dt_iterator_t){place, cursor.place, event->count, false};
 }
 
 static void s_give_piece (client_watch_state_t *self, dt_watch_event_t *event)
@@ -123,6 +127,7 @@ static bool s_give_status (client_watch_state_t *self, dt_watch_event_t *event)
 bool client_watch_state_take (client_watch_state_t *self, dt_watch_event_t *event)
 {
     s_finish (self);
+    self->given_tie = dt_bytes (NULL, 0);
     *event = (dt_watch_event_t){.index = self->taken};
     if (!self->shown && (self->phase == CLIENT_WATCH_LIVE || self->first || self->stop.bytes > 0)) {
         self->shown = true;

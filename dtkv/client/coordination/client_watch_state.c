@@ -201,14 +201,9 @@ static void s_limited (client_watch_state_t *self, int64_t now_ms, unsigned node
 // Other nodes may have been upgraded.
 static void s_too_old (client_watch_state_t *self, int64_t now_ms, unsigned nodes)
 {
-    static const char message[] =
-        "a subtree is mounted below the path, and the nodes are too old to include it in a watch; "
-        "upgrade them, or watch each mount point separately";
     client_watch_state_lost (self, now_ms, DT_MOVED);
     if (++self->too_old >= nodes) {
-        free (self->limit);
-        self->limit = dt_memdup (message, sizeof message);
-        client_watch_state_end (self, DT_MOVED);
+        s_miss (self, DT_UNKNOWN_OPERATION);
     }
 }
 
@@ -400,8 +395,17 @@ static int s_take_stop (client_watch_state_t *self, const client_push_t *push)
     return 0;
 }
 
-static void s_pushed (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
-                      const dt_result_t *reply)
+static void s_note_settled (client_watch_state_t *self, const client_push_t *push, uint64_t index)
+{
+    const bool ends_entry = push->kind == CLIENT_PUSH_CHANGES || push->kind == CLIENT_PUSH_PROGRESS ||
+                            push->kind == CLIENT_PUSH_CUT_OFF;
+    const uint64_t ticket = push->settled < index ? push->settled : index;
+    if (ends_entry && !self->wants_state && push->stop.bytes == 0 && ticket > 0) {
+        self->entries = (client_settled_t){index, ticket, push->is_in_doubt};
+    }
+}
+
+static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_result_t *reply)
 {
     client_push_t push;
     int code = 0;
@@ -423,10 +427,11 @@ static void s_pushed (client_watch_state_t *self, int64_t now_ms, unsigned nodes
         self->applied = push.applied;
         if (ahead) {
             code = DT_MALFORMED;
-        } else if (self->phase == CLIENT_WATCH_LIVE && self->is_blind && push.items.bytes > 0 &&
-                   client_watch_pushes_mount (push.items, push.count, self->options.path)) {
-            s_too_old (self, now_ms, nodes);
         } else if (self->phase == CLIENT_WATCH_LIVE) {
+            self->has_mounts |=
+                self->is_blind && push.items.bytes > 0 &&
+                client_watch_pushes_mount (push.items, push.count, self->options.path);
+            s_note_settled (self, &push, reply->index);
             code = s_take_push (self, &push, reply->body.bytes, reply->index);
             code = code || push.stop.bytes == 0 ? code : s_take_stop (self, &push);
         } else if (push.kind != CLIENT_PUSH_PROGRESS && push.kind != CLIENT_PUSH_CUT_OFF) {
@@ -483,6 +488,7 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
         return;
     }
     self->is_blind = ignores_parts && self->options.depth == DT_WATCH_SUBTREE;
+    self->has_mounts = false;
     self->lists_mounts = self->is_blind && !self->wants_state; // A state shows them by itself.
     self->horizon = self->asks ? UINT64_MAX : reply->index;
     if (!self->wants_state && self->has_index && reply->index < self->index &&
@@ -540,10 +546,9 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     }
     if (sent == CLIENT_WATCH_SEND_LIST) {
         self->answer_ms = INT64_MAX;
-        if (reply->code == DT_SUCCESS &&
-            client_watch_lists_mount (reply->body, self->ranged ? &self->range : NULL)) {
-            s_too_old (self, now_ms, nodes);
-        }
+        self->has_mounts |=
+            reply->code == DT_SUCCESS &&
+            client_watch_lists_mount (reply->body, self->ranged ? &self->range : NULL);
     } else if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
         s_refused (self, now_ms, nodes, reply->code);
     } else if (reply->code == DT_TOO_MANY_WATCHES) {
@@ -551,7 +556,7 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     } else if (reply->code) {
         client_watch_state_lost (self, now_ms, reply->code);
     } else if (sent == CLIENT_WATCH_SEND_OPEN) {
-        s_pushed (self, now_ms, nodes, reply);
+        s_pushed (self, now_ms, reply);
     } else {
         self->answer_ms = INT64_MAX;
         if (self->phase == CLIENT_WATCH_ADDING) {

@@ -28,6 +28,7 @@
 
 #include "base/dt_random.h"
 #include "dtkv/client/coordination/client_watch_body.h"
+#include "dtkv/client/coordination/client_watch_gather.h"
 
 enum {
     CLIENT_WATCH_BEAT_MS = 2000,
@@ -102,7 +103,9 @@ typedef struct {
     uint64_t horizon;  // the group's index after the last ask; UINT64_MAX: not known yet
     bool is_blind;     // the node ignores the parts, and the watch covers a whole subtree
     bool lists_mounts; // that node is yet to be asked for its mount points
-    unsigned too_old;  // nodes that could not include a mounted subtree
+    bool has_mounts;   // and it has one below the path
+    unsigned too_old;  // nodes that could not serve it without the parts
+    client_settled_t entries; // that are still to come
 
     // What has come.
     bool has_index;             //
@@ -120,6 +123,7 @@ typedef struct {
     uint64_t given_index; // of the event being dealt with
     uint32_t given_count; // its changes; 0: none is being dealt with
     const uint8_t *given_end;
+    dt_bytes_t given_tie; // borrowed from its piece; or empty
 } client_watch_state_t;
 
 // Copies the path. Options were checked.

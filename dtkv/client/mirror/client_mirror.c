@@ -92,10 +92,7 @@ static bool s_apply (dt_mirror_t *self, dt_iterator_t changes)
         if (!s_is_kept (self, path)) {
             continue;
         }
-        // A mount point matters only where it hides the key from the watch on its directory.
-        const bool is_gone =
-            change.removed || (!self->watches_parent && (change.node.flags & DT_NODE_MOUNT));
-        if (!client_tree_set (&self->tree, path, is_gone ? NULL : &change.node) ||
+        if (!client_tree_set (&self->tree, path, change.removed ? NULL : &change.node) ||
             self->tree.bytes > self->options.bytes_max) {
             return false;
         }
@@ -138,10 +135,7 @@ static dt_mirror_status_t s_take (dt_mirror_t *self, dt_watch_t *watch,
         return s_status (dt_watch_restart (watch) ? DT_MIRROR_ENDED : DT_MIRROR_AWAY, event->code,
                          "");
     case DT_WATCH_ENDED:
-        return s_status (DT_MIRROR_ENDED, event->code,
-                         event->code == DT_DENIED  ? S_DENIED
-                         : event->code == DT_MOVED ? dt_watch_message (watch, limit, sizeof limit)
-                                                   : "");
+        return s_status (DT_MIRROR_ENDED, event->code, event->code == DT_DENIED ? S_DENIED : "");
     case DT_WATCH_READY:
         self->away.state = DT_MIRROR_LIVE;
         if (!s_is_same_cluster (self)) {

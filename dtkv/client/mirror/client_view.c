@@ -93,8 +93,8 @@ static void s_seal (client_entry_t *self)
         dt_value_t *child = &self->children[i];
         client_entry_t *entry = child->entry;
         s_seal (entry);
-        if (entry->flaw) {
-            s_blame (self, CLIENT_FLAW_BELOW, entry);
+        if (entry->flaw || entry->type == DT_VALUE_ABSENT) {
+            s_blame (self, entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT, entry);
         }
         child->type = protocol_types_is_segment (entry->segment.data, entry->segment.bytes)
                           ? DT_VALUE_ABSENT
@@ -121,7 +121,7 @@ static void s_seal (client_entry_t *self)
 static void s_explain (const client_entry_t *entry, dt_bytes_t path, dt_mirror_status_t *status)
 {
     dt_buffer_t shown = {0};
-    client_flaw_t flaw = CLIENT_FLAW_BELOW;
+    client_flaw_t flaw = entry->flaw ? CLIENT_FLAW_BELOW : CLIENT_FLAW_MOUNT;
     dt_escape (&shown, path.data, path.bytes, "");
     while (flaw == CLIENT_FLAW_BELOW) {
         flaw = entry->flaw;
@@ -134,9 +134,11 @@ static void s_explain (const client_entry_t *entry, dt_bytes_t path, dt_mirror_s
     while ((size_t) bytes < shown.bytes && (shown.data[bytes] & 0xc0) == 0x80) {
         bytes--;
     }
-    status->code = DT_MALFORMED;
+    status->code = flaw == CLIENT_FLAW_MOUNT ? DT_MOVED : DT_MALFORMED;
     snprintf (status->message, sizeof status->message, "%.*s %s", bytes, (char *) shown.data,
-              flaw == CLIENT_FLAW_TYPES
+              flaw == CLIENT_FLAW_MOUNT ? "is a mount point, and the nodes are too old to include "
+                                          "it; upgrade them, or choose a path within one group"
+              : flaw == CLIENT_FLAW_TYPES
                   ? "is not a valid description of types; correct or remove it"
                   : "and another entry of its directory have the same name; remove one of them");
     dt_buffer_deinit (&shown);
@@ -148,7 +150,7 @@ dt_view_t *client_view_new (client_tree_t *tree, uint64_t index, dt_bytes_t path
     client_entry_t *root = tree->root;
     if (root) {
         s_seal (root);
-        if (root->flaw) {
+        if (root->flaw || root->type == DT_VALUE_ABSENT) {
             s_explain (root, path, status);
             return NULL;
         }

@@ -61,6 +61,7 @@ typedef struct {
     msgpack_slice_t findings;  // and for DECIDE,
     msgpack_slice_t vetoes;    // these two as well.
     msgpack_slice_t sessions;  // A run of dtkv_guest_t, in the order of their ids in the home.
+    msgpack_slice_t tie;       // COMMIT: as in the home's verdict.
     msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
 } dtkv_cross_step_t;
 
@@ -74,6 +75,7 @@ typedef struct {
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
     msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.
     msgpack_slice_t reply;
+    msgpack_slice_t changed; // The paths that the trial has changed (dtkv_tie_write_paths).
 } dtkv_vote_t;
 
 typedef enum {
@@ -96,6 +98,7 @@ typedef struct {
     uint64_t blamed;       // The part whose failure is the answer.
     msgpack_slice_t freed; // See dtkv_holds_take.
     msgpack_slice_t list;
+    msgpack_slice_t tie;      // COMMITTED: see dtkv_tie.h. Empty if only one group changes keys.
     msgpack_slice_t findings; // Of the trial (dtkv_piece.h).
     msgpack_slice_t
         vote; // After DECIDE, the home's own, if the coordinator has to join the replies.

@@ -57,6 +57,25 @@ static size_t s_whole_lines (size_t bytes)
     return (bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
 }
 
+// The size of an event with its path and images.
+static size_t s_event_bytes (const dtkv_event_t *event)
+{
+    return sizeof *event + event->path_bytes +
+           dtkv_image_place_bytes (event->before_bytes, event->is_compact) +
+           dtkv_image_place_bytes (event->after_bytes, event->is_compact);
+}
+
+msgpack_slice_t dtkv_event_tie (const dtkv_event_t *self)
+{
+    if (!self->has_tie) {
+        return (msgpack_slice_t){0};
+    }
+    const uint8_t *place = (const uint8_t *) self + s_event_bytes (self);
+    uint32_t bytes;
+    memcpy (&bytes, place, sizeof bytes);
+    return (msgpack_slice_t){place + sizeof bytes, bytes};
+}
+
 // Goes through the large images of a chunk's events.
 typedef struct {
     const dtkv_history_chunk_t *chunk;
@@ -74,10 +93,9 @@ static const uint8_t *s_next_large (s_large_walk_t *self)
         const uint32_t bytes = is_after ? event->after_bytes : event->before_bytes;
         self->is_halfway = !is_after;
         if (is_after) {
-            self->offset +=
-                s_whole_lines (sizeof *event + event->path_bytes +
-                               dtkv_image_place_bytes (event->before_bytes, event->is_compact) +
-                               dtkv_image_place_bytes (event->after_bytes, event->is_compact));
+            const size_t tie_bytes =
+                event->has_tie ? sizeof (uint32_t) + dtkv_event_tie (event).bytes : 0;
+            self->offset += s_whole_lines (s_event_bytes (event) + tie_bytes);
         }
         if (dtkv_image_is_large (bytes, event->is_compact)) {
             self->bytes += bytes;
@@ -249,7 +267,9 @@ static __attribute__ ((noinline)) size_t s_hold_large (dtkv_history_t *self, uin
     return large_bytes;
 }
 
-size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
+// It is inlined, so that an event without a tie does not pay for ties.
+static inline __attribute__ ((always_inline)) size_t
+s_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after, msgpack_slice_t tie)
 {
     dt_assert (self->recording);
     self->recording = false;
@@ -262,6 +282,11 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     const size_t large_bytes = dtkv_image_is_large (self->record.bytes, self->is_compact)
                                    ? s_hold_large (self, after_bytes)
                                    : 0;
+    if (tie.bytes > 0) {
+        const uint32_t tie_bytes = (uint32_t) tie.bytes;
+        dt_buffer_append (&self->record, &tie_bytes, sizeof tie_bytes);
+        dt_buffer_append (&self->record, tie.data, tie.bytes);
+    }
     size_t bytes = s_whole_lines (self->record.bytes);
     dt_buffer_reserve (&self->record, LINE_BYTES); // whole lines are copied
     dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes, large_bytes);
@@ -275,6 +300,7 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
         .after_bytes = after_bytes,
         .kind = after_bytes > 0 ? DTKV_EVENT_PUT : DTKV_EVENT_REMOVE,
         .is_compact = self->is_compact,
+        .has_tie = tie.bytes > 0,
     };
     memcpy (self->record.data, &event, sizeof event);
     // Most of it is never read: it must not push the tree out of the cache.
@@ -285,14 +311,50 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t
     return bytes + large_bytes + sizeof *self->events;
 }
 
-void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
-                       msgpack_slice_t before, msgpack_slice_t after)
+size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
+{
+    return s_end (self, index, after, (msgpack_slice_t){0});
+}
+
+static void s_begin_with_images (dtkv_history_t *self, msgpack_slice_t path, msgpack_slice_t before,
+                                 msgpack_slice_t after)
 {
     dtkv_history_begin (self, path.data, path.bytes, NULL);
     dt_buffer_append (&self->record, before.data, before.bytes);
     dt_buffer_append (&self->record, after.data, after.bytes);
     self->before_bytes = (uint32_t) before.bytes;
+}
+
+void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
+                       msgpack_slice_t before, msgpack_slice_t after)
+{
+    s_begin_with_images (self, path, before, after);
     dtkv_history_end (self, index, NULL);
+}
+
+// The event is recorded again, because the home knows the tie only after it has made its own changes.
+void dtkv_history_tie (dtkv_history_t *self, uint64_t index, msgpack_slice_t tie)
+{
+    const dtkv_event_t *last =
+        self->first < self->next ? dtkv_history_at (self, self->next - 1) : NULL;
+    if (tie.bytes == 0 || !last || last->index != index) {
+        return;
+    }
+    s_begin_with_images (self, dtkv_event_path (last),
+                         (msgpack_slice_t){dtkv_event_before (last), last->before_bytes},
+                         (msgpack_slice_t){dtkv_event_after (last), last->after_bytes});
+    self->recording = false;
+    dtkv_history_drop_last (self, 1);
+    self->recording = true;
+    (void) s_end (self, index, NULL, tie);
+    self->tied_index = index;
+}
+
+msgpack_slice_t dtkv_history_tie_of (const dtkv_history_t *self, uint64_t index)
+{
+    const uint64_t end = dtkv_history_find (self, index);
+    const dtkv_event_t *last = end > self->first ? dtkv_history_at (self, end - 1) : NULL;
+    return last && last->index == index ? dtkv_event_tie (last) : (msgpack_slice_t){0};
 }
 
 void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap)

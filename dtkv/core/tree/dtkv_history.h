@@ -44,6 +44,7 @@ typedef struct {
     uint32_t after_bytes;  // image now; 0: it was removed
     uint16_t kind;         // dtkv_event_kind_t
     bool is_compact;       // The history was compact when it recorded this event.
+    bool has_tie;          // The images are followed by a uint32_t, and a tie of that size.
 } dtkv_event_t;
 
 typedef struct dtkv_history_chunk dtkv_history_chunk_t;
@@ -72,6 +73,7 @@ typedef struct {
     uint64_t forgotten;           // up to which entry nobody may ask
     uint64_t gap_index;           // The last entry that left a gap,
     dtkv_gap_t gap;               // and that gap. A mirror does not have it.
+    uint64_t tied_index;          // The last entry that has a tie; 0: none has.
     uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
@@ -98,6 +100,14 @@ size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv
 // Record a change from its images, as an earlier history had them. They are copied.
 void dtkv_history_add (dtkv_history_t *self, uint64_t index, msgpack_slice_t path,
                        msgpack_slice_t before, msgpack_slice_t after);
+
+// Keep a copy of a tie (dtkv_tie.h) with the last event, if that belongs to this entry. Call it before
+// anybody has been told of the entry's events.
+void dtkv_history_tie (dtkv_history_t *self, uint64_t index, msgpack_slice_t tie);
+
+// The tie of an entry, or of its last event. It is empty if there is none.
+msgpack_slice_t dtkv_history_tie_of (const dtkv_history_t *self, uint64_t index);
+msgpack_slice_t dtkv_event_tie (const dtkv_event_t *self);
 
 // Some events of an entry were not recorded. Nobody may ask for what was before it any more, but watches
 // that the gap does not concern still get their events. Takes the contents of `gap`.

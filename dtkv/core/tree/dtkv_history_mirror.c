@@ -18,6 +18,7 @@ static dtkv_history_mark_t s_mark (const dtkv_history_t *self)
         .floor = self->floor,
         .forgotten = self->forgotten,
         .gap_index = self->gap_index,
+        .tied_index = self->tied_index,
         .oldest_chunk = self->oldest ? self->oldest->serial : self->chunks_made,
         .next_chunk = self->chunks_made,
     };
@@ -127,6 +128,7 @@ void dtkv_history_mirror_add (dtkv_history_mirror_t *self, dtkv_history_part_t *
     ring->floor = mark->floor;
     ring->forgotten = mark->forgotten;
     ring->gap_index = mark->gap_index;
+    ring->tied_index = mark->tied_index;
     dt_assert (ring->next + part->events_count == mark->next);
     if (mark->next - mark->first > ring->capacity) {
         s_grow (ring, mark->next - mark->first);

@@ -12,7 +12,7 @@
 // How far a history has been cut into parts. All zero: the next part has all that the history keeps.
 typedef struct {
     uint64_t first, next, floor, forgotten; // As in the history,
-    uint64_t gap_index;                     // and so is this.
+    uint64_t gap_index, tied_index;         // and so are these.
     uint64_t oldest_chunk, next_chunk;      // The serial numbers of its chunks, without the second.
 } dtkv_history_mark_t;
 

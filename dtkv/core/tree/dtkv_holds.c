@@ -13,7 +13,7 @@
 #include "transport/protocol/protocol_ledger.h"
 
 enum {
-    ELEMENTS = 17,
+    ELEMENTS = 18,
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
@@ -64,6 +64,7 @@ static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
     s_write_bytes (out, hold->body);
     s_write_bytes (out, hold->refusals);
     s_write_bytes (out, hold->caller);
+    s_write_bytes (out, hold->tie);
 }
 
 static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
@@ -88,6 +89,7 @@ static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
     hold.body = msgpack_cursor_bytes (cursor);
     hold.refusals = msgpack_cursor_bytes (cursor);
     hold.caller = msgpack_cursor_bytes (cursor);
+    hold.tie = msgpack_cursor_bytes (cursor);
     return hold;
 }
 
@@ -105,6 +107,16 @@ static bool s_next_claim (msgpack_cursor_t *cursor, s_claim_t *claim)
     const msgpack_slice_t path = msgpack_cursor_bytes (cursor);
     *claim = (s_claim_t){path.data, (uint32_t) path.bytes, msgpack_cursor_bool (cursor), NULL};
     return cursor->rc == 0;
+}
+
+void dtkv_hold_write_paths (const dtkv_hold_t *hold, dt_buffer_t *paths)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (hold->claims.data, hold->claims.bytes);
+    for (s_claim_t claim; s_next_claim (&cursor, &claim);) {
+        if (claim.writes) {
+            msgpack_write_bin (paths, claim.path, claim.path_bytes);
+        }
+    }
 }
 
 // SIZE_MAX if the run is malformed.

@@ -54,6 +54,7 @@ typedef struct {
     msgpack_slice_t body;   // Of the write, if there is one. DECIDED: a run of groups and tickets.
     msgpack_slice_t refusals; // See dtkv_part_t.
     msgpack_slice_t caller;   // See dtkv_caller_write. Empty in the home.
+    msgpack_slice_t tie;      // DECIDED: see dtkv_tie.h.
     uint32_t quiet_rounds;    // The node counts them to find orphans. It is not replicated.
 } dtkv_hold_t;
 
@@ -109,6 +110,9 @@ const dtkv_hold_t *dtkv_holds_against_any (const dtkv_holds_t *self, msgpack_sli
 
 // Whether no hold with a lower ticket conflicts with these claims.
 bool dtkv_holds_is_turn (const dtkv_holds_t *self, msgpack_slice_t claims, uint64_t ticket);
+
+// Append the paths that a hold claims for writing, as a run.
+void dtkv_hold_write_paths (const dtkv_hold_t *hold, dt_buffer_t *paths);
 
 dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, uint64_t writer);
 

@@ -57,6 +57,26 @@ void dtkv_undo_add_source (dtkv_undo_t *self, const uint8_t *path, size_t path_b
     dt_buffer_append (&self->paths, path, path_bytes);
 }
 
+void dtkv_undo_visit (const dtkv_undo_t *self,
+                      void (*visit) (void *context, const uint8_t *path, size_t bytes),
+                      void *context)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, self->last.data, self->last.bytes);
+    for (size_t i = self->count; i-- > 0;) {
+        const dtkv_undo_record_t *record = &self->records[i];
+        if (record->kind != DTKV_UNDO_BUMPED) {
+            visit (context, path.data, path.bytes);
+        }
+        if (record->kind == DTKV_UNDO_MOVED) {
+            visit (context, self->paths.data + record->source, record->source_bytes);
+        }
+        s_replace_tail (&path, record->shared_bytes, self->paths.data, record->tail,
+                        record->tail_bytes);
+    }
+    dt_buffer_deinit (&path);
+}
+
 static void s_clear (dtkv_undo_t *self)
 {
     free (self->records);

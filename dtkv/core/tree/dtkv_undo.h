@@ -58,6 +58,12 @@ dtkv_undo_record_t *dtkv_undo_add (dtkv_undo_t *self, dtkv_undo_kind_t kind, con
 // Say where the node of the record added last was before.
 void dtkv_undo_add_source (dtkv_undo_t *self, const uint8_t *path, size_t path_bytes);
 
+// Call a function with the path of each change, newest first. A moved node has two paths. Child versions
+// are left out.
+void dtkv_undo_visit (const dtkv_undo_t *self,
+                      void (*visit) (void *context, const uint8_t *path, size_t bytes),
+                      void *context);
+
 // Let the changes stand: free what was replaced and removed. The log is empty afterwards.
 void dtkv_undo_commit (dtkv_undo_t *self);
 

@@ -30,6 +30,7 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
     }
     dt_buffer_deinit (&self->mounts);
     dt_buffer_deinit (&self->arriving);
+    dt_buffer_deinit (&self->doubts);
     if (self->switches) {
         dtkv_switches_deinit (self->switches);
     }

@@ -47,6 +47,9 @@ typedef struct {
     uint32_t group;         // The id of the store's group.
     dt_buffer_t arriving;   // Owned: the path of a subtree that is being moved here; or empty.
     bool has_arrived_whole; // Only the switch of that subtree is missing.
+    uint64_t settled;       // All holds with tickets up to this index have ended or are in doubt.
+    bool has_new_doubts;    // The holds that are in doubt have changed,
+    dt_buffer_t doubts;     // and are now these. Owned: a run of dtkv_tie_member_t.
     dtkv_history_part_t changes; // Owned.
     dt_buffer_t mounts;          // Owned: for dtkv_mounts_replay.
     dtkv_access_t *access;       // Owned. NULL if unchanged, as is the next.

@@ -112,11 +112,16 @@ static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t ki
         dt_planted (DT_PLANTED_WATCH_PROGRESS_EARLY) ? applied : watch_complete_index (stream);
     // The stop travels with the last changes before it, so that the client takes both in one step.
     watch_parts_t *parts = stream->parts;
-    const bool has_stop =
-        parts && parts->stop.bytes > 0 && !parts->has_told_stop && complete >= stream->first->until &&
-        (kind == DTKV_PUSH_EVENTS || kind == DTKV_PUSH_PROGRESS || kind == DTKV_PUSH_CUT_OFF);
+    const bool ends_entry =
+        kind == DTKV_PUSH_EVENTS || kind == DTKV_PUSH_PROGRESS || kind == DTKV_PUSH_CUT_OFF;
+    const bool has_stop = parts && ends_entry && parts->stop.bytes > 0 && !parts->has_told_stop &&
+                          complete >= stream->first->until;
+    const watch_settled_t settled = parts && ends_entry && !has_stop && !stream->paging
+                                        ? watch_settled (self, stream->first, complete)
+                                        : (watch_settled_t){.ticket = complete};
+    const bool is_unsettled = settled.ticket < complete;
     dt_buffer_clear (body);
-    msgpack_write_array (body, has_stop ? 5 : 4);
+    msgpack_write_array (body, is_unsettled ? 7 : has_stop ? 5 : 4);
     msgpack_write_uint (body, kind);
     msgpack_write_uint (body, ++stream->seq);
     msgpack_write_array (body, count);
@@ -127,6 +132,10 @@ static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t ki
     if (has_stop) {
         dt_buffer_append (body, parts->stop.data, parts->stop.bytes);
         parts->has_told_stop = true;
+    } else if (is_unsettled) {
+        msgpack_write_nil (body);
+        msgpack_write_uint (body, settled.ticket);
+        msgpack_write_bool (body, settled.is_in_doubt);
     }
     stream->sent_bytes += body->bytes;
     stream->totals[stream->seq % WATCH_UNACKED_MAX] = stream->sent_bytes;
@@ -185,6 +194,12 @@ static bool s_may_have_moved (const dtkv_watches_t *self, const dtkv_event_t *ev
            (dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_DIRECTORY);
 }
 
+static bool s_is_due (const watch_t *watch, uint64_t index)
+{
+    return index > watch->after && (watch->until == 0 || index <= watch->until) &&
+           (watch_is_replaying (watch) || index > watch->stream->seen);
+}
+
 static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_event_t *event)
 {
     uint8_t unwanted =
@@ -192,8 +207,7 @@ static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_even
     if ((watch->filters & unwanted) && !s_is_reported_move (self, watch, event)) {
         return false;
     }
-    if (event->index <= watch->after || (watch->until != 0 && event->index > watch->until) ||
-        (!watch_is_replaying (watch) && event->index <= watch->stream->seen)) {
+    if (!s_is_due (watch, event->index)) {
         return false;
     }
     const watch_parts_t *parts = watch->stream->parts;
@@ -236,6 +250,14 @@ static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_
 
 static void s_offer (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
 {
+    // The other groups count on the tie, even if the filters leave nothing of the entry.
+    watch_parts_t *parts = watch->stream->parts;
+    if (event->index <= s_history (self)->tied_index && parts && event->index > parts->tied_index &&
+        !watch->paging && s_is_due (watch, event->index) &&
+        (watch_parts_want (self, parts, event) || watch_event_has_mount (event))) {
+        parts->tied_index = event->index;
+        watch_add_tie (self, watch, event->index);
+    }
     if (s_wants (self, watch, event)) {
         s_add_event (self, watch, event);
     }

@@ -2,8 +2,10 @@
 
 #include <string.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_pack.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -137,6 +139,40 @@ static void s_add_arrival (dtkv_watch_block_t *block, const dtkv_tree_t *tree)
     }
 }
 
+// Returns a digest of the holds that are in doubt.
+static uint64_t s_add_settled (dtkv_watch_block_t *block, const dtkv_holds_t *holds)
+{
+    uint64_t digest = 0;
+    block->settled = block->applied;
+    const dtkv_hold_t *hold;
+    for (size_t at = 0; holds->granted + holds->waiting > 0 && (hold = dtkv_holds_at (holds, at));
+         at++) {
+        if (hold->state == DTKV_HOLD_DOUBTFUL) {
+            digest += dt_hash64 (&hold->ticket, sizeof hold->ticket, 0);
+        } else if (hold->state != DTKV_HOLD_DECIDED && hold->ticket <= block->settled) {
+            block->settled = hold->ticket - 1;
+        }
+    }
+    return digest;
+}
+
+static void s_add_doubts (dtkv_watch_block_t *block, const dtkv_holds_t *holds)
+{
+    dt_buffer_t paths = {0};
+    const dtkv_hold_t *hold;
+    for (size_t at = 0; (hold = dtkv_holds_at (holds, at)); at++) {
+        if (hold->state == DTKV_HOLD_DOUBTFUL) {
+            dt_buffer_clear (&paths);
+            dtkv_hold_write_paths (hold, &paths);
+            dtkv_tie_add (&block->doubts, (dtkv_tie_member_t){.ticket = hold->ticket,
+                                                              .paths = {paths.data, paths.bytes}});
+        }
+    }
+    dt_buffer_deinit (&paths);
+    block->has_new_doubts = true;
+    block->bytes += block->doubts.bytes;
+}
+
 dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_store_t *store,
                                           dtkv_watch_query_t *query)
 {
@@ -173,6 +209,10 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     if (switch_index != self->switch_index) {
         s_add_switches (block, switches);
     }
+    const uint64_t doubts_digest = s_add_settled (block, &dtkv_store_tree (store)->holds);
+    if (doubts_digest != self->doubts_digest) {
+        s_add_doubts (block, &dtkv_store_tree (store)->holds);
+    }
     if (query) {
         s_answer (query, dtkv_store_tree (store));
         block->answer = query;
@@ -187,6 +227,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
         .access_built_from = access->built_from,
         .mounts_version = mounts->version,
         .switch_index = switch_index,
+        .doubts_digest = doubts_digest,
     };
     return block;
 }

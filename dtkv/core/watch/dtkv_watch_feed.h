@@ -19,6 +19,7 @@ typedef struct {
     uint64_t access_built_from;  // together with this version.
     uint64_t mounts_version;     // Of the mount points that were sent.
     uint64_t switch_index;       // Of the last switch that was sent.
+    uint64_t doubts_digest;      // Of the holds in doubt that were sent.
 } dtkv_watch_feed_t;
 
 // Make the next block, between entries. Returns NULL if nothing has changed and there is no query.

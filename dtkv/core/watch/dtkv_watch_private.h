@@ -164,6 +164,18 @@ void watch_judge_switches (dtkv_watches_t *self, watch_t *watch, uint64_t after)
 void watch_judge_entry (dtkv_watches_t *self, watch_t *watch, uint64_t index);
 void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event);
 
+// Add an item with the other groups in which the transaction of an entry changes what the watch covers,
+// if there are any.
+void watch_add_tie (dtkv_watches_t *self, watch_t *watch, uint64_t index);
+
+typedef struct {
+    uint64_t ticket;  // The watch will get no more entries with tickets up to this one.
+    bool is_in_doubt; // A transaction in doubt keeps it from rising.
+} watch_settled_t;
+
+// What holds for a watch that has been sent all up to the index `complete`.
+watch_settled_t watch_settled (dtkv_watches_t *self, const watch_t *watch, uint64_t complete);
+
 // May a client watch a path, with these filters? Who wants no values needs the right to list only.
 bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, const uint8_t *path,
                 size_t bytes);

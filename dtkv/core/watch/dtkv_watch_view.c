@@ -19,6 +19,7 @@ void watch_view_clear (watch_view_t *self)
     dtkv_mounts_deinit (&self->mounts);
     dtkv_switches_deinit (&self->switches);
     dt_buffer_deinit (&self->arriving);
+    dt_buffer_deinit (&self->doubts);
     free (self->newest);
     *self = (watch_view_t){.access.in_force = true};
 }
@@ -47,6 +48,13 @@ void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block)
     self->arriving = block->arriving;
     block->arriving = (dt_buffer_t){0};
     self->has_arrived_whole = block->has_arrived_whole;
+    self->settled = block->settled;
+    if (block->has_new_doubts) {
+        dt_buffer_deinit (&self->doubts);
+        self->doubts = block->doubts;
+        block->doubts = (dt_buffer_t){0};
+        self->doubts_index = block->applied;
+    }
     if (block->switches) {
         dtkv_switches_deinit (&self->switches);
         self->switches = *block->switches;

@@ -19,6 +19,9 @@ typedef struct {
     uint32_t group;               // This and the next two are as in the last block.
     dt_buffer_t arriving;         // Owned.
     bool has_arrived_whole;       //
+    uint64_t settled;             // As in the last block.
+    dt_buffer_t doubts;           // Owned: as in the last block that had new ones,
+    uint64_t doubts_index;        // and the index of that block.
     uint64_t *newest;             // Owned, or NULL: position + 1 of a path's newest event, by hash.
     uint64_t newest_capacity;     // A power of 2.
     uint64_t newest_next;         // The events from this position on are not in that table yet.

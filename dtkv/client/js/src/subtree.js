@@ -72,7 +72,7 @@ export class Subtree {
       this.close();
     } else {
       for (let write; (write = this.#writes.take());) this.#apply(write);
-      if (this.#watch.merge.phase === 'live') this.#publish();
+      if (this.#watch.merge.isLive()) this.#publish();
     }
   }
 
@@ -83,6 +83,7 @@ export class Subtree {
       : [this.path, {}];
     const watch = new Watch(this.#core, path, { initial: true, ...options }, this.#wake);
     watch.notify = this.#wake;
+    watch.needsMounts = true;
     return watch;
   }
 

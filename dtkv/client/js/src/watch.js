@@ -18,6 +18,7 @@ const WAITING_MAX = 1000; // events; the node is told to go on below that
 const WAITING_BYTES_MAX = 1 << 20; // and below so many bytes of these
 const STATE_HELD_BYTES = 4 << 20; // of a state that is held back until it is complete
 const EVENT_BYTES = 400; // of memory for an event, without its path and values
+const IN_DOUBT = 'a transaction is in doubt, because the group that decides it does not answer';
 
 /**
  * upTo: with it, everything up to this index was told. before: the position before its run of writes.
@@ -36,7 +37,8 @@ export class Watch {
   over = false;
   notify = () => {}; // called after a push or the loss of a stream, even if there is nothing to take
   served = false; // nodes have taken it on
-  tooOld = 0; // nodes that could not include a mounted subtree
+  needsMounts = false; // set by a mirror: also old nodes must serve the mounted subtrees
+  #warning = ''; // the last one that was logged
   /** @type {Map<Lane, Stream>} */ #streams = new Map();
   /** @type {number | undefined} */ #index; // everything up to here was dealt with
   /** @type {number | undefined} */ #reached; // everything up to here has come
@@ -93,7 +95,8 @@ export class Watch {
     const late = [...this.#streams.values()].find(
       ({ current, lane }) => !current || lane.wantsState,
     );
-    return late && this.merge.pathOf(late.lane);
+    const lane = late?.lane ?? this.merge.obstacle();
+    return lane && this.merge.pathOf(lane);
   }
 
   get isBehind() {
@@ -134,6 +137,12 @@ export class Watch {
     this.close();
   }
 
+  /** @param {string} text */
+  warn(text) {
+    if (text !== this.#warning) this.core.warn?.(`the watch on ${JSON.stringify(this.path)} ${text}`);
+    this.#warning = text;
+  }
+
   /** @param {Lane} lane @param {number} group @param {number} index @param {News[]} news @param {boolean} anew */
   opened(lane, group, index, news, anew) {
     if (anew && this.merge.parts.size === 1) {
@@ -157,7 +166,7 @@ export class Watch {
 
   /** A new state is to come. Say so if the user has anything that it replaces. @param {Cause} why */
   #takeBack(why) {
-    const isLive = this.merge.phase === 'live';
+    const isLive = this.merge.isLive();
     if (isLive || this.#stateBytes > STATE_HELD_BYTES) {
       const [index, cause] = [this.#reached ?? 0, isLive ? why : 'interrupted'];
       this.#tell([{ type: 'missed', path: this.path, index, initial: false, cause }]);
@@ -173,6 +182,15 @@ export class Watch {
       const before = position;
       position = this.merge.position();
       this.#passOn(piece, before, position?.index());
+      if (this.merge.gathering?.isFull) {
+        this.miss('history');
+        return;
+      }
+    }
+    const obstacle = this.merge.obstacle();
+    if (obstacle) {
+      const cause = obstacle.isAway ? 'it does not answer' : IN_DOUBT;
+      this.warn(`waits for group ${obstacle.group} to finish a transaction: ${cause}`);
     }
     this.#reached = position?.index() ?? this.#reached;
     this.#matchStreams();

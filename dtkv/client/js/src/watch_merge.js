@@ -6,10 +6,15 @@
 //
 // A lane is held when its node has come to an entry that may concern a part of another lane. It continues once that
 // lane has caught up with the present, or has handed the part over.
+//
+// A write with a tie begins a gathering. The merge then takes only from the lanes that have entries missing, and gives
+// all as one write when none is. A state of several groups ends in the same way.
 
 import { Position } from './watch_cursor.js';
+import { Gathering } from './watch_gather.js';
 
 /** @import { Part, Parts } from './watch_cursor.js' */
+/** @import { Missing, Settled, Tie } from './watch_gather.js' */
 /** @import { Event } from './watch.js' */
 
 /**
@@ -20,6 +25,7 @@ import { Position } from './watch_cursor.js';
  * @typedef {{ path: string, place?: Part }} News
  * @typedef {{ news: News[], path?: string, isMove?: boolean }} Stop
  * @typedef {{ kind: 'writes' | 'state' | 'end', events: Event[], reached?: number, stop?: Stop, serial: number }} Piece
+ * @typedef {Omit<Piece, 'events'> & { events: (Event | Tie)[] }} Queued
  * @typedef {'finding' | 'loading' | 'live'} Phase the groups are being found; so is their state; changes flow
  */
 
@@ -34,11 +40,12 @@ const parent = (path) => path.slice(0, Math.max(path.lastIndexOf('.'), 0));
 const least = (items, key) => items.reduce((a, b) => (key(b) < key(a) ? b : a), items[0]);
 
 export class Lane {
-  /** @type {Piece[]} */ queue = [];
+  /** @type {Queued[]} */ queue = [];
   /** @type {number | undefined} */ horizon = undefined; // the group's index when the stream was opened
   /** @type {Stop | undefined} */ hold = undefined; // what it waits for
   hasGiven = false; // something has been taken
   isAway = false; // set by its stream: the group does not answer
+  /** @type {Settled} */ settled = { index: 0, ticket: 0, isInDoubt: false }; // set by its stream
   isClosed = false;
 
   /** @param {number} group @param {Parts} parts @param {Phase} phase @param {number} passed @param {boolean} isSequel */
@@ -52,11 +59,18 @@ export class Lane {
     this.rank = Math.min(...[...parts.keys()].map(({ length }) => length)); // higher directories come first
     this.reached = this.after; // everything up to this index has been taken
   }
+
+  /** Whether all entries with tickets up to this one have been taken. */
+  hasSettled(ticket = Infinity) {
+    return ticket <= this.settled.ticket && (this.reached ?? 0) >= this.settled.index;
+  }
 }
 
 export class Merge {
   /** @type {Map<number, Lane>} */ lanes = new Map(); // by group
   /** @type {Phase} */ phase = 'finding';
+  /** @type {Gathering | undefined} */ gathering = undefined;
+  /** @type {Set<Lane>} */ #awaited = new Set(); // by the gathering
   #serial = 0;
 
   /** @param {string} top @param {Parts | undefined} parts @param {boolean} initial */
@@ -68,9 +82,23 @@ export class Merge {
     this.#reopen([], false);
   }
 
-  /** Up to where everything has been taken. Undefined until the watch has begun, and while a state is coming. */
+  /** Up to where everything has been given. Undefined until the watch has begun, and while a state is coming. */
   position() {
+    if (this.gathering) return this.gathering.before;
     return this.phase === 'live' ? this.#position() : undefined;
+  }
+
+  /** Whether there is a position. */
+  isLive() {
+    return this.phase === 'live' && !(this.gathering && !this.gathering.before);
+  }
+
+  /** A lane for which the gathering may have to wait long. */
+  obstacle() {
+    if (!this.gathering) return undefined;
+    return [...this.#awaited].find(
+      ({ queue, isAway, settled }) => !queue.length && (isAway || settled.isInDoubt),
+    );
   }
 
   /** Whether every later write will come. */
@@ -87,20 +115,28 @@ export class Merge {
   restart() {
     this.#close([...this.lanes.keys()]);
     this.parts = new Map([[this.top, { group: 0, index: null }]]);
+    this.gathering = undefined;
     if (this.phase === 'live') this.phase = 'loading';
     this.#reopen([]);
   }
 
-  /** The option `parts`: those of the lane, and those directly below them. @param {Lane} lane */
+  /** The parts of a lane, and those directly below them. @param {Lane} lane */
+  near({ group }) {
+    return [...this.parts].filter(
+      ([path]) => this.#groupAt(path) === group || this.#groupAt(parent(path)) === group,
+    );
+  }
+
+  /** The option `parts`. @param {Lane} lane */
   request(lane) {
     if (this.parts.size === 1) return [lane.passed, [[this.top, lane.group, null]]];
-    return [lane.passed, this.#near(lane).map(([path, { group, index }]) => [path, group, index])];
+    return [lane.passed, this.near(lane).map(([path, { group, index }]) => [path, group, index])];
   }
 
   /** @param {Lane} lane */
   patience(lane) {
     if (this.phase !== 'live') return PATIENCE_FINDING;
-    const isMounting = this.#near(lane).some(
+    const isMounting = this.near(lane).some(
       ([path, { index }]) => index === 0 && path !== this.top,
     );
     return isMounting ? PATIENCE_MOUNTING : Infinity;
@@ -125,7 +161,8 @@ export class Merge {
 
   /**
    * Queue whole writes, or a part of the state.
-   * @param {Lane} lane @param {Piece['kind']} kind @param {Event[]} events @param {number} [reached] @param {Stop} [stop]
+   * @param {Lane} lane @param {Piece['kind']} kind @param {(Event | Tie)[]} events
+   * @param {number} [reached] @param {Stop} [stop]
    */
   add(lane, kind, events, reached, stop) {
     const serial = ++this.#serial;
@@ -139,22 +176,31 @@ export class Merge {
     lane.queue.push({ kind, events: start ? events.slice(start) : events, reached, stop, serial });
   }
 
-  /** The next piece. Its events have indexes of the watched path's group. 'end' comes once for all lanes. */
+  /**
+   * The next piece. Its events have indexes of the watched path's group. 'end' comes once for all lanes.
+   * @returns {Piece | undefined}
+   */
   take() {
-    for (let lane; (lane = this.#choose());) {
-      const piece = /** @type {Piece} */ (lane.queue.shift());
-      lane.hasGiven = true;
-      lane.reached = piece.reached ?? lane.reached;
-      if (this.parts.size > 1) this.#label(lane, piece);
-      if (piece.stop) this.#stop(lane, piece.stop);
+    for (;;) {
+      if (this.parts.size > 1) this.#release();
+      if (this.gathering && !this.#lacksEntries(this.gathering)) {
+        return this.#endGathering(this.gathering);
+      }
+      const lane = this.#choose();
+      if (!lane) return undefined;
+      const piece = this.#takeFrom(lane);
+      if (this.gathering?.before) {
+        this.gathering.keep(piece.events);
+        return { ...piece, events: [] };
+      }
       if (piece.kind !== 'end') return piece;
       lane.wantsState = false;
       if (![...this.lanes.values()].some(({ wantsState }) => wantsState)) {
         this.phase = 'live';
-        return { ...piece, reached: this.#position().index() };
+        if (this.parts.size === 1) return { ...piece, reached: this.#position().index() };
+        this.gathering = new Gathering();
       }
     }
-    return undefined;
   }
 
   #position() {
@@ -184,17 +230,9 @@ export class Merge {
     return /** @type {Lane} */ (this.lanes.get(this.#groupAt(path)));
   }
 
-  /** @param {Lane} lane */
-  #near({ group }) {
-    return [...this.parts].filter(
-      ([path]) => this.#groupAt(path) === group || this.#groupAt(parent(path)) === group,
-    );
-  }
-
   /** The lane whose first piece is to be taken next. */
   #choose() {
-    if (this.parts.size > 1) this.#release();
-    const lanes = [...this.lanes.values()];
+    const lanes = [...(this.gathering ? this.#awaited : this.lanes.values())];
     let ready = lanes.filter(({ queue }) => queue.length);
     if (this.phase !== 'live') {
       if (!this.#isFound()) return undefined;
@@ -205,6 +243,75 @@ export class Merge {
       ready = ready.filter((lane) => lane === first || !(lane.wantsState || lane.queue[0].stop));
     }
     return least(ready, ({ queue }) => queue[0].serial);
+  }
+
+  /** @param {Lane} lane */
+  #takeFrom(lane) {
+    const queued = /** @type {Queued} */ (lane.queue.shift());
+    const ties = queued.events.filter((event) => event.type === 'tie');
+    if (ties.length) {
+      queued.events = queued.events.filter(({ type }) => type !== 'tie');
+      // With a single part, the other entries of a transaction were before the watch began.
+      if (this.phase === 'live' && this.parts.size > 1) {
+        this.gathering ??= new Gathering(this.#position());
+      }
+      for (const tie of ties) this.gathering?.note(lane.group, tie);
+    }
+    const piece = /** @type {Piece} */ (queued);
+    lane.hasGiven = true;
+    lane.reached = piece.reached ?? lane.reached;
+    if (this.parts.size > 1) this.#label(lane, piece);
+    if (piece.stop) this.#stop(lane, piece.stop);
+    return piece;
+  }
+
+  /**
+   * The lanes that may still bring an entry. If its group has none, another may have a handover on its way.
+   * @param {Missing} entry
+   */
+  #bringers({ group, ticket, source }) {
+    const own = group ? this.lanes.get(group) : undefined;
+    if (own) return own.hasSettled(ticket) ? [] : [own];
+    return [...this.lanes.values()].filter(
+      (lane) => lane.group !== source && !lane.hasSettled(lane.horizon),
+    );
+  }
+
+  /**
+   * Forget the missing entries that will not come, and find the lanes that the others need.
+   * @param {Gathering} gathering @returns {boolean}
+   */
+  #lacksEntries(gathering) {
+    let [isSeeking, mustSeek] = [false, false];
+    this.#awaited = new Set();
+    for (const [key, entry] of gathering.missing) {
+      const hasLane = entry.group !== 0 && this.lanes.has(entry.group);
+      if (!hasLane && !entry.isSought) {
+        mustSeek = true;
+        continue;
+      }
+      const lanes = this.#bringers(entry);
+      for (const lane of lanes) this.#awaited.add(lane);
+      if (!lanes.length) gathering.missing.delete(key);
+      else if (!hasLane) isSeeking = true;
+    }
+    if (mustSeek && !isSeeking) {
+      // New streams say what the present is.
+      for (const entry of gathering.missing.values()) entry.isSought = true;
+      this.#reopen(this.#close([...this.lanes.keys()]));
+      return this.#lacksEntries(gathering);
+    }
+    // A held lane needs the lane that it waits for.
+    for (const { hold } of this.#awaited) if (hold) this.#awaited.add(this.#laneAt(hold.path));
+    return gathering.missing.size > 0;
+  }
+
+  /** @param {Gathering} gathering @returns {Piece} */
+  #endGathering({ before, events }) {
+    const reached = this.#position().index();
+    this.gathering = undefined;
+    for (const event of events) event.index = reached;
+    return { kind: before ? 'writes' : 'end', events, reached, serial: this.#serial };
   }
 
   /** Another group's index would be a wrong position for a program that saves it. @param {Lane} lane @param {Piece} piece */

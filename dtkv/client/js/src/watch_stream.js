@@ -11,11 +11,13 @@ import { refusal } from './core.js';
 import { movePause } from './places.js';
 import * as protocol from './protocol.js';
 import { NO_PERMISSION } from './reasons.js';
+import { OldNode, leadsAway } from './watch_old_node.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Call, Core, Request } from './core.js' */
 /** @import { Link } from './nodes.js' */
 /** @import { Event, Watch } from './watch.js' */
+/** @import { Tie } from './watch_gather.js' */
 /** @import { Lane, News, Stop } from './watch_merge.js' */
 /** @import { Reply } from './wire.js' */
 
@@ -29,14 +31,13 @@ const GONE_AFTER = 40; // answers that the group does not exist, beyond two from
 const MUTE_BEATS = 3; // answered without a push, although the node was free to send one
 const FINAL = [codes.CLIENT_REQ_ERROR, codes.MALFORMED, codes.DENIED]; // of watch_add: asking again changes nothing
 const WITH_EVENTS = [protocol.CHANGES, protocol.CHANGES_MORE, protocol.STATE]; // kinds of pushes
+const SETTLING = [protocol.CHANGES, protocol.PROGRESS, protocol.CUT_OFF];
 const STALE = new Map([[5, 2]]);
+const TIE = 3; // in the place of an item's operation
 
 const TOO_OLD =
-  'a subtree is mounted below the path, and the nodes are too old to include it in a watch; ' +
-  'upgrade them, or pass moves: true and watch each mount point separately';
-
-/** @param {any} node */
-const leadsAway = (node) => node?.[0] & protocol.NODE_MOUNT && toText(node[1] ?? '') !== '0';
+  'leaves out a subtree that is mounted below the path, because the nodes are too old to include it; ' +
+  'upgrade them, or watch each mount point separately';
 
 /** @param {any[][]} parts @returns {News[]} */
 const newsOf = (parts) =>
@@ -52,14 +53,26 @@ const stopOf = ([parts, path, isMove]) => ({
   isMove,
 });
 
+/** @param {any[]} item @param {boolean} initial @returns {Event | Tie} */
+function eventOf(item, initial) {
+  const [, at, operation, path, node, previous] = item;
+  const index = exact(at);
+  if (operation === TIE) {
+    return { type: 'tie', index, ticket: exact(path), others: item.slice(4).map((n) => exact(n)) };
+  }
+  const type = operation === 1 ? 'put' : 'remove';
+  return { type, path: toText(path), index, initial, node, previous };
+}
+
 export class Stream {
   #watch;
   #over = false;
   #isLost; // no node serves it, and not just because of a move
   #isBlind = false; // the node ignores the parts, and the watch covers a whole subtree
+  /** @type {OldNode | undefined} */ #old = undefined; // it serves the parts at such a node
   #after; // everything up to here has come
   #state; // is to come
-  /** @type {Event[]} */ #held = []; // more of their entry is to come
+  /** @type {any[]} */ #held = []; // more of their entry is to come
   #mute = 0; // beats since the last push
   /** @type {Call | undefined} */ #stream = undefined;
   #id = 0; // of the stream
@@ -124,9 +137,10 @@ export class Stream {
     this.core.submit({ operation, body: encode(body), group, link, options, timeout, done });
   }
 
-  open() {
+  /** @param {Link} [oldLink] to a node that is known to ignore the parts */
+  open(oldLink) {
     const ups = this.core.nodes.ups();
-    const link = this.#host?.up ? this.#host : ups[this.#turn++ % ups.length];
+    const link = oldLink ?? (this.#host?.up ? this.#host : ups[this.#turn++ % ups.length]);
     this.#host = undefined;
     if (this.#over) return;
     if (this.core.closed) {
@@ -141,6 +155,7 @@ export class Stream {
     this.#group ||= this.core.locate([this.path]);
     this.#id = this.#seq = this.#acked = this.#cut = this.#mute = 0;
     this.#held = [];
+    this.#old = oldLink && new OldNode(this.#watch, this.lane, this.#after);
     /** @type {Call} */
     const stream = this.core.submit({
       operation: protocol.WATCH_OPEN,
@@ -230,8 +245,8 @@ export class Stream {
     ];
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
-    const watch = [1, this.path, new Map(options), ...bounds];
-    this.#ask(protocol.WATCH_ADD, [this.#id, [watch]], link, (error, reply) => {
+    const watches = this.#old?.watches() ?? [[1, this.path, new Map(options), ...bounds]];
+    this.#ask(protocol.WATCH_ADD, [this.#id, watches], link, (error, reply) => {
       if (this.#stream !== stream || this.#over) return;
       if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
       else if (!reply || reply.code) this.#leave(stream);
@@ -241,24 +256,33 @@ export class Stream {
 
   /** @param {Call} stream @param {Reply} reply */
   #added(stream, { body, index, message }) {
-    const [, code, , ...more] = body[0];
-    const { moves, depth, merge } = this.#watch;
-    const ignoresParts = !moves && more.length < 2;
+    const [, code, , ...more] = body.find((/** @type {any[]} */ item) => item[1]) ?? body[0];
+    const { moves, depth, merge, needsMounts } = this.#watch;
+    const ignoresParts = !this.#old && !moves && more.length < 2;
     if (code === codes.TOO_MANY_WATCHES) this.#fail(new DongtingError(code, message || this.path));
     else if (code === codes.LAGGED) this.#watch.miss('moved');
+    else if (code === codes.MOVED && this.#old) {
+      if (merge.phase === 'live') this.#watch.miss('moved');
+      else this.#refuse(stream, codes.BUSY, {});
+    }
     else if (code) this.#refuse(stream, code, { mount: more[0], group: more[1] });
-    else if (ignoresParts && merge.parts.size > 1) this.#tooOld(stream);
+    else if (ignoresParts && merge.parts.size > 1) this.#openAtOldNode(stream);
     else if (!this.#state && index < (this.#after ?? 0)) {
       // The store has not come so far: it was restored, or that is another one's index.
       this.#watch.miss('future');
     } else {
-      if (!this.#state) this.#after ??= index;
+      // Another lane may wait to hear how far this one is.
+      if (this.#old) this.#ask(protocol.WATCH_ADD, [this.#id, []], /** @type {Link} */ (stream.link), () => {});
+      else if (ignoresParts && needsMounts) this.#old = new OldNode(this.#watch, this.lane, this.#after);
+      const isLoading = Boolean(this.#old?.statesLeft);
+      if (!this.#state && !isLoading) this.#after ??= index;
       this.#origin = this.#group;
       this.#arriving = this.#warned = this.#isLost = false;
       this.#hops = this.#limited = this.#failures = 0;
-      this.#isBlind = ignoresParts && depth === 2;
+      this.#isBlind = ignoresParts && depth === 2 && !this.#old;
       if (this.#isBlind && !this.#state) this.#lookForMounts(stream);
-      this.#watch.opened(this.lane, more[0] ?? 0, index, newsOf(more[1] ?? []), this.#state);
+      const group = more[0] ?? (this.#old ? this.#group : 0);
+      if (!isLoading) this.#watch.opened(this.lane, group, index, newsOf(more[1] ?? []), this.#state);
     }
   }
 
@@ -276,14 +300,20 @@ export class Stream {
           leadsAway(node) && compare(child, from) >= 0 && (to === null || compare(child, to) < 0)
         );
       };
-      if (reply.body[0].some(isMissed)) this.#tooOld(stream);
+      if (reply.body[0].some(isMissed)) this.#watch.warn(TOO_OLD);
     });
   }
 
-  /** Other nodes may have been upgraded. @param {Call} stream */
-  #tooOld(stream) {
-    if (++this.#watch.tooOld < this.core.nodes.ups().length) this.#leave(stream);
-    else this.#fail(new DongtingError(codes.MOVED, `${this.path}: ${TOO_OLD}`));
+  /** Replace a stream whose node has ignored the parts. @param {Call} stream */
+  #openAtOldNode(stream) {
+    const link = /** @type {Link} */ (stream.link);
+    if (this.lane.group && this.lane.group !== this.#group) {
+      this.#watch.miss('moved');
+      return;
+    }
+    this.#ask(protocol.WATCH_REMOVE, [this.#id, null], link, () => {});
+    this.open(link);
+    this.core.settle(stream, new DongtingError(codes.STOPPING));
   }
 
   /**
@@ -351,7 +381,7 @@ export class Stream {
 
   /** @param {Call} stream @param {Link} link @param {Reply} reply */
   #pushed(stream, link, reply) {
-    const [kind, seq, items, , stop] = reply.body;
+    const [kind, seq, items, , stop, settled = reply.index, isInDoubt = false] = reply.body;
     if (this.#stream !== stream) return;
     if (kind === 0) this.#id = exact(seq);
     if (this.#over) {
@@ -372,11 +402,15 @@ export class Stream {
     if (kind === protocol.ENDED) {
       const [, code, index, mount, group, complete] = items[0];
       const resume = complete === 1 ? exact(index) : undefined;
-      if (code === codes.LAGGED && mount === codes.MOVED) this.#watch.miss('moved');
+      const hasLostPart = this.#old && code === codes.MOVED && this.#watch.merge.parts.size > 1;
+      if (hasLostPart || (code === codes.LAGGED && mount === codes.MOVED)) this.#watch.miss('moved');
       else this.#refuse(stream, code, { mount, group, resume });
       return;
     }
-    this.#read(kind, items, reply.index, stop && stopOf(stop));
+    this.#read(kind, items, reply.index, stop ? stopOf(stop) : undefined);
+    if (SETTLING.includes(kind) && settled && !this.#state && !stop) {
+      this.lane.settled = { index: reply.index, ticket: exact(settled), isInDoubt };
+    }
     this.#watch.advance();
     if (kind !== protocol.CUT_OFF && kind !== protocol.PROGRESS) this.ack();
   }
@@ -391,28 +425,55 @@ export class Stream {
       this.#watch.opened(lane, lane.group, lane.horizon ?? 0, [], true);
       return;
     }
-    if (kind === protocol.STATE_END) {
-      this.#state = false;
-      this.#after = index;
-      merge.add(lane, 'end', [], index);
+    for (const item of WITH_EVENTS.includes(kind) ? items : []) {
+      this.#held.push(eventOf(item, kind === protocol.STATE));
+    }
+    const old = this.#old;
+    if (old?.statesLeft) {
+      old.keep(this.#held.splice(0));
+      if (kind === protocol.STATE_END) old.statesLeft -= items.length;
+      if (!old.statesLeft) this.#endOldState(old, index);
       return;
     }
-    for (const [, at, operation, path, node, previous] of WITH_EVENTS.includes(kind) ? items : []) {
-      const type = operation === 1 ? 'put' : 'remove';
-      const initial = kind === protocol.STATE;
-      this.#held.push({ type, path: toText(path), index: exact(at), initial, node, previous });
+    if (kind === protocol.STATE_END) {
+      this.#endState(index);
+      return;
     }
     if (kind === protocol.CHANGES_MORE) return;
     const events = this.#held;
     this.#held = [];
     if (this.#isBlind && events.some(({ path, node }) => leadsAway(node) && path !== top)) {
-      this.#tooOld(/** @type {Call} */ (this.#stream));
-    } else if (!this.#state) {
+      this.#watch.warn(TOO_OLD);
+    }
+    if (old && events.some((event) => old.changesMounts(event))) this.#watch.miss('moved');
+    else if (!this.#state) {
       this.#refused = 0;
       this.#origin = this.#group;
       this.#after = Math.max(index, this.#after ?? 0);
       merge.add(lane, 'writes', events, this.#after, stop);
       if (stop) this.close();
     } else if (events.length) merge.add(lane, 'state', events);
+  }
+
+  /** @param {number} index */
+  #endState(index) {
+    this.#state = false;
+    this.#after = index;
+    this.#watch.merge.add(this.lane, 'end', [], index);
+  }
+
+  /** Only now is it known which parts are below the lane. @param {OldNode} old @param {number} index */
+  #endOldState(old, index) {
+    const [news, state] = [old.news(), old.takeState()];
+    if (!news) {
+      this.#watch.miss('moved');
+      return;
+    }
+    this.#watch.opened(this.lane, this.#group, index, news, this.#state);
+    if (this.#state) {
+      this.#watch.merge.add(this.lane, 'state', state);
+      this.#endState(index);
+    }
+    this.#after = index;
   }
 }

@@ -21,18 +21,21 @@ function carryOut(merge, [kind, first, ...rest]) {
   const lane = /** @type {any} */ (merge.lanes.get(first));
   if (kind === 'take') {
     const taken = [];
-    for (let piece; (piece = merge.take());) taken.push(...piece.events.map(({ index }) => index));
-    assert.deepEqual(taken, first);
+    for (let piece; (piece = merge.take());) {
+      if (piece.events.length) taken.push(piece.events.map(({ index }) => index));
+    }
+    const indexes = (/** @type {any} */ write) => Array(write[1] ?? 1).fill(write[0] ?? write);
+    assert.deepEqual(taken, first.map(indexes));
   } else if (kind === 'cursor') assert.equal(merge.position()?.text() ?? null, first);
   else if (kind === 'request') assert.deepEqual(merge.request(lane), rest[0]);
   else if (kind === 'opened') assert(merge.opened(lane, rest[0], rest[1], news(rest[2]), false));
   else if (kind === 'write') {
-    merge.add(
-      lane,
-      'writes',
-      [{ type: 'put', path: 'k', index: rest[0], initial: false }],
-      rest[0],
-    );
+    const [index, tie] = rest;
+    /** @type {any[]} */
+    const events = tie ? [{ type: 'tie', index, ticket: tie[0], others: tie.slice(1) }] : [];
+    merge.add(lane, 'writes', [...events, { type: 'put', path: 'k', index }], index);
+  } else if (kind === 'settled') {
+    lane.settled = { index: rest[0], ticket: rest[1], isInDoubt: false };
   } else {
     const [parts, path, isMove] = rest[1];
     merge.add(lane, 'writes', [], rest[0], { news: news(parts), path, isMove });

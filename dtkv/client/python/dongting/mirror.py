@@ -14,7 +14,6 @@ from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import NODE_LOCK, NODE_TOPIC, to_path, to_text
 from .shell import Process
-from .watch_merge import LIVE
 from .writes import Write, Writes
 
 UNLOADED = object()  # None is the value of a key with the type null
@@ -104,7 +103,7 @@ class Mirror:
         # The key's type is in the key's own group, so the mount points beside it do not matter.
         path, depth = (self._document.parent, 1) if self._watches_parent else (self.path, 2)
         self._watch = Writes(self._engine, path, initial=True, depth=depth, moves=depth == 1)
-        self._watch.notify = self._wake
+        self._watch.notify, self._watch.needs_mounts = self._wake, True
 
     def _replace_watch(self, untyped: bool = False) -> None:
         """Change between the mirror's own path and the directory above it."""
@@ -128,7 +127,7 @@ class Mirror:
         """Apply the writes that have come, and report the result."""
         while self._watch and self._watch.peek():
             self._apply(self._watch.changes.popleft())
-        if self._watch and self._watch.merge.phase == LIVE:
+        if self._watch and self._watch.merge.is_live():
             self._publish(self._watch.is_current())
         else:
             self._report(stale=True)

@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, Optional, Se
 from . import codes
 from .arguments import to_flag, to_number, warn_of_doubt
 from .errors import DongtingError, error_of
-from .kernel import FOREVER, Promise
+from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import Range, to_ends, to_path, to_text
 from .watch_cursor import Part, Parts, Position, parse_cursor
-from .watch_merge import FINDING, LIVE, LOADING, STATE_END, Lane, Merge
+from .watch_merge import FINDING, STATE_END, Lane, Merge
 from .watch_stream import Change as Change, Stream  # noqa: PLC0414  programs import it from here
 
 if TYPE_CHECKING:
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
 
 STATE_HELD = 4 << 20  # bytes of a state that are held back until it is complete
 CHANGE_BYTES = 400  # of memory for a change, without its path and value
+IN_DOUBT = "a transaction is in doubt, because the group that decides it does not answer"
 
 
 class State:
@@ -93,7 +94,8 @@ class Watch:
         )  # None: none is coming, or it is given as it comes
         self._position = self.merge.position()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
-        self.too_old: int = 0  # nodes that could not include a mounted subtree
+        self.needs_mounts = False  # set by a mirror: also old nodes must serve the mounted subtrees
+        self._warning = ""  # the last one that was logged
         self._over = False
         self._error: Optional[DongtingError] = None  # why
         # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
@@ -120,7 +122,8 @@ class Watch:
 
     def is_current(self) -> bool:
         """Nodes are sending the changes of all groups."""
-        return self.merge.phase == LIVE and not any(each.is_lost for each in self._streams.values())
+        is_lost = any(each.is_lost for each in self._streams.values())
+        return self.merge.is_live() and not is_lost and not self.merge.obstacle()
 
     async def begun(self, timeout: float = FOREVER) -> None:
         """Wait until a node serves it: what is written from then on will come."""
@@ -132,6 +135,8 @@ class Watch:
     def late(self, what: str) -> DongtingError:
         """A timeout that names the stream which is not served."""
         stream = next((each for each in self._streams.values() if each.is_lost), None)
+        if stream is None and (lane := self.merge.obstacle()):
+            return error_of(codes.TIMEOUT, f"{what}: {IN_DOUBT}", to_text(self.merge.path_of(lane)))
         if stream is None:
             return error_of(codes.TIMEOUT, what, to_text(self.path))
         path, reason = self.merge.path_of(stream.lane), self._engine.links.reason(stream.group)
@@ -173,6 +178,11 @@ class Watch:
         self._ready.resolve(None)
         self._news.resolve(None)
 
+    def warn(self, text: str) -> None:
+        if text != self._warning:
+            log.warning("the watch on %r %s", to_text(self.path), text)
+        self._warning = text
+
     def opened(self, lane: Lane, group: int, index: int, news: List[Any], anew: bool) -> None:
         if anew and len(self.merge.parts) == 1:  # No other stream has to begin again with it.
             self._state, lane.has_given = State(), False
@@ -185,7 +195,7 @@ class Watch:
 
     def miss(self, cause: str) -> None:
         """A stream cannot continue, so all begin again."""
-        self._missed = cause if self.merge.phase == LIVE else self._missed
+        self._missed = cause if self.merge.is_live() else self._missed
         self._state = None if self.merge.phase == FINDING else State()
         self.merge.restart()
         self.advance()
@@ -197,12 +207,17 @@ class Watch:
             if piece.kind == STATE_END:
                 self._end_state(piece.reached or 0)
             elif self._state is None:
-                self._give(piece.changes, self.merge.phase == LOADING)
+                self._give(piece.changes, not self.merge.is_live())
             elif piece.changes:
                 self._state.add(piece.changes)
                 if self._state.bytes > STATE_HELD:
                     self._release_state(list(self._state.keys.values()), piece.changes[-1].at)
             self._position = self.merge.position()
+            if self.merge.gathering and self.merge.gathering.is_full():
+                self.miss("history")
+        if lane := self.merge.obstacle():
+            cause = "it does not answer" if lane.is_away else IN_DOUBT
+            self.warn(f"waits for group {lane.group} to finish a transaction: {cause}")
         self._match_streams()
         if len(self._streams) > 1 and not self.changes:
             self._acknowledge()

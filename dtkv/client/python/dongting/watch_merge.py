@@ -6,6 +6,9 @@ old one was taken to. So the parts always describe exactly what has been taken, 
 
 A lane is held when its node has come to an entry that may concern a part of another lane. It continues once that lane
 has caught up with the present, or has handed the part over.
+
+A write with a tie begins a gathering. The merge then takes only from the lanes that have entries missing, and gives all
+as one write when none is. A state of several groups ends in the same way.
 """
 
 from collections import deque
@@ -13,6 +16,7 @@ from itertools import groupby
 from typing import Any, Deque, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
 from .watch_cursor import Part, Parts, Position
+from .watch_gather import Entry, Gathering, Settled, Tie
 
 FINDING, LOADING, LIVE = range(3)  # the groups are being found; so is their state; changes flow
 WRITES, STATE, STATE_END = range(3)
@@ -26,7 +30,7 @@ class Piece(NamedTuple):
     """Something that waits in a lane. While there are several parts, WRITES has at most one write."""
 
     kind: int
-    changes: Sequence[Any]  # each has its index in `at`
+    changes: Sequence[Any]  # each has its index in `at`; in a lane, there may be ties among them
     reached: Optional[int]  # with it, everything up to this index has come
     stop: Optional[List[Any]]  # the stream ends with it: [parts] or [[], path, is_move]
     serial: int  # in the order of arrival
@@ -46,7 +50,13 @@ class Lane:
         self.hold: Optional[Tuple[bytes, bool]] = None  # the path that it waits for; is it a move?
         self.has_given = False  # something has been taken
         self.is_away = False  # set by its stream: the group does not answer
+        self.settled = Settled()  # set by its stream
         self.is_closed = False
+
+    def has_settled(self, ticket: Optional[int]) -> bool:
+        """Whether all entries with tickets up to this one have been taken."""
+        at, settled, _ = self.settled
+        return ticket is not None and ticket <= settled and (self.reached or 0) >= at
 
 
 class Merge:
@@ -55,12 +65,25 @@ class Merge:
         self.parts: Parts = parts or {top: Part(0, None)}  # replaced as a whole
         self.phase = LOADING if initial else LIVE if parts else FINDING
         self.lanes: Dict[int, Lane] = {}  # by group
+        self.gathering: Optional[Gathering] = None
+        self._awaited: List[Lane] = []  # by the gathering
         self._serial = 0
         self._reopen(set(), is_sequel=False)
 
     def position(self) -> Optional[Position]:
-        """Up to where everything has been taken. None until the watch has begun, and while a state is coming."""
+        """Up to where everything has been given. None until the watch has begun, and while a state is coming."""
+        if self.gathering:
+            return self.gathering.before
         return self._position() if self.phase == LIVE else None
+
+    def is_live(self) -> bool:
+        """Whether there is a position."""
+        return self.phase == LIVE and not (self.gathering and not self.gathering.before)
+
+    def obstacle(self) -> Optional[Lane]:
+        """A lane for which the gathering may have to wait long."""
+        lanes = (lane for lane in self._awaited if self.gathering and not lane.queue)
+        return next((lane for lane in lanes if lane.is_away or lane.settled.is_in_doubt), None)
 
     def has_begun(self) -> bool:
         """Whether every later write will come."""
@@ -72,23 +95,31 @@ class Merge:
     def restart(self) -> None:
         """Forget the parts. A watch that had begun continues with the state."""
         self._close(set(self.lanes))
-        self.parts = {self.top: Part(0, None)}
+        self.parts, self.gathering = {self.top: Part(0, None)}, None
         self.phase = FINDING if self.phase == FINDING else LOADING
         self._reopen(set())
 
     # --- for the streams ---
 
+    def near(self, lane: Lane) -> Parts:
+        """The parts of a lane, and those directly below them."""
+        return {
+            path: part
+            for path, part in self.parts.items()
+            if lane.group in (self._group_at(path), self._group_above(path))
+        }
+
     def request(self, lane: Lane) -> List[Any]:
-        """The option `parts`: those of the lane, and those directly below them."""
+        """The option `parts`."""
         if len(self.parts) == 1:
             return [lane.passed, [[self.top, lane.group, None]]]
-        return [lane.passed, [[path, *part] for path, part in self._near(lane).items()]]
+        return [lane.passed, [[path, *part] for path, part in self.near(lane).items()]]
 
     def patience(self, lane: Lane) -> float:
         if self.phase != LIVE:
             return PATIENCE_FINDING
         is_mounting = any(
-            at == 0 and path != self.top for path, (_, at) in self._near(lane).items()
+            at == 0 and path != self.top for path, (_, at) in self.near(lane).items()
         )
         return PATIENCE_MOUNTING if is_mounting else float("inf")
 
@@ -123,21 +154,26 @@ class Merge:
 
     def take(self) -> Optional[Piece]:
         """The next piece. Its changes have indexes of the watched path's group. STATE_END comes once for all lanes."""
-        while lane := self._choose():
-            piece = lane.queue.popleft()
-            lane.has_given = True
-            lane.reached = lane.reached if piece.reached is None else piece.reached
+        while True:
             if len(self.parts) > 1:
-                piece = self._label(lane, piece)
-            if piece.stop:
-                self._stop(lane, *piece.stop)
+                self._release()
+            if self.gathering and not self._lacks_entries(self.gathering):
+                return self._end_gathering(self.gathering)
+            lane = self._choose()
+            if not lane:
+                return None
+            piece = self._take_from(lane)
+            if self.gathering and self.gathering.before:
+                self.gathering.keep(piece.changes)
+                return piece._replace(changes=[])
             if piece.kind != STATE_END:
                 return piece
             lane.wants_state = False
             if not any(each.wants_state for each in self.lanes.values()):
                 self.phase = LIVE
-                return piece._replace(reached=self._position().index_of(self.top))
-        return None
+                if len(self.parts) == 1:
+                    return piece._replace(reached=self._position().index_of(self.top))
+                self.gathering = Gathering(None)
 
     # --- inside ---
 
@@ -160,18 +196,10 @@ class Merge:
     def _group_above(self, path: bytes) -> int:
         return self._group_at(path.rpartition(b".")[0])
 
-    def _near(self, lane: Lane) -> Parts:
-        return {
-            path: part
-            for path, part in self.parts.items()
-            if lane.group in (self._group_at(path), self._group_above(path))
-        }
-
     def _choose(self) -> Optional[Lane]:
         """The lane whose first piece is to be taken next."""
-        if len(self.parts) > 1:
-            self._release()
-        ready = [lane for lane in self.lanes.values() if lane.queue]
+        lanes = self._awaited if self.gathering else self.lanes.values()
+        ready = [lane for lane in lanes if lane.queue]
         if self.phase != LIVE:
             if not self._is_found():
                 return None
@@ -183,6 +211,62 @@ class Merge:
                 if lane is first or not (lane.wants_state or lane.queue[0].stop)
             ]
         return min(ready, key=lambda lane: lane.queue[0].serial) if ready else None
+
+    def _take_from(self, lane: Lane) -> Piece:
+        piece = lane.queue.popleft()
+        ties = [each for each in piece.changes if type(each) is Tie]
+        if ties:
+            piece = piece._replace(changes=[each for each in piece.changes if type(each) is not Tie])
+            # With a single part, the other entries of a transaction were before the watch began.
+            if self.phase == LIVE and not self.gathering and len(self.parts) > 1:
+                self.gathering = Gathering(self._position())
+        for tie in ties:
+            if self.gathering:
+                self.gathering.note(lane.group, tie)
+        lane.has_given = True
+        lane.reached = lane.reached if piece.reached is None else piece.reached
+        if len(self.parts) > 1:
+            piece = self._label(lane, piece)
+        if piece.stop:
+            self._stop(lane, *piece.stop)
+        return piece
+
+    def _bringers(self, entry: Entry, source: Optional[int]) -> List[Lane]:
+        """The lanes that may still bring an entry. If its group has none, another may have a handover on its way."""
+        group, ticket = entry
+        if group and group in self.lanes:
+            return [] if self.lanes[group].has_settled(ticket) else [self.lanes[group]]
+        lanes = (lane for lane in self.lanes.values() if lane.group != source)
+        return [lane for lane in lanes if not lane.has_settled(lane.horizon)]
+
+    def _lacks_entries(self, gathering: Gathering) -> bool:
+        """Forget the missing entries that will not come, and find the lanes that the others need."""
+        awaited: List[Lane] = []
+        is_seeking = must_seek = False
+        for entry, source in list(gathering.missing.items()):
+            has_lane = entry[0] != 0 and entry[0] in self.lanes
+            if not has_lane and entry not in gathering.sought:
+                must_seek = True
+            elif lanes := self._bringers(entry, source):
+                awaited += (lane for lane in lanes if lane not in awaited)
+                is_seeking |= not has_lane
+            else:
+                del gathering.missing[entry]
+        if must_seek and not is_seeking:  # New streams say what the present is.
+            gathering.sought = set(gathering.missing)
+            self._reopen(self._close(set(self.lanes)))
+            return self._lacks_entries(gathering)
+        for lane in awaited:  # A held lane needs the lane that it waits for.
+            if lane.hold and (other := self.lanes[self._group_at(lane.hold[0])]) not in awaited:
+                awaited.append(other)
+        self._awaited = awaited
+        return bool(gathering.missing)
+
+    def _end_gathering(self, gathering: Gathering) -> Piece:
+        self.gathering = None
+        index = self._position().index_of(self.top)
+        changes = [each._replace(at=index) for each in gathering.changes]
+        return Piece(WRITES if gathering.before else STATE_END, changes, index, None, self._serial)
 
     def _label(self, lane: Lane, piece: Piece) -> Piece:
         """Another group's index would be a wrong position for a program that saves it."""

@@ -9,7 +9,7 @@ accepts it.
 """
 
 from collections import deque
-from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional
+from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Union
 
 from . import codes, operations as do
 from .errors import error_of
@@ -18,7 +18,9 @@ from .links import READY, Link
 from .operations import Node, Reply, to_node, to_path, to_text
 from .places import move_pause
 from .reasons import NO_PERMISSION
-from .watch_merge import STATE, STATE_END, WRITES, Lane
+from .watch_gather import Settled, Tie
+from .watch_merge import LIVE, STATE, STATE_END, WRITES, Lane
+from .watch_old_node import OldNode, leads_away
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -37,10 +39,12 @@ MUTE_BEATS = 3  # answered without a push, although the node was free to send on
 HOPS_QUIET = 30  # about a second; then the stream counts as lost
 AWAY_AFTER = 3  # failures in a row, after which other lanes need not wait for this one
 GONE_AFTER = 8  # answers that the group does not exist, beyond one from each node
+TIE = 3  # in the place of an item's operation
 TOO_OLD = (
-    "a subtree is mounted below the path, and the nodes are too old to include it in a watch; "
-    "upgrade them, or pass moves=True and watch each mount point separately"
+    "leaves out a subtree that is mounted below the path, because the nodes are too old to include it; "
+    "upgrade them, or watch each mount point separately"
 )
+MOUNTS_CHANGED = Reply(codes.LAGGED, 0, [codes.MOVED], {})
 
 # No other node would serve the watch.
 FINAL = (
@@ -196,10 +200,9 @@ class Stream:
         # earlier stream may be what fills the limit.
         limited = code == codes.TOO_MANY_WATCHES and not self._watch.has_begun
         self._limited += limited
-        self._watch.too_old += code == codes.MOVED and reply.body is None
         is_unknown = code == codes.UNKNOWN_GROUP and not do.is_referral(reply)
         self._unknown = self._unknown + 1 if is_unknown else 0
-        if code in FINAL or max(self._limited * limited, self._watch.too_old) >= links.count():
+        if code in FINAL or self._limited * limited >= links.count():
             self._watch.end(do.refusal(reply, self._path))
         elif code == codes.MOVED and reply.body:
             self._hop(*reply.body)
@@ -233,7 +236,7 @@ class Stream:
         elif self._reached is not None and not self._arriving:
             self._watch.miss("moved")  # indexes of the old group mean nothing there
 
-    async def _follow(self, link: Link) -> Optional[Reply]:
+    async def _follow(self, link: Link, old: Optional[OldNode] = None) -> Optional[Reply]:
         """Take what one node tells. Returns its refusal; None: it is gone or silent."""
         links, inbox = self._engine.links, Inbox(self._engine)
         number = links.post(link, do.WATCH_OPEN, [WINDOW], self.group, OPEN_S)
@@ -248,30 +251,46 @@ class Stream:
             stream = opened.body[1]
             link.has_watched = True
             options = self._options()
-            watch = [1, self._path, options, *self._watch.ends]
-            added = await links.ask(link, do.WATCH_ADD, [stream, [watch]], self.group, OPEN_S)
+            watches = old.watches() if old else [[1, self._path, options, *self._watch.ends]]
+            added = await links.ask(link, do.WATCH_ADD, [stream, watches], self.group, OPEN_S)
             if added is None or added.code:
                 return added and added._replace(body=None)
-            code, *more = added.body[0][1:]
+            code, *more = max(added.body, key=lambda item: bool(item[1]))[1:]
+            if old and code == codes.MOVED:
+                is_live = self._watch.merge.phase == LIVE
+                return MOUNTS_CHANGED if is_live else Reply(codes.BUSY, 0, [], {})
             if code:
                 where = [codes.MOVED] if code == codes.LAGGED else more[1:3]
                 return Reply(code, 0, where, added.extras)
-            is_blind = 10 in options and len(more) < 3  # The node has ignored the parts.
-            if is_blind and (len(self._watch.merge.parts) > 1 or await self._has_mounts(link)):
-                return Reply.own(codes.MOVED, TOO_OLD)
+            is_blind = not old and 10 in options and len(more) < 3  # The node has ignored the parts.
+            if is_blind and len(self._watch.merge.parts) > 1:
+                if self.lane.group not in (0, self.group):
+                    return MOUNTS_CHANGED
+                link.streams.pop(number)
+                links.post(link, do.WATCH_REMOVE, [stream, None], self.group, ANSWER_S)
+                stream = 0
+                return await self._follow(link, OldNode(self._watch, self.lane, self._reached))
+            if old:  # Another lane may wait to hear how far this one is.
+                links.post(link, do.WATCH_ADD, [stream, []], self.group, ANSWER_S)
+            elif is_blind and self._watch.needs_mounts:
+                old = OldNode(self._watch, self.lane, self._reached)
+            elif is_blind and await self._has_mounts(link):
+                self._watch.warn(TOO_OLD)
             self._refusals, self._trouble = 0, ""
             if not self._wants_state and added.at < (self._reached or 0):
                 # The store has not come so far: it was restored, or that is another one's index.
                 self._watch.miss("future")
                 return None
-            if self._reached is None and not self._wants_state:
+            is_loading = old is not None and old.states_left > 0
+            if self._reached is None and not self._wants_state and not is_loading:
                 self._reached = added.at
             self._arriving, self._origin, self._hops = False, self.group, 0
             self._stream, self.is_lost = [link, stream, 0, 0], False
-            group, news = more[1:3] or (0, [])
-            self._watch.opened(self.lane, group, added.at, news, self._wants_state)
+            group, news = more[1:3] or (self.group if old else 0, [])
+            if not is_loading:
+                self._watch.opened(self.lane, group, added.at, news, self._wants_state)
             beat = self._engine.kernel.background(self._beat(link, stream, inbox))
-            return await self._listen(inbox, is_blind and options[1] == 2, added.at)
+            return await self._listen(inbox, old, is_blind and options[1] == 2, added.at)
         finally:
             link.streams.pop(number, None)
             if beat:
@@ -317,7 +336,7 @@ class Stream:
         for name, node in listed.body[0] if listed and not listed.code and listed.body else ():
             child = to_path(name).partition(b".")[0]
             if (
-                _leads_away(to_node(name, node))
+                leads_away(to_node(name, node))
                 and (low or b"") <= child
                 and (high is None or child < high)
             ):
@@ -339,10 +358,10 @@ class Stream:
             if reply is None or reply.code or mute >= MUTE_BEATS:
                 inbox.put(None)
 
-    async def _listen(self, inbox: Inbox, is_blind: bool, horizon: int) -> Optional[Reply]:
+    async def _listen(self, inbox: Inbox, old: Optional[OldNode], is_blind: bool, horizon: int) -> Optional[Reply]:
         """Take push after push."""
         watch = self._watch
-        held: List[Change] = []  # of an entry of which more is to come
+        held: List[Any] = []  # of an entry of which more is to come
         while not self._over:
             push = await inbox.next()
             if push is None or push.code or self._stream is None:
@@ -353,6 +372,8 @@ class Stream:
             self._stream[2] = seq
             if kind == do.ENDED:
                 _, code, resume, *where = items[0]
+                if old and code == codes.MOVED and len(watch.merge.parts) > 1:
+                    return MOUNTS_CHANGED
                 self._reached = resume if self._reached is not None else None
                 return Reply(code, 0, where, {})
             if kind == do.ANEW:  # the node has lost changes to the state that it was sending
@@ -360,22 +381,46 @@ class Stream:
                 watch.opened(self.lane, self.lane.group, horizon, [], True)
             elif kind in (do.CHANGES, do.CHANGES_MORE, do.STATE):
                 held += [_change(item) for item in items]
-            if kind == do.STATE_END:
-                self._wants_state, self._reached = False, items[0][1]
-                watch.merge.add(self.lane, STATE_END, [], self._reached)
+            if old and old.states_left:
+                old.keep(held)
+                old.states_left -= len(items) if kind == do.STATE_END else 0
+                held = []
+                if not old.states_left and not self._end_old_state(old, items[-1][1]):
+                    return MOUNTS_CHANGED
+            elif kind == do.STATE_END:
+                self._end_state(items[0][1])
             elif kind != do.CHANGES_MORE:
-                if is_blind and any(
-                    _leads_away(c.node) and c.path != to_text(self._path) for c in held
-                ):
-                    return Reply.own(codes.MOVED, TOO_OLD)
+                if old and any(map(old.changes_mounts, held)):
+                    return MOUNTS_CHANGED
+                if is_blind and any(leads_away(c.node) and c.path != to_text(self._path) for c in held):
+                    watch.warn(TOO_OLD)
                 self._queue(held, push.at, more[1] if len(more) > 1 else None)
                 held = []
+                settled = Settled(push.at, *(more[2:4] or [push.at]))
+                if settled.ticket and not (self._wants_state or self._over):
+                    self.lane.settled = settled
             watch.advance()
             if not watch.changes:
                 self.acknowledge()
         return None
 
-    def _queue(self, changes: List[Change], at: int, stop: Optional[List[Any]]) -> None:
+    def _end_state(self, at: int) -> None:
+        self._wants_state, self._reached = False, at
+        self._watch.merge.add(self.lane, STATE_END, [], at)
+
+    def _end_old_state(self, old: OldNode, at: int) -> bool:
+        """Only now is it known which parts are below the lane. False: they do not fit the known ones."""
+        news, state = old.news(), old.take_state()
+        if news is None:
+            return False
+        self._watch.opened(self.lane, self.group, at, news, self._wants_state)
+        if self._wants_state:
+            self._queue(state, at, None)
+            self._end_state(at)
+        self._reached = at
+        return True
+
+    def _queue(self, changes: List[Any], at: int, stop: Optional[List[Any]]) -> None:
         if not self._wants_state:
             self._reached = max(at, self._reached or 0)
             self._watch.merge.add(self.lane, WRITES, changes, self._reached, stop)
@@ -384,12 +429,10 @@ class Stream:
             self._watch.merge.add(self.lane, STATE, changes, None)
 
 
-def _leads_away(node: Optional[Node]) -> bool:
-    return node is not None and node.is_mount and node.value != b"0"
-
-
-def _change(item: List[Any]) -> Change:
+def _change(item: List[Any]) -> Union[Change, Tie]:
     _, at, operation, path, *nodes = item
+    if operation == TIE:
+        return Tie(at, path, list(zip(nodes[::2], nodes[1::2])))
     node = to_node(path, nodes[0]) if nodes and nodes[0] else None
     previous = to_node(path, nodes[1]) if len(nodes) > 1 and nodes[1] else None
     kind = "put" if operation == 1 else "remove"

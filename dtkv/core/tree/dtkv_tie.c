@@ -1,0 +1,58 @@
+#include "dtkv/core/tree/dtkv_tie.h"
+
+#include <string.h>
+
+#include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/msgpack_writer.h"
+
+typedef struct {
+    dt_buffer_t *paths; // The list stops growing once it is too long.
+    dt_buffer_t top;    // At or above all paths so far.
+} s_listing_t;
+
+static void s_list (void *context, const uint8_t *path, size_t bytes)
+{
+    s_listing_t *self = context;
+    dt_buffer_t *top = &self->top;
+    if (self->paths->bytes == 0) {
+        dt_buffer_append (top, path, bytes);
+    }
+    while (top->bytes > DTKV_TIE_PATHS_BYTES_MAX ||
+           !dtkv_path_is_below (path, bytes, top->data, top->bytes)) {
+        const uint8_t *dot = memrchr (top->data, '.', top->bytes);
+        top->bytes = dot ? (size_t) (dot - top->data) : 0;
+    }
+    if (self->paths->bytes <= DTKV_TIE_PATHS_BYTES_MAX) {
+        msgpack_write_bin (self->paths, path, (uint32_t) bytes);
+    }
+}
+
+void dtkv_tie_write_paths (const dtkv_undo_t *undo, dt_buffer_t *paths)
+{
+    s_listing_t listing = {.paths = paths};
+    dtkv_undo_visit (undo, s_list, &listing);
+    if (paths->bytes > DTKV_TIE_PATHS_BYTES_MAX) {
+        dt_buffer_clear (paths);
+        msgpack_write_bin (paths, listing.top.data, (uint32_t) listing.top.bytes);
+    }
+    dt_buffer_deinit (&listing.top);
+}
+
+void dtkv_tie_add (dt_buffer_t *tie, dtkv_tie_member_t member)
+{
+    msgpack_write_uint (tie, member.group);
+    msgpack_write_uint (tie, member.ticket);
+    msgpack_write_bin (tie, member.paths.data, (uint32_t) member.paths.bytes);
+}
+
+bool dtkv_tie_next (msgpack_cursor_t *tie, dtkv_tie_member_t *member)
+{
+    if (msgpack_cursor_left (tie) == 0) {
+        return false;
+    }
+    member->group = (uint32_t) msgpack_cursor_uint_max (tie, UINT32_MAX);
+    member->ticket = msgpack_cursor_uint (tie);
+    member->paths = msgpack_cursor_bytes (tie);
+    return tie->rc == 0;
+}
