@@ -8,6 +8,7 @@ import random
 import sys
 import threading
 from pathlib import Path
+from unittest import TestCase
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
@@ -232,6 +233,56 @@ def test_no_watch_sees_half_of_a_transfer(workspace):
             follower.take(1)
         lasts = {latin(f"{path}.last"): 0 for path in DIRECTORIES}
         lib.check_equal(follower.balances, {**balances, **lasts}, follower.name)
+
+
+def test_a_removal_across_groups_is_one_write(workspace):
+    node = workspace.node(groups="1,2,3,4")
+    for path, group in (
+        ("app.a", 2),
+        ("app.d.m", 2),
+        ("app.d.m.x", 4),
+        ("app.d.n", 3),
+        ("app.d.o", 3),
+    ):
+        node.ctl("mount", "-p", path, str(group))
+        node.ctl("put", f"{path}.k", "v")
+    node.ctl("put", "app.d.a", "v")
+    clients = start_clients(workspace, node)
+    followers = [Follower("follower", [client]) for client in clients]
+    for top, below in (
+        ("app.a", ["k"]),
+        ("app.d", ["a", "m", "m.k", "m.x", "m.x.k", "n", "n.k", "o", "o.k"]),
+    ):
+        node.ctl("rm", "-r", "--yes", top)
+        removed = [["remove", path] for path in [top, *(f"{top}.{name}" for name in below)]]
+        for follower in followers:
+            follower.take(1)
+            lib.check_equal(sorted(follower.taken[-1]), removed)
+    node.ctl("put", "-p", "app.d.n.k", "again")
+    for follower in followers:
+        follower.take(1)
+        lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
+
+
+def test_a_watch_says_that_it_waits_for_the_other_half(workspace):
+    cluster = lib.Cluster(workspace).start()
+    first, third = cluster.nodes[1], cluster.nodes[3]
+    cluster.ctl("group", "add", "12", "--voters", "3", timeout="30s")
+    cluster.ctl("mount", "-p", "app.far", "12", timeout="30s")
+    with dongting.connect(first.endpoint, timeout=60) as store:
+        with store.watch_writes("app") as writes:
+            cursor = writes.cursor
+        store.put_many({"app.k": "1", "app.far.k": "1"})
+        store.get("app.far.k")
+        third.stop()
+        with (
+            TestCase().assertLogs("dongting") as logs,
+            store.watch_writes("app", after=cursor) as writes,
+        ):
+            lib.until(lambda: "waits for group 12" in str(logs.output), "a warning", wait_s=60)
+            lib.check_equal(writes.cursor, cursor)
+            third.start()
+            lib.check_equal({each.path for each in writes.next(60).changes}, {"app.k", "app.far.k"})
 
 
 def test_a_state_is_complete_while_subtrees_move(workspace):

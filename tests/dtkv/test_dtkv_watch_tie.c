@@ -78,7 +78,8 @@ static const char *s_pushes (uint32_t group, const char *path, const char *parts
     dtkv_watch_local_t *watches = dtkv_watch_local_new (&options, s_world->groups[group].store);
     dt_buffer_t body = {0}, reply = {0}, log = {0};
     ck_assert_int_eq (
-        dtkv_watch_local_request (watches, &client, 1, PROTOCOL_WATCH_OPEN, "\xc0", 1, 0, &reply), 0);
+        dtkv_watch_local_request (watches, &client, 1, PROTOCOL_WATCH_OPEN, "\xc0", 1, 0, &reply),
+        0);
     dt_buffer_append (&body, "\x92\x01\x91\x93\x01", 5);
     msgpack_write_text (&body, path);
     msgpack_write_map (&body, 4);

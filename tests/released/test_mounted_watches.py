@@ -63,7 +63,9 @@ def python(script, source, node):
 
 def test_a_released_watch_is_told_once_and_a_released_mirror_still_follows(workspace):
     node = shard(workspace.node(groups="1,2"))
-    check_equal(python(WATCH, release.SOURCE, node).lines, ["missed put put complete", "app.k", "far"])
+    check_equal(
+        python(WATCH, release.SOURCE, node).lines, ["missed put put complete", "app.k", "far"]
+    )
     restarted = release.ctl(
         node.endpoint, "watch", "app", "--restart", "-n", "1", "-w", "1s", code=4
     )
@@ -73,7 +75,13 @@ def test_a_released_watch_is_told_once_and_a_released_mirror_still_follows(works
 def test_a_watch_at_a_released_node_covers_its_own_group_and_warns(workspace):
     node = shard(release.node(workspace, groups="1,2"))
     node.build = workspace.build
-    script = ["node", "--input-type=module", "-e", JS_OWN_GROUP, f"{ROOT}/dtkv/client/js/src/index.js"]
+    script = [
+        "node",
+        "--input-type=module",
+        "-e",
+        JS_OWN_GROUP,
+        f"{ROOT}/dtkv/client/js/src/index.js",
+    ]
     for ran in (python(OWN_GROUP, ROOT, node), run([*script, node.endpoint])):
         check_equal(ran.lines, ["app.k", "app"])
         check_equal(ran.err.count("too old"), 2, ran.err)

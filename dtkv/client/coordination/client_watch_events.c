@@ -176,11 +176,10 @@ static void s_offer (client_watch_source_t *source, const dt_watch_event_t *even
     const client_watch_piece_t *first = event->kind == DT_WATCH_PROGRESS ? NULL : state->first;
     client_merge_lane_t *lane = source->lane;
     lane->has_piece = true;
-    lane->piece = (client_merge_piece_t){
-        .event = *event,
-        .reached = event->index,
-        .tie = state->given_tie,
-        .serial = first ? first->serial : state->serial};
+    lane->piece = (client_merge_piece_t){.event = *event,
+                                         .reached = event->index,
+                                         .tie = state->given_tie,
+                                         .serial = first ? first->serial : state->serial};
     if (event->kind == DT_WATCH_CHANGES && event->count == 0) {
         lane->piece.event.kind = DT_WATCH_PROGRESS;
     }
@@ -190,8 +189,8 @@ static void s_offer (client_watch_source_t *source, const dt_watch_event_t *even
     if (lane->wants_state && event->kind != DT_WATCH_STATE_END) {
         lane->piece.reached = CLIENT_NO_INDEX;
     }
-    const bool is_last =
-        !first || (event->kind == DT_WATCH_CHANGES && !first->next && state->given_count == first->left);
+    const bool is_last = !first || (event->kind == DT_WATCH_CHANGES && !first->next &&
+                                    state->given_count == first->left);
     if (state->stop.bytes > 0 && is_last) {
         lane->piece.stop = dt_bytes (state->stop.data, state->stop.bytes);
         lane->piece.reached = state->index;
@@ -354,7 +353,8 @@ static bool s_take_piece (client_watch_events_t *self, client_merge_piece_t *pie
     self->has_kept |= has_taken && self->merge.gathering;
     if (self->stays && self->merge.parts.items->group != group) {
         client_watch_events_end (self, DT_MOVED);
-    } else if (self->last.code == 0 && self->merge.gathering && client_watch_gather_is_full (&self->merge.gather)) {
+    } else if (self->last.code == 0 && self->merge.gathering &&
+               client_watch_gather_is_full (&self->merge.gather)) {
         s_miss (self, DT_LAGGED, 0);
     }
     return has_taken;
@@ -434,12 +434,13 @@ const char *client_watch_events_message (const client_watch_events_t *self)
         }
         if (source && source->state.phase == CLIENT_WATCH_LIVE &&
             (source->state.has_mounts || self->is_alone)) {
-            return "a subtree is mounted below the path, and the nodes are too old to include it in "
+            return "a subtree is mounted below the path, and the nodes are too old to include it "
+                   "in "
                    "this watch; upgrade them, or watch each mount point separately";
         }
     }
-    return client_merge_is_in_doubt (&self->merge)
-               ? "the watch waits for a transaction that is in doubt, because the group that decides "
-                 "it does not answer"
-               : "";
+    return client_merge_is_in_doubt (&self->merge) ? "the watch waits for a transaction that is in "
+                                                     "doubt, because the group that decides "
+                                                     "it does not answer"
+                                                   : "";
 }

@@ -33,7 +33,8 @@ void client_watch_gather_note (client_watch_gather_t *self, uint32_t group, dt_b
     }
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, tie.data, tie.bytes);
-    client_missing_t entry = {.ticket = msgpack_cursor_uint (&cursor), .group = group, .source = group};
+    client_missing_t entry = {
+        .ticket = msgpack_cursor_uint (&cursor), .group = group, .source = group};
     dt_buffer_append (&self->seen, &entry, sizeof entry);
     client_missing_t *awaited = s_find (&self->missing, entry);
     if (awaited) {

@@ -45,7 +45,8 @@ void client_watch_gather_keep (client_watch_gather_t *self, const dt_watch_event
 // Whether so much has been kept that the watch has to give up.
 bool client_watch_gather_is_full (const client_watch_gather_t *self);
 
-static inline size_t client_watch_gather_missing (const client_watch_gather_t *self, client_missing_t **items)
+static inline size_t client_watch_gather_missing (const client_watch_gather_t *self,
+                                                  client_missing_t **items)
 {
     *items = (client_missing_t *) (void *) self->missing.data;
     return self->missing.bytes / sizeof **items;

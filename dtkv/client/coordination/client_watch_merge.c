@@ -69,6 +69,11 @@ static uint64_t s_index (const client_merge_t *self, const client_part_t *part)
     return s_known (part->index) > reached ? s_known (part->index) : reached;
 }
 
+static bool s_is_settled (const client_merge_lane_t *lane, uint64_t ticket)
+{
+    return ticket <= lane->settled.ticket && s_known (lane->reached) >= lane->settled.index;
+}
+
 static bool s_is_found (const client_merge_t *self)
 {
     const client_merge_lane_t *lane = self->lanes;
@@ -247,7 +252,11 @@ static void s_release (client_merge_t *self)
         }
         // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
         const uint64_t goal = other->is_held ? lane->reached : other->horizon;
-        if (s_known (other->reached) >= goal || (other->is_away && !lane->is_held_for_move)) {
+        // A transaction that removes a mount point may have yet to commit in the other group.
+        const bool is_final = lane->is_held_for_move || other->is_held ||
+                              s_is_settled (other, goal) || other->settled.is_in_doubt;
+        if ((s_known (other->reached) >= goal && is_final) ||
+            (other->is_away && !lane->is_held_for_move)) {
             lane->passed = lane->reached + 1;
             s_close (self, lane);
             has_released = true;
@@ -259,11 +268,6 @@ static void s_release (client_merge_t *self)
 }
 
 // --- gathering -----------------------------------------------------------------------------------
-
-static bool s_is_settled (const client_merge_lane_t *lane, uint64_t ticket)
-{
-    return ticket <= lane->settled.ticket && s_known (lane->reached) >= lane->settled.index;
-}
 
 // Mark the lanes that may still bring a missing entry, and return whether there is one. If its group has no
 // lane, another lane may have a handover to that group on its way.
@@ -362,7 +366,8 @@ static client_merge_piece_t s_end_gathering (client_merge_t *self)
         const uint8_t *changes = gather->changes.data;
         event.kind = DT_WATCH_CHANGES;
         event.count = gather->count;
-        event.changes = (dt_iterator_t){changes, changes + gather->changes.bytes, event.count, false};
+        event.changes =
+            (dt_iterator_t){changes, changes + gather->changes.bytes, event.count, false};
     }
     self->gathering = CLIENT_GATHERS_NOTHING;
     return (client_merge_piece_t){.event = event};

@@ -201,6 +201,7 @@ static void s_limited (client_watch_state_t *self, int64_t now_ms, unsigned node
 // Other nodes may have been upgraded.
 static void s_too_old (client_watch_state_t *self, int64_t now_ms, unsigned nodes)
 {
+    self->failures = 0; // The node has answered, so the next one is asked at once.
     client_watch_state_lost (self, now_ms, DT_MOVED);
     if (++self->too_old >= nodes) {
         s_miss (self, DT_UNKNOWN_OPERATION);

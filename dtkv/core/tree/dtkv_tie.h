@@ -10,7 +10,9 @@
 #include "dtkv/core/tree/dtkv_undo.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-enum { DTKV_TIE_PATHS_BYTES_MAX = 2048 }; // Of one member. The home's record has them, so it is FROZEN.
+enum {
+    DTKV_TIE_PATHS_BYTES_MAX = 2048
+}; // Of one member. The home's record has them, so it is FROZEN.
 
 typedef struct {
     uint32_t group;

@@ -36,19 +36,19 @@ struct watch_part {
 };
 
 typedef struct watch_parts {
-    watch_part_t *items; // Owned, in the order of paths.
-    uint32_t count;      // Never 0.
-    uint64_t start;      // The lowest index of an own part.
-    uint64_t passed;     // The client wants no hold before the entries up to this index.
-    uint64_t stop_index; // The entry that stops the stream; 0: none is known.
-    dt_buffer_t stop;    // The handover or hold, encoded. Empty: the watch misses changes there.
-    bool has_told_stop;  // A push has carried `stop`.
+    watch_part_t *items;   // Owned, in the order of paths.
+    uint32_t count;        // Never 0.
+    uint64_t start;        // The lowest index of an own part.
+    uint64_t passed;       // The client wants no hold before the entries up to this index.
+    uint64_t stop_index;   // The entry that stops the stream; 0: none is known.
+    dt_buffer_t stop;      // The handover or hold, encoded. Empty: the watch misses changes there.
+    bool has_told_stop;    // A push has carried `stop`.
     uint64_t tied_index;   // The last entry whose tie has been looked for.
     uint64_t first_doubt;  // The lowest ticket in doubt that concerns the watch,
     uint64_t doubts_index; // among the view's doubts of this index.
-    uint32_t paged;      // The part whose initial state is being sent,
-    bool is_page_new;    // and whether nothing of it has been sent yet.
-    size_t charged;      // The bytes that are counted for all this.
+    uint32_t paged;        // The part whose initial state is being sent,
+    bool is_page_new;      // and whether nothing of it has been sent yet.
+    size_t charged;        // The bytes that are counted for all this.
 } watch_parts_t;
 
 // Check the form of the option `parts`, and move past it. False: it is not an array, as older versions

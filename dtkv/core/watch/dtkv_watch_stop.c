@@ -42,14 +42,18 @@ bool watch_event_has_mount (const dtkv_event_t *event)
     return s_makes_mount (event) || s_ends_mount (event);
 }
 
-// The directory that a mount point replaces stays, as far as a watch can tell.
+// The directory that a mount point replaces stays, as far as a watch can tell. But a transaction leaves a
+// mount point only where it has removed a mounted directory.
 static bool s_is_hidden (const dtkv_watches_t *self, const dtkv_event_t *event)
 {
     if (event->index > self->view.mounts_index) {
         return false;
     }
-    const dtkv_event_t *sequel = s_sequel (&self->view.mirror.history, event);
-    return watch_event_has_mount (event) || (sequel && s_makes_mount (sequel));
+    const dtkv_history_t *history = &self->view.mirror.history;
+    const dtkv_event_t *sequel = s_sequel (history, event);
+    return watch_event_has_mount (event) ||
+           (sequel && s_makes_mount (sequel) &&
+            dtkv_history_tie_of (history, event->index).bytes == 0);
 }
 
 // The own part that has to hear of what an entry does at a path; or NULL.
@@ -263,7 +267,8 @@ static uint32_t s_group (const dtkv_event_t *event)
 }
 
 // An unmount begins with a mount point of group 0 in the place of the part.
-static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
+static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event,
+                           s_news_t *news)
 {
     const watch_part_t *holder = s_concerned (watch->stream->parts, s_path (event), event->index);
     if (!holder) {
@@ -271,16 +276,15 @@ static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_even
     }
     const uint32_t group = s_group (event);
     const bool is_part = holder->path.bytes == event->path_bytes;
-    s_news_t news = {0};
     if (is_part ? holder->is_top || group != 0 : group == 0) {
         s_miss (self, watch, event->index);
     } else {
-        s_set (&news, s_path (event), group, 0);
-        s_hand_over (self, watch, event->index, &news);
+        s_set (news, s_path (event), group, 0);
     }
 }
 
-static void s_judge_unmount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
+static void s_judge_unmount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event,
+                             s_news_t *news)
 {
     watch_part_t *part = watch_parts_find (watch->stream->parts, event->path, event->path_bytes);
     const watch_part_t *above = part && part->path.bytes == event->path_bytes ? part->above : part;
@@ -288,27 +292,27 @@ static void s_judge_unmount (dtkv_watches_t *self, watch_t *watch, const dtkv_ev
         return;
     }
     if (part != above && part->group == 0 && part->index == 0) {
-        s_news_t news = {0};
         part->is_own = true; // For the event of the new directory.
         part->index = event->index - 1;
-        s_dissolve (&news, part);
-        s_hand_over (self, watch, event->index, &news);
+        s_dissolve (news, part);
     } else if (part == above || !s_hold (self, watch, event->index, s_path (event), false)) {
         s_miss (self, watch, event->index); // The other group has not given the subtree up.
     }
 }
 
 // Only moves replace a directory or a mount point in one event.
-void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
+static bool s_mounts_or_unmounts (const dtkv_event_t *event)
 {
-    const bool mounts = event->before_bytes == 0 && s_makes_mount (event);
-    const bool unmounts = event->after_bytes == 0 && s_ends_mount (event);
+    return (event->before_bytes == 0 || event->after_bytes == 0) && watch_event_has_mount (event);
+}
+
+static void s_judge_either (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event,
+                            s_news_t *news)
+{
+    const bool mounts = event->before_bytes == 0;
     const watch_place_t *place = watch->place;
-    if (!(mounts || unmounts) || !s_is_before_stop (watch->stream->parts, event->index)) {
-        return;
-    }
     if (watch_covers (watch, event->path, event->path_bytes)) {
-        (mounts ? s_judge_mount : s_judge_unmount) (self, watch, event);
+        (mounts ? s_judge_mount : s_judge_unmount) (self, watch, event, news);
     } else if (mounts &&
                dtkv_path_is_below (place->path, place->path_bytes, event->path,
                                    event->path_bytes) &&
@@ -316,6 +320,26 @@ void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t
                             event->index)) {
         s_miss (self, watch, event->index);
     }
+}
+
+// A transaction can remove many mount points, which make one handover.
+void watch_judge_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
+{
+    const watch_parts_t *parts = watch->stream->parts;
+    const dtkv_history_t *history = &self->view.mirror.history;
+    if (!s_mounts_or_unmounts (event) || !s_is_before_stop (parts, event->index)) {
+        return;
+    }
+    s_news_t news = {0};
+    const uint64_t end = dtkv_history_find (history, event->index);
+    for (uint64_t at = event->position; at < end && s_is_before_stop (parts, event->index); at++) {
+        self->budget -= PART_COST;
+        if (s_mounts_or_unmounts (dtkv_history_at (history, at))) {
+            s_judge_either (self, watch, dtkv_history_at (history, at), &news);
+        }
+    }
+    news.count = s_is_before_stop (parts, event->index) ? news.count : 0;
+    s_hand_over (self, watch, event->index, &news);
 }
 
 // A group does not know where it is mounted. So a write that also changes something outside the own parts
@@ -351,8 +375,9 @@ void watch_judge_entry (dtkv_watches_t *self, watch_t *watch, uint64_t index)
     const uint64_t begin = dtkv_history_find (history, index - 1);
     const uint64_t end = dtkv_history_find (history, index);
     dt_assert (begin < end);
-    // A mount is the last event of its entry, and an unmount the last but one.
-    for (uint64_t at = end - begin > 1 ? end - 2 : begin; may_mount && at < end; at++) {
+    // Outside a transaction, a mount is the last event of its entry, and an unmount the last but one.
+    const bool has_tie = dtkv_history_at (history, end - 1)->has_tie;
+    for (uint64_t at = end - begin > 1 && !has_tie ? end - 2 : begin; may_mount && at < end; at++) {
         watch_judge_event (self, watch, dtkv_history_at (history, at));
     }
     if (may_mix && end - begin > 1) {

@@ -139,7 +139,9 @@ export class Watch {
 
   /** @param {string} text */
   warn(text) {
-    if (text !== this.#warning) this.core.warn?.(`the watch on ${JSON.stringify(this.path)} ${text}`);
+    if (text !== this.#warning) {
+      this.core.warn?.(`the watch on ${JSON.stringify(this.path)} ${text}`);
+    }
     this.#warning = text;
   }
 

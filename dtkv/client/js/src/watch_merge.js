@@ -340,7 +340,10 @@ export class Merge {
       const other = this.#laneAt(lane.hold.path);
       // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
       const goal = (other.hold ? lane.reached : other.horizon) ?? Infinity;
-      if ((other.reached ?? 0) >= goal || (other.isAway && !lane.hold.isMove)) {
+      // A transaction that removes a mount point may have yet to commit in the other group.
+      const isFinal =
+        lane.hold.isMove || other.hold || other.hasSettled(goal) || other.settled.isInDoubt;
+      if (((other.reached ?? 0) >= goal && isFinal) || (other.isAway && !lane.hold.isMove)) {
         lane.passed = (lane.reached ?? 0) + 1;
         this.#reopen(this.#close([lane.group]));
       }

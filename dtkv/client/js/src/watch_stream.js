@@ -200,7 +200,7 @@ export class Stream {
   /** The node does not have the group. @param {Reply} reply */
   #referred(reply) {
     this.#host = this.core.nodes.named(reply);
-    this.#hopping = this.#arriving;
+    this.#hopping = this.#arriving && this.#hops < HOPS_QUIET;
     if (this.#host || this.#group === this.core.home) return;
     const patience = this.#arriving ? GONE_AFTER : 0; // Not every node has heard of a new group yet.
     if (++this.#refused <= 2 * this.core.nodes.links.size + patience) return;
@@ -264,16 +264,18 @@ export class Stream {
     else if (code === codes.MOVED && this.#old) {
       if (merge.phase === 'live') this.#watch.miss('moved');
       else this.#refuse(stream, codes.BUSY, {});
-    }
-    else if (code) this.#refuse(stream, code, { mount: more[0], group: more[1] });
+    } else if (code) this.#refuse(stream, code, { mount: more[0], group: more[1] });
     else if (ignoresParts && merge.parts.size > 1) this.#openAtOldNode(stream);
     else if (!this.#state && index < (this.#after ?? 0)) {
       // The store has not come so far: it was restored, or that is another one's index.
       this.#watch.miss('future');
     } else {
       // Another lane may wait to hear how far this one is.
-      if (this.#old) this.#ask(protocol.WATCH_ADD, [this.#id, []], /** @type {Link} */ (stream.link), () => {});
-      else if (ignoresParts && needsMounts) this.#old = new OldNode(this.#watch, this.lane, this.#after);
+      if (this.#old) {
+        this.#ask(protocol.WATCH_ADD, [this.#id, []], /** @type {Link} */ (stream.link), () => {});
+      } else if (ignoresParts && needsMounts) {
+        this.#old = new OldNode(this.#watch, this.lane, this.#after);
+      }
       const isLoading = Boolean(this.#old?.statesLeft);
       if (!this.#state && !isLoading) this.#after ??= index;
       this.#origin = this.#group;
@@ -282,7 +284,9 @@ export class Stream {
       this.#isBlind = ignoresParts && depth === 2 && !this.#old;
       if (this.#isBlind && !this.#state) this.#lookForMounts(stream);
       const group = more[0] ?? (this.#old ? this.#group : 0);
-      if (!isLoading) this.#watch.opened(this.lane, group, index, newsOf(more[1] ?? []), this.#state);
+      if (!isLoading) {
+        this.#watch.opened(this.lane, group, index, newsOf(more[1] ?? []), this.#state);
+      }
     }
   }
 
@@ -403,8 +407,9 @@ export class Stream {
       const [, code, index, mount, group, complete] = items[0];
       const resume = complete === 1 ? exact(index) : undefined;
       const hasLostPart = this.#old && code === codes.MOVED && this.#watch.merge.parts.size > 1;
-      if (hasLostPart || (code === codes.LAGGED && mount === codes.MOVED)) this.#watch.miss('moved');
-      else this.#refuse(stream, code, { mount, group, resume });
+      if (hasLostPart || (code === codes.LAGGED && mount === codes.MOVED)) {
+        this.#watch.miss('moved');
+      } else this.#refuse(stream, code, { mount, group, resume });
       return;
     }
     this.#read(kind, items, reply.index, stop ? stopOf(stop) : undefined);

@@ -118,9 +118,7 @@ class Merge:
     def patience(self, lane: Lane) -> float:
         if self.phase != LIVE:
             return PATIENCE_FINDING
-        is_mounting = any(
-            at == 0 and path != self.top for path, (_, at) in self.near(lane).items()
-        )
+        is_mounting = any(at == 0 and path != self.top for path, (_, at) in self.near(lane).items())
         return PATIENCE_MOUNTING if is_mounting else float("inf")
 
     def opened(self, lane: Lane, group: int, index: int, news: List[Any], anew: bool) -> bool:
@@ -216,7 +214,9 @@ class Merge:
         piece = lane.queue.popleft()
         ties = [each for each in piece.changes if type(each) is Tie]
         if ties:
-            piece = piece._replace(changes=[each for each in piece.changes if type(each) is not Tie])
+            piece = piece._replace(
+                changes=[each for each in piece.changes if type(each) is not Tie]
+            )
             # With a single part, the other entries of a transaction were before the watch began.
             if self.phase == LIVE and not self.gathering and len(self.parts) > 1:
                 self.gathering = Gathering(self._position())
@@ -295,7 +295,9 @@ class Merge:
             other = self.lanes[self._group_at(path)]
             # Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
             goal = lane.reached if other.hold else other.horizon
-            if (goal is not None and (other.reached or 0) >= goal) or (
+            # A transaction that removes a mount point may have yet to commit in the other group.
+            is_final = is_move or other.hold or other.has_settled(goal) or other.settled.is_in_doubt
+            if (goal is not None and (other.reached or 0) >= goal and is_final) or (
                 other.is_away and not is_move
             ):
                 lane.passed = lane.reached + 1

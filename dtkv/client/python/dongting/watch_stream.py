@@ -183,7 +183,7 @@ class Stream:
         """Does a refusal only show the way to the group that now has the subtree, or say that it is on its way?"""
         if reply.code in (codes.MOVED, codes.BUSY):
             return reply.body is not None
-        return do.is_referral(reply) and self._arriving
+        return do.is_referral(reply) and self._arriving and self._hops < HOPS_QUIET
 
     def _refused(self, reply: Reply, link: Link) -> None:
         """A node does not serve it, or no longer: where to go on."""
@@ -262,7 +262,9 @@ class Stream:
             if code:
                 where = [codes.MOVED] if code == codes.LAGGED else more[1:3]
                 return Reply(code, 0, where, added.extras)
-            is_blind = not old and 10 in options and len(more) < 3  # The node has ignored the parts.
+            is_blind = (
+                not old and 10 in options and len(more) < 3
+            )  # The node has ignored the parts.
             if is_blind and len(self._watch.merge.parts) > 1:
                 if self.lane.group not in (0, self.group):
                     return MOUNTS_CHANGED
@@ -358,7 +360,9 @@ class Stream:
             if reply is None or reply.code or mute >= MUTE_BEATS:
                 inbox.put(None)
 
-    async def _listen(self, inbox: Inbox, old: Optional[OldNode], is_blind: bool, horizon: int) -> Optional[Reply]:
+    async def _listen(
+        self, inbox: Inbox, old: Optional[OldNode], is_blind: bool, horizon: int
+    ) -> Optional[Reply]:
         """Take push after push."""
         watch = self._watch
         held: List[Any] = []  # of an entry of which more is to come
@@ -392,7 +396,9 @@ class Stream:
             elif kind != do.CHANGES_MORE:
                 if old and any(map(old.changes_mounts, held)):
                     return MOUNTS_CHANGED
-                if is_blind and any(leads_away(c.node) and c.path != to_text(self._path) for c in held):
+                if is_blind and any(
+                    leads_away(c.node) and c.path != to_text(self._path) for c in held
+                ):
                     watch.warn(TOO_OLD)
                 self._queue(held, push.at, more[1] if len(more) > 1 else None)
                 held = []
