@@ -3,6 +3,7 @@
 usage: [DT_SEED=N] [DT_MOVES=N] test_merged_watches.py BUILD
 """
 
+import asyncio
 import os
 import random
 import sys
@@ -13,7 +14,7 @@ from unittest import TestCase
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 
-import dongting  # noqa: E402
+import dongting.aio  # noqa: E402
 import lib  # noqa: E402
 from dongting import operations as do  # noqa: E402
 from test_mirrors import mirrors  # noqa: E402
@@ -262,6 +263,29 @@ def test_a_removal_across_groups_is_one_write(workspace):
     for follower in followers:
         follower.take(1)
         lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
+
+
+def test_a_watch_that_cannot_complete_a_write_soon_has_missed_changes(workspace):
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "app.a", "2")
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        with store.watch_writes("app") as writes:
+            before = writes.cursor
+            store.put_many({"app.k": "v", "app.a.k": "v"})
+            writes.next(60)
+            torn = f"{before.split(',')[0]},{writes.cursor.split(',')[1]}"
+        store.put_many({"app.k": "v", "app.a.k": "v"})  # So each group begins with a tie.
+
+    async def write():
+        async with dongting.aio.connect(node.endpoint, timeout=60) as store:
+            for _ in range(17):
+                await asyncio.gather(*(store.put("app.a.k", "v") for _ in range(1000)))
+
+    asyncio.run(write())
+    for client in start_clients(workspace, node):
+        client.do("watch", path="app", name="w", cursor=torn)
+        lib.check_equal(client.changes(1), [["gap"]])
+        lib.check_equal(take_state(client), {"app", "app.k", "app.a", "app.a.k"})
 
 
 def test_a_watch_says_that_it_waits_for_the_other_half(workspace):

@@ -205,7 +205,7 @@ START_TEST (streams_that_are_cut_short_or_end_elsewhere_change_nothing)
     s_put_many (1, 1);
     s_restore ();
     ck_assert_int_eq (s_load (s_streams.bytes, 7), DT_ERR_CORRUPT);
-    s_streams.data[7]++; // The version.
+    s_streams.data[7] = DTKV_HISTORY_STREAM_VERSION + 1;
     ck_assert_int_eq (s_load (s_streams.bytes, 7), DT_ERR_NEWER_FORMAT);
     ck_assert_uint_eq (s_oldest (&s_loaded), 5);
 }

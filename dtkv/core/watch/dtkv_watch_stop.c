@@ -42,18 +42,21 @@ bool watch_event_has_mount (const dtkv_event_t *event)
     return s_makes_mount (event) || s_ends_mount (event);
 }
 
-// The directory that a mount point replaces stays, as far as a watch can tell. But a transaction leaves a
-// mount point only where it has removed a mounted directory.
+// A transaction leaves a mount point only where it has removed a mounted directory.
+static bool s_is_removal (const dtkv_watches_t *self, const dtkv_event_t *mount)
+{
+    return dtkv_history_tie_of (&self->view.mirror.history, mount->index).bytes > 0;
+}
+
+// Otherwise, the directory that a mount point replaces stays, as far as a watch can tell.
 static bool s_is_hidden (const dtkv_watches_t *self, const dtkv_event_t *event)
 {
     if (event->index > self->view.mounts_index) {
         return false;
     }
-    const dtkv_history_t *history = &self->view.mirror.history;
-    const dtkv_event_t *sequel = s_sequel (history, event);
+    const dtkv_event_t *sequel = s_sequel (&self->view.mirror.history, event);
     return watch_event_has_mount (event) ||
-           (sequel && s_makes_mount (sequel) &&
-            dtkv_history_tie_of (history, event->index).bytes == 0);
+           (sequel && s_makes_mount (sequel) && !s_is_removal (self, sequel));
 }
 
 // The own part that has to hear of what an entry does at a path; or NULL.
@@ -266,6 +269,12 @@ static uint32_t s_group (const dtkv_event_t *event)
     return group;
 }
 
+// The watched path may have left with this mount point. The watch still gets the events of a removal.
+static void s_miss_at_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *mount)
+{
+    (void) s_stop (self, watch, mount->index, s_is_removal (self, mount));
+}
+
 // An unmount begins with a mount point of group 0 in the place of the part.
 static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event,
                            s_news_t *news)
@@ -277,7 +286,7 @@ static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_even
     const uint32_t group = s_group (event);
     const bool is_part = holder->path.bytes == event->path_bytes;
     if (is_part ? holder->is_top || group != 0 : group == 0) {
-        s_miss (self, watch, event->index);
+        s_miss_at_mount (self, watch, event);
     } else {
         s_set (news, s_path (event), group, 0);
     }
@@ -318,7 +327,7 @@ static void s_judge_either (dtkv_watches_t *self, watch_t *watch, const dtkv_eve
                                    event->path_bytes) &&
                s_concerned (watch->stream->parts, (msgpack_slice_t){place->path, place->path_bytes},
                             event->index)) {
-        s_miss (self, watch, event->index);
+        s_miss_at_mount (self, watch, event);
     }
 }
 

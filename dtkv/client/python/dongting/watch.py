@@ -94,7 +94,7 @@ class Watch:
         )  # None: none is coming, or it is given as it comes
         self._position = self.merge.position()  # after all of `changes`
         self._before: Dict[int, Optional[Position]] = {}  # by the id of each of `changes`
-        self.needs_mounts = False  # set by a mirror: also old nodes must serve the mounted subtrees
+        self.needs_mounts: bool = False  # set by a mirror: old nodes must serve them too
         self._warning = ""  # the last one that was logged
         self._over = False
         self._error: Optional[DongtingError] = None  # why

@@ -8,6 +8,7 @@ again. JavaScript has the same module.
 from typing import TYPE_CHECKING, Any, Dict, List, Optional, Sequence
 
 from .operations import Node, to_path
+from .watch_cursor import Parts
 from .watch_merge import Lane
 
 if TYPE_CHECKING:
@@ -21,7 +22,8 @@ def leads_away(node: Optional[Node]) -> bool:
 class OldNode:
     def __init__(self, watch: "Watch", lane: Lane, reached: Optional[int]) -> None:
         self._watch, self._reached = watch, reached
-        self._own, self._below = {}, {}
+        self._own: Parts = {}
+        self._below: Parts = {}  # the parts of other lanes that are mounted in them
         for path, part in watch.merge.near(lane).items():
             is_own = part.group == lane.group and (part.group or path == watch.path)
             (self._own if is_own else self._below)[path] = part
@@ -32,7 +34,8 @@ class OldNode:
         """For watch_add."""
         watches: List[Any] = []
         for path, part in self._own.items():
-            options = {**self._watch.options, 7: self._reached is not None, 9: len(self._own) == 1}
+            options: Dict[int, Any] = dict(self._watch.options)
+            options[7], options[9] = self._reached is not None, len(self._own) == 1
             is_top = path == self._watch.path
             if not is_top and options[1] < 2:
                 options[1] = 0
