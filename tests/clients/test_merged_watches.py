@@ -15,10 +15,12 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 
 import dongting.aio  # noqa: E402
+import https  # noqa: E402
 import lib  # noqa: E402
 from dongting import operations as do  # noqa: E402
 from test_mirrors import mirrors  # noqa: E402
 from test_subtree_clients import Client  # noqa: E402
+from test_topics_http import PORT  # noqa: E402
 
 DIRECTORIES = ["app", "app.a", "app.a.x", "app.a.x.p", "app.a.y", "app.b", "app.c é"]
 GROUPS = [1, 2, 3, 4]
@@ -263,6 +265,18 @@ def test_a_removal_across_groups_is_one_write(workspace):
     for follower in followers:
         follower.take(1)
         lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
+
+
+def test_http_and_dtctl_get_a_transaction_as_one_write(workspace):
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "-p", "app.a", "2")
+    stream = https.Client(https.console_url(node)).open("GET", "/v1/watch/app/")
+    lib.check_equal(https.next_event(stream)[0], "ready")
+    with dongting.connect(node.endpoint, timeout=60) as store, store.watch("app") as watch:
+        cursor = watch.cursor
+        store.put_many({"app.k": "v", "app.a.k": "v"})
+    lib.check_equal(len(https.next_event(stream)[1]["changes"]), 2)
+    lib.check_equal(len(node.ctl("watch", "app", "--from", cursor, "-n", "1").lines), 2)
 
 
 def test_a_watch_that_cannot_complete_a_write_soon_has_missed_changes(workspace):

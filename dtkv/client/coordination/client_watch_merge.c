@@ -344,7 +344,7 @@ static bool s_lacks_entries (client_merge_t *self)
 static void s_begin_gathering (client_merge_t *self, client_gathering_t gathering)
 {
     dt_assert (self->gathering == CLIENT_GATHERS_NOTHING);
-    client_watch_gather_deinit (&self->gather);
+    dt_assert (self->gather.missing.bytes == 0);
     dt_buffer_clear (&self->cursor_before);
     if (gathering == CLIENT_GATHERS_WRITES) {
         self->index_before = client_merge_index (self);
@@ -543,6 +543,9 @@ static client_merge_lane_t *s_choose (client_merge_t *self)
 bool client_merge_take (client_merge_t *self, client_merge_piece_t *piece, void **stream)
 {
     *stream = NULL;
+    if (!self->gathering && (self->gather.seen.data || self->gather.missing.data)) {
+        client_watch_gather_deinit (&self->gather);
+    }
     s_release (self);
     if (self->gathering && !s_lacks_entries (self)) {
         *piece = s_end_gathering (self);

@@ -386,7 +386,7 @@ static void s_run (dt_watch_t *self)
         again = again || (self->callback && s_has_taken_quietly (self));
     } while (again);
     if (self->weigh && !self->mute) { // Only this thread destroys such a watch.
-        size_t bytes = 0;
+        size_t bytes = self->events.merge.gather.changes.bytes;
         for (const s_stream_t *stream = self->streams; stream; stream = stream->next) {
             const client_watch_state_t *state = &stream->source.state;
             bytes += state->waiting_bytes + (state->held ? client_watch_piece_weight (state->held) : 0);
