@@ -3,18 +3,24 @@
 usage: [DT_SEED=N] [DT_MOVES=N] test_merged_watches.py BUILD
 """
 
+import asyncio
 import os
 import random
 import sys
 import threading
 from pathlib import Path
+from unittest import TestCase
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 
-import dongting  # noqa: E402
+import dongting.aio  # noqa: E402
+import https  # noqa: E402
 import lib  # noqa: E402
+from dongting import operations as do  # noqa: E402
+from test_mirrors import mirrors  # noqa: E402
 from test_subtree_clients import Client  # noqa: E402
+from test_topics_http import PORT  # noqa: E402
 
 DIRECTORIES = ["app", "app.a", "app.a.x", "app.a.x.p", "app.a.y", "app.b", "app.c é"]
 GROUPS = [1, 2, 3, 4]
@@ -140,6 +146,181 @@ def test_no_watch_notices_a_move(workspace):
     lib.check_equal({cursor.count(":") for cursor in cursors}, {len(parts)}, f"parts in {cursors}")
     for client in clients:
         client.close()
+
+
+class Accounts(Follower):
+    """A follower that adds up the balances after each write."""
+
+    def __init__(self, name, clients):
+        super().__init__(name, clients)
+        self.balances = {}
+
+    def take(self, count):
+        super().take(count)
+        for write in self.taken:
+            self.balances.update({path: int(value) for _, path, value in write})
+            lib.check_equal(sum(self.balances.values()), 0, f"the sum of {self.name} after {write}")
+        self.taken = []
+
+
+def total(document):
+    return sum(map(total, document.values())) if isinstance(document, dict) else int(document)
+
+
+def total_of_state(client):
+    balances = {}
+    client.do("watch", path="app", name="w", initial=True)
+    while (change := client.changes(1)[0]) != ["complete"]:
+        balances = {} if change == ["gap"] else {**balances, change[1]: int(change[2] or 0)}
+    client.do("unwatch", name="w")
+    return sum(balances.values())
+
+
+def test_no_watch_sees_half_of_a_transfer(workspace):
+    seed = int(os.environ.get("DT_SEED", 1))
+    print(f"seed {seed}")
+    chance = random.Random(seed)
+    node = workspace.node(groups="1,2,3,4")
+    for path in DIRECTORIES:
+        node.ctl("mkdir", "-p", path)
+    node.ctl("mkdir", "outside")
+    for path, group in (("app.a", 2), ("app.a.x", 3), ("app.b", 3), ("outside", 4)):
+        node.ctl("move-subtree", path, "--to", str(group))
+    clients = start_clients(workspace, node)
+    followers = [Accounts(f"follower {n}", clients[n:] + clients[:n]) for n in range(3)]
+    accounts = [f"{path}.k{number}" for path in DIRECTORIES for number in range(3)]
+    done, failures = threading.Event(), []
+
+    def transfer(store, own):
+        try:
+            while not done.wait(0.01):
+                first, second, third = own.sample(accounts, 3)
+                amounts = own.choice([{first: -1, second: 1}, {first: -2, second: 1, third: 1}])
+                writes = [do.increment(*each) for each in amounts.items()]
+                # Parts that the watch does not cover, or that change nothing, must not delay it.
+                others = [do.increment("outside.n"), do.remove(f"{third}x", missing_ok=True)]
+                store.transaction([], writes + own.sample(others, own.randrange(3)))
+        except dongting.DongtingError as error:
+            failures.append(error)
+
+    with (
+        dongting.connect(node.endpoint, timeout=60) as store,
+        mirrors(workspace, node.endpoint, always=lambda value: total(value) == 0) as expect,
+    ):
+        writers = [
+            threading.Thread(target=transfer, args=[store, random.Random(seed + n)], daemon=True)
+            for n in range(4)
+        ]
+        for writer in writers:
+            writer.start()
+        for _ in range(int(os.environ.get("DT_MOVES", 8))):
+            paused = chance.choice(followers)
+            paused.pause()
+            target = str(chance.choice(GROUPS))
+            move = node.ctl_start("move-subtree", chance.choice(DIRECTORIES), "--to", target)
+            for client in clients:
+                lib.check_equal(total_of_state(client), 0, "the sum of a state")
+            move.wait(60)
+            paused.resume()
+            chance.choice(followers).take(5)
+        done.set()
+        for writer in writers:
+            writer.join()
+        lib.check_equal(failures, [])
+        store.put_many({f"{path}.last": "0" for path in DIRECTORIES})
+        keys = {path: store.get(path) for path in accounts}
+        expect("value", lambda value: "last" in value)
+    balances = {latin(path): int(value) for path, value in keys.items() if value}
+    for follower in followers:
+        while "app.last" not in follower.balances:
+            follower.take(1)
+        lasts = {latin(f"{path}.last"): 0 for path in DIRECTORIES}
+        lib.check_equal(follower.balances, {**balances, **lasts}, follower.name)
+
+
+def test_a_removal_across_groups_is_one_write(workspace):
+    node = workspace.node(groups="1,2,3,4")
+    for path, group in (
+        ("app.a", 2),
+        ("app.d.m", 2),
+        ("app.d.m.x", 4),
+        ("app.d.n", 3),
+        ("app.d.o", 3),
+    ):
+        node.ctl("mount", "-p", path, str(group))
+        node.ctl("put", f"{path}.k", "v")
+    node.ctl("put", "app.d.a", "v")
+    clients = start_clients(workspace, node)
+    followers = [Follower("follower", [client]) for client in clients]
+    for top, below in (
+        ("app.a", ["k"]),
+        ("app.d", ["a", "m", "m.k", "m.x", "m.x.k", "n", "n.k", "o", "o.k"]),
+    ):
+        node.ctl("rm", "-r", "--yes", top)
+        removed = [["remove", path] for path in [top, *(f"{top}.{name}" for name in below)]]
+        for follower in followers:
+            follower.take(1)
+            lib.check_equal(sorted(follower.taken[-1]), removed)
+    node.ctl("put", "-p", "app.d.n.k", "again")
+    for follower in followers:
+        follower.take(1)
+        lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
+
+
+def test_http_and_dtctl_get_a_transaction_as_one_write(workspace):
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "-p", "app.a", "2")
+    stream = https.Client(https.console_url(node)).open("GET", "/v1/watch/app/")
+    lib.check_equal(https.next_event(stream)[0], "ready")
+    with dongting.connect(node.endpoint, timeout=60) as store, store.watch("app") as watch:
+        cursor = watch.cursor
+        store.put_many({"app.k": "v", "app.a.k": "v"})
+    lib.check_equal(len(https.next_event(stream)[1]["changes"]), 2)
+    lib.check_equal(len(node.ctl("watch", "app", "--from", cursor, "-n", "1").lines), 2)
+
+
+def test_a_watch_that_cannot_complete_a_write_soon_has_missed_changes(workspace):
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "app.a", "2")
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        with store.watch_writes("app") as writes:
+            before = writes.cursor
+            store.put_many({"app.k": "v", "app.a.k": "v"})
+            writes.next(60)
+            torn = f"{before.split(',')[0]},{writes.cursor.split(',')[1]}"
+        store.put_many({"app.k": "v", "app.a.k": "v"})  # So each group begins with a tie.
+
+    async def write():
+        async with dongting.aio.connect(node.endpoint, timeout=60) as store:
+            for _ in range(17):
+                await asyncio.gather(*(store.put("app.a.k", "v") for _ in range(1000)))
+
+    asyncio.run(write())
+    for client in start_clients(workspace, node):
+        client.do("watch", path="app", name="w", cursor=torn)
+        lib.check_equal(client.changes(1), [["gap"]])
+        lib.check_equal(take_state(client), {"app", "app.k", "app.a", "app.a.k"})
+
+
+def test_a_watch_says_that_it_waits_for_the_other_half(workspace):
+    cluster = lib.Cluster(workspace).start()
+    first, third = cluster.nodes[1], cluster.nodes[3]
+    cluster.ctl("group", "add", "12", "--voters", "3", timeout="30s")
+    cluster.ctl("mount", "-p", "app.far", "12", timeout="30s")
+    with dongting.connect(first.endpoint, timeout=60) as store:
+        with store.watch_writes("app") as writes:
+            cursor = writes.cursor
+        store.put_many({"app.k": "1", "app.far.k": "1"})
+        store.get("app.far.k")
+        third.stop()
+        with (
+            TestCase().assertLogs("dongting") as logs,
+            store.watch_writes("app", after=cursor) as writes,
+        ):
+            lib.until(lambda: "waits for group 12" in str(logs.output), "a warning", wait_s=60)
+            lib.check_equal(writes.cursor, cursor)
+            third.start()
+            lib.check_equal({each.path for each in writes.next(60).changes}, {"app.k", "app.far.k"})
 
 
 def test_a_state_is_complete_while_subtrees_move(workspace):
