@@ -2,6 +2,9 @@
 //
 // Unlike the history of dt_client_past.h, they are replicated and survive restarts. They need feature
 // level 10. These calls take no flags. DT_NOT_FOUND means that no versions of the path are kept.
+//
+// Unless the options name a group, they cover the parts of the subtree that are in other groups, and fail
+// if one does not answer. The indexes in a log then come from several groups, so they do not descend.
 
 #ifndef DT_CLIENT_VERSIONS_H
 #define DT_CLIENT_VERSIONS_H
@@ -34,6 +37,7 @@ typedef struct {
 
 // List the subtrees at, above and below a path that keep versions, in the path's own group.
 // *has_mounts says whether other groups are mounted below the path. Items point into the result.
+// result->message holds a warning if a part of such a subtree could not be counted, or has other limits.
 DT_PUBLIC int dt_client_versions_list (dt_client_t *self, dt_bytes_t path,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 DT_PUBLIC bool dt_result_versions (const dt_result_t *result, dt_iterator_t *iterator,

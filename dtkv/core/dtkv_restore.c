@@ -453,6 +453,7 @@ static s_take_t s_take_row (dtkv_restore_t *self, const uint8_t *data, size_t by
         const uint64_t digest = rows->digest;
         dtkv_rows_remove (rows, dtkv_order_at (&rows->order, (dtkv_position_t){0}));
         rows->digest = digest;
+        dtkv_rows_deinit (&self->store->tree.versions->by_index);
     }
     return taken;
 }

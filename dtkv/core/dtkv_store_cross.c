@@ -17,6 +17,7 @@
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "transport/protocol/protocol_index.h"
 
 struct dtkv_crossing {
@@ -62,6 +63,19 @@ static void s_note_written (s_self_t *self)
 {
     self->holds->written_position = dtkv_store_log_index (self->store);
     self->holds->written_ms = self->entry->wall_ms;
+}
+
+// Kept versions file all parts of a transaction under one stamp, and show the index of its decision.
+static void s_agree_on (const s_self_t *self, dtkv_stamped_t agreed)
+{
+    if (self->store->tree.versions) {
+        self->store->tree.versions->agreed = agreed;
+    }
+}
+
+static uint64_t s_propose_stamp (const s_self_t *self)
+{
+    return dtkv_stamps_next (self->store->tree.versions, self->entry->wall_ms, true);
 }
 
 static int s_decode (const s_self_t *self, dtkv_request_t *request, uint16_t operation,
@@ -177,6 +191,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
             (dtkv_vote_t){.code = (uint32_t) code,
                           .failed_item = part.failed_item,
                           .ticket = hold->ticket,
+                          .stamp = writes ? s_propose_stamp (self) : 0,
                           .is_provisional =
                               part.is_untried ||
                               (writes && wants_meta && s_names_index (&tried, self->entry->index)),
@@ -481,6 +496,7 @@ static bool s_record (s_self_t *self, const s_decision_t *decision)
             msgpack_write_uint (&self->list, vote->group);
             msgpack_write_uint (&self->list, vote->ticket);
             is_provisional |= vote->is_provisional;
+            self->verdict.stamp = dtkv_most (self->verdict.stamp, vote->stamp);
         }
     }
     if (is_provisional) {
@@ -488,12 +504,16 @@ static bool s_record (s_self_t *self, const s_decision_t *decision)
     }
     if (self->list.bytes > 0) {
         s_note_written (self);
+        self->verdict.stamp = dtkv_most (self->verdict.stamp, s_propose_stamp (self));
+        self->verdict.decided_index = self->entry->index;
+        s_agree_on (self, (dtkv_stamped_t){self->verdict.stamp, self->entry->index});
     }
     if (self->list.bytes > 0 && !dt_planted (DT_PLANTED_CROSS_DECISION_UNRECORDED)) {
         dtkv_holds_put (self->holds, &(dtkv_hold_t){.id = self->step.id,
                                                     .ticket = self->entry->index,
                                                     .began_ms = self->entry->wall_ms,
                                                     .writer = self->entry->principal,
+                                                    .stamp = self->verdict.stamp,
                                                     .state = DTKV_HOLD_DECIDED,
                                                     .home = self->store->group_id,
                                                     .node = (uint32_t) self->step.node,
@@ -686,6 +706,7 @@ static int s_commit (s_self_t *self, dt_buffer_t *reply)
         store->broken_promises++;
     }
     s_note_written (self);
+    s_agree_on (self, (dtkv_stamped_t){self->step.stamp, self->step.decided_index});
     dtkv_departure_t *departure = &store->tree.migration.departure;
     if (dtkv_migrate_is_frozen (&store->mover)) {
         departure->frozen_index = self->entry->index; // The switch needs another page.
@@ -700,6 +721,8 @@ static void s_ask (s_self_t *self)
     const dtkv_hold_t *record = dtkv_holds_find (self->holds, self->step.id);
     if (record && record->state == DTKV_HOLD_DECIDED) {
         dt_buffer_append (&self->list, record->body.data, record->body.bytes);
+        self->verdict.stamp = record->stamp;
+        self->verdict.decided_index = record->ticket;
         self->verdict.kind = DTKV_VERDICT_COMMITTED;
         return;
     }
@@ -878,6 +901,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     store->crossing = &self;
     const int code = dtkv_store_apply_entry (store, &inner, &reply, outcome);
     store->crossing = NULL;
+    s_agree_on (&self, (dtkv_stamped_t){0});
     store->mover.sender = sender;
     store->obstacle = RAFT_OBSTACLE_NONE;
     self.verdict.index = store->applied_index;

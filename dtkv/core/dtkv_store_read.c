@@ -49,10 +49,8 @@ static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
                           const dtkv_request_t *request)
 {
     uint64_t indexes[2] = {0};
-    if (operation == PROTOCOL_VERSIONS_DIFF) {
-        indexes[0] = request->versions.index;
-    } else if (operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST ||
-               operation == PROTOCOL_DIFF) {
+    if (operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST ||
+        operation == PROTOCOL_DIFF) {
         indexes[0] = request->scan.index;
         indexes[1] = request->scan.to_index;
     }

@@ -716,15 +716,18 @@ static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transac
     dt_buffer_deinit (&reply);
 }
 
-static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction, msgpack_slice_t list)
+static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction,
+                      const dtkv_verdict_t *verdict)
 {
-    msgpack_cursor_t cursor = dtkv_cursor_of (list.data, list.bytes);
+    msgpack_cursor_t cursor = dtkv_cursor_of (verdict->list.data, verdict->list.bytes);
     while (msgpack_cursor_left (&cursor) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);
         const size_t at = s_part_in (transaction, group);
         const dtkv_cross_step_t step = {.kind = DTKV_CROSS_COMMIT,
                                         .id = transaction->id,
-                                        .ticket = msgpack_cursor_uint (&cursor)};
+                                        .ticket = msgpack_cursor_uint (&cursor),
+                                        .stamp = verdict->stamp,
+                                        .decided_index = verdict->decided_index};
         if (at < transaction->count) {
             transaction->parts[at].state = ASKED;
             transaction->uncommitted++;
@@ -752,7 +755,7 @@ static void s_on_decided (cross_coordinator_t *self, s_transaction_t *transactio
     }
     s_keep_text (&transaction->parts[0], heard->reply);
     if (verdict->kind == DTKV_VERDICT_COMMITTED) {
-        s_commit (self, transaction, verdict->list);
+        s_commit (self, transaction, verdict);
     }
     s_release (self, transaction);
     net_answer_t answer = {.code = (int) heard->reply->code,

@@ -26,6 +26,7 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
             const dtkv_hold_t copy = {.id = hold->id,
                                       .ticket = hold->ticket,
                                       .since = hold->since,
+                                      .stamp = hold->stamp,
                                       .state = hold->state,
                                       .home = hold->home,
                                       .forced = hold->forced,
@@ -63,6 +64,8 @@ static void s_on_answer (void *argument, const cross_heard_t *heard)
     dtkv_cross_step_t step = {.kind = DTKV_CROSS_RELEASE, .ticket = self->hold.ticket};
     if (verdict && verdict->kind == DTKV_VERDICT_COMMITTED && s_is_listed (self, verdict->list)) {
         step.kind = DTKV_CROSS_COMMIT;
+        step.stamp = verdict->stamp;
+        step.decided_index = verdict->decided_index;
     } else if (!verdict && !self->port->is_abandoned (self->port->argument, self->hold.home)) {
         step.kind = DTKV_CROSS_DOUBT;
     }
@@ -96,7 +99,11 @@ static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list)
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&list);
         const uint64_t ticket = msgpack_cursor_uint (&list);
         self->unanswered++;
-        s_send (self, group, (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT, .ticket = ticket},
+        s_send (self, group,
+                (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT,
+                                    .ticket = ticket,
+                                    .stamp = self->hold.stamp,
+                                    .decided_index = self->hold.ticket},
                 s_on_committed);
     }
     s_on_committed (self, NULL);

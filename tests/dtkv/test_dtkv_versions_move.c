@@ -357,9 +357,7 @@ START_TEST (versions_can_be_turned_on_during_the_copy_but_not_above_it)
     s_switch ();
     ck_assert_uint_eq (s_count_versions (s_from), 1);
 
-    EXPECT (s_from, MKDIR, SUCCESS, "['a.part']");
     s_purge (s_to);
-    EXPECT (s_from, SUBTREE_MOVE, BAD_CHANGE, "['a.part' 3 0 8]");
     EXPECT (s_from, MKDIR, SUCCESS, "['c.d' 1]");
     EXPECT (s_from, SUBTREE_MOVE, SUCCESS, "['c.d' 3 0 9]");
     EXPECT (s_from, VERSIONS_SET, MOUNT_POINT, "['c' 5 0]");

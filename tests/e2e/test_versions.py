@@ -8,6 +8,7 @@ from lib import Node, Ran, Workspace, check, check_equal, until
 from test_access import Guarded
 from test_backup_topics import _restored
 from test_topics import Topic
+from test_topics_http import PORT, Api
 
 PATCH = 160
 
@@ -109,9 +110,6 @@ def test_versions_count_in_the_quota_and_stay_in_their_group(workspace: Workspac
     _run(node, "rm t.a.k")
     _run(node, "versions t.a --count 1")
     _put(node, "t.a.k small")
-    _run(node, "mkdir t.a.d")
-    _says(_run(node, "move-subtree t.a.d --to 2", 4), "t.a keeps versions")
-    _says(_run(node, "mount t.a.m 2", 4), "t.a keeps versions")
 
 
 def test_versions_move_with_their_subtree(workspace: Workspace) -> None:
@@ -134,6 +132,66 @@ def test_versions_move_with_their_subtree(workspace: Workspace) -> None:
         _run(node, f"revert t.a {first}")
         _holds(node, "t.a", {"port": 1, "host": "old"})
         _put(node, f"t.a.host {target}")
+
+
+def _log(node: Node, path: str) -> list[tuple[object, ...]]:
+    fields = "message", "path", "before", "after"
+    records = _run(node, f"log {path} -o json").records()
+    return [(each["index"], *((each[at] or {}).get("text") for at in fields)) for each in records]
+
+
+def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3,4", console=PORT)
+    _run(node, "mount -p s.early 4")
+    _run(node, "versions s --count 20")
+    first = _apply(node, "s", "{db: {port: 1, host: a}, early: {k: 1}, web: 1}", "-m", "one")
+    start = json.loads(_run(node, "export s --format json").text)
+    log = _log(node, "s")
+    _run(node, "move-subtree s.db --to 2")
+    check_equal(_log(node, "s"), log)
+    _run(node, "mount s.db.new 3")
+    single = _put(node, "s.db.new.secret 1")
+    both = _apply(node, "s", "{db: {port: x, host: b}, early: {k: 2}, web: 2}", "-m", "two")
+    last = _put(node, "s.db.new.secret 2")
+    log = _log(node, "s")
+    indexes = list(dict.fromkeys(change[0] for change in log))
+    check_equal(indexes[:3] + indexes[4:], [last, both, single, first])
+    paths = ["s.db.%types", "s.db.host", "s.db.port", "s.early.k", "s.web"]
+    check_equal([change[2] for change in log if change[:2] == (both, "two")], paths)
+    check_equal(_run(node, f"get s.db.host --at {single}").lines, ["a"])
+    check_equal(len(_run(node, f"diff s {single}").lines), 6)
+    api, paged, query = Api(node), [], "limit=1"
+    while not query.endswith("None"):
+        page = api(200, f"GET log/s?{query}")
+        paged += [item["index"] for item in page["items"]]
+        query = f"limit=1&before={page['next']}"
+    check_equal(paged, indexes)
+    _run(node, "versions s --count 30")
+    (setting,) = _run(node, "versions . -o json").records()
+    check_equal((setting["count"], setting["versions"]), (30, len(log)))
+    _says(_run(node, "versions s.db --count 1", 4), "s keeps versions")
+
+    backup = Path(workspace.path, "backup")
+    node.ctl("backup", "save", str(backup))
+    node.kill()
+    for each in (_restored(workspace, backup)[0], node.start()):
+        check_equal(_log(each, "s"), log)
+        _run(each, f"revert s {both} --undo -m back")
+        _holds(each, "s", {**start, "db": {**start["db"], "new": {"secret": "2"}}})
+        _says(_run(each, f"revert s {first} -m all"), "mount points stay")
+        _holds(each, "s", {**start, "db": {**start["db"], "new": {}}})
+    _run(node, "forget --versions s")
+    check_equal({change[3] for change in _log(node, "s")}, {None})
+    _run(node, f"get s.db.new.secret --at {single}", 1)
+    log = _log(node, "s")
+    _run(node, "move-subtree s.db --to parent")
+    check_equal(_log(node, "s"), log)
+    _run(node, "group set 3 read-only=yes")
+    _says(_run(node, "versions s --off --yes", 5), "s.db.new is in another group")
+    _says(_run(node, "versions s.db.new", 1), "different settings")
+    _run(node, "group set 3 read-only=default")
+    _run(node, "versions s --off --yes")
+    _says(_run(node, "versions ."), "none are kept")
 
 
 def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> None:
@@ -182,7 +240,7 @@ def test_revert_names_what_it_leaves_out(workspace: Workspace) -> None:
     _run(node, f"forget {_put(node, 'v.other 3')}")
     check_equal(_run(node, f"revert v {index} --undo").err, "")
     index = _run(node, "mv out v.in -o json").record()["index"]
-    _says(_run(node, f"revert v {index} --undo -m why", 4), "also writes outside the path")
+    check_equal(_run(node, f"revert v {index} --undo -m why").lines[:-1], ["- v.in", "+ out"])
 
 
 def test_an_undo_moves_keys_back_or_refuses(workspace: Workspace) -> None:
@@ -265,9 +323,11 @@ def test_revert_covers_mounted_subtrees_whose_past_is_known(workspace: Workspace
         _run(node, change)
         _run(node, f"revert app {index}")
         check_equal(_run(node, "ls -Rv app").lines, good, change)
-    _put(node, "app.url bad")
-    said = _run(node, f"revert app {index} -m why", 4).err
-    check("revert it without a message" in said and "unmount" not in said, said)
+    index = _put(node, "elsewhere 1")
+    for key in "app.url", "app.m.k", "app.m.inner.k":
+        _put(node, f"{key} bad")
+    _run(node, f"revert app {index} -m why")
+    check_equal(_run(node, "ls -Rv app").lines, good)
     index = _put(node, "elsewhere 1")
     _run(node, f"--group 2 forget {_put(node, 'app.m.k bad')}")
     for command in "diff", "revert":

@@ -6,7 +6,10 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/cli/cluster/dtctl_move_subtree.h"
 #include "dtkv/cli/dtctl_command.h"
+#include "dtkv/client/dt_client_txn.h"
+#include "dtkv/service/tree/document_move.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/service/cluster/admin_dispute.h"
@@ -88,6 +91,28 @@ static int s_repair (dtctl_t *self, dt_bytes_t path, uint32_t group)
     return rc;
 }
 
+// Only a move takes the versions of a directory along. The node has found no other obstacle to the mount.
+static int s_mount_by_moving (dtctl_t *self, dt_bytes_t path, uint32_t group, uint32_t flags)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    if (flags & DT_RECURSIVE) {
+        dt_txn_remove (txn, path, DT_RECURSIVE | DT_ABSENT_OK);
+    } else {
+        dt_txn_if_absent (txn, path);
+    }
+    dt_txn_mkdir (txn, path, flags & DT_PARENTS);
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_transaction (self->client, txn, &options, &result);
+    int rc = code == DT_SUCCESS ? dtctl_move_subtree_to (self, group) : dtctl_fail ("mount", path, code, result);
+    if (rc == 0) {
+        s_show (self, path, "lives in group", group);
+    }
+    dt_result_free (&result);
+    dt_txn_destroy (&txn);
+    return rc;
+}
+
 static int dtctl_mount (dtctl_t *self)
 {
     uint64_t group;
@@ -124,6 +149,9 @@ static int dtctl_mount (dtctl_t *self)
         dtctl_complain ("mount %s: nothing was changed; use --repair as described above",
                         self->args.arguments[0]);
         rc = DTCTL_EXIT_PRECONDITION;
+    } else if (code == DT_MOUNT_POINT && dt_result_reason (result) == DT_REASON_MUST_BE_ONE_GROUP &&
+               document_node_keeps_types (DTCTL_CALLER (self), result->group)) {
+        rc = s_mount_by_moving (self, path, (uint32_t) group, flags);
     } else if (code == DT_IS_LOCK_NODE) {
         rc = s_fail_lock (self, "mount");
     } else if (code == DT_HAS_CHILDREN) {

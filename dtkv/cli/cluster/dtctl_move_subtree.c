@@ -1,8 +1,10 @@
 // dtctl_move_subtree - the command move-subtree.
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_move_subtree.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -157,6 +159,30 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
     return rc;
 }
 
+int dtctl_move_subtree_to (dtctl_t *ctl, uint32_t group)
+{
+    admin_move_t self = {.group = group,
+                         .plan = {.goal.kind = CLUSTER_PLAN_SUBTREE, .steps_total = 100}};
+    dtctl_caller_t caller = dtctl_caller (ctl);
+    self.reconciler = (admin_reconciler_t){.caller = &caller.base};
+    (void) admin_link_home (&self.reconciler.link, &caller.base.cluster);
+    snprintf (self.reconciler.action, sizeof self.reconciler.action, "%s %s", ctl->command->name,
+              ctl->args.arguments[0]);
+    int rc = s_take_path (ctl, &self);
+    if (rc == 0 && !admin_move_find_plan (&self)) {
+        rc = admin_move_locate (&self);
+    }
+    if (rc == 0 && self.plan.state != 0) {
+        rc = admin_move_resume (&self);
+    } else if (rc == 0) {
+        rc = admin_move_choose_target (&self);
+        rc = rc ? rc : admin_move_start (&self);
+    }
+    rc = rc ? rc : dtctl_plan_follow (&self.reconciler, &self.plan, CLUSTER_PLAN_DONE, UINT64_MAX);
+    admin_move_deinit (&self);
+    return rc;
+}
+
 static int dtctl_move_subtree (dtctl_t *ctl)
 {
     admin_move_t self = {.plan = {.goal.kind = CLUSTER_PLAN_SUBTREE, .steps_total = 100}};
@@ -189,7 +215,7 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
     "Afterwards, one request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
-    "Versions that are kept at or below PATH arrive too. A move is refused if they are kept above it.\n"
+    "Kept versions arrive too.\n"
     "\n"
     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"

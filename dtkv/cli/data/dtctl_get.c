@@ -141,7 +141,7 @@ static int dtctl_get (dtctl_t *self)
     int code = dtctl_args_has (&self->args, "at")
                    ? dt_client_get_at (self->client, path, at, &options, &result)
                    : dt_client_get (self->client, path, &options, &result);
-    if (code == DT_COMPACTED && !meta && dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE) {
+    if ((code == DT_COMPACTED || (code == DT_CLIENT_REQ_ERROR && at)) && !meta && dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE) {
         // After a move, kept versions may have the value, though not its metadata.
         options.flags &= ~(uint32_t) DT_META;
         dt_result_free (&result);

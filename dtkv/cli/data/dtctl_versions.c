@@ -1,6 +1,7 @@
 #include "dtkv/cli/data/dtctl_versions.h"
 
 #include <inttypes.h>
+#include <jansson.h>
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl_command.h"
@@ -42,8 +43,11 @@ static void s_print (dtctl_t *self, const dt_versions_info_t *info)
 }
 
 typedef struct {
+    json_t
+        *paths; // Owned, or NULL if there is no walk. Each part of a subtree reports the same path.
     size_t count;
     bool has_mounts;
+    bool has_warned;
 } s_shown_t;
 
 // Print the settings in the path's group, or only get those of the path itself if `own` is given.
@@ -58,12 +62,19 @@ static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own, s_
     dt_iterator_t items;
     const bool is_readable = dt_result_versions (result, &items, &shown->has_mounts);
     for (dt_versions_info_t info; is_readable && dt_versions_info_next (&items, &info);) {
-        if (!own) {
+        if (own) {
+            *own = info.path.bytes == path.bytes ? info.limits : *own;
+        } else if (!json_object_getn (shown->paths, info.path.data, info.path.bytes)) {
+            (void) json_object_setn_new_nocheck (shown->paths, info.path.data, info.path.bytes,
+                                                 json_true ());
             s_print (self, &info);
             shown->count++;
-        } else if (info.path.bytes == path.bytes) {
-            *own = info.limits;
         }
+    }
+    if (!own && result->message.bytes > 0 && !shown->has_warned) {
+        dtctl_complain ("versions: %.*s", (int) result->message.bytes,
+                        (const char *) result->message.data);
+        shown->has_warned = true;
     }
     dt_result_free (&result);
     return is_readable && !items.malformed ? 0 : dtctl_fail_answer ("versions");
@@ -71,7 +82,7 @@ static int s_list (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t *own, s_
 
 static int s_show (dtctl_t *self, dt_bytes_t path)
 {
-    s_shown_t shown = {0};
+    s_shown_t shown = {.paths = json_object ()};
     const int rc = s_list (self, path, NULL, &shown);
     bool is_complete = !shown.has_mounts;
     if (rc == 0 && shown.has_mounts && self->group == 0) {
@@ -92,7 +103,8 @@ static int s_show (dtctl_t *self, dt_bytes_t path)
     } else if (rc == 0 && shown.count == 0) {
         dtctl_complain ("versions: none are kept at this path");
     }
-    return rc;
+    json_decref (shown.paths);
+    return rc == 0 && shown.has_warned ? DTCTL_EXIT_ERROR : rc;
 }
 
 static int s_set (dtctl_t *self, dt_bytes_t path, dt_versions_limits_t limits)
@@ -167,19 +179,50 @@ static int dtctl_versions (dtctl_t *self)
     return s_set (self, path, (dt_versions_limits_t){0});
 }
 
-// The history has the erased values too. `last` is the result of the last erasure.
-static int s_forget_history (dtctl_t *self, const dt_result_t *last, uint64_t erased)
+// The history has the erased values too. `last` is a result from the group, since the last erasure.
+static int s_forget_in_group (dtctl_t *self, const dt_result_t *last)
 {
     dt_call_options_t options = dtctl_write_options (self, 0);
     options.group = last->group;
     dt_result_t *result;
     const int code = dt_client_forget (self->client, last->index, &options, &result);
     if (code != DT_SUCCESS && code != DT_COMPACTED) {
-        dtctl_complain (
-            "forget: the versions are erased, but get --at may still show their values");
         return dtctl_fail_free ("forget", dt_bytes (NULL, 0), code, &result);
     }
     dt_result_free (&result);
+    return 0;
+}
+
+static int s_forget_in_parts (dtctl_t *self, dt_bytes_t path)
+{
+    client_walk_t walk =
+        client_walk (self->client, path, dtctl_call_options (self, DT_KEYS_ONLY), 0);
+    int rc = 0;
+    while (rc == 0 && client_walk_next (&walk)) {
+        dt_call_options_t options = dtctl_call_options (self, 0);
+        options.read_mode = DT_READ_LINEARIZABLE;
+        dt_result_t *result;
+        const int code = dt_client_get (self->client, walk.path, &options, &result);
+        rc = code == DT_SUCCESS ? s_forget_in_group (self, result)
+                                : dtctl_fail ("forget", walk.path, code, result);
+        dt_result_free (&result);
+        client_walk_enter (&walk, 0);
+    }
+    rc = rc == 0 && walk.code ? dtctl_fail ("forget", walk.path, walk.code, walk.result) : rc;
+    (void) client_walk_end (&walk);
+    return rc;
+}
+
+static int s_forget_history (dtctl_t *self, dt_bytes_t path, const dt_result_t *last,
+                             uint64_t erased)
+{
+    int rc = s_forget_in_group (self, last);
+    rc = rc ? rc : s_forget_in_parts (self, path);
+    if (rc != 0) {
+        dtctl_complain (
+            "forget: the versions are erased, but get --at may still show their values");
+        return rc;
+    }
     dtctl_output_simple (self->out,
                          "values erased: %" PRIu64 "; history forgotten up to index %" PRIu64 "\n",
                          erased, last->index);
@@ -208,7 +251,7 @@ int dtctl_forget_versions (dtctl_t *self)
         } else if (!dt_result_versions_forget (result, &erased, &cursor)) {
             rc = dtctl_fail_written ("forget");
         } else if (cursor.index == 0) {
-            rc = s_forget_history (self, result, total + erased);
+            rc = s_forget_history (self, path, result, total + erased);
             break;
         }
     }

@@ -55,8 +55,7 @@ static msgpack_cursor_t s_open (dt_bytes_t run)
     return cursor;
 }
 
-// In the order of paths, a directory's contents follow it directly.
-static int s_compare (dt_bytes_t one, dt_bytes_t other)
+int client_compare_paths (dt_bytes_t one, dt_bytes_t other)
 {
     const uint8_t *a = one.data, *b = other.data;
     for (size_t i = 0; i < one.bytes && i < other.bytes; i++) {
@@ -69,7 +68,7 @@ static int s_compare (dt_bytes_t one, dt_bytes_t other)
 
 static bool s_is_beyond (const s_diff_t *self, dt_bytes_t path)
 {
-    return self->last.bytes > 0 && s_compare (path, s_view (&self->last)) > 0;
+    return self->last.bytes > 0 && client_compare_paths (path, s_view (&self->last)) > 0;
 }
 
 static void s_end_at (s_diff_t *self, dt_bytes_t path)
@@ -135,7 +134,9 @@ static bool s_merge (s_diff_t *self, dt_bytes_t run)
     const uint32_t most = self->range.items_max ? self->range.items_max : PAGE_ITEMS;
     dt_buffer_t merged = {0};
     for (uint32_t count = 1; has[0] || has[1]; count++) {
-        const int order = !has[1] ? -1 : !has[0] ? 1 : s_compare (items[0].path, items[1].path);
+        const int order = !has[1]   ? -1
+                          : !has[0] ? 1
+                                    : client_compare_paths (items[0].path, items[1].path);
         const s_item_t item = order == 0 ? s_join (items[0], items[1]) : items[order > 0];
         if (s_is_beyond (self, item.path)) {
             break;

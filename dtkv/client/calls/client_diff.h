@@ -19,4 +19,7 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
                  const dt_call_options_t *options, const client_diff_hooks_t *hooks,
                  dt_result_t **result_p);
 
+// Returns < 0, 0 or > 0. In the order of paths, a directory's contents follow it directly.
+int client_compare_paths (dt_bytes_t one, dt_bytes_t other);
+
 #endif // CLIENT_DIFF_H

@@ -1,6 +1,7 @@
 // Requests about the past.
 
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_versions_parts.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
@@ -81,6 +82,38 @@ static dt_result_t *s_get_before_move (dt_client_t *self, dt_bytes_t path, uint6
     return found;
 }
 
+// The history of a part does not know the indexes of the other groups in a subtree that keeps versions.
+// Those have no metadata, and miss temporary keys. Returns the result, or NULL if they do not help.
+static dt_result_t *s_get_kept (dt_client_t *self, dt_bytes_t path, uint64_t index,
+                                const dt_call_options_t *options)
+{
+    dt_result_t *present = NULL, *diff = NULL, *found = NULL;
+    dt_iterator_t items;
+    dt_diff_item_t item;
+    dt_node_t node;
+    const dt_versions_diff_t since = {.index = index};
+    // The key had its present value if no difference shows both before and after that is read.
+    for (int round = 0; round < 2; round++) {
+        if (client_versions_diff (self, path, since, options, &diff) != DT_SUCCESS ||
+            !dt_result_diff (diff, &items, NULL)) {
+            break;
+        }
+        if (dt_diff_item_next (&items, &item)) {
+            found = s_before_change (diff, path);
+            break;
+        }
+        if (round > 0) {
+            found = client_result_copy (present);
+        } else if (dt_client_get (self, path, options, &present) != DT_SUCCESS ||
+                   !dt_result_node (present, &node) || node.flags != 0) {
+            break;
+        }
+    }
+    dt_result_free (&present);
+    dt_result_free (&diff);
+    return found;
+}
+
 int dt_client_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
                       const dt_call_options_t *options, dt_result_t **result_p)
 {
@@ -89,6 +122,9 @@ int dt_client_get_at (dt_client_t *self, dt_bytes_t path, uint64_t index,
     int code = s_get_at (self, path, index, options, &result);
     const bool has_moved = code == DT_COMPACTED && dt_result_reason (result) == DT_REASON_BEFORE_MOVE;
     dt_result_t *found = has_moved ? s_get_before_move (self, path, index, given) : NULL;
+    if (!found && (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR) && given.flags == 0) {
+        found = s_get_kept (self, path, index, &given);
+    }
     if (found) {
         dt_result_free (&result);
         result = found;

@@ -9,11 +9,13 @@
 enum { PAGE_CHANGES = 5000 };
 
 typedef struct {
-    uint64_t limit;            // The most writes.
-    uint64_t before;           // Only writes with a lower index are shown.
-    json_t *items;             // The writes, newest first.
-    json_t *write;             // The last item while it still takes changes, or else NULL.
-    uint64_t index;            // Of the last item.
+    uint64_t limit;  // The most writes.
+    uint64_t before; // Only the writes before this index are shown.
+    const document_log_t *log;
+    uint64_t stamp; // Of the write at which the reading has stopped, in order to skip it; or 0.
+    json_t *items;  // The writes, newest first.
+    json_t *write;  // The last item while it still takes changes, or else NULL.
+    uint64_t index; // Of the last item.
     console_changes_t changes; // Of `write`.
     size_t count, bytes;       // Of the changes of all finished items.
     bool is_full;              // An older write did not fit.
@@ -44,8 +46,9 @@ static void s_begin_write (s_page_t *self, const dt_version_t *version)
 static bool s_take (void *user, const dt_version_t *version, document_retype_t retype)
 {
     s_page_t *self = user;
-    if (version->index >= self->before) {
-        return true;
+    if (version->index == self->before) {
+        self->stamp = self->log->stamp;
+        return false;
     }
     if (version->index != self->index) {
         s_finish_write (self);
@@ -59,6 +62,7 @@ static bool s_take (void *user, const dt_version_t *version, document_retype_t r
     json_t *item =
         console_changes_add (&self->changes, version->path, version->before, version->after);
     console_changes_set_types (item, retype.before, retype.after);
+    self->stamp = item ? 0 : self->log->stamp;
     return item != NULL;
 }
 
@@ -70,15 +74,17 @@ static void s_answer (s_page_t *self, console_caller_t *caller)
         .user = self};
     document_log_t *log = &typed.log;
     if (self->before != UINT64_MAX) { // An index of 0 would begin with the newest write.
-        log->cursor.index = self->before > 1 ? self->before - 1 : 1;
+        log->cursor.index = self->before > 1 ? self->before : 1;
     }
+    self->log = log;
     int rc = 0;
     for (bool more = true; rc == 0 && more;) {
         rc = document_typed_log_page (&typed);
         more = log->has_more;
-        if (self->changes.has_more) { // Skip the rest of this write without reading it.
+        if (self->stamp != 0) { // Skip the rest of this write without reading it.
             s_finish_write (self);
-            log->cursor = (dt_versions_cursor_t){.index = self->index - 1};
+            log->cursor = (dt_versions_cursor_t){.index = self->stamp - 1};
+            self->stamp = 0;
             more = log->cursor.index > 0;
         }
     }

@@ -339,6 +339,8 @@ static dtkv_used_t s_size_of_keys (const dtkv_tree_t *tree, const dt_buffer_t *t
     dtkv_used_t size = dtkv_tree_used (tree, top->data, top->bytes);
     const dtkv_directory_t *directory = dtkv_find_directory (tree, top->data, top->bytes);
     size.bytes -= directory ? dtkv_tree_copied (tree, directory) : 0;
+    size.bytes -= dtkv_versions_bytes (tree->versions, top->data, top->bytes) -
+                  dtkv_versions_whole_bytes (tree->versions, top);
     return size;
 }
 

@@ -286,6 +286,9 @@ static void s_purge (dtkv_mover_t *self, const dt_entry_t *entry)
             s_remove_parents (tree, &change, path);
         }
     }
+    if (is_gone && tree->versions) {
+        dtkv_versions_schedule_all (tree->versions);
+    }
     if (is_gone && self->agreed->has_corrections) {
         dtkv_guests_close_idle (self);
     }

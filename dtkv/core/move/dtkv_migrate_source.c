@@ -85,7 +85,7 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     dtkv_export_drop (self->mover); // Its references would make the next call copy every topic.
     dtkv_topic_move_hide (tree, &departure->path);
     dtkv_hidden_hide (tree, dtkv_node_directory (top), mount);
-    dtkv_versions_note_switch (tree->versions, &departure->path);
+    dtkv_versions_note_switch (tree->versions, &departure->path, self->context.change.index);
     dtkv_departure_enter (departure, PROTOCOL_SUBTREE_SWITCHED);
     departure->switch_index = self->context.change.index;
     dt_assert (&tree->hidden.top->node == top);

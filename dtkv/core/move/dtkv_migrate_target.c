@@ -12,6 +12,7 @@
 #include "dtkv/core/topic/dtkv_topic_import.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_index.h"
 
@@ -231,6 +232,14 @@ static int s_take_topics (dtkv_stepping_t *self)
     return 0;
 }
 
+// Continue in a range of indexes that is not the source's (ADR 0094).
+static void s_move_apart (dtkv_stepping_t *self, uint32_t group)
+{
+    const uint64_t apart =
+        protocol_index_apart (group, self->context.change.index, self->step.source_index);
+    dtkv_stepping_exceed (self, apart - 1);
+}
+
 static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
 {
     const dtkv_step_t *step = &self->step;
@@ -245,8 +254,13 @@ static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
                                              : s_take_record (self, &rest, &budget);
     }
     code = code ? code : s_take_topics (self);
-    dtkv_used_t size = step->is_last ? dtkv_hidden_size (self->mover->tree) : step->size;
-    size.bytes += step->is_last ? dtkv_versions_hidden_bytes (self->mover->tree) : 0;
+    const dtkv_tree_t *tree = self->mover->tree;
+    if (dtkv_stamps_latest (tree->versions) != 0) { // Both groups may write to one log meanwhile.
+        s_move_apart (self, tree->migration.group_id);
+    }
+    dtkv_used_t size = step->is_last ? dtkv_hidden_size (tree) : step->size;
+    size.bytes +=
+        step->is_last ? dtkv_versions_whole_bytes (tree->versions, &tree->hidden.path) : 0;
     if (code == 0 && (size.keys != step->size.keys || size.bytes != step->size.bytes)) {
         code = dtkv_refuse (self->context.why, DTKV_BAD_CHANGE,
                             "the copy has %" PRIu64 " keys of %" PRIu64
@@ -303,7 +317,7 @@ static void s_reveal (dtkv_stepping_t *self)
     dtkv_enclaves_serve (tree, &path);
     dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
     dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
-    dtkv_versions_note_switch (tree->versions, &path);
+    dtkv_versions_note_switch (tree->versions, &path, self->step.source_index);
     dt_buffer_deinit (&path);
 }
 
@@ -321,9 +335,7 @@ static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
     }
     dtkv_stepping_exceed (self, self->step.source_index);
     if (self->mover->agreed->has_corrections) {
-        const uint64_t apart = protocol_index_apart (
-            self->step.groups.target, self->context.change.index, self->step.source_index);
-        dtkv_stepping_exceed (self, apart - 1);
+        s_move_apart (self, self->step.groups.target);
     }
     dt_buffer_t enclaves = {0};
     dtkv_borders_write (&tree->hidden.mounts, DTKV_ENCLAVE, &enclaves);

@@ -5,9 +5,14 @@
 // row once, and again if it changes. A page has them among its node records, in records that are runs of
 // msgpack values:
 //
-//     DTKV_RECORD_ROW, the scope's path, count, keep_ms, oldest_index, versions, its T row or ""
+//     DTKV_RECORD_ROW, the scope's path, count, keep_ms, oldest_index, its T row or "", root_bytes,
+//     the stamp and the index of `first`, split_stamp, lost_stamp, joined_stamp
 //     for each row: 'V' or 'W', the index, the path, whether the row exists, its words and data
 //     0
+//
+// A part of a subtree that keeps versions (ADR 0099) travels as a scope at the moved path. Each of its V
+// rows comes with its two W rows, and takes them along when it goes. If the target has a scope above the
+// path, the rows join that scope.
 //
 // The target gives each scope an id of its own, and converts the cluster time of each write. Release 0.3.0
 // refuses such a record, because its second byte is not valid as the flags of a node.
@@ -22,7 +27,7 @@
 typedef struct {
     dtkv_versions_t *versions; // Borrowed. NULL until the tree has versions.
     const dt_buffer_t *top;    // Borrowed: the subtree's path.
-    uint64_t begun_index;      // The rows of later writes are all in `changed`.
+    dtkv_stamped_t begun;      // The rows of later writes are all in `changed`.
     dt_buffer_t scope;         // The path of the scope that the first pass is in,
     dt_buffer_t passed;        // and the key of the last row that it has sent of that.
     // Under a scope's id, its path. Under the id and a row's key, whether the target may have that row.

@@ -60,7 +60,8 @@ bool dtkv_cross_step_read (dtkv_cross_step_t *self, msgpack_slice_t payload)
 {
     return s_read (self, LAYOUT (dtkv_cross_step_t, body), payload) && self->kind > 0 &&
            self->kind < DTKV_CROSS_KINDS && self->needs <= RAFT_ROOM_NONE &&
-           (self->home | self->node | self->round) <= UINT32_MAX && self->operation <= UINT8_MAX;
+           (self->home | self->node | self->round) <= UINT32_MAX && self->operation <= UINT8_MAX &&
+           self->stamp <= INT64_MAX;
 }
 
 void dtkv_verdict_write (const dtkv_verdict_t *self, dt_buffer_t *out)
@@ -79,6 +80,7 @@ void dtkv_vote_write (const dtkv_vote_t *self, dt_buffer_t *out)
     msgpack_write_uint (out, self->code);
     msgpack_write_uint (out, self->failed_item);
     msgpack_write_uint (out, self->ticket);
+    msgpack_write_uint (out, self->stamp);
     msgpack_write_bool (out, self->is_provisional);
     s_write_bytes (out, self->outcome);
     s_write_bytes (out, self->answers);
@@ -91,6 +93,7 @@ bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor)
     self->code = (uint32_t) msgpack_cursor_uint_max (cursor, INT8_MAX);
     self->failed_item = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     self->ticket = msgpack_cursor_uint (cursor);
+    self->stamp = msgpack_cursor_uint_max (cursor, INT64_MAX);
     self->is_provisional = msgpack_cursor_bool (cursor);
     self->outcome = msgpack_cursor_bytes (cursor);
     self->answers = msgpack_cursor_bytes (cursor);

@@ -54,6 +54,7 @@ typedef struct {
     uint64_t session_id, session_seq, session_ack; // and its session in the home.
     uint64_t operation;
     uint64_t least_index; // The group's indexes continue above it, because it takes over paths.
+    uint64_t stamp, decided_index; // COMMIT: as in the home's verdict.
     msgpack_slice_t body;
     msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
     msgpack_slice_t votes;     // DECIDE: those of the other groups, in the order of their parts.
@@ -70,6 +71,7 @@ typedef struct {
     uint32_t code;           // Of the part.
     uint32_t failed_item;    // If an atomic batch has failed: at which of this group's items.
     uint64_t ticket;         // Of its hold; 0 if the part was refused without one.
+    uint64_t stamp;          // That the group proposes for kept versions (ADR 0099); or 0.
     bool is_provisional;     // The reply to COMMIT will differ from `reply`, and is the true one.
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
     msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.
@@ -90,10 +92,12 @@ typedef enum {
 
 // The reply to a step: one msgpack array of these fields.
 typedef struct {
-    uint64_t kind;         // A dtkv_verdict_kind_t.
-    uint64_t index;        // Of the entry.
-    uint64_t mounts;       // The digest of the group's mount points.
-    uint64_t blamed;       // The part whose failure is the answer.
+    uint64_t kind;   // A dtkv_verdict_kind_t.
+    uint64_t index;  // Of the entry.
+    uint64_t mounts; // The digest of the group's mount points.
+    uint64_t blamed; // The part whose failure is the answer.
+    uint64_t stamp,
+        decided_index;     // COMMITTED: the highest proposal, and the index of the decision.
     msgpack_slice_t freed; // See dtkv_holds_take.
     msgpack_slice_t list;
     msgpack_slice_t findings; // Of the trial (dtkv_piece.h).

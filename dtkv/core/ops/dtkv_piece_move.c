@@ -9,6 +9,7 @@
 #include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 typedef struct {
@@ -183,6 +184,9 @@ static int s_arrive (dtkv_context_t *context, const dtkv_request_t *request)
         const s_key_t key = s_read_key (&cargo);
         code = cargo.rc ? DTKV_CLIENT_REQ_ERROR : s_unload (context, request, &key, &whole);
         context->body->bytes = reply_at;
+    }
+    if (code == 0) {
+        dtkv_versions_note_move (context->tree->versions, &request->path, &request->to);
     }
     dt_buffer_deinit (&whole);
     return dtkv_reply_nil (context, code);

@@ -13,6 +13,7 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
 #include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/protocol_stamp.h"
 
 // The puts, mkdir_temp, update_ttl and increment.
 typedef struct {
@@ -65,6 +66,9 @@ typedef struct {
 typedef struct {
     uint64_t count, keep_ms, index;
     uint64_t mode; // Of versions_diff.
+    uint64_t parts;      // A protocol_parts_t.
+    uint64_t root_bytes; // Of versions_set.
+    protocol_moment_t moment; // Of versions_diff: what all groups together know about the index.
 } dtkv_versions_request_t;
 
 // Topics, their restore, and positions.

@@ -168,7 +168,8 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
         return "is mounted in the subtree, but has no permanent directory or topic there; unmount "
                "it first";
     }
-    if (dtkv_versions_overlap (tree->versions, path)) {
+    const bool returns = groups->holder == groups->target && dtkv_subtree_may_have_borders (tree);
+    if (dtkv_versions_overlap (tree->versions, path) && !returns) {
         return "keeps versions at the path";
     }
     if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
@@ -403,7 +404,7 @@ static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request
 static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
 {
     dtkv_used_t size = tree->hidden.top ? dtkv_hidden_size (tree) : (dtkv_used_t){0};
-    size.bytes += dtkv_versions_hidden_bytes (tree);
+    size.bytes += dtkv_versions_whole_bytes (tree->versions, &tree->hidden.path);
     size.disk = dtkv_topic_move_bytes (tree->topics, &tree->hidden.path);
     return size;
 }

@@ -1,14 +1,19 @@
 // versions_diff: how the present differs from a kept state, in the form of the reply to diff.
 
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
+#include "dtkv/core/tree/dtkv_switches.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_index.h"
 
 enum {
     MODE_MERGE = 2,     // The highest mode. All but 0 undo a write.
@@ -19,8 +24,11 @@ enum {
 typedef struct {
     const dtkv_view_t *view;
     dtkv_scope_t scope;
-    uint64_t index;      // Of the state to go back to.
+    uint64_t asked;      // The index of the state to go back to, as the client knows it.
+    uint64_t index;      // The same as rows have it, so it may be a stamp.
+    uint64_t latest;     // A change after `index` and up to this may have come before that state.
     bool is_undo;        // Only the paths that the next entry changed go back.
+    bool has_write;      // That entry is known to be `index` + 1.
     bool is_write_whole; // All versions that this entry made are kept.
     bool merges_types;   // The caller deals with `%types` keys that were changed again.
     bool reports_lost;   // See MODE_LOST.
@@ -34,16 +42,34 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
                                         (request->versions.index > 0 ? MODE_MERGE : 0));
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
+    request->versions.parts = dtkv_decoder_optional (decoder, PROTOCOL_PARTS_PAGE);
+    request->versions.moment.kind = dtkv_decoder_optional (decoder, PROTOCOL_MOMENT_AMBIGUOUS);
+    request->versions.moment.least = dtkv_decoder_optional (decoder, INT64_MAX);
+    request->versions.moment.most = dtkv_decoder_optional (decoder, INT64_MAX);
+}
+
+// Words for the write with a stamp, whose index may no longer be known.
+typedef struct {
+    char text[32];
+} s_named_t;
+
+static s_named_t s_name (const s_diff_t *self, uint64_t stamp)
+{
+    s_named_t named = {"a later index"};
+    const uint64_t index = dtkv_stamps_index (self->view->tree->versions, &self->scope, stamp);
+    if (index > 0 || stamp == 0) {
+        snprintf (named.text, sizeof named.text, "index %" PRIu64, index);
+    }
+    return named;
 }
 
 static int s_refuse_lost (const s_diff_t *self, msgpack_slice_t path, dtkv_state_t state)
 {
-    return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path,
-                                 " at index %" PRIu64 " %s index %" PRIu64, self->index,
-                                 state.kind == DTKV_STATE_ERASED
-                                     ? "had a value that was erased; its next version begins at"
-                                     : "is not kept; its versions go back to",
-                                 state.until_index);
+    return dtkv_versions_refuse (
+        self->view->why, DTKV_COMPACTED, path, " at index %" PRIu64 " %s %s", self->asked,
+        state.kind == DTKV_STATE_ERASED ? "had a value that was erased; its next version begins at"
+                                        : "is not kept; its versions go back to",
+        s_name (self, state.until_index).text);
 }
 
 // Temporary keys, locks and topics have no versions, so the directories that hold them must stay.
@@ -87,9 +113,18 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     const dtkv_state_t before = dtkv_state_at (tree, &self->scope, path, self->index);
     const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN
                                  ? !self->is_write_whole
-                                 : before.until_index == self->index + 1;
-    if (before.until_index == 0 || (self->is_undo && !is_in_write)) {
+                                 : self->has_write && before.until_index == self->index + 1;
+    if (before.until_index == 0 || (self->is_undo && !is_in_write) ||
+        dtkv_versions_is_away (tree->versions, path)) {
         return 0;
+    }
+    if (before.kind != DTKV_STATE_UNKNOWN && before.until_index <= self->latest) {
+        return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path,
+                                     " was changed at %s, and it is not known whether that came "
+                                     "before index %" PRIu64
+                                     ", which belongs to another group; use "
+                                     "an index that dtctl log shows",
+                                     s_name (self, before.until_index).text, self->asked);
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
     if (before.kind >= DTKV_STATE_ERASED) {
@@ -109,9 +144,8 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
         self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
     if (!dtkv_state_equals (after, now) && !(self->merges_types && dtkv_versions_is_types (path))) {
         return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
-                                     " was changed again at index %" PRIu64
-                                     "; undo the later changes first",
-                                     after.until_index);
+                                     " was changed again at %s; undo the later changes first",
+                                     s_name (self, after.until_index).text);
     }
     s_write_item (out, path, before, node);
     return 0;
@@ -129,7 +163,8 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
     dt_buffer_t buffer = {0};
     dtkv_page_t page;
     int code = 0;
-    msgpack_write_array (reply, 2);
+    const bool refers = request->versions.parts && dtkv_scope_has_stamps (&self->scope);
+    msgpack_write_array (reply, refers ? 3 : 2);
     dtkv_page_open (&page, reply, DTKV_VERSIONS_STEP, request->bytes_max);
     for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {
         const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
@@ -149,8 +184,66 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
     } else {
         msgpack_write_nil (reply);
     }
+    if (refers) {
+        dtkv_versions_refer (self->view->tree, &request->path, reply);
+    }
     dt_buffer_deinit (&buffer);
     return code;
+}
+
+static int s_refuse_future (const dtkv_view_t *view, uint64_t index)
+{
+    return dtkv_refuse (view->why, DTKV_CLIENT_REQ_ERROR, "index %" PRIu64 " is in the future",
+                        index);
+}
+
+// These two find what the request's index stands for. They return 0 or a code.
+static int s_place_index (s_diff_t *self, const dtkv_request_t *request)
+{
+    const dtkv_view_t *view = self->view;
+    const uint64_t index = request->versions.index;
+    const dtkv_switch_t *arrival = dtkv_switches_last_arrival (view->switches, request->path.data,
+                                                               request->path.bytes, UINT64_MAX);
+    if (dtkv_switches_is_foreign (view->switches, arrival, index)) {
+        return dtkv_refuse_foreign_index (view->why, index);
+    }
+    const dtkv_row_t *write = dtkv_scope_write (view->tree->versions, &self->scope, index);
+    self->index = self->asked;
+    self->has_write = true;
+    self->is_write_whole = write && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL;
+    return index > view->applied_index ? s_refuse_future (view, index) : 0;
+}
+
+static int s_place_stamp (s_diff_t *self, const dtkv_request_t *request)
+{
+    const dtkv_view_t *view = self->view;
+    const dtkv_scope_t *scope = &self->scope;
+    const uint64_t index = request->versions.index;
+    protocol_moment_t moment;
+    const int code = dtkv_versions_place (view, request, scope, &moment);
+    if (code) {
+        return code;
+    }
+    if (moment.kind == PROTOCOL_MOMENT_AMBIGUOUS) {
+        return dtkv_refuse (view->why, DTKV_CAS_MISMATCH,
+                            "the log has two entries with index %" PRIu64
+                            "; name a path that only one of them has changed",
+                            index);
+    }
+    const bool is_old =
+        index < scope->first.index && scope->first.index - index < PROTOCOL_INDEX_DISTANCE;
+    if (moment.kind == PROTOCOL_MOMENT_UNKNOWN && !is_old) {
+        return index > view->applied_index ? s_refuse_future (view, index)
+                                           : dtkv_refuse_foreign_index (view->why, index);
+    }
+    self->has_write = moment.kind >= PROTOCOL_MOMENT_WRITE && moment.least > 0;
+    self->index = dtkv_least (moment.least, moment.most) - (self->is_undo && self->has_write);
+    self->latest = self->is_undo ? 0 : protocol_moment_latest (moment);
+    // Without a row, this group either had no share in the write, or has lost all of it.
+    const dtkv_row_t *write = dtkv_scope_write (view->tree->versions, scope, moment.least);
+    self->is_write_whole = moment.kind == PROTOCOL_MOMENT_WRITE &&
+                           moment.least > (write ? scope->joined_stamp : scope->lost_stamp);
+    return 0;
 }
 
 static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
@@ -158,28 +251,22 @@ static int s_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_bu
     const uint64_t mode = request->versions.mode % MODE_LOST;
     dt_assert (mode == 0 || request->versions.index > 0);
     s_diff_t self = {.view = view,
-                     .index = request->versions.index - (mode > 0),
+                     .asked = request->versions.index - (mode > 0),
                      .is_undo = mode > 0,
                      .merges_types = mode == MODE_MERGE,
                      .reports_lost = request->versions.mode >= MODE_LOST};
-    const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    if (code == 0) {
+        code = dtkv_scope_has_stamps (&self.scope) ? s_place_stamp (&self, request)
+                                                   : s_place_index (&self, request);
+    }
     if (code) {
         return code;
-    }
-    if (request->versions.index > view->applied_index) {
-        return dtkv_refuse (view->why, DTKV_CLIENT_REQ_ERROR, "index %" PRIu64 " is in the future",
-                            request->versions.index);
     }
     if (self.index < self.scope.oldest_index) {
         return s_refuse_lost (&self, (msgpack_slice_t){request->path.data, request->path.bytes},
                               (dtkv_state_t){.until_index = self.scope.oldest_index});
     }
-    dt_buffer_t key = {0};
-    const dtkv_row_t *write = dtkv_rows_get (
-        &view->tree->versions->rows,
-        dtkv_write_key (&key, &self.scope, request->versions.index, (msgpack_slice_t){0}));
-    dt_buffer_deinit (&key);
-    self.is_write_whole = write && dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL;
     return s_write_page (&self, request, reply);
 }
 
@@ -201,7 +288,8 @@ bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *reques
     dtkv_scope_t scope;
     if (index >= tree->migration.switch_index || index < tree->forgotten ||
         (request->flags & (PROTOCOL_FLAG_META | PROTOCOL_FLAG_NO_VALUES)) ||
-        dtkv_versions_lookup (tree, request, &scope, NULL) != 0) {
+        dtkv_versions_lookup (tree, &(dtkv_request_t){.path = request->path}, &scope, NULL) != 0 ||
+        (dtkv_scope_has_stamps (&scope) && index > scope.first.index)) {
         return false;
     }
     const dtkv_state_t state = dtkv_state_at (

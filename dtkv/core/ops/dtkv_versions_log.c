@@ -11,6 +11,7 @@ typedef struct {
     msgpack_slice_t top; // The request's path.
     dtkv_page_t page;
     uint64_t index;    // The log continues with the newest write up to this index; 0 at the end.
+    uint64_t given;    // PROTOCOL_STAMP_GIVEN if that is a stamp; otherwise 0.
     dt_buffer_t after; // The last path of the write at `index` that was shown; or empty.
     dt_buffer_t key;   // Scratch space.
     dt_buffer_t path;  // Likewise.
@@ -41,18 +42,22 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
         s_pass (self, path);
         return true;
     }
+    if (change && dtkv_versions_is_away (self->tree->versions, path)) {
+        s_pass (self, path);
+        return true;
+    }
     const dtkv_row_t *version =
         change ? dtkv_versions_seek (self->tree->versions, path.bytes, path, self->index, true)
                : NULL;
     const dtkv_state_t unknown = {.kind = DTKV_STATE_UNKNOWN};
     const dtkv_state_t after =
         change ? (dtkv_state_t){.kind = dtkv_row_word (change, DTKV_CHANGE_KIND)} : unknown;
-    const msgpack_slice_t text = dtkv_row_data (write, DTKV_WRITE_WORDS);
+    const msgpack_slice_t text = dtkv_write_text (write);
     const uint32_t name_bytes = (uint32_t) dtkv_row_word (write, DTKV_WRITE_NAME_BYTES);
     dt_buffer_t *out = self->page.reply;
     const size_t start = out->bytes;
-    msgpack_write_array (out, 10);
-    msgpack_write_uint (out, self->index);
+    msgpack_write_array (out, self->given ? 11 : 10);
+    msgpack_write_uint (out, dtkv_write_index (write));
     msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WALL_MS));
     msgpack_write_uint (out, dtkv_row_word (write, DTKV_WRITE_WRITER));
     msgpack_write_bin (out, text.data, name_bytes);
@@ -66,6 +71,9 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
     const msgpack_slice_t source =
         change ? dtkv_row_data (change, DTKV_CHANGE_WORDS) : (msgpack_slice_t){0};
     msgpack_write_bin (out, source.bytes ? source.data : path.data, (uint32_t) source.bytes);
+    if (self->given) {
+        msgpack_write_uint (out, self->index | self->given);
+    }
     if (!dtkv_page_keep (&self->page, start)) {
         return false;
     }
@@ -103,26 +111,59 @@ static bool s_step (s_log_t *self)
     return true;
 }
 
+static int s_tell_moment (const dtkv_view_t *view, const dtkv_request_t *request,
+                          const dtkv_scope_t *scope, dt_buffer_t *reply)
+{
+    const protocol_moment_t moment = dtkv_versions_moment (view, scope, request->versions.index);
+    msgpack_write_array (reply, 5);
+    msgpack_write_uint (reply, moment.kind);
+    msgpack_write_uint (reply, moment.least);
+    msgpack_write_uint (reply, moment.most);
+    msgpack_write_uint (reply, dtkv_scope_root (scope).bytes);
+    dtkv_versions_refer (view->tree, &request->path, reply);
+    return DTKV_SUCCESS;
+}
+
+// In a scope with stamps, begin at the stamp of the request's index. Returns 0 or a code.
+static int s_place (s_log_t *self, const dtkv_view_t *view, const dtkv_request_t *request)
+{
+    self->given = PROTOCOL_STAMP_GIVEN;
+    protocol_moment_t moment = {PROTOCOL_MOMENT_EXACT, .most = PROTOCOL_STAMP_GIVEN - 1};
+    const int code =
+        request->versions.index ? dtkv_versions_place (view, request, &self->scope, &moment) : 0;
+    self->index = protocol_moment_latest (moment);
+    return code;
+}
+
 int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     s_log_t self = {.tree = view->tree,
                     .top = {request->path.data, request->path.bytes},
                     .index = request->versions.index ? request->versions.index : UINT64_MAX};
-    const int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    int code = dtkv_versions_lookup (view->tree, request, &self.scope, view->why);
+    const bool has_stamps = code == 0 && dtkv_scope_has_stamps (&self.scope);
+    if (has_stamps && request->versions.parts == PROTOCOL_PARTS_MOMENT) {
+        return s_tell_moment (view, request, &self.scope, reply);
+    }
+    code = has_stamps ? s_place (&self, view, request) : code;
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
+    const bool refers = has_stamps && request->versions.parts;
     dt_buffer_append (&self.after, request->after.data, request->after.bytes);
-    msgpack_write_array (reply, 3);
+    msgpack_write_array (reply, refers ? 4 : 3);
     dtkv_page_open (&self.page, reply, DTKV_VERSIONS_STEP, view->limits->list_bytes_max);
     uint32_t steps = 0;
     while (steps < DTKV_VERSIONS_STEP && s_step (&self)) {
         steps++;
     }
     dtkv_page_close (&self.page);
-    msgpack_write_uint (reply, self.index);
+    msgpack_write_uint (reply, self.index ? self.index | self.given : 0);
     msgpack_write_bin (reply, self.after.bytes ? self.after.data : self.top.data,
                        (uint32_t) self.after.bytes);
+    if (refers) {
+        dtkv_versions_refer (view->tree, &request->path, reply);
+    }
     dt_buffer_deinit (&self.after);
     dt_buffer_deinit (&self.key);
     dt_buffer_deinit (&self.path);

@@ -13,7 +13,7 @@
 #include "transport/protocol/protocol_ledger.h"
 
 enum {
-    ELEMENTS = 17,
+    ELEMENTS = 18,
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
@@ -64,6 +64,7 @@ static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
     s_write_bytes (out, hold->body);
     s_write_bytes (out, hold->refusals);
     s_write_bytes (out, hold->caller);
+    msgpack_write_uint (out, hold->stamp);
 }
 
 static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
@@ -88,6 +89,7 @@ static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
     hold.body = msgpack_cursor_bytes (cursor);
     hold.refusals = msgpack_cursor_bytes (cursor);
     hold.caller = msgpack_cursor_bytes (cursor);
+    hold.stamp = msgpack_cursor_uint_max (cursor, INT64_MAX);
     return hold;
 }
 

@@ -43,6 +43,7 @@ typedef struct {
     uint64_t key;           // The principal of the client's request, as in dt_entry_t.
     uint64_t writer;        // The principal's number.
     uint64_t tried_index;   // The entry that has tried the write out; 0 if none has.
+    uint64_t stamp;         // DECIDED: under which kept versions file the write; or 0.
     uint32_t state;         // A dtkv_hold_state_t.
     uint32_t home;          // The group that decides.
     uint32_t node;          // The node that coordinates.

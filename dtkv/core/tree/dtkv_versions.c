@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "transport/protocol/protocol_types.h"
 
 enum {
@@ -33,6 +34,7 @@ void dtkv_versions_destroy (dtkv_versions_t **self_p)
     if (self) {
         dtkv_versions_discard (self);
         dtkv_rows_deinit (&self->rows);
+        dtkv_rows_deinit (&self->by_index);
         free (self);
     }
 }
@@ -44,7 +46,9 @@ uint64_t dtkv_versions_digest (const dtkv_versions_t *self)
 
 uint64_t dtkv_versions_memory (const dtkv_versions_t *self)
 {
-    return self ? self->rows.bytes + self->rows.order.nodes * ROW_MEMORY : 0;
+    return self ? self->rows.bytes + self->by_index.bytes +
+                      (self->rows.order.nodes + self->by_index.order.nodes) * ROW_MEMORY
+                : 0;
 }
 
 uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes)
@@ -68,8 +72,11 @@ static bool s_is_sound (const dtkv_row_t *row)
 {
     const msgpack_slice_t key = dtkv_row_key (row);
     switch (key.data[0]) {
+    case 'C':
+        return key.bytes == 1;
     case 'S':
-        return key.bytes > 1 && key.bytes <= 1 + DTKV_SCOPE_PATH_BYTES_MAX;
+        return key.bytes > 1 && key.bytes <= 1 + DTKV_SCOPE_PATH_BYTES_MAX &&
+               dtkv_row_word (row, DTKV_SCOPE_PLAIN_WORDS) < key.bytes;
     case 'T':
         return key.bytes == DTKV_WRITE_KEY_BYTES;
     case 'V':
@@ -78,8 +85,8 @@ static bool s_is_sound (const dtkv_row_t *row)
         if (key.bytes > DTKV_WRITE_KEY_BYTES && !dt_planted (DT_PLANTED_VERSION_RENAME_MISREAD)) {
             return true; // A change of one path. Its data is a path, and has no writer's name.
         }
-        return key.bytes >= DTKV_WRITE_KEY_BYTES && dtkv_row_word (row, DTKV_WRITE_NAME_BYTES) <=
-                                                        dtkv_row_data (row, DTKV_WRITE_WORDS).bytes;
+        return key.bytes >= DTKV_WRITE_KEY_BYTES &&
+               dtkv_row_word (row, DTKV_WRITE_NAME_BYTES) <= dtkv_write_text (row).bytes;
     default:
         return false;
     }
@@ -101,6 +108,7 @@ int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t by
     }
     const dtkv_row_t *row = dtkv_order_last (&rows->order);
     s_note_rename (tree->versions, dtkv_row_key (row), dtkv_row_data (row, DTKV_CHANGE_WORDS));
+    dtkv_stamps_note (tree->versions, row, true);
     return s_is_sound (row) ? taken : DT_ERR_CORRUPT;
 }
 
@@ -127,11 +135,13 @@ static bool s_load (const dtkv_row_t *row, dtkv_scope_t *scope)
         return false;
     }
     dt_assert (dtkv_node_name (row)[0] == 'S' && row->name_bytes - 1u <= sizeof scope->path);
-    uint64_t *const words[] = {&scope->id,           &scope->count,    &scope->keep_ms,
-                               &scope->oldest_index, &scope->versions, &scope->bytes};
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        *words[i] = dtkv_row_word (row, i);
+    _Static_assert(offsetof (dtkv_scope_t, path_bytes) == DTKV_SCOPE_WORDS * sizeof (uint64_t),
+                   "a scope begins with the words of its row");
+    uint64_t words[DTKV_SCOPE_WORDS] = {0};
+    for (size_t i = 0; i < DTKV_SCOPE_WORDS && i * sizeof *words < row->value_bytes; i++) {
+        words[i] = dtkv_row_word (row, i);
     }
+    memcpy (scope, words, sizeof words);
     scope->path_bytes = row->name_bytes - 1u;
     for (size_t i = 0; i < scope->path_bytes; i++) {
         scope->path[i] = dtkv_path_unsort_byte (dtkv_node_name (row)[i + 1]);
@@ -190,10 +200,20 @@ bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope
     return false;
 }
 
-bool dtkv_scope_is_frozen (const dtkv_versions_t *self, const dtkv_scope_t *scope)
+bool dtkv_versions_is_frozen (const dtkv_versions_t *self, msgpack_slice_t path)
 {
     const dtkv_departure_t *departure = &self->tree->migration.departure;
-    return departure->phase == PROTOCOL_SUBTREE_FROZEN && s_is_in (scope, &departure->path);
+    const dt_buffer_t *top = &departure->path;
+    return departure->phase == PROTOCOL_SUBTREE_FROZEN &&
+           (dtkv_path_is_below (path.data, path.bytes, top->data, top->bytes) ||
+            dtkv_path_is_below (top->data, top->bytes, path.data, path.bytes));
+}
+
+void dtkv_versions_disturb (dtkv_versions_t *self, msgpack_slice_t path, uint64_t index)
+{
+    if (dtkv_versions_is_frozen (self, path)) {
+        self->tree->migration.departure.frozen_index = index;
+    }
 }
 
 uint32_t dtkv_versions_count_scopes (const dtkv_tree_t *tree)
@@ -207,15 +227,14 @@ uint32_t dtkv_versions_count_scopes (const dtkv_tree_t *tree)
     return count;
 }
 
-uint64_t dtkv_versions_hidden_bytes (const dtkv_tree_t *tree)
+uint64_t dtkv_versions_whole_bytes (const dtkv_versions_t *self, const dt_buffer_t *path)
 {
-    const dt_buffer_t *top = &tree->hidden.path;
     uint64_t bytes = 0;
     dtkv_scope_t scope;
-    for (bool has = tree->hidden.top &&
-                    dtkv_scope_first_stored (tree->versions, top->data, top->bytes, &scope);
-         has; has = s_next_stored (tree->versions, top->bytes, &scope)) {
-        bytes += scope.bytes;
+    for (bool has =
+             path->bytes > 0 && dtkv_scope_first_stored (self, path->data, path->bytes, &scope);
+         has; has = s_next_stored (self, path->bytes, &scope)) {
+        bytes += dtkv_scope_is_divided_by (&scope, path->bytes) ? 0 : scope.bytes;
     }
     return bytes;
 }
@@ -226,12 +245,29 @@ static void s_note_usage (dtkv_versions_t *self, const dtkv_scope_t *scope)
     memset (self->sums, 0, sizeof self->sums);
 }
 
-void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path)
+static void s_note_division (dtkv_versions_t *self, dtkv_scope_t *scope, uint64_t switch_index)
+{
+    dtkv_stamps_observe (self, 0);
+    if (!dtkv_scope_has_stamps (scope)) {
+        scope->first = (dtkv_stamped_t){switch_index, switch_index};
+    }
+    scope->split_stamp = dtkv_stamps_latest (self);
+    if (!self->tree->hidden
+             .top) { // It has arrived, perhaps before a lower count was applied to it.
+        dtkv_versions_recount (self, scope);
+    }
+    dtkv_scope_store (self, scope);
+}
+
+void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path,
+                                uint64_t switch_index)
 {
     dtkv_scope_t scope;
     for (bool has = dtkv_scope_first_stored (self, path->data, path->bytes, &scope); has;
          has = s_next_stored (self, path->bytes, &scope)) {
-        dt_assert (s_is_in (&scope, path)); // A scope is never divided.
+        if (dtkv_scope_is_divided_by (&scope, path->bytes)) {
+            s_note_division (self, &scope, switch_index);
+        }
         s_note_usage (self, &scope);
     }
     if (self) {
@@ -253,20 +289,34 @@ bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path
     return dtkv_scope_first (self, path->data, path->bytes, &scope);
 }
 
+void dtkv_scope_lose_before (dtkv_scope_t *scope, dtkv_stamped_t write)
+{
+    if (write.stamp > scope->oldest_index) {
+        scope->oldest_index = write.stamp;
+        scope->first = write.stamp < PROTOCOL_STAMP_LEAST ? scope->first : write;
+    }
+}
+
 void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
 {
     uint8_t buffer[SCOPE_KEY_BYTES_MAX];
     const msgpack_slice_t key = s_scope_key (buffer, scope->path, scope->path_bytes);
-    const uint64_t words[] = {scope->id,           scope->count,    scope->keep_ms,
-                              scope->oldest_index, scope->versions, scope->bytes};
+    uint64_t words[DTKV_SCOPE_WORDS];
+    memcpy (words, scope, sizeof words);
+    const bool is_plain = scope->root_bytes == 0 && !dtkv_scope_has_stamps (scope);
     const bool stays = dtkv_scope_is_on (scope) || scope->bytes > 0;
     s_note_usage (self, scope);
     s_observe (self, scope, (msgpack_slice_t){0}, !stays);
     if (stays) {
-        dtkv_rows_put (&self->rows, key,
-                       (dtkv_row_value_t){words, sizeof words / sizeof *words, {0}});
+        dtkv_rows_put (
+            &self->rows, key,
+            (dtkv_row_value_t){words, is_plain ? DTKV_SCOPE_PLAIN_WORDS : DTKV_SCOPE_WORDS, {0}});
     } else {
         dtkv_rows_remove (&self->rows, dtkv_rows_get (&self->rows, key));
+        dtkv_stamps_tidy (self);
+    }
+    if (stays && !is_plain) {
+        dtkv_stamps_observe (self, scope->first.stamp);
     }
 }
 
@@ -276,9 +326,21 @@ void dtkv_scope_put (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t
     dt_assert (key.data[0] == 'V' || key.data[0] == 'W');
     s_note_rename (self, key, value.data);
     s_observe (self, scope, key, false);
+    // The key may point into the row that is replaced.
+    uint8_t copy[DTKV_WRITE_KEY_BYTES];
+    const bool is_write =
+        key.bytes == sizeof copy && key.data[0] == 'W' && dtkv_stamps_latest (self);
+    const dtkv_row_t *old = is_write ? dtkv_rows_get (&self->rows, key) : NULL;
+    if (old) {
+        dtkv_stamps_note (self, old, false);
+        key.data = memcpy (copy, key.data, sizeof copy);
+    }
     const uint64_t before = self->rows.bytes;
     dtkv_rows_put (&self->rows, key, value);
     scope->bytes += self->rows.bytes - before;
+    if (is_write) {
+        dtkv_stamps_note (self, dtkv_rows_get (&self->rows, key), true);
+    }
 }
 
 void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *row)
@@ -287,6 +349,7 @@ void dtkv_scope_remove (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_r
         return;
     }
     s_observe (self, scope, dtkv_row_key (row), true);
+    dtkv_stamps_note (self, row, false);
     const uint64_t before = self->rows.bytes;
     dtkv_rows_remove (&self->rows, row);
     scope->bytes -= before - self->rows.bytes;
@@ -350,6 +413,27 @@ msgpack_slice_t dtkv_versions_row_path (const dtkv_row_t *row, dt_buffer_t *path
         place[path->bytes++] = dtkv_path_unsort_byte (key.data[at]);
     }
     return (msgpack_slice_t){place, path->bytes};
+}
+
+const dtkv_row_t *dtkv_scope_write (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                                    uint64_t stamp)
+{
+    dt_buffer_t key = {0};
+    const dtkv_row_t *row =
+        dtkv_rows_get (&self->rows, dtkv_write_key (&key, scope, stamp, (msgpack_slice_t){0}));
+    dt_buffer_deinit (&key);
+    return row;
+}
+
+uint64_t dtkv_write_index (const dtkv_row_t *write)
+{
+    const uint64_t stamp = dtkv_versions_row_index (write);
+    return stamp < PROTOCOL_STAMP_LEAST ? stamp : dtkv_row_word (write, DTKV_WRITE_INDEX);
+}
+
+msgpack_slice_t dtkv_write_text (const dtkv_row_t *write)
+{
+    return dtkv_row_data (write, dtkv_write_words (dtkv_versions_row_index (write)));
 }
 
 const dtkv_row_t *dtkv_versions_seek (const dtkv_versions_t *self, size_t top_bytes,

@@ -9,18 +9,24 @@
 //     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
 //     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from, if any
 //     T scope-id ~0               1 in the pass over `%types`     the V key at which trimming continues
+//     C                           the latest stamp
 //
 // A path is its sort key (dtkv_path.h), and numbers in keys are big-endian. So the versions of a path
 // are together, oldest first, and the writes of a scope are together, newest first.
 //
 // The scopes at and below the path of the tree's hidden subtree are hidden with it: they are in the
 // digest and in snapshots, but nothing reads, counts or trims them. They may be incomplete.
+//
+// A scope may contain mount points. Each mounted group then has a scope of its own, which is a "part" of
+// the subtree. Once a scope has been divided, the "index" in its rows is a stamp (protocol_stamp.h). While
+// a directory leaves or joins a scope, its rows are "away": they lie behind a mount point, and are not read.
 
 #ifndef DTKV_VERSIONS_H
 #define DTKV_VERSIONS_H
 
 #include "dtkv/core/tree/dtkv_rows.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+#include "transport/protocol/protocol_stamp.h"
 
 // These decide results, so they are a part of the state machine.
 enum {
@@ -46,7 +52,8 @@ enum {
     DTKV_WRITE_WRITER,
     DTKV_WRITE_EXTENT, // A dtkv_extent_t.
     DTKV_WRITE_NAME_BYTES,
-    DTKV_WRITE_WORDS,
+    DTKV_WRITE_INDEX, // That the writer was told. The word is absent if the key has that index.
+    DTKV_WRITE_WORDS_MAX,
 };
 
 enum {
@@ -75,6 +82,13 @@ typedef struct {
     uint64_t until_index; // If it is erased or unknown: the index of the next state.
 } dtkv_state_t;
 
+// A stamp, and the index that users know it by.
+typedef struct {
+    uint64_t stamp, index;
+} dtkv_stamped_t;
+
+enum { DTKV_SCOPE_PLAIN_WORDS = 6, DTKV_SCOPE_WORDS = 12 };
+
 // A copy of a scope's row.
 typedef struct {
     uint64_t id;           // The index at which it was created in this group.
@@ -83,6 +97,15 @@ typedef struct {
     uint64_t oldest_index; // No state before this index is known.
     uint64_t versions;
     uint64_t bytes; // Of its V and W rows.
+
+    // The rest of the words are stored only if one of the first two is not 0.
+    uint64_t root_bytes;  // Of a part: the length of the path that the user has set; otherwise 0.
+    dtkv_stamped_t first; // Where stamps began, or `oldest_index` if that is later. 0: it has none.
+    uint64_t split_stamp; // The writes up to it may have changes in other groups.
+    uint64_t lost_stamp;  // The latest such write of which all changes here have been trimmed.
+    uint64_t
+        joined_stamp; // `lost_stamp`, when a part last joined. Those writes may only look whole.
+
     size_t path_bytes;
     uint8_t path[DTKV_SCOPE_PATH_BYTES_MAX];
 } dtkv_scope_t;
@@ -98,8 +121,9 @@ enum { DTKV_VERSIONS_SUMS = 16 };
 
 typedef struct dtkv_versions {
     dtkv_rows_t rows;
-    dtkv_tree_t *tree; // Borrowed.
-    uint64_t due_ms;   // There is nothing to trim before this cluster time.
+    dtkv_rows_t by_index; // Finds the stamp of a write (dtkv_stamps.c). It is derived from `rows`.
+    dtkv_tree_t *tree;    // Borrowed.
+    uint64_t due_ms;      // There is nothing to trim before this cluster time.
 
     // Called before a V or W row of a scope is put or removed, or with an empty key before the scope
     // itself is. It is NULL unless this node is sending a subtree.
@@ -117,6 +141,7 @@ typedef struct dtkv_versions {
     dtkv_rows_t gaps;    // The paths of the scopes in which it has changed too much.
     dtkv_rows_t moves;   // The source of each move into a scope, under the target's path.
     uint64_t visits;
+    dtkv_stamped_t agreed; // What the groups of a transaction have agreed on; or 0.
 } dtkv_versions_t;
 
 // The versions of a tree, which are created at the first call.
@@ -140,17 +165,30 @@ bool dtkv_scope_next (const dtkv_versions_t *self, size_t path_bytes, dtkv_scope
 bool dtkv_scope_first_stored (const dtkv_versions_t *self, const uint8_t *path, size_t bytes,
                               dtkv_scope_t *scope);
 
-// Whether a scope is in a subtree that is frozen for a move.
-bool dtkv_scope_is_frozen (const dtkv_versions_t *self, const dtkv_scope_t *scope);
+// Whether a path is at, above or below a subtree that is frozen for a move.
+bool dtkv_versions_is_frozen (const dtkv_versions_t *self, msgpack_slice_t path);
+
+// Call this when an entry changes what is kept about a path. If that is frozen, the switch then needs
+// another page.
+void dtkv_versions_disturb (dtkv_versions_t *self, msgpack_slice_t path, uint64_t index);
+
+// Whether a path in a scope is not served by this group.
+static inline bool dtkv_versions_is_away (const dtkv_versions_t *self, msgpack_slice_t path)
+{
+    const dtkv_mounts_t *mounts = &self->tree->mounts;
+    return mounts->count > 0 && dtkv_mounts_above (mounts, path.data, path.bytes);
+}
 
 // The scopes that count towards DTKV_SCOPES_MAX, which include those that are arriving.
 uint32_t dtkv_versions_count_scopes (const dtkv_tree_t *tree);
 
-// The bytes of the hidden scopes.
-uint64_t dtkv_versions_hidden_bytes (const dtkv_tree_t *tree);
+// The bytes of the scopes that travel whole with the subtree at a path, hidden or not. Accepts NULL.
+uint64_t dtkv_versions_whole_bytes (const dtkv_versions_t *self, const dt_buffer_t *path);
 
-// Call this when the subtree at a path has been hidden or revealed. Accepts NULL.
-void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path);
+// Call this when the subtree at a path has been hidden or revealed. `switch_index` is the source's.
+// Accepts NULL.
+void dtkv_versions_note_switch (dtkv_versions_t *self, const dt_buffer_t *path,
+                                uint64_t switch_index);
 
 // Whether dtkv_scope_first finds a scope.
 bool dtkv_versions_overlap (const dtkv_versions_t *self, const dtkv_path_t *path);
@@ -159,6 +197,32 @@ static inline bool dtkv_scope_is_on (const dtkv_scope_t *scope)
 {
     return scope->count > 0 || scope->keep_ms > 0;
 }
+
+static inline bool dtkv_scope_has_stamps (const dtkv_scope_t *scope)
+{
+    return scope->first.stamp != 0;
+}
+
+static inline msgpack_slice_t dtkv_scope_top (const dtkv_scope_t *scope)
+{
+    return (msgpack_slice_t){scope->path, scope->path_bytes};
+}
+
+// The path for which the user has turned versions on.
+static inline msgpack_slice_t dtkv_scope_root (const dtkv_scope_t *scope)
+{
+    return (msgpack_slice_t){scope->path,
+                             scope->root_bytes ? scope->root_bytes : scope->path_bytes};
+}
+
+// Whether a move of the subtree at a path takes only some of the versions that the user has asked for.
+static inline bool dtkv_scope_is_divided_by (const dtkv_scope_t *scope, size_t path_bytes)
+{
+    return scope->path_bytes <= path_bytes && dtkv_scope_root (scope).bytes < path_bytes;
+}
+
+// Note that no state before a write is known any more.
+void dtkv_scope_lose_before (dtkv_scope_t *scope, dtkv_stamped_t write);
 
 // Write a scope back, or remove it if it is off and empty.
 void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope);
@@ -178,6 +242,17 @@ msgpack_slice_t dtkv_cursor_key (dt_buffer_t *key, const dtkv_scope_t *scope); /
 // The index and the path in the key of a V or W row. The path is made in the buffer.
 uint64_t dtkv_versions_row_index (const dtkv_row_t *row);
 msgpack_slice_t dtkv_versions_row_path (const dtkv_row_t *row, dt_buffer_t *path);
+
+// The row of a write itself, or NULL; and what is in such a row.
+const dtkv_row_t *dtkv_scope_write (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                                    uint64_t stamp);
+uint64_t dtkv_write_index (const dtkv_row_t *write);
+msgpack_slice_t dtkv_write_text (const dtkv_row_t *write);
+
+static inline size_t dtkv_write_words (uint64_t stamp)
+{
+    return stamp < PROTOCOL_STAMP_LEAST ? DTKV_WRITE_INDEX : DTKV_WRITE_WORDS_MAX;
+}
 
 // The first version at or below `top` that is at a path from an index on, or at a later path. With
 // `path` as the top and `is_exact`, only a version of that very path. NULL if there is none.
@@ -218,6 +293,11 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
                            dtkv_author_t author);
 
 // --- dtkv_versions_trim.c ---
+
+// Remove the version that a write has made of a path, or with an empty path a gap. `is_loss`: it is not
+// kept anywhere else either.
+void dtkv_versions_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path,
+                         uint64_t index, bool is_loss);
 
 // Drop the oldest version of a path if it has more than the count allows. False if it has not. This is
 // not for `%types` keys.

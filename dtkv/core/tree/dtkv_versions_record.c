@@ -5,7 +5,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_versions.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS };
@@ -136,11 +136,13 @@ typedef struct {
     const dtkv_change_t *change;
     uint64_t now_ms;
     dtkv_author_t author;
-    dtkv_scope_t scope; // The one that is being settled.
-    dt_buffer_t key;    // Scratch space.
-    dt_buffer_t path;   // Likewise.
-    dt_buffer_t source; // Likewise.
-    uint32_t steps;     // The work on `%types` that the pacer has yet to be charged for.
+    dtkv_stamped_t stamped; // For the scopes that have stamps. The stamp is 0 until one needs it.
+    dtkv_scope_t scope;     // The one that is being settled,
+    dtkv_stamped_t write;   // and where the entry goes in it.
+    dt_buffer_t key;        // Scratch space.
+    dt_buffer_t path;       // Likewise.
+    dt_buffer_t source;     // Likewise.
+    uint32_t steps;         // The work on `%types` that the pacer has yet to be charged for.
 } s_settling_t;
 
 static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
@@ -148,27 +150,49 @@ static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
     const bool exists =
         dtkv_scope_first (self->tree->versions, path.data, path.bytes, &self->scope);
     dt_assert (exists);
+    const bool has_stamps = dtkv_scope_has_stamps (&self->scope);
+    if (has_stamps && self->stamped.stamp == 0) {
+        self->stamped.stamp = dtkv_stamps_next (self->tree->versions, self->change->wall_ms, false);
+    }
+    self->write =
+        has_stamps ? self->stamped : (dtkv_stamped_t){self->change->index, self->change->index};
+}
+
+// A transaction does not hold the `%types` keys beside its paths, nor the parents that it creates. If a
+// later write has overtaken it at one of those, its changes in this group need a later stamp too.
+static void s_take_agreed (s_settling_t *self)
+{
+    dtkv_versions_t *versions = self->tree->versions;
+    self->stamped = versions->agreed;
+    dtkv_stamps_observe (versions, self->stamped.stamp);
+    const dtkv_rows_t *touched = &versions->touched;
+    for (const dtkv_row_t *row = dtkv_rows_after (touched, (msgpack_slice_t){0}, 0); row;
+         row = dtkv_rows_after (touched, dtkv_row_key (row), 0)) {
+        const msgpack_slice_t path = dtkv_versions_row_path (row, &self->path);
+        raft_pacer_charge (self->tree->pacer, dtkv_cost_of_item (path.bytes));
+        if (dtkv_versions_seek (versions, path.bytes, path, self->stamped.stamp, true)) {
+            self->stamped.stamp = dtkv_stamps_next (versions, self->change->wall_ms, true);
+            return;
+        }
+    }
 }
 
 static void s_add_write (s_settling_t *self, dtkv_extent_t extent)
 {
     dtkv_versions_t *versions = self->tree->versions;
-    const uint64_t words[] = {self->change->wall_ms, self->now_ms, self->change->writer, extent,
-                              self->author.name.bytes};
+    const uint64_t words[] = {self->change->wall_ms,   self->now_ms,
+                              self->change->writer,    extent,
+                              self->author.name.bytes, self->write.index};
     dt_buffer_t text = {0};
     dt_buffer_append (&text, self->author.name.data, self->author.name.bytes);
     dt_buffer_append (&text, self->author.message.data, self->author.message.bytes);
     dtkv_scope_put (
         versions, &self->scope,
-        dtkv_write_key (&self->key, &self->scope, self->change->index, (msgpack_slice_t){0}),
-        (dtkv_row_value_t){words, DTKV_WRITE_WORDS, {text.data, text.bytes}});
+        dtkv_write_key (&self->key, &self->scope, self->write.stamp, (msgpack_slice_t){0}),
+        (dtkv_row_value_t){words, dtkv_write_words (self->write.stamp), {text.data, text.bytes}});
     dt_buffer_deinit (&text);
     dtkv_scope_store (versions, &self->scope);
     dtkv_versions_schedule (versions, &self->scope);
-    // No client can write there, but whatever else does must not be lost. The switch needs another page.
-    if (dtkv_scope_is_frozen (versions, &self->scope)) {
-        self->tree->migration.departure.frozen_index = self->change->index;
-    }
 }
 
 // The path from which the entry has moved a node here, by itself or with a directory; or empty.
@@ -196,10 +220,12 @@ static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_
     dtkv_versions_t *versions = self->tree->versions;
     const dtkv_state_t after =
         dtkv_state_of_node (dtkv_tree_find (self->tree, path.data, path.bytes));
-    if (dtkv_state_equals (before, after)) {
+    if (dtkv_state_equals (before, after) || dtkv_versions_is_away (versions, path)) {
         return false;
     }
-    const msgpack_slice_t key = dtkv_version_key (&self->key, path, self->change->index);
+    // No client can write to what is frozen, but whatever else does must not be lost.
+    dtkv_versions_disturb (versions, path, self->change->index);
+    const msgpack_slice_t key = dtkv_version_key (&self->key, path, self->write.stamp);
     const dtkv_row_t *last = dtkv_rows_before (&versions->rows, key, key.bytes - 8);
     const uint64_t words[] = {before.kind, last ? dtkv_versions_row_index (last) : 0,
                               last ? dtkv_row_word (last, DTKV_VERSION_NUMBER) + 1 : 0};
@@ -216,7 +242,7 @@ static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_
     const msgpack_slice_t source =
         after.kind == DTKV_STATE_ABSENT ? (msgpack_slice_t){0} : s_source (self, path);
     dtkv_scope_put (versions, &self->scope,
-                    dtkv_write_key (&self->key, &self->scope, self->change->index, path),
+                    dtkv_write_key (&self->key, &self->scope, self->write.stamp, path),
                     (dtkv_row_value_t){change, DTKV_CHANGE_WORDS, source});
     return true;
 }
@@ -226,7 +252,7 @@ static void s_settle_scope (s_settling_t *self, const dtkv_row_t *row)
 {
     dtkv_rows_t *touched = &self->tree->versions->touched;
     s_open_scope (self, dtkv_versions_row_path (row, &self->path));
-    const bool has_gap = self->scope.oldest_index == self->change->index;
+    const bool has_gap = self->scope.oldest_index >= self->write.stamp;
     bool has_changed = false;
     while (row) {
         has_changed |= !has_gap && s_add_version (self, dtkv_versions_row_path (row, &self->path),
@@ -250,9 +276,14 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
     dtkv_versions_t *versions = tree->versions;
     const msgpack_slice_t none = {0};
     s_settling_t self = {.tree = tree, .change = change, .now_ms = now_ms, .author = author};
+    self.stamped.index = change->index;
+    if (versions->agreed.stamp != 0 && dtkv_stamps_latest (versions) != 0) {
+        s_take_agreed (&self);
+    }
     for (const dtkv_row_t *gap; (gap = dtkv_rows_after (&versions->gaps, none, 0));) {
         s_open_scope (&self, dtkv_row_key (gap));
-        self.scope.oldest_index = change->index;
+        dtkv_scope_lose_before (&self.scope, self.write);
+        dtkv_versions_disturb (versions, dtkv_row_key (gap), change->index);
         s_add_write (&self, DTKV_EXTENT_GAP);
         dtkv_rows_remove (&versions->gaps, gap);
     }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/tree/dtkv_versions.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 
 enum {
     AT_ONCE_MS = 1,     // A cluster time that has passed.
@@ -23,31 +23,44 @@ static const dtkv_row_t *s_write_row (const dtkv_versions_t *self, const dtkv_sc
 }
 
 // A write goes with its last version. Before that, it notes that it has lost some.
-static void s_shrink_write (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *write)
+static void s_shrink_write (dtkv_versions_t *self, dtkv_scope_t *scope, const dtkv_row_t *write,
+                            bool is_loss)
 {
-    if (!write || !dtkv_rows_after (&self->rows, dtkv_row_key (write), DTKV_WRITE_KEY_BYTES)) {
+    const uint64_t stamp = dtkv_versions_row_index (write);
+    const uint64_t extent = dtkv_row_word (write, DTKV_WRITE_EXTENT);
+    if (!dtkv_rows_after (&self->rows, dtkv_row_key (write), DTKV_WRITE_KEY_BYTES)) {
+        const bool is_shared = dtkv_scope_has_stamps (scope) &&
+                               (stamp <= scope->split_stamp || (stamp & PROTOCOL_STAMP_SPANS));
+        if (is_shared && (is_loss || extent != DTKV_EXTENT_ALL) && stamp > scope->lost_stamp) {
+            scope->lost_stamp = stamp;
+        }
         dtkv_scope_remove (self, scope, write);
-    } else if (dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL) {
-        uint64_t words[DTKV_WRITE_WORDS];
-        for (size_t i = 0; i < DTKV_WRITE_WORDS; i++) {
+    } else if (is_loss && extent == DTKV_EXTENT_ALL) {
+        uint64_t words[DTKV_WRITE_WORDS_MAX];
+        for (size_t i = 0; i < DTKV_WRITE_WORDS_MAX; i++) {
             words[i] = i == DTKV_WRITE_EXTENT ? DTKV_EXTENT_SOME : dtkv_row_word (write, i);
         }
         dtkv_scope_put (
             self, scope, dtkv_row_key (write),
-            (dtkv_row_value_t){words, DTKV_WRITE_WORDS, dtkv_row_data (write, DTKV_WRITE_WORDS)});
+            (dtkv_row_value_t){words, dtkv_write_words (stamp), dtkv_write_text (write)});
     }
 }
 
-// The path is empty for a gap.
-static void s_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path,
-                    uint64_t index)
+void dtkv_versions_drop (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack_slice_t path,
+                         uint64_t index, bool is_loss)
 {
     if (path.bytes > 0) {
-        dtkv_scope_remove (self, scope, dtkv_versions_seek (self, path.bytes, path, index, true));
+        const dtkv_row_t *version = dtkv_versions_seek (self, path.bytes, path, index, true);
+        if (version && dtkv_versions_row_index (version) == index) {
+            dtkv_scope_remove (self, scope, version);
+            scope->versions--;
+        }
         dtkv_scope_remove (self, scope, s_write_row (self, scope, index, path));
-        scope->versions--;
     }
-    s_shrink_write (self, scope, s_write_row (self, scope, index, s_no_path));
+    const dtkv_row_t *write = dtkv_scope_write (self, scope, index);
+    if (write) {
+        s_shrink_write (self, scope, write, is_loss);
+    }
 }
 
 // Whether a version of a path, which may be NULL, has at least `count` later ones.
@@ -74,7 +87,7 @@ bool dtkv_versions_trim_path (dtkv_versions_t *self, dtkv_scope_t *scope, msgpac
     if (!s_is_beyond (self, path, first, scope->count)) {
         return false;
     }
-    s_drop (self, scope, path, dtkv_versions_row_index (first));
+    dtkv_versions_drop (self, scope, path, dtkv_versions_row_index (first), true);
     return true;
 }
 
@@ -125,7 +138,7 @@ static uint64_t s_sweep_one (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack
     index = dtkv_versions_row_index (version);
     if (!s_is_needed (self, scope, (msgpack_slice_t){path.data, (size_t) (dot - path.data)},
                       version, steps)) {
-        s_drop (self, scope, path, index);
+        dtkv_versions_drop (self, scope, path, index, true);
     }
     return index + 1;
 }
@@ -222,7 +235,7 @@ static uint64_t s_expiry_ms (const dtkv_versions_t *self, const dtkv_scope_t *sc
     if (!*last || (scope->keep_ms == 0 && scope->count > 0)) {
         return UINT64_MAX;
     }
-    const dtkv_row_t *write = s_write_row (self, scope, dtkv_versions_row_index (*last), s_no_path);
+    const dtkv_row_t *write = dtkv_scope_write (self, scope, dtkv_versions_row_index (*last));
     const uint64_t expiry_ms = write && scope->keep_ms > 0
                                    ? dtkv_row_word (write, DTKV_WRITE_CLUSTER_MS) + scope->keep_ms
                                    : AT_ONCE_MS;
@@ -236,10 +249,19 @@ static void s_trim_by_age (dtkv_versions_t *self, dtkv_scope_t *scope, uint64_t 
     for (const dtkv_row_t *row; *budget > 0 && s_expiry_ms (self, scope, &row) <= now_ms && row;
          --*budget) {
         const uint64_t index = dtkv_versions_row_index (row);
-        scope->oldest_index = index > scope->oldest_index ? index : scope->oldest_index;
-        s_drop (self, scope, dtkv_versions_row_path (row, &path), index);
+        dtkv_scope_lose_before (scope,
+                                (dtkv_stamped_t){index, dtkv_stamps_index (self, scope, index)});
+        dtkv_versions_drop (self, scope, dtkv_versions_row_path (row, &path), index, true);
     }
     dt_buffer_deinit (&path);
+}
+
+// A scope is not trimmed while it has rows of a hidden directory, which the move alone may change.
+static bool s_has_hidden_rows (const dtkv_versions_t *self, const dtkv_scope_t *scope)
+{
+    const dtkv_hidden_t *hidden = &self->tree->hidden;
+    return hidden->top && dtkv_path_is_below (hidden->path.data, hidden->path.bytes, scope->path,
+                                              scope->path_bytes);
 }
 
 // `due_ms` may be earlier on a replica that has not restarted, so it must not decide what is dropped.
@@ -253,7 +275,8 @@ void dtkv_versions_trim (dtkv_versions_t *self, uint64_t now_ms)
     dtkv_scope_t scope;
     for (bool has = dtkv_scope_first (self, NULL, 0, &scope); has && budget > 0;
          has = dtkv_scope_next (self, 0, &scope)) {
-        if (dtkv_scope_is_frozen (self, &scope)) {
+        if (dtkv_versions_is_frozen (self, dtkv_scope_top (&scope)) ||
+            s_has_hidden_rows (self, &scope)) {
             continue; // The target may have its last page.
         }
         const uint32_t before = budget;
@@ -269,6 +292,9 @@ void dtkv_versions_trim (dtkv_versions_t *self, uint64_t now_ms)
 
 void dtkv_versions_schedule (dtkv_versions_t *self, const dtkv_scope_t *scope)
 {
+    if (s_has_hidden_rows (self, scope)) {
+        return;
+    }
     const dtkv_row_t *last;
     const uint64_t due_ms = s_cursor (self, scope) ? AT_ONCE_MS : s_expiry_ms (self, scope, &last);
     self->due_ms = due_ms < self->due_ms ? due_ms : self->due_ms;

@@ -90,6 +90,15 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     dt_result_t *previous = *result_p;
     const int code = client_diff (caller->client, path, range, &options, &hooks, result_p);
     dt_result_free (&previous);
+    // The index may be one of a part, or the history of a part may be too short.
+    const bool is_short = code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR ||
+                          (code == DT_SUCCESS && self->reach->left_out);
+    if (is_short && self->may_use_kept && !range->to_index &&
+        s_is_kept (caller, path, range->from_index)) {
+        json_decref (self->reach->left_out);
+        self->reach->left_out = NULL;
+        return S_USE_KEPT;
+    }
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
                                range->to_index);
@@ -98,10 +107,6 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
         return service_refuse (caller, SERVICE_INVALID,
                                "index %" PRIu64 " is in the future, or belongs to another group",
                                range->from_index);
-    }
-    if (code == DT_COMPACTED && self->may_use_kept && !range->to_index &&
-        s_is_kept (caller, path, range->from_index)) {
-        return S_USE_KEPT;
     }
     if (!dt_code_is_success (code)) {
         return caller->fail (caller, path, code, *result_p);

@@ -1,5 +1,7 @@
 #include "dtkv/service/tree/document_log.h"
 
+#include "dtkv/client/calls/client_versions_parts.h"
+
 int document_log_page (document_log_t *self)
 {
     service_caller_t *caller = self->caller;
@@ -19,7 +21,8 @@ int document_log_page (document_log_t *self)
     if (!dt_result_versions_log (self->result, &items, &self->cursor)) {
         return service_refuse_reply (caller);
     }
-    for (dt_version_t version; self->has_more && dt_version_next (&items, &version);) {
+    for (dt_version_t version;
+         self->has_more && client_version_next (&items, &version, &self->stamp);) {
         self->has_more = self->each (self->user, &version);
     }
     self->has_more &= self->cursor.index > 0;

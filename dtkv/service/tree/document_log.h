@@ -15,6 +15,7 @@ typedef struct {
     bool may_keep_none;          // It is no failure if the path keeps no versions.
     bool may_be_hidden;          // Nor is it one if the caller may not read them.
     dt_versions_cursor_t cursor; // Where the next page begins. It may be set between pages.
+    uint64_t stamp;              // Of the write that `each` is given (client_version_next).
     bool is_kept;                // The path keeps versions.
     bool has_more;               // Another page follows, and `each` has not stopped the reading.
     dt_result_t *result; // The last page, into which the cursor points. The caller frees it.

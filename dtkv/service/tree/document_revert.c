@@ -14,6 +14,8 @@
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_entries.h"
+#include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 void document_map_set (json_t **map, dt_bytes_t name, json_t *value)
@@ -108,6 +110,38 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     }
 }
 
+// Find the present mount points. If a group does not answer, the diff leaves its subtree out or fails.
+static void s_find_mounts (document_revert_t *self)
+{
+    service_caller_t *caller = self->caller;
+    client_walk_t walk =
+        client_walk (caller->client, self->options.path, caller->options (caller, DT_KEYS_ONLY), 0);
+    while (client_walk_next (&walk) || walk.code) {
+        if (walk.code == DT_SUCCESS) {
+            document_map_set (&self->mounts, walk.path, json_true ());
+            client_walk_enter (&walk, caller->group);
+        }
+    }
+    (void) client_walk_end (&walk);
+    self->knows_mounts = true;
+    self->leaves_mounted = self->mounts && !document_node_keeps_types (caller, caller->group);
+}
+
+// Below feature level 11, one write cannot change two groups.
+static bool s_is_out_of_reach (document_revert_t *self, dt_bytes_t path)
+{
+    while (self->leaves_mounted && path.bytes > 0) {
+        path = document_directory (document_prefix (path));
+        if (document_map_get (self->mounts, path)) {
+            document_map_set (&self->reach.left_out, path,
+                              json_string ("is left out: a write across groups needs feature level "
+                                           "11; revert this path by itself"));
+            return true;
+        }
+    }
+    return false;
+}
+
 // A mount point must stay a directory. Only nodes up to 0.3.0 show the mount point itself.
 static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
 {
@@ -115,6 +149,9 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
     if (mount->bytes > 0 && item->path.bytes > mount->bytes &&
         memcmp (item->path.data, mount->data, mount->bytes) == 0) {
         return true;
+    }
+    if (!self->knows_mounts && item->has_after && item->after.flags & DT_NODE_DIRECTORY) {
+        s_find_mounts (self);
     }
     const bool shows_mount = (item->before.flags | item->after.flags) & DT_NODE_MOUNT;
     if (!shows_mount && !document_map_get (self->mounts, item->path)) {
@@ -171,7 +208,7 @@ static int s_admit (void *user, const dt_diff_item_t *item)
     if (item->has_before && item->before.flags & DT_VERSION_LOST) { // It was lost just now.
         return document_revert_refuse_changed (self->caller);
     }
-    if (!s_skip_mounted (self, item)) {
+    if (!s_skip_mounted (self, item) && !s_is_out_of_reach (self, item->path)) {
         document_revert_types_note (self, item);
     }
     return 0;
@@ -266,24 +303,12 @@ static void s_restart (document_revert_t *self, bool is_kept)
     *self = (document_revert_t){.caller = self->caller,
                                 .options = self->options,
                                 .patch = self->patch,
+                                .has_digest = self->has_digest,
+                                .digest = self->digest,
+                                .stamp = self->stamp,
                                 .reach.is_exact = true,
                                 .is_kept = is_kept,
                                 .top = self->options.path};
-}
-
-// Find the present mount points. If a group does not answer, the diff leaves its subtree out.
-static void s_find_mounts (document_revert_t *self)
-{
-    service_caller_t *caller = self->caller;
-    client_walk_t walk =
-        client_walk (caller->client, self->options.path, caller->options (caller, DT_KEYS_ONLY), 0);
-    while (client_walk_next (&walk) || walk.code) {
-        if (walk.code == DT_SUCCESS) {
-            document_map_set (&self->mounts, walk.path, json_true ());
-            client_walk_enter (&walk, caller->group);
-        }
-    }
-    (void) client_walk_end (&walk);
 }
 
 static int s_read_history (document_revert_t *self)
@@ -351,10 +376,48 @@ void document_revert_destroy (document_revert_t **self_p)
     }
 }
 
+static bool s_take_index (void *user, const dt_version_t *version)
+{
+    *(uint64_t *) user = version->index;
+    return false;
+}
+
+// If the log from the write's index does not begin with that write, it has changed nothing at the path.
+static int s_find_stamp (document_revert_t *self, dt_bytes_t path, bool *is_found)
+{
+    uint64_t index = 0;
+    document_log_t log = {self->caller,          path,
+                          s_take_index,          &index,
+                          .may_be_hidden = true, .cursor.index = self->options.index};
+    int rc;
+    do { // A page is empty while it passes over the changes of a part that has just left.
+        rc = document_log_page (&log);
+    } while (rc == 0 && log.has_more && log.cursor.path.bytes > 0);
+    *is_found = index == self->options.index || !log.is_kept;
+    self->stamp = index == self->options.index && log.stamp != index ? log.stamp : 0;
+    dt_result_free (&log.result);
+    return rc;
+}
+
+// The write may have changed only the type of the path, which is kept in the directory above.
+static int s_place_undo (document_revert_t *self)
+{
+    const dt_bytes_t path = self->options.path;
+    bool is_found;
+    const int rc = s_find_stamp (self, path, &is_found);
+    return rc || is_found
+               ? rc
+               : s_find_stamp (self, document_directory (document_prefix (path)), &is_found);
+}
+
 int document_revert_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->options.path;
+    const int failure = self->options.is_undo ? s_place_undo (self) : 0;
+    if (failure != 0) {
+        return failure;
+    }
     if (self->patch.message.bytes == 0) {
         const int rc = s_collect (self);
         if (rc != 0 || !self->keeps_versions || self->steps <= caller->limits.batch_items_max) {
@@ -362,11 +425,11 @@ int document_revert_plan (document_revert_t *self)
         }
     }
     // The count must come before the changes, or a removal between the two would go unnoticed.
-    int rc = document_census (caller, path, &self->patch);
+    int rc = document_census (caller, path, &self->patch, &self->has_digest, &self->digest);
     rc = rc == 0 ? s_collect (self) : rc;
     if (rc == 0 && self->top.bytes < path.bytes) { // The patch must begin further up.
         const dt_bytes_t parent = self->top;
-        rc = document_census (caller, parent, &self->patch);
+        rc = document_census (caller, parent, &self->patch, &self->has_digest, &self->digest);
         rc = rc == 0 ? s_collect (self) : rc;
         if (rc == 0 && self->top.bytes < parent.bytes) {
             return document_revert_refuse_changed (caller);
@@ -410,7 +473,7 @@ int document_revert_check_directories (const document_revert_t *self)
     for (void *at = json_object_iter (counts); at && !rc; at = json_object_iter_next (counts, at)) {
         const dt_bytes_t path = document_map_name (at);
         dt_patch_t census = {0};
-        rc = document_census (self->caller, path, &census);
+        rc = document_census (self->caller, path, &census, NULL, NULL);
         if (rc == 0 &&
             census.read_count > (uint64_t) json_integer_value (json_object_iter_value (at))) {
             rc = service_refuse_at (

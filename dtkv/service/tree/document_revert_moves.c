@@ -101,7 +101,7 @@ int document_revert_moves_restore (document_revert_t *self)
     int rc;
     do {
         rc = document_log_page (&log);
-    } while (rc == 0 && log.has_more && log.cursor.index == index);
+    } while (rc == 0 && log.has_more && log.cursor.index == (self->stamp ? self->stamp : index));
     dt_result_free (&log.result);
     return rc ? rc : moves.rc;
 }

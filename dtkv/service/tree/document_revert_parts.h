@@ -29,7 +29,10 @@ typedef struct {
 struct document_revert {
     service_caller_t *caller;
     document_revert_options_t options;
-    dt_patch_t patch;        // Has a precondition if the changes are to be sent as a patch.
+    dt_patch_t patch; // Has a precondition if the changes are to be sent as a patch.
+    bool has_digest;  // That precondition is `digest`, because the subtree has mount points.
+    uint64_t digest;
+    uint64_t stamp; // Of the write to undo, if that is not its index (client_version_next).
     size_t seen, seen_bytes; // The differences that were read, and their paths and values.
     document_revert_change_t *changes;
     size_t count, capacity;
@@ -39,7 +42,9 @@ struct document_revert {
     dt_bytes_t top;      // All changes are at or below this path.
     json_t *created;     // The directories among the changes that did not exist before.
     json_t *sources;     // The paths to which an undo moves keys back.
-    json_t *mounts;      // The present mount points below the path, if the history was read.
+    json_t *mounts;      // The present mount points below the path, once they are needed.
+    bool knows_mounts;
+    bool leaves_mounted; // The feature level is too low to revert what is behind them.
 
     // What stays as it is.
     document_skipped_t left;    // Locks and temporary nodes.
@@ -88,8 +93,10 @@ void document_revert_change_free (document_revert_change_t *change);
 // Make a difference a change, unless it has to stay.
 void document_revert_add (document_revert_t *self, const dt_diff_item_t *item);
 
-// Make a patch fail if the subtree changes from now on.
-int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch);
+// Make a patch fail if the subtree changes from now on. If the subtree has mount points, *has_digest is
+// set, and the patch needs dt_client_patch_if. The last two may be NULL.
+int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_digest,
+                     uint64_t *digest);
 
 // Note a difference if its version is gone. `user` is the revert.
 document_diff_fn document_revert_note_lost;

@@ -93,7 +93,9 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
     dt_diff_range_t range = {.from_index = self->options.index - 1,
                              .to_index = self->options.index};
     dt_result_t *result = NULL;
-    bool is_known = dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS;
+    // No history has all of a write that may have been in several groups.
+    bool is_known = self->stamp == 0 &&
+                    dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS;
     options.group = is_known ? result->group : 0;
     for (bool more = is_known; more; more = is_known && range.after.bytes > 0) {
         dt_result_t *previous = result;
@@ -147,6 +149,9 @@ bool document_revert_say_rest (const document_revert_t *self)
             self->recreated.count > NAMES_MAX ? ", ..." : "");
     }
     const bool has_types = !self->has_lost_type && !self->untyped;
+    (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
+    const bool has_irreversible = s_say (self, &self->irreversible,
+                                         "paths that were mounted or unmounted since are left out");
     if (self->options.is_undo) {
         document_skipped_t outside = {0};
         if (!s_find_outside (self, &outside) && s_may_be_move (self)) {
@@ -154,10 +159,6 @@ bool document_revert_say_rest (const document_revert_t *self)
         }
         (void) s_say (self, &outside, "what that write changed outside this path is not undone");
         dt_buffer_deinit (&outside.names);
-        return has_types;
     }
-    (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
-    const bool has_irreversible = s_say (self, &self->irreversible,
-                                         "paths that were mounted or unmounted since are left out");
     return document_reach_say (&self->reach, caller) && has_types && !has_irreversible;
 }

@@ -1,16 +1,12 @@
 // document_revert_send - makes the writes of a revert.
 //
 // The changes are one transaction, whose conditions are that every node concerned is still as diff saw it.
-// If the cluster refuses that because it spans groups, each mounted subtree gets a transaction of its own.
 
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_revert_parts.h"
-
-enum { SPANS = -1 }; // Not reported yet: the transaction was refused with DT_SPANS_GROUPS.
 
 int document_revert_refuse_changed (service_caller_t *caller)
 {
@@ -19,30 +15,11 @@ int document_revert_refuse_changed (service_caller_t *caller)
         "the subtree changed while revert was running, so nothing was done; try again");
 }
 
-// The length of the lowest mount point above a path; 0 if there is none below the revert's path.
-static size_t s_mount_bytes (const document_revert_t *self, dt_bytes_t path)
-{
-    while (path.bytes > 0 && !document_map_get (self->mounts, path)) {
-        path = document_directory (document_prefix (path));
-    }
-    return path.bytes;
-}
-
-// Whether a path is in the part that begins at `mount`. With NULL, all paths are.
-static bool s_is_in (const document_revert_t *self, dt_bytes_t path, const dt_bytes_t *mount)
-{
-    return !mount || (s_mount_bytes (self, path) == mount->bytes &&
-                      (mount->bytes == 0 || memcmp (path.data, mount->data, mount->bytes) == 0));
-}
-
-static dt_txn_t *s_build (const document_revert_t *self, const dt_bytes_t *mount)
+static dt_txn_t *s_build (const document_revert_t *self)
 {
     dt_txn_t *txn = dt_txn_new ();
     for (size_t i = 0; i < self->count; i++) {
         const document_revert_change_t *change = &self->changes[i];
-        if (!s_is_in (self, change->path, mount)) {
-            continue;
-        }
         if (change->present.kind == DT_STATE_ABSENT) {
             dt_txn_if_absent (txn, change->path);
         } else {
@@ -52,9 +29,6 @@ static dt_txn_t *s_build (const document_revert_t *self, const dt_bytes_t *mount
     const uint32_t flags = self->is_kept ? DT_PARENTS : 0; // The parent of the path may be gone.
     document_step_t step;
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
-        if (!s_is_in (self, step.path, mount)) {
-            continue;
-        }
         if (step.after.kind == DT_STATE_ABSENT) {
             dt_txn_remove (txn, step.path, 0);
         } else if (step.after.kind == DT_STATE_DIRECTORY) {
@@ -66,56 +40,31 @@ static dt_txn_t *s_build (const document_revert_t *self, const dt_bytes_t *mount
     return txn;
 }
 
-// Send the changes in one part, or all. *index stays that of the first write.
-static int s_send_transaction (const document_revert_t *self, const dt_bytes_t *mount,
-                               uint64_t *index)
+static int s_send_transaction (const document_revert_t *self, uint64_t *index)
 {
     service_caller_t *caller = self->caller;
-    dt_txn_t *txn = s_build (self, mount);
+    dt_txn_t *txn = s_build (self);
     const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result = NULL;
-    const int code = dt_txn_writes (txn)
-                         ? dt_client_transaction (caller->client, txn, &options, &result)
-                         : DT_SUCCESS;
+    const int code = dt_client_transaction (caller->client, txn, &options, &result);
     dt_txn_destroy (&txn);
     dt_iterator_t iterator;
     bool held = false;
     int rc = 0;
-    if (code == DT_SPANS_GROUPS && !mount) {
-        rc = SPANS;
-    } else if (code == DT_PARENT_DIR_NOT_EXISTS) {
+    if (code == DT_PARENT_DIR_NOT_EXISTS) {
         rc = service_refuse_at (caller, SERVICE_NOT_FOUND, self->options.path,
                                 "has no parent directory now; revert the directory above it");
     } else if (!dt_code_is_success (code)) {
-        rc = caller->fail (caller, mount && mount->bytes ? *mount : self->options.path, code,
-                           result);
-    } else if (result && !dt_result_txn (result, &held, &iterator)) {
+        rc = caller->fail (caller, self->options.path, code, result);
+    } else if (!dt_result_txn (result, &held, &iterator)) {
         rc = caller->refuse (caller, SERVICE_BAD_CONFIRMATION,
                              "the write was done, but the node's answer could not be read");
-    } else if (result && !held) {
-        rc = *index == 0 ? document_revert_refuse_changed (caller)
-                         : service_refuse_at (caller, SERVICE_CHANGED, *mount,
-                                              "changed while revert was running, so only other "
-                                              "groups were reverted; try again");
-    } else if (result && *index == 0) {
+    } else if (!held) {
+        rc = document_revert_refuse_changed (caller);
+    } else {
         *index = result->index;
     }
     dt_result_free (&result);
-    return rc;
-}
-
-static int s_send_by_group (const document_revert_t *self, uint64_t *index)
-{
-    int rc = s_send_transaction (self, &(dt_bytes_t){0}, index);
-    for (void *at = json_object_iter (self->mounts); at && rc == 0;
-         at = json_object_iter_next (self->mounts, at)) {
-        const dt_bytes_t mount = document_map_name (at);
-        rc = s_send_transaction (self, &mount, index);
-    }
-    if (rc != 0 && *index > 0) {
-        self->caller->note (self->caller, "the subtree is reverted in some of its groups only; run "
-                                          "the same revert again to finish it");
-    }
     return rc;
 }
 
@@ -139,21 +88,16 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
     }
     const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result;
-    const int code = dt_client_patch (caller->client, path, &patch, &options, &result);
+    patch.if_unchanged = !self->has_digest;
+    const int code =
+        self->has_digest
+            ? dt_client_patch_if (caller->client, path, &patch, self->digest, &options, &result)
+            : dt_client_patch (caller->client, path, &patch, &options, &result);
     size_t failed;
     if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
         const dt_bytes_t name = items[failed].path;
         const size_t skipped = path.bytes + (path.bytes > 0 && name.bytes > 0);
         path = dt_bytes ((const char *) name.data - skipped, skipped + name.bytes);
-    }
-    if (result && code == DT_MOUNT_POINT && result->message.bytes == 0 && patch.message.bytes > 0) {
-        client_result_set_reason (result, DT_REASON_MUST_BE_ONE_GROUP);
-        result->message = dt_text (
-            self->top.bytes < self->options.path.bytes && self->options.is_undo
-                ? "the undo also writes outside the path that you named, and with a message it "
-                  "needs one group for all of this directory; undo it without a message"
-                : "revert it without a message, or revert the subtrees beside the mount point one "
-                  "by one");
     }
     int rc = 0;
     if (result && code == DT_SUCCESS) {
@@ -189,9 +133,5 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     if (self->count == 0 || is_dry_run) {
         return 0;
     }
-    if (self->patch.if_unchanged) {
-        return s_send_patch (self, index);
-    }
-    const int sent = s_send_transaction (self, NULL, index);
-    return sent == SPANS ? s_send_by_group (self, index) : sent;
+    return self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
 }

@@ -69,7 +69,7 @@ void document_revert_types_note (document_revert_t *self, const dt_diff_item_t *
     const bool has_lost = document_map_get (self->lost_parents, prefix);
     const bool is_partly_undone = self->options.is_undo && !s_goes_back_whole (self, prefix);
     const bool is_newer = self->options.is_undo && item->has_after &&
-                          item->after.meta.modify_index > self->options.index;
+                          (self->stamp || item->after.meta.modify_index > self->options.index);
     if (!is_top && document_is_types (item->path) && (has_lost || is_partly_undone || is_newer)) {
         document_map_set (&self->directories, prefix, json_true ());
         return;
@@ -108,10 +108,12 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     dt_diff_item_t item;
     *node = (dt_node_t){0};
     dt_result_free (&self->result);
-    const int kept =
-        index == NOW ? DT_NOT_FOUND
-                     : dt_client_versions_diff (client, path, (dt_versions_diff_t){.index = index},
-                                                &options, &self->result);
+    const uint64_t stamp = self->revert->stamp;
+    const dt_versions_diff_t since = {.index = stamp ? stamp - (self->revert->options.index - index)
+                                                     : index};
+    const int kept = index == NOW
+                         ? DT_NOT_FOUND
+                         : dt_client_versions_diff (client, path, since, &options, &self->result);
     self->is_trimmed = kept == DT_COMPACTED;
     if (kept == DT_SUCCESS && dt_result_diff (self->result, &items, NULL)) {
         if (dt_diff_item_next (&items, &item) && item.path.bytes == path.bytes) {
@@ -125,6 +127,9 @@ static int s_get (s_merge_t *self, dt_bytes_t path, uint64_t index, dt_node_t *n
     const int code = index == NOW ? dt_client_get (client, path, &options, &self->result)
                                   : dt_client_get_at (client, path, index, &options, &self->result);
     self->is_malformed |= code == DT_SUCCESS && !dt_result_node (self->result, node);
+    if (code == DT_CLIENT_REQ_ERROR && index != NOW) {
+        return DT_COMPACTED; // The index is one of another group.
+    }
     return code == DT_PARENT_NOT_DIR ? DT_NOT_FOUND : code;
 }
 
@@ -179,6 +184,29 @@ static void s_pass (void *user, size_t part, const void *json, size_t bytes)
     document_revert_add (self->revert, &item);
 }
 
+// Whether a key has been written since the write to undo. Returns a code of the client.
+static int s_is_newer (s_merge_t *self, dt_bytes_t path, bool *is_newer)
+{
+    const document_revert_t *revert = self->revert;
+    if (revert->stamp == 0) {
+        dt_node_t node;
+        const int code = s_get (self, path, NOW, &node);
+        *is_newer = node.meta.modify_index > revert->options.index;
+        return code;
+    }
+    const dt_call_options_t options = revert->caller->options (revert->caller, 0);
+    const dt_versions_diff_t since = {.index = revert->stamp, .reports_lost = true};
+    dt_iterator_t items;
+    dt_diff_item_t item;
+    dt_result_free (&self->result);
+    const int code =
+        dt_client_versions_diff (revert->caller->client, path, since, &options, &self->result);
+    *is_newer = code == DT_SUCCESS && dt_result_diff (self->result, &items, NULL) &&
+                dt_diff_item_next (&items, &item) && item.path.bytes == path.bytes &&
+                item.has_after;
+    return code;
+}
+
 // Give one name its earlier type, if it takes part in the revert.
 static int s_merge_name (s_merge_t *self, dt_bytes_t name)
 {
@@ -195,14 +223,13 @@ static int s_merge_name (s_merge_t *self, dt_bytes_t name)
     if (stays || before == now || (revert->options.is_undo && before == after && !change)) {
         return 0;
     }
-    dt_node_t node = {0};
+    bool is_newer = false;
     const int code =
-        revert->options.is_undo && is_key && !change ? s_get (self, path, NOW, &node) : 0;
+        revert->options.is_undo && is_key && !change ? s_is_newer (self, path, &is_newer) : 0;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
         return revert->caller->fail (revert->caller, path, code, self->result);
     }
-    if (revert->options.is_undo && ((now != after && change != DT_DIFF_REMOVED) ||
-                                    node.meta.modify_index > revert->options.index)) {
+    if (revert->options.is_undo && ((now != after && change != DT_DIFF_REMOVED) || is_newer)) {
         return service_refuse_at (revert->caller, SERVICE_IN_THE_WAY, path,
                                   "was changed again; undo the later changes first");
     }

@@ -14,6 +14,7 @@
 // What one write did to the path's own type in one `%types` key.
 struct document_own_type {
     dt_version_t write;
+    uint64_t stamp;
     dt_buffer_t texts; // Its writer's name and its message.
     protocol_type_t before, after;
 };
@@ -72,16 +73,15 @@ static int s_state_at (service_caller_t *caller, dt_bytes_t path, uint64_t index
 
 // Show a key in a write, if it was a key before and after. If it is the log's own path and has a new value,
 // the log has that write already. Returns false to stop.
-static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, dt_bytes_t path,
-                            document_retype_t retype)
+static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, uint64_t stamp,
+                            dt_bytes_t path, document_retype_t retype)
 {
     service_caller_t *caller = self->log.caller;
     dt_result_t *results[2] = {0};
     const dt_state_t *before = &write.before, *after = &write.after;
     write.path = path;
-    self->rc = s_state_at (caller, path, write.index - 1, &results[0], &write.before);
-    self->rc =
-        self->rc ? self->rc : s_state_at (caller, path, write.index, &results[1], &write.after);
+    self->rc = s_state_at (caller, path, stamp - 1, &results[0], &write.before);
+    self->rc = self->rc ? self->rc : s_state_at (caller, path, stamp, &results[1], &write.after);
     const bool stays = self->rc == 0 && before->kind == DT_STATE_KEY &&
                        after->kind == DT_STATE_KEY &&
                        (path.bytes > self->log.path.bytes ||
@@ -93,11 +93,18 @@ static bool s_show_retyped (document_typed_log_t *self, dt_version_t write, dt_b
     return goes_on;
 }
 
+// Reads the log of one `%types` key.
+typedef struct {
+    document_log_t log;
+    document_typed_log_t *typed;
+} s_own_log_t;
+
 static bool s_add_own (void *user, const dt_version_t *version)
 {
-    document_typed_log_t *self = user;
+    const s_own_log_t *reading = user;
+    document_typed_log_t *self = reading->typed;
     const dt_bytes_t name = document_segment (self->log.path);
-    document_own_type_t own = {0};
+    document_own_type_t own = {.stamp = reading->log.stamp};
     if (document_types_find (version->before, name, &own.before) &&
         document_types_find (version->after, name, &own.after) && own.before != own.after) {
         own.write = s_keep_write (version, &own.texts);
@@ -110,8 +117,8 @@ static bool s_add_own (void *user, const dt_version_t *version)
 
 static int s_newest_first (const void *one, const void *other)
 {
-    const uint64_t a = ((const document_own_type_t *) one)->write.index;
-    const uint64_t b = ((const document_own_type_t *) other)->write.index;
+    const uint64_t a = ((const document_own_type_t *) one)->stamp;
+    const uint64_t b = ((const document_own_type_t *) other)->stamp;
     return (a < b) - (a > b);
 }
 
@@ -130,15 +137,15 @@ static int s_read_own (document_typed_log_t *self)
     self->has_part = code == DT_SUCCESS ? node.flags == 0 : code == DT_NOT_FOUND;
     int rc = 0;
     for (size_t part = 0; rc == 0 && self->has_part; part++) {
-        document_log_t log = {caller, document_types_path (&path, prefix, part), s_add_own, self,
-                              .may_be_hidden = true};
-        log.cursor.index = self->log.cursor.index;
-        self->has_part = s_get (caller, log.path, &result, &node) == DT_SUCCESS;
+        s_own_log_t own = {{caller, document_types_path (&path, prefix, part), s_add_own, &own,
+                            .may_be_hidden = true, .cursor.index = self->log.cursor.index},
+                           self};
+        self->has_part = s_get (caller, own.log.path, &result, &node) == DT_SUCCESS;
         do {
-            rc = document_log_page (&log);
-        } while (rc == 0 && log.has_more);
-        self->has_part &= log.is_kept;
-        dt_result_free (&log.result);
+            rc = document_log_page (&own.log);
+        } while (rc == 0 && own.log.has_more);
+        self->has_part &= own.log.is_kept;
+        dt_result_free (&own.log.result);
     }
     if (self->own_count > 0) {
         qsort (self->own, self->own_count, sizeof *self->own, s_newest_first);
@@ -148,23 +155,23 @@ static int s_read_own (document_typed_log_t *self)
     return rc;
 }
 
-// Show the changes of the path's own type after an index.
-static bool s_show_own (document_typed_log_t *self, uint64_t index)
+// Show the changes of the path's own type after a stamp.
+static bool s_show_own (document_typed_log_t *self, uint64_t after_stamp)
 {
     bool goes_on = true;
     while (goes_on && self->own_next < self->own_count &&
-           self->own[self->own_next].write.index > index) {
+           self->own[self->own_next].stamp > after_stamp) {
+        const uint64_t stamp = self->own[self->own_next].stamp;
         const dt_version_t write = self->own[self->own_next].write;
         protocol_type_t before = PROTOCOL_TYPE_TEXT, after = PROTOCOL_TYPE_TEXT;
         // The key may have gone from one `%types` key to another.
-        while (self->own_next < self->own_count &&
-               self->own[self->own_next].write.index == write.index) {
+        while (self->own_next < self->own_count && self->own[self->own_next].stamp == stamp) {
             const document_own_type_t *own = &self->own[self->own_next++];
             before = own->before ? own->before : before;
             after = own->after ? own->after : after;
         }
-        goes_on = before == after ||
-                  s_show_retyped (self, write, self->log.path, document_retype (before, after));
+        goes_on = before == after || s_show_retyped (self, write, stamp, self->log.path,
+                                                     document_retype (before, after));
     }
     return goes_on;
 }
@@ -179,8 +186,8 @@ static bool s_finish_write (document_typed_log_t *self)
                           self->write.index);
             break;
         }
-        goes_on =
-            s_show_retyped (self, self->write, path, document_retypes_take (&self->retypes, path));
+        goes_on = s_show_retyped (self, self->write, self->stamp, path,
+                                  document_retypes_take (&self->retypes, path));
     }
     document_retypes_deinit (&self->retypes);
     return goes_on;
@@ -197,6 +204,7 @@ static bool s_show (document_typed_log_t *self, const dt_version_t *version)
                               version->before, version->after)) {
         self->rc = service_reserve (self->log.caller, self->retypes.cost);
         self->write = s_keep_write (version, &self->texts);
+        self->stamp = self->log.stamp;
         retype.is_shown_on_keys = true;
     }
     return self->rc == 0 && self->each (self->user, version, retype);
@@ -205,8 +213,8 @@ static bool s_show (document_typed_log_t *self, const dt_version_t *version)
 static bool s_take (void *user, const dt_version_t *version)
 {
     document_typed_log_t *self = user;
-    self->is_stopped = (version->index != self->write.index && !s_finish_write (self)) ||
-                       !s_show_own (self, version->index) || !s_show (self, version);
+    self->is_stopped = (self->log.stamp != self->stamp && !s_finish_write (self)) ||
+                       !s_show_own (self, self->log.stamp) || !s_show (self, version);
     if (self->is_stopped) {
         document_retypes_deinit (&self->retypes);
     }

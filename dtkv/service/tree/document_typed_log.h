@@ -25,6 +25,7 @@ typedef struct {
     bool has_part; // The `%types` key that is being read for `own` exists, or has versions.
     document_retypes_t retypes; // Those of `write`.
     dt_version_t write;         // The last write that has changed a `%types` key.
+    uint64_t stamp;             // Of `write`.
     dt_buffer_t texts;          // Its writer's name and its message.
     bool is_stopped;            // This page was not read to its end.
     int rc;                     // The first failure.

@@ -1,0 +1,86 @@
+// protocol_stamp - orders the kept writes of a subtree that is, or has been, in several groups (ADR 0099).
+//
+// Indexes of two groups cannot be compared, so such a subtree files each write under a *stamp*:
+//
+//     42 bits: the time in ms, plus 2^33 | 8 bits: a counter | 1 bit: it spans groups | 12 bits: a group
+//
+// A write from before the subtree was divided has its index as its stamp, which is lower than all others.
+// Stamps are stored, so these numbers must never change.
+
+#ifndef PROTOCOL_STAMP_H
+#define PROTOCOL_STAMP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define PROTOCOL_STAMP_LEAST (UINT64_C (1) << 54)
+
+// In place of an index, a request may have a stamp with this bit.
+#define PROTOCOL_STAMP_GIVEN (UINT64_C (1) << 63)
+
+enum {
+    PROTOCOL_STAMP_SPANS = 1 << 12,
+    PROTOCOL_STAMP_TICK = 1 << 13,
+    PROTOCOL_STAMP_MS = 1 << 21,
+};
+
+// The lowest stamp of a millisecond. Times after the year 2100 are cut off.
+static inline uint64_t protocol_stamp_of (uint64_t wall_ms)
+{
+    const uint64_t last_ms = UINT64_C (4102444800000);
+    return PROTOCOL_STAMP_LEAST + (wall_ms < last_ms ? wall_ms : last_ms) * PROTOCOL_STAMP_MS;
+}
+
+// The last element of versions_list and versions_log, and the one after `after` in versions_diff.
+typedef enum {
+    PROTOCOL_PARTS_NONE,
+    PROTOCOL_PARTS_PAGE,   // Answer for this group alone, and name the mount points below the path.
+    PROTOCOL_PARTS_MOMENT, // versions_log: tell only what this group knows about the index.
+} protocol_parts_t;
+
+// How a group knows when an index was current. A higher number overrides a lower one.
+typedef enum {
+    PROTOCOL_MOMENT_UNKNOWN,
+    PROTOCOL_MOMENT_BETWEEN, // From the kept writes with nearby indexes.
+    PROTOCOL_MOMENT_DATED,   // The history has the time of the last write before it.
+    PROTOCOL_MOMENT_BEFORE,  // The next index is a kept write, so "just before that" may be meant.
+    PROTOCOL_MOMENT_TIMED,   // The history has the time of this very entry.
+    PROTOCOL_MOMENT_EXACT,   // Its stamp is known, but it is not a kept write.
+    PROTOCOL_MOMENT_WRITE,   // It is a kept write,
+    PROTOCOL_MOMENT_TRIMMED, // of which some changes are no longer kept.
+    PROTOCOL_MOMENT_AMBIGUOUS, // It stands for two different stamps.
+} protocol_moment_kind_t;
+
+// The writes up to the stamp `least` came before the index, and those above `most` after it.
+typedef struct {
+    uint64_t kind; // A protocol_moment_kind_t.
+    uint64_t least, most;
+} protocol_moment_t;
+
+// Combine what two sources know. If neither knows anything, the result is the first.
+static inline protocol_moment_t protocol_moment_join (protocol_moment_t one,
+                                                      protocol_moment_t other)
+{
+    protocol_moment_t joined = other.kind > one.kind ? other : one;
+    if (one.kind == PROTOCOL_MOMENT_UNKNOWN || other.kind == PROTOCOL_MOMENT_UNKNOWN) {
+        return joined;
+    }
+    if (joined.kind < PROTOCOL_MOMENT_EXACT) {
+        joined.least = one.least > other.least ? one.least : other.least;
+        joined.most = one.most < other.most ? one.most : other.most;
+    } else if (one.kind >= PROTOCOL_MOMENT_WRITE && other.kind >= PROTOCOL_MOMENT_WRITE &&
+               one.least != other.least) {
+        joined.kind = PROTOCOL_MOMENT_AMBIGUOUS;
+    }
+    return joined;
+}
+
+// The highest stamp that may have come before the index, once all sources have been joined.
+static inline uint64_t protocol_moment_latest (protocol_moment_t self)
+{
+    const bool has_time = self.kind == PROTOCOL_MOMENT_DATED || self.kind == PROTOCOL_MOMENT_TIMED;
+    const uint64_t end_of_ms = (self.least + 1) | (PROTOCOL_STAMP_MS - 1);
+    return has_time && end_of_ms < self.most ? end_of_ms : self.most;
+}
+
+#endif // PROTOCOL_STAMP_H
