@@ -207,7 +207,7 @@
     X (BEING_MOVED, 274, MOUNT_POINT, "the subtree is being moved to another group", SAME,         \
        "dtctl mounts lists the running moves")                                                     \
     X (MUST_BE_ONE_GROUP, 275, MOUNT_POINT,                                                        \
-       "a feed's source, kept versions or a logged revert must be in one group", SAME, "")         \
+       "a feed's source or kept versions cannot be divided in this way", SAME, "")                 \
     X (VERSION_LOST, 276, COMPACTED, "a revert needs a version that is no longer kept", SAME,      \
        NULL)                                                                                       \
     X (MOVED_HERE, 277, BAD_CHANGE, "an undo cannot move a key back", SAME, NULL)                  \

@@ -29,7 +29,7 @@
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
-#include "dtkv/core/tree/dtkv_stamps.h"
+#include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 typedef enum {
@@ -147,7 +147,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .has_versions = dtkv_versions_memory (store->tree.versions) > 0,
         .is_one_tree = store->tree.mounts.border_bytes > 0 || store->tree.migration.line.bytes > 0 ||
                        !dtkv_holds_is_empty (&store->tree.holds) ||
-                       dtkv_stamps_latest (store->tree.versions) != 0,
+                       dtkv_versions_need_one_tree (store->tree.versions),
         .remotes_bytes = store->tree.remotes.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,

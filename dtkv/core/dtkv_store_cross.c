@@ -877,6 +877,7 @@ static void s_exceed (dtkv_store_t *store, const dt_entry_t *entry, uint64_t lea
         const uint64_t next =
             dtkv_most (least + 1, protocol_index_apart (store->group_id, index, least));
         dtkv_switches_skip (&store->mover.switches, (dtkv_skip_t){index, next});
+        dtkv_versions_skip (&store->tree, (msgpack_slice_t){0}, index, next);
         migration->index_offset += next - index;
         migration->is_used = true;
     }

@@ -140,9 +140,7 @@ def main():
         bench.check_counters()
         runs = [[bench.watch_ms(directory) for directory in (NEAR, FAR)] for _ in range(turns)]
         one, two = map(statistics.median, zip(*runs))
-        print(
-            f"| from a put to a watcher above | {one:.2f} ms | {two:.2f} ms | {two / one:.2f} | |"
-        )
+        print(f"| from a put to a watcher above | {one:.2f} ms | {two:.2f} ms | {two / one:.2f} | |")
         print(
             f"\nOn hot keys in two groups, each client finished {far.fewest:.0f} to {far.most:.0f} "
             f"transactions in a turn, and the longest took {far.longest_ms:.0f} ms."

@@ -16,8 +16,8 @@ typedef struct cross_world cross_world_t;
 typedef struct {
     uint16_t operation;
     dt_buffer_t body;
-    uint32_t home;      // It follows MOVED,
-    uint64_t sequence;  // and then gets a new number. 0: it has none yet.
+    uint32_t home;     // It follows MOVED,
+    uint64_t sequence; // and then gets a new number. 0: it has none yet.
     uint64_t client_id; // 0: each call has its own.
     uint64_t named;     // The session under which it is sent without a number; or 0.
     bool sessions_here; // It has that option. So has every call with `named`.

@@ -65,6 +65,8 @@ static const struct {
     {"create app", PROTOCOL_GET, "['app.a']", DTKV_DENIED},
     {"create app", PROTOCOL_TOPIC_LIST, "['app']", DTKV_SUCCESS},
     {"create app.t", PROTOCOL_TOPIC_LIST, "['app']", DTKV_DENIED},
+    {"create app", PROTOCOL_VERSIONS_SET, "['app.part' 5 0 3]", DTKV_SUCCESS},
+    {"create app.part", PROTOCOL_VERSIONS_SET, "['app.part' 5 0 3]", DTKV_DENIED},
     {"create app", PROTOCOL_VERSIONS_LIST, "['app']", DTKV_SUCCESS},
     {"create app", PROTOCOL_VERSIONS_LIST, "['secret']", DTKV_DENIED},
     {"create app", PROTOCOL_LIST, "['app']", DTKV_DENIED},

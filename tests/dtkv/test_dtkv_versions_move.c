@@ -63,9 +63,30 @@ static const dtkv_tree_t *s_tree (const kv_fixture_t *group)
     return dtkv_store_tree (group->store);
 }
 
+typedef struct {
+    uint64_t count, digest;
+} s_rows_t;
+
+// Without the jumps of the group's index that the visible scopes have noted.
+static s_rows_t s_sum_rows (const kv_fixture_t *group)
+{
+    const dtkv_versions_t *versions = s_tree (group)->versions;
+    s_rows_t rows = {versions ? versions->rows.order.nodes : 0, dtkv_versions_digest (versions)};
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (versions, NULL, 0, &scope); has;
+         has = dtkv_scope_next (versions, 0, &scope)) {
+        for (const dtkv_row_t *skip = NULL;
+             (skip = dtkv_scope_next_skip (versions, &scope, skip));) {
+            rows.count--;
+            rows.digest -= skip->digest;
+        }
+    }
+    return rows;
+}
+
 static uint64_t s_rows (const kv_fixture_t *group)
 {
-    return s_tree (group)->versions ? s_tree (group)->versions->rows.order.nodes : 0;
+    return s_sum_rows (group).count;
 }
 
 static uint64_t s_used (const kv_fixture_t *group)
@@ -320,6 +341,34 @@ START_TEST (a_version_keeps_its_age)
 }
 END_TEST
 
+START_TEST (an_index_of_another_group_is_refused_after_a_snapshot)
+{
+    EXPECT (s_from, VERSIONS_SET, SUCCESS, "['a' 5 0]");
+    EXPECT (s_to, VERSIONS_SET, SUCCESS, "['b' 5 0]");
+    uint64_t own[2], foreign[2];
+    for (int i = 0; i < 2; i++) {
+        (void) ASK (s_from, PUT, "['a.k' '%d' 1]", i);
+        own[i] = s_from->outcome.index;
+        s_move ();
+        foreign[i] = dtkv_store_applied_index (s_to->store);
+    }
+    dt_buffer_t stream = {0};
+    for (kv_fixture_t *group = &s_groups.source; group <= &s_groups.target; group++) {
+        dt_buffer_clear (&stream);
+        kv_snapshot (group->store, 4096, &stream);
+        dtkv_store_destroy (&group->store);
+        ck_assert_int_eq (kv_restore (&stream, 4096, &DTKV_LIMITS_DEFAULT, &group->store), 0);
+    }
+    dt_buffer_deinit (&stream);
+    for (int i = 0; i < 2; i++) {
+        EXPECT (s_from, VERSIONS_DIFF, SUCCESS, "['a' %" PRIu64 "]", own[i]);
+        EXPECT (s_from, VERSIONS_DIFF, COMPACTED, "['a' %" PRIu64 "]", foreign[i]);
+        EXPECT (s_from, GET_AT, COMPACTED, "['a.k' %" PRIu64 "]", foreign[i]);
+    }
+    EXPECT (s_to, VERSIONS_DIFF, COMPACTED, "['b' 1000]");
+}
+END_TEST
+
 START_TEST (trimming_pauses_for_the_switch_and_goes_on_in_the_target)
 {
     EXPECT (s_from, VERSIONS_SET, SUCCESS, "['a' 5000 0]");
@@ -412,7 +461,7 @@ START_TEST (a_damaged_page_leaves_no_row_behind)
         records[bit / 8] ^= (uint8_t) (1 << bit % 8);
         kv_move_check_snapshot (s_to->store);
         s_discard ();
-        ck_assert_uint_eq (dtkv_versions_digest (s_tree (s_to)->versions), digest);
+        ck_assert_uint_eq (s_sum_rows (s_to).digest, digest);
         STEP (s_to, .kind = DTKV_STEP_OPEN);
     }
     dt_buffer_deinit (&page);
@@ -426,6 +475,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, the_target_gives_the_same_answers_there_and_back, 0, SEEDS);
     tcase_add_loop_test (tcase, a_version_keeps_its_age, 0, 4);
+    tcase_add_test (tcase, an_index_of_another_group_is_refused_after_a_snapshot);
     tcase_add_test (tcase, trimming_pauses_for_the_switch_and_goes_on_in_the_target);
     tcase_add_test (tcase, versions_can_be_turned_on_during_the_copy_but_not_above_it);
     tcase_add_test (tcase, both_groups_need_the_level_and_the_target_needs_room);

@@ -99,8 +99,8 @@ def test_a_large_change_is_logged_reverted_and_erased(workspace: Workspace) -> N
     check_equal(_run(node, "forget --versions a -o json").record()["erased"], 12000)
 
 
-def test_versions_count_in_the_quota_and_stay_in_their_group(workspace: Workspace) -> None:
-    node = workspace.node(groups="1,2")
+def test_versions_count_in_the_quota(workspace: Workspace) -> None:
+    node = workspace.node()
     _run(node, "versions t.a --count 100")
     _run(node, "quota set t --bytes 2500")
     for letter in "xyz":
@@ -170,6 +170,8 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
     (setting,) = _run(node, "versions . -o json").records()
     check_equal((setting["count"], setting["versions"]), (30, len(log)))
     _says(_run(node, "versions s.db --count 1", 4), "s keeps versions")
+    _says(_run(node, "quota set s.early --bytes 100"), "bytes=2/100")
+    _says(_run(node, f"revert s {last - 1} --dry-run", 1), "use an index that dtctl log shows")
 
     backup = Path(workspace.path, "backup")
     node.ctl("backup", "save", str(backup))

@@ -96,6 +96,10 @@ bool sim_moves_has_stray_versions (const dtkv_store_t *store)
     for (bool has = dtkv_scope_first (versions, NULL, 0, &scope); has;
          has = dtkv_scope_next (versions, 0, &scope)) {
         bytes += SCOPE_ROW_BYTES + scope.path_bytes + scope.bytes;
+        for (const dtkv_row_t *skip = NULL;
+             (skip = dtkv_scope_next_skip (versions, &scope, skip));) {
+            bytes += skip->name_bytes + skip->value_bytes;
+        }
     }
     return versions && versions->rows.bytes != bytes;
 }

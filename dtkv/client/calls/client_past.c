@@ -104,10 +104,16 @@ static dt_result_t *s_get_kept (dt_client_t *self, dt_bytes_t path, uint64_t ind
         }
         if (round > 0) {
             found = client_result_copy (present);
-        } else if (dt_client_get (self, path, options, &present) != DT_SUCCESS ||
-                   !dt_result_node (present, &node) || node.flags != 0) {
             break;
         }
+        const int code = dt_client_get (self, path, options, &present);
+        if (code != DT_NOT_FOUND &&
+            (code != DT_SUCCESS || !dt_result_node (present, &node) || node.flags != 0)) {
+            break;
+        }
+    }
+    if (found && found->code == DT_NOT_FOUND) {
+        found->message = dt_text ("according to kept versions, which leave out temporary keys");
     }
     dt_result_free (&present);
     dt_result_free (&diff);

@@ -282,7 +282,8 @@ static void s_sum_up (dt_client_t *client, const dt_call_options_t *options,
         sum.bytes += info.bytes;
     }
     *whole = walk.code ? *whole : sum;
-    if ((walk.code || !agree) && warning->bytes == 0) {
+    const bool is_denied = walk.code == DT_DENIED && walk.visits == 1; // It may list only its part.
+    if ((walk.code || !agree) && !is_denied && warning->bytes == 0) {
         const dt_bytes_t cause = walk.result && walk.result->message.bytes
                                      ? walk.result->message
                                      : dt_text (dt_code_text (walk.code));

@@ -40,6 +40,7 @@ void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index)
     const uint64_t before = self->context.change.index;
     if (before <= index && !(dt_planted (DT_PLANTED_SUBTREE_OFFSET_KEPT) && before < index)) {
         dtkv_switches_skip (&self->mover->switches, (dtkv_skip_t){before, index + 1});
+        dtkv_versions_skip (self->mover->tree, (msgpack_slice_t){0}, before, index + 1);
         self->mover->tree->migration.index_offset += index + 1 - before;
         *self->mover->applied_index = self->context.change.index = index + 1;
     }

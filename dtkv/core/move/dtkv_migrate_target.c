@@ -318,6 +318,8 @@ static void s_reveal (dtkv_stepping_t *self)
     dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
     dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
     dtkv_versions_note_switch (tree->versions, &path, self->step.source_index);
+    dtkv_versions_skip (tree, (msgpack_slice_t){path.data, path.bytes}, self->step.source_index,
+                        self->context.change.index);
     dt_buffer_deinit (&path);
 }
 

@@ -196,6 +196,12 @@ static void s_write_scope (dtkv_versions_export_t *self, msgpack_slice_t path, d
     msgpack_write_uint (out, scope->split_stamp);
     msgpack_write_uint (out, scope->lost_stamp);
     msgpack_write_uint (out, scope->joined_stamp);
+    for (const dtkv_row_t *skip = NULL;
+         (skip = dtkv_scope_next_skip (self->versions, scope, skip));) {
+        msgpack_write_uint (out, 'K');
+        msgpack_write_uint (out, dtkv_row_word (skip, 0));
+        msgpack_write_uint (out, dtkv_versions_row_index (skip));
+    }
     // A gap has no version to come with. The latest one explains where the log ends.
     const dtkv_row_t *gap = dtkv_scope_write (self->versions, scope, scope->oldest_index);
     if (is_part && gap && dtkv_row_word (gap, DTKV_WRITE_EXTENT) == DTKV_EXTENT_GAP) {
@@ -365,6 +371,10 @@ static bool s_take_row (const dtkv_stepping_t *stepping, const dtkv_scope_t *sen
         return false;
     }
     const uint64_t index = s_read_stamp (stepping, sent, cursor);
+    if (kind == 'K') {
+        dtkv_scope_skip (versions, scope, index, s_read_stamp (stepping, sent, cursor));
+        return cursor->rc == 0;
+    }
     const msgpack_slice_t path = msgpack_cursor_bytes (cursor);
     const bool exists = msgpack_cursor_bool (cursor);
     const msgpack_slice_t value = msgpack_cursor_bytes (cursor);

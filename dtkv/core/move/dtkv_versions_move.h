@@ -7,7 +7,8 @@
 //
 //     DTKV_RECORD_ROW, the scope's path, count, keep_ms, oldest_index, its T row or "", root_bytes,
 //     the stamp and the index of `first`, split_stamp, lost_stamp, joined_stamp
-//     for each row: 'V' or 'W', the index, the path, whether the row exists, its words and data
+//     for each K row: 'K', its two indexes
+//     for each other row: 'V' or 'W', the index, the path, whether the row exists, its words and data
 //     0
 //
 // A part of a subtree that keeps versions (ADR 0099) travels as a scope at the moved path. Each of its V

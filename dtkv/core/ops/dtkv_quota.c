@@ -73,7 +73,9 @@ static void s_say_used (dt_buffer_t *why, const char *before, uint64_t used, uin
 static inline uint64_t s_kept (const dtkv_context_t *self, const dtkv_quota_t *quota)
 {
     const dtkv_versions_t *versions = self->tree->versions;
-    return versions ? dtkv_versions_bytes (versions, quota->path, quota->path_bytes) : 0;
+    return versions ? dtkv_versions_bytes (versions, quota->path, quota->path_bytes) -
+                          dtkv_quota_exempt (quota, self->tree)
+                    : 0;
 }
 
 static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used,

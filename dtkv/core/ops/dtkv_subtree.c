@@ -170,7 +170,8 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
     }
     const bool returns = groups->holder == groups->target && dtkv_subtree_may_have_borders (tree);
     if (dtkv_versions_overlap (tree->versions, path) && !returns) {
-        return "keeps versions at the path";
+        return "keeps versions at the path; if it has a part of the subtree, first move that back "
+               "with --to parent";
     }
     if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
         return "has a change feed or its source at the path";

@@ -119,7 +119,7 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
         return 0;
     }
     if (before.kind != DTKV_STATE_UNKNOWN && before.until_index <= self->latest) {
-        return dtkv_versions_refuse (self->view->why, DTKV_COMPACTED, path,
+        return dtkv_versions_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX, path,
                                      " was changed at %s, and it is not known whether that came "
                                      "before index %" PRIu64
                                      ", which belongs to another group; use "
@@ -204,7 +204,8 @@ static int s_place_index (s_diff_t *self, const dtkv_request_t *request)
     const uint64_t index = request->versions.index;
     const dtkv_switch_t *arrival = dtkv_switches_last_arrival (view->switches, request->path.data,
                                                                request->path.bytes, UINT64_MAX);
-    if (dtkv_switches_is_foreign (view->switches, arrival, index)) {
+    if (dtkv_switches_is_foreign (view->switches, arrival, index) ||
+        dtkv_scope_has_skipped (view->tree->versions, &self->scope, index)) {
         return dtkv_refuse_foreign_index (view->why, index);
     }
     const dtkv_row_t *write = dtkv_scope_write (view->tree->versions, &self->scope, index);
@@ -289,6 +290,7 @@ bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *reques
     if (index >= tree->migration.switch_index || index < tree->forgotten ||
         (request->flags & (PROTOCOL_FLAG_META | PROTOCOL_FLAG_NO_VALUES)) ||
         dtkv_versions_lookup (tree, &(dtkv_request_t){.path = request->path}, &scope, NULL) != 0 ||
+        dtkv_scope_has_skipped (tree->versions, &scope, index) ||
         (dtkv_scope_has_stamps (&scope) && index > scope.first.index)) {
         return false;
     }

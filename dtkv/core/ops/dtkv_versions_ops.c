@@ -123,9 +123,13 @@ static int s_judge_new (const dtkv_context_t *self, const dtkv_path_t *path)
     const dt_buffer_t *hidden = &tree->hidden.path;
     const bool is_surrounded = tree->hidden.top && dtkv_path_is_below (path->data, path->bytes,
                                                                        hidden->data, hidden->bytes);
+    // So would one that arrives inside it, or whose own versions are not deleted yet.
+    dtkv_scope_t other;
     const bool hides_part =
         self->has_corrections && tree->hidden.top &&
-        dtkv_path_is_below (hidden->data, hidden->bytes, path->data, path->bytes);
+        dtkv_path_is_below (hidden->data, hidden->bytes, path->data, path->bytes) &&
+        (tree->migration.arrival.attempt != 0 ||
+         dtkv_scope_first_stored (tree->versions, hidden->data, hidden->bytes, &other));
     if (is_surrounded || hides_part || (s_has_mounts (tree, path) && !self->has_corrections) ||
         (dtkv_migration_overlaps (tree, path) && !moves_whole)) {
         return dtkv_refuse (
@@ -153,6 +157,7 @@ static uint64_t s_move_apart (const dtkv_context_t *self)
         return index;
     }
     const uint64_t apart = protocol_index_apart (migration->group_id, index, index);
+    dtkv_versions_skip (self->tree, (msgpack_slice_t){0}, index, apart);
     migration->index_offset += apart - index;
     migration->is_used = true;
     return apart;

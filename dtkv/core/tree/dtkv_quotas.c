@@ -163,10 +163,21 @@ dtkv_used_t dtkv_quota_elsewhere (const dtkv_quota_t *self, const dtkv_tree_t *t
     return self->bound ? dtkv_used_add (self->bound->used, mounted) : mounted;
 }
 
+uint64_t dtkv_quota_exempt (const dtkv_quota_t *self, const dtkv_tree_t *tree)
+{
+    dtkv_scope_t scope;
+    return !self->bound &&
+                   dtkv_scope_first (tree->versions, self->path, self->path_bytes, &scope) &&
+                   scope.path_bytes == self->path_bytes && scope.root_bytes > 0
+               ? scope.bytes
+               : 0;
+}
+
 dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const dtkv_tree_t *tree)
 {
-    return dtkv_used_add (dtkv_tree_used (tree, self->path, self->path_bytes),
-                          dtkv_quota_elsewhere (self, tree));
+    dtkv_used_t used = dtkv_tree_used (tree, self->path, self->path_bytes);
+    used.bytes -= dtkv_quota_exempt (self, tree);
+    return dtkv_used_add (used, dtkv_quota_elsewhere (self, tree));
 }
 
 static uint32_t s_percent (uint64_t used, uint64_t max)

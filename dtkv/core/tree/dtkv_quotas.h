@@ -91,6 +91,9 @@ dtkv_used_t dtkv_tree_mounted (const struct dtkv_tree *tree, const uint8_t *path
 dtkv_used_t dtkv_quota_elsewhere (const dtkv_quota_t *self, const struct dtkv_tree *tree);
 dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const struct dtkv_tree *tree);
 
+// The bytes of the versions at a quota's path that do not count, because they are kept for a path above it.
+uint64_t dtkv_quota_exempt (const dtkv_quota_t *self, const struct dtkv_tree *tree);
+
 // How many quotas are near, and how many percent of the fullest one are used. Call them between entries.
 uint32_t dtkv_quotas_near (const dtkv_quotas_t *self, const struct dtkv_tree *tree);
 uint32_t dtkv_quotas_use_percent (const dtkv_quotas_t *self, const struct dtkv_tree *tree);

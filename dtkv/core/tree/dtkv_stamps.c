@@ -108,6 +108,7 @@ protocol_moment_t dtkv_stamps_find (const dtkv_versions_t *self, const dtkv_scop
     const dtkv_stamped_t first = scope->first;
     const bool is_undivided =
         first.stamp == first.index && index <= first.index &&
+        !dtkv_scope_has_skipped (self, scope, index) &&
         (index >= scope->oldest_index || dtkv_scope_write (self, scope, index));
     protocol_moment_t moment = is_undivided           ? s_exactly (self, scope, index)
                                : index == first.index ? s_exactly (self, scope, first.stamp)

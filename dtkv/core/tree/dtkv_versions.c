@@ -51,6 +51,13 @@ uint64_t dtkv_versions_memory (const dtkv_versions_t *self)
                 : 0;
 }
 
+// The C row and the K rows sort before all others.
+bool dtkv_versions_need_one_tree (const dtkv_versions_t *self)
+{
+    const dtkv_row_t *first = self ? dtkv_rows_after (&self->rows, (msgpack_slice_t){0}, 0) : NULL;
+    return first && *dtkv_node_name (first) < 'S';
+}
+
 uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes)
 {
     dtkv_scope_t scope;
@@ -77,6 +84,7 @@ static bool s_is_sound (const dtkv_row_t *row)
     case 'S':
         return key.bytes > 1 && key.bytes <= 1 + DTKV_SCOPE_PATH_BYTES_MAX &&
                dtkv_row_word (row, DTKV_SCOPE_PLAIN_WORDS) < key.bytes;
+    case 'K':
     case 'T':
         return key.bytes == DTKV_WRITE_KEY_BYTES;
     case 'V':
@@ -313,6 +321,7 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
             (dtkv_row_value_t){words, is_plain ? DTKV_SCOPE_PLAIN_WORDS : DTKV_SCOPE_WORDS, {0}});
     } else {
         dtkv_rows_remove (&self->rows, dtkv_rows_get (&self->rows, key));
+        dtkv_scope_drop_skips (self, scope, 0);
         dtkv_stamps_tidy (self);
     }
     if (stays && !is_plain) {

@@ -9,6 +9,7 @@
 //     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
 //     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from, if any
 //     T scope-id ~0               1 in the pass over `%types`     the V key at which trimming continues
+//     K scope-id ~index           the last index before a jump to that index
 //     C                           the latest stamp
 //
 // A path is its sort key (dtkv_path.h), and numbers in keys are big-endian. So the versions of a path
@@ -153,6 +154,9 @@ uint64_t dtkv_versions_digest (const dtkv_versions_t *self);
 uint64_t dtkv_versions_memory (const dtkv_versions_t *self);
 uint64_t dtkv_versions_bytes (const dtkv_versions_t *self, const uint8_t *path, size_t bytes);
 
+// Whether there are rows that release 0.3.0 does not know. Accepts NULL.
+bool dtkv_versions_need_one_tree (const dtkv_versions_t *self);
+
 // As dtkv_rows_restore.
 int64_t dtkv_versions_restore (dtkv_tree_t *tree, const uint8_t *data, size_t bytes);
 
@@ -291,6 +295,24 @@ typedef struct {
 // At the end of an entry that has visits or gaps: make a version of each touched path that is different now.
 void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint64_t now_ms,
                            dtkv_author_t author);
+
+// --- dtkv_versions_skips.c ---
+
+// Note that the indexes between two have not been those of a scope, or of the scopes at and below a path.
+// Only the latest far jumps are kept, and only from feature level 11 on.
+void dtkv_scope_skip (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t last,
+                      uint64_t next);
+void dtkv_versions_skip (dtkv_tree_t *tree, msgpack_slice_t path, uint64_t last, uint64_t next);
+
+bool dtkv_scope_has_skipped (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                             uint64_t index);
+
+// The K row after another one, or the first after NULL. The latest comes first.
+const dtkv_row_t *dtkv_scope_next_skip (const dtkv_versions_t *self, const dtkv_scope_t *scope,
+                                        const dtkv_row_t *skip);
+
+// Remove all but so many of them.
+void dtkv_scope_drop_skips (dtkv_versions_t *self, const dtkv_scope_t *scope, uint32_t kept);
 
 // --- dtkv_versions_trim.c ---
 

@@ -3,10 +3,14 @@
 #include <inttypes.h>
 
 #include "dtkv/client/calls/client_diff.h"
+#include "dtkv/client/calls/client_versions_parts.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_clocks.h"
 
 enum { S_PAGE_ITEMS = 1000, S_USE_KEPT = -1 };
+
+#define S_KEPT_NOTE                                                                                \
+    "so this compares kept versions, which leave out temporary keys, locks and topics"
 
 // One reading of the history.
 typedef struct {
@@ -17,6 +21,7 @@ typedef struct {
     document_reach_t *reach;
     document_clocks_t clocks;
     uint64_t apart_ms; // The most by which the clocks of the groups so far differ.
+    bool has_parts;    // Another group has been asked.
     bool lacks_clocks; // A voter has not reported its clock.
 } s_reading_t;
 
@@ -25,6 +30,7 @@ static uint64_t s_margin_ms (void *user, uint32_t first_group, uint32_t group)
 {
     s_reading_t *self = user;
     uint64_t apart_ms = 0;
+    self->has_parts = true;
     self->clocks.group = first_group;
     self->lacks_clocks |= !document_clocks_apart (&self->clocks, group, &apart_ms);
     self->apart_ms = apart_ms > self->apart_ms ? apart_ms : self->apart_ms;
@@ -79,6 +85,14 @@ static bool s_is_kept (service_caller_t *caller, dt_bytes_t path, uint64_t index
                                     &options, NULL) == DT_SUCCESS;
 }
 
+// Only the versions of a divided subtree know which changes in different groups are one write.
+static bool s_is_kept_in_parts (service_caller_t *caller, dt_bytes_t path, uint64_t index)
+{
+    const dt_call_options_t options = caller->options (caller, 0);
+    return client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index},
+                                 &options, NULL) == DT_SUCCESS;
+}
+
 // Fetch the page that replaces *result_p. Another one follows if range->after is not empty then.
 static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **result_p,
                    dt_iterator_t *items)
@@ -90,11 +104,14 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     dt_result_t *previous = *result_p;
     const int code = client_diff (caller->client, path, range, &options, &hooks, result_p);
     dt_result_free (&previous);
-    // The index may be one of a part, or the history of a part may be too short.
-    const bool is_short = code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR ||
-                          (code == DT_SUCCESS && self->reach->left_out);
-    if (is_short && self->may_use_kept && !range->to_index &&
-        s_is_kept (caller, path, range->from_index)) {
+    const bool is_divided = code == DT_CLIENT_REQ_ERROR || self->has_parts;
+    if (self->may_use_kept && !range->to_index &&
+        (code == DT_COMPACTED
+             ? s_is_kept (caller, path, range->from_index)
+             : is_divided && s_is_kept_in_parts (caller, path, range->from_index))) {
+        caller->note (caller, code == DT_COMPACTED
+                                  ? "the history does not reach that index, " S_KEPT_NOTE
+                                  : "the subtree's past is in several groups, " S_KEPT_NOTE);
         json_decref (self->reach->left_out);
         self->reach->left_out = NULL;
         return S_USE_KEPT;
@@ -157,8 +174,6 @@ int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_
     if (rc != S_USE_KEPT) {
         return rc;
     }
-    caller->note (caller, "the history does not reach that index, so this compares kept versions, "
-                          "which leave out temporary keys, locks and topics");
     rc = document_diff_each_kept (caller, path, (dt_versions_diff_t){.index = range->from_index},
                                   false, each, user);
     return rc < 0 ? caller->fail (caller, path, DT_COMPACTED, NULL) : rc;
@@ -216,6 +231,13 @@ int document_diff_each_kept (service_caller_t *caller, dt_bytes_t path, dt_versi
                  : code == DT_COMPACTED && result
                      ? s_fail_lost (caller, path, diff, may_skip && !diff.reports_lost, result)
                      : caller->fail (caller, path, code, result);
+            if (rc == DOCUMENT_SOME_LOST && dt_result_reason (result) == DT_REASON_FOREIGN_INDEX) {
+                service_note (caller,
+                              "index %" PRIu64
+                              " is not an entry of the log, so for other groups it "
+                              "stands for the time of the last write up to it",
+                              diff.index);
+            }
             break;
         }
         dt_iterator_t items;

@@ -115,7 +115,10 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
 {
     service_caller_t *caller = self->caller;
     *index = 0;
-    const int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
+    int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
+    if (rc == 0 && self->is_kept && !self->options.is_undo) {
+        rc = document_revert_check_order (self);
+    }
     if (rc != 0) {
         return rc;
     }
