@@ -142,6 +142,7 @@ def _log(node: Node, path: str) -> list[tuple[object, ...]]:
 
 def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3,4", console=PORT)
+    _run(node, "--group 4 put used 1")  # So the mount does not give it indexes of its own.
     _run(node, "mount -p s.early 4")
     _run(node, "versions s --count 20")
     first = _apply(node, "s", "{db: {port: 1, host: a}, early: {k: 1}, web: 1}", "-m", "one")
@@ -170,7 +171,7 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
     (setting,) = _run(node, "versions . -o json").records()
     check_equal((setting["count"], setting["versions"]), (30, len(log)))
     _says(_run(node, "versions s.db --count 1", 4), "s keeps versions")
-    _says(_run(node, "quota set s.early --bytes 100"), "bytes=2/100")
+    _says(_run(node, "quota set s.early --bytes 100"), "bytes=24/100")
     _says(_run(node, f"revert s {last - 1} --dry-run", 1), "use an index that dtctl log shows")
 
     backup = Path(workspace.path, "backup")

@@ -124,6 +124,10 @@ def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -
     _lead(cluster, 2, 1)  # The wrong clock is no longer that of a leader.
     said = cluster.ctl("revert", "app", index, code=1).err
     check("app.m is left out" in said and "clocks differ by up to 3" in said, said)
+    cluster.ctl("versions", "app", "--count", "9")
+    said = cluster.ctl("revert", "app", mark()).err
+    check("the order in dtctl log applies" in said, said)
+    cluster.ctl("versions", "app", "--off", "--yes")
     cluster.nodes[3].stop()
     said = cluster.ctl("revert", "app", mark()).err
     check("left out" not in said and "did not report their clocks" in said, said)

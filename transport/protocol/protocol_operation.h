@@ -272,16 +272,16 @@ typedef enum {
     X (RAISE_INDEX,       166, raise_index,       WRITE,  ADMIN,   NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
        PORT, "[ index ]; the index is at most 2^52", .labels = "to index") \
     X (VERSIONS_SET,      161, versions_set,      WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       VERSIONED, "[ path, count, keep-ms ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years", \
+       VERSIONED, "[ path, count, keep-ms, root-bytes ? ]; count at most 1000000, keep-ms 0 or from 1 s to 100 years", \
        .labels = "path,count,keep-ms") \
     X (VERSIONS_LIST,     162, versions_list,     READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       PORT, "[ path ]") \
+       PORT, "[ path, parts ? ]") \
     X (VERSIONS_LOG,      163, versions_log,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       PORT, "[ path, index ?, after ? ]") \
+       PORT, "[ path, index ?, after ?, parts ? ]") \
     X (VERSIONS_DIFF,     164, versions_diff,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       PORT, "[ path, index, mode ?, after ? ]; mode 0, or 1 with an index above 0") \
+       PORT, "[ path, index, mode ?, after ?, parts ?, kind ?, least ?, most ? ]; mode 0, or 1 with an index above 0") \
     X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
-       PORT, "[ path, index ?, after ? ]", .labels = "path,from index,from path") \
+       PORT, "[ path, index ?, after ?, parts ? ]", .labels = "path,from index,from path") \
     X (TRACK,             167, track,             WRITE,  WRITE,   NO,         TRACKS,   ONE,     NO,          YES,    SMALL,   \
        TRACK, "[ path, stop ? ]; stop 0 or 1", .labels = "path,stop") \
     X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \

@@ -38,7 +38,7 @@ export const CHANGE_FEED = 272;
 export const TOPIC_RESTORING = 273;
 /** the subtree is being moved to another group */
 export const BEING_MOVED = 274;
-/** a feed's source, kept versions or a logged revert must be in one group */
+/** a feed's source or kept versions cannot be divided in this way */
 export const MUST_BE_ONE_GROUP = 275;
 /** a revert needs a version that is no longer kept */
 export const VERSION_LOST = 276;

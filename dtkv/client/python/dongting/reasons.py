@@ -41,7 +41,7 @@ CHANGE_FEED: Final = 272
 TOPIC_RESTORING: Final = 273
 # the subtree is being moved to another group
 BEING_MOVED: Final = 274
-# a feed's source, kept versions or a logged revert must be in one group
+# a feed's source or kept versions cannot be divided in this way
 MUST_BE_ONE_GROUP: Final = 275
 # a revert needs a version that is no longer kept
 VERSION_LOST: Final = 276
