@@ -433,6 +433,29 @@ START_TEST (a_transaction_is_one_write_although_its_coordinator_dies)
 }
 END_TEST
 
+// The versions of `%types` must stay in the order of its changes, so the transaction gets two stamps.
+START_TEST (a_transaction_that_is_overtaken_at_the_types_is_not_undone_in_half)
+{
+    s_keep (10);
+    s_move ();
+    s_write (PROTOCOL_BATCH_PUT, "[[['a.k' '1'] ['a.s.x' '1'] ['a.s.y' '1']]]");
+    s_write (PROTOCOL_PUT, "['a.s.%%types' '{\"number\":[\"x\",\"y\"]}']");
+    s_tick ();
+    cross_world_send (s_world, 1,
+                      cross_world_call (s_world, PROTOCOL_BATCH_REMOVE, "[['a.k' 'a.s.x']]"));
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    const uint64_t index = s_index;
+    s_tick ();
+    EXPECT (s_other, REMOVE, SUCCESS, "['a.s.y']");
+    cross_world_settle (s_world);
+    static s_log_t log;
+    log.count = 0;
+    s_read_log (s_other, "a.s.%types", false, &log);
+    ck_assert_uint_eq (log.items[0].index, index);
+    ck_assert_int_eq (s_real_diff (index, 1).code, DTKV_CAS_MISMATCH);
+}
+END_TEST
+
 START_TEST (no_group_answers_alone_for_more_than_it_has)
 {
     s_keep (10);
@@ -512,6 +535,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, the_groups_answer_as_one_group_does, 0, SEEDS);
     tcase_add_loop_test (tcase, a_transaction_is_one_write_although_its_coordinator_dies, 0, 2);
+    tcase_add_test (tcase, a_transaction_that_is_overtaken_at_the_types_is_not_undone_in_half);
     tcase_add_test (tcase, no_group_answers_alone_for_more_than_it_has);
     tcase_add_test (tcase, an_index_that_cannot_be_placed_is_refused);
     tcase_add_loop_test (tcase, a_change_of_the_setting_or_an_erasure_needs_another_page, 0, 2);

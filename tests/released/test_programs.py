@@ -78,9 +78,9 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
         "dtd": (
             METRICS_PORT_IN_USE,
             (
-                "versions",  # Versions move with their subtree. Only a part of it cannot leave.
-                '_says(_run(node, "move-subtree t --to 2", 4)',
-                '_run(node, "mkdir t.a.d"); _says(_run(node, "move-subtree t.a.d --to 2", 4)',
+                "versions",  # Versions move with their subtree, or with a part of it.
+                '_says(_run(node, "move-subtree t --to 2", 4), "t.a keeps versions")',
+                '_run(node, "mkdir t.a.d"); _run(node, "move-subtree t.a.d --to 2")',
             ),
             # Documents, copies and moves cross mount points.
             (

@@ -137,6 +137,12 @@ CHANGED = {
         ),
         # Settings have been added since.
         ("settings", "sorted(defaults), sorted(VALUES),", "set(VALUES) - set(defaults), set(),"),
+        # A directory in a subtree that keeps versions can be mounted.
+        (
+            "versions",
+            '_says(_run(node, "mount t.a.m 2", 4), "t.a keeps versions")',
+            '_run(node, "mount t.a.m 2")',
+        ),
         # A revert is complete if the mounted subtree has not changed, so this changes it.
         (
             "http_documents",
