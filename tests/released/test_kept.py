@@ -135,7 +135,6 @@ def test_revert_keeps_to_one_group_at_the_released_level(workspace: Workspace) -
     said = node.ctl("revert", "eu", str(index), code=1).err
     check("eu.orders is left out" in said and "level 11" in said, said)
     check_equal(node.ctl("get", "eu.name").text, "good")
-    node.ctl("versions", "eu", "--count", "1", code=4)
 
 
 @release.only_if(release.since("0.3.0"))

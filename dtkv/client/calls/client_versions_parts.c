@@ -161,13 +161,14 @@ static int s_end (s_walk_t *self, dt_buffer_t *body, dt_result_t **result_p)
 }
 
 // Whether a cursor's path comes before all paths of the present part (< 0), among them (0), or after them.
+// The first part gets any cursor, so that its group refuses one that is outside the path.
 static int s_locate (const s_walk_t *self, dt_bytes_t after)
 {
     const dt_bytes_t top = s_view (&self->path);
     const bool is_inside =
         after.bytes >= top.bytes && memcmp (after.data, top.data, top.bytes) == 0 &&
         (after.bytes == top.bytes || ((const char *) after.data)[top.bytes] == '.');
-    return is_inside ? 0 : client_compare_paths (after, top);
+    return is_inside || self->visits == 1 ? 0 : client_compare_paths (after, top);
 }
 
 static client_element_t s_after (const s_walk_t *self, dt_bytes_t after)
