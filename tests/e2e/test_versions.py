@@ -167,6 +167,7 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
         paged += [item["index"] for item in page["items"]]
         query = f"limit=1&before={page['next']}"
     check_equal(paged, indexes)
+    check_equal(api.http.ask("GET", f"/v1/keys/s/db/port?at={single}").body, b"1")
     _run(node, "versions s --count 30")
     (setting,) = _run(node, "versions . -o json").records()
     check_equal((setting["count"], setting["versions"]), (30, len(log)))

@@ -415,6 +415,9 @@ static void s_end_at (s_page_t *self, s_item_t end)
 static bool s_read_item (const s_page_t *self, dt_iterator_t *items, s_item_t *item)
 {
     const uint8_t *start = items->place;
+    if (!start) {
+        return false;
+    }
     dt_version_t version = {0};
     dt_diff_item_t difference = {0};
     item->stamp = 1;

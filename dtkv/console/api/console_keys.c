@@ -57,7 +57,9 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
         s_lead_to_directory (self);
         return;
     }
-    console_answer_tag (self, node.meta.modify_index);
+    if (!past || node.meta.modify_index != 0) { // A kept version has no metadata.
+        console_answer_tag (self, node.meta.modify_index);
+    }
     switch (console_condition_judge (&self->condition, node.meta.modify_index, true)) {
     case CONSOLE_SAME_AS_IS:
         console_answer_empty (self, 304);
@@ -112,6 +114,12 @@ static void s_get (console_call_t *self)
     const dt_bytes_t path = console_call_path (self);
     int code = past ? dt_client_get_at (self->client, path, at, &options, console_reply (self))
                     : dt_client_get (self->client, path, &options, console_reply (self));
+    const bool needs_meta = meta || self->condition.match || self->condition.none_match;
+    if (past && !needs_meta && (code == DT_COMPACTED || code == DT_CLIENT_REQ_ERROR)) {
+        // In a sharded tree, kept versions may have the value.
+        const dt_call_options_t plain = console_call_reading (self, 0);
+        code = dt_client_get_at (self->client, path, at, &plain, console_reply (self));
+    }
     console_answer_index (self, self->result ? self->result->index : 0);
     if (dt_code_is_success (code)) {
         s_show (self, self->result, meta);
