@@ -727,7 +727,9 @@ static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction,
         const dtkv_cross_step_t step = {.kind = DTKV_CROSS_COMMIT,
                                         .id = transaction->id,
                                         .ticket = msgpack_cursor_uint (&cursor),
-                                        .tie = verdict->tie};
+                                        .tie = verdict->tie,
+                                        .stamp = verdict->stamp,
+                                        .decided_index = verdict->decided_index};
         if (at < transaction->count) {
             transaction->parts[at].state = ASKED;
             transaction->uncommitted++;

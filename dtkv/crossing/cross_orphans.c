@@ -26,6 +26,7 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
             const dtkv_hold_t copy = {.id = hold->id,
                                       .ticket = hold->ticket,
                                       .since = hold->since,
+                                      .stamp = hold->stamp,
                                       .state = hold->state,
                                       .home = hold->home,
                                       .forced = hold->forced,
@@ -66,6 +67,8 @@ static void s_on_answer (void *argument, const cross_heard_t *heard)
     if (verdict && verdict->kind == DTKV_VERDICT_COMMITTED && s_is_listed (self, verdict->list)) {
         step.kind = DTKV_CROSS_COMMIT;
         step.tie = verdict->tie;
+        step.stamp = verdict->stamp;
+        step.decided_index = verdict->decided_index;
     } else if (!verdict && !self->port->is_abandoned (self->port->argument, self->hold.home)) {
         step.kind = DTKV_CROSS_DOUBT;
     }
@@ -100,7 +103,10 @@ static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_sl
         const uint64_t ticket = msgpack_cursor_uint (&list);
         self->unanswered++;
         s_send (self, group,
-                (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT, .ticket = ticket, .tie = tie},
+                (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT,
+                                    .ticket = ticket, .tie = tie,
+                                    .stamp = self->hold.stamp,
+                                    .decided_index = self->hold.ticket},
                 s_on_committed);
     }
     s_on_committed (self, NULL);

@@ -65,6 +65,7 @@ static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
     s_write_bytes (out, hold->refusals);
     s_write_bytes (out, hold->caller);
     s_write_bytes (out, hold->tie);
+    msgpack_write_uint (out, hold->stamp);
 }
 
 static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
@@ -90,6 +91,7 @@ static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
     hold.refusals = msgpack_cursor_bytes (cursor);
     hold.caller = msgpack_cursor_bytes (cursor);
     hold.tie = msgpack_cursor_bytes (cursor);
+    hold.stamp = msgpack_cursor_uint_max (cursor, INT64_MAX);
     return hold;
 }
 

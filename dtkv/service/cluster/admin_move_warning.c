@@ -28,11 +28,15 @@ static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer
                           "cannot go back to version 0.2.0.",
                           group, state.answers ? "will" : "may", DT_LEVEL_SUBTREES);
     }
-    if (state.answers && state.level < DT_LEVEL_CORRECTIONS && self->check.leased_keys > 0) {
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    if (state.answers && state.level < DT_LEVEL_CORRECTIONS && group == subtree->source &&
+        subtree->holder != subtree->target) {
         dt_buffer_printf (warning,
-                          " Group %" PRIu32 " is below feature level %d, so the leases that have "
-                          "keys in the subtree cannot be used for writes there after the move.",
-                          group, DT_LEVEL_CORRECTIONS);
+                          " Group %" PRIu32 " is below feature level %d. Until you run dtctl level "
+                          "raise, transactions, batches, renames and guarded writes that use keys "
+                          "both inside and outside the subtree will be refused%s.",
+                          group, DT_LEVEL_CORRECTIONS,
+                          self->check.leased_keys > 0 ? ", and so will writes under its leases" : "");
     }
 }
 
@@ -128,17 +132,6 @@ void admin_move_write_warning (admin_move_t *self)
 {
     dt_buffer_t *warning = &self->warning;
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    if (subtree->holder == 0) {
-        dt_buffer_printf (warning,
-                          " Transactions, batches, renames and guarded writes that use keys both "
-                          "inside and outside the subtree will be refused.");
-    } else if (subtree->holder != subtree->target) {
-        dt_buffer_printf (
-            warning,
-            " Transactions, batches, renames and guarded writes that use both the subtree and "
-            "other keys of group %" PRIu32 " will be refused.",
-            subtree->source);
-    }
     s_warn_of_voters (self, warning);
     s_warn_of_quota (self, warning);
     s_warn_of_messages (self, warning);
