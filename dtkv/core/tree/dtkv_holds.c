@@ -13,7 +13,7 @@
 #include "transport/protocol/protocol_ledger.h"
 
 enum {
-    ELEMENTS = 18,
+    ELEMENTS = 19,
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
