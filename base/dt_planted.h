@@ -237,6 +237,9 @@
        "a named producer can publish under an old sequence number")                                \
     X (FEED_KEEPS_ABORTED, "feed-keeps-aborted",                                                   \
        "a change feed gets the changes of a transaction that has failed")                          \
+    X (FEED_PARCEL_REPEATED, "feed-parcel-repeated",                                               \
+       "a change feed appends what another group has already delivered")                           \
+    X (FEED_OVERTAKEN, "feed-overtaken", "a subtree switches groups before its changes are in")    \
     X (FEED_OUTLIVES_RIGHT, "feed-outlives-right", "a revocation stops no change feed")            \
     X (TIMER_OUTLIVES_RIGHT, "timer-outlives-right", "a timer fires without its permission")       \
     X (TAKE_OUTLIVES_RIGHT, "take-outlives-right", "a take waits on without its permission")       \

@@ -15,6 +15,7 @@
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_migration.h"
+#include "dtkv/core/topic/dtkv_taps.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "storage/topic/topic_manifest.h"
@@ -163,11 +164,13 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
     dtkv_tracks_t *tracks = NULL;
     msgpack_slice_t rest = {parser->part.data, parser->part.bytes};
     dtkv_holds_t holds = {0};
+    dtkv_taps_t taps = {0};
     const bool is_valid = dtkv_tracks_read (&tracks, &rest, UINT64_MAX) &&
-                          dtkv_holds_read (&holds, &rest, UINT64_MAX) &&
+                          dtkv_holds_read (&holds, &rest, UINT64_MAX) && dtkv_taps_read (&taps, &rest) &&
                           dtkv_migration_read (&migration, &hidden_path, &self->borders, rest);
     dtkv_tracks_destroy (&tracks);
     dtkv_holds_deinit (&holds);
+    dtkv_taps_deinit (&taps);
     self->group.index_offset = migration.index_offset;
     self->group.switch_index = migration.switch_index;
     self->group.is_switching = migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED;
@@ -197,7 +200,7 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         return 0;
     }
     if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
-                                     (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
+                                     (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX + DTKV_TAPS_ENCODED_MAX : 0)) {
         return s_corrupt (self, s_bad_tree);
     }
     self->group.is_tree = true;

@@ -138,7 +138,7 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     const uint64_t migration_bytes = self->header.migration_bytes;
     if (remotes_bytes > (self->header.agreed.quotas ? DTKV_LINKS_BYTES_MAX : 0) ||
         migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
-                              (self->header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX : 0)) {
+                              (self->header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX + DTKV_TAPS_ENCODED_MAX : 0)) {
         return DT_ERR_CORRUPT;
     }
     if (bytes - (size_t) taken < remotes_bytes + migration_bytes) {
@@ -153,12 +153,13 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     if (!has_sound_remotes ||
         !dtkv_tracks_read (&tree->tracks, &rest, self->header.applied_index) ||
         (self->header.is_one_tree &&
-         !dtkv_holds_read (&tree->holds, &rest, self->header.applied_index)) ||
+         !(dtkv_holds_read (&tree->holds, &rest, self->header.applied_index) && dtkv_taps_read (&tree->topics->taps, &rest))) ||
         !dtkv_migration_read (&tree->migration, &tree->hidden.path, &tree->mounts, rest) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
     taken += (int) (remotes_bytes + migration_bytes);
+    tree->listener = tree->topics->taps.count > 0 ? dtkv_feeds_listen : NULL;
     self->store->applied_index = self->store->mover.restored_index = self->header.applied_index;
     self->store->history.floor = self->store->history_start = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;

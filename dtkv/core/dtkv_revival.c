@@ -4,6 +4,7 @@
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.
 
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 #include "dtkv/core/topic/dtkv_topic_space.h"
 #include "raft/core/raft_types.h"
 
@@ -55,6 +56,7 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
         dtkv_history_forget (tree->history, tree->forgotten);
     }
     s_renew_topics (&self->topics, rise);
+    dtkv_taps_restart (tree, index + rise);
     tree->access_changes++; // Other nodes may hold lost rules, which these have to replace.
 }
 

@@ -146,7 +146,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .forgotten = store->tree.forgotten,
         .has_versions = dtkv_versions_memory (store->tree.versions) > 0,
         .is_one_tree = store->tree.mounts.border_bytes > 0 || store->tree.migration.line.bytes > 0 ||
-                       !dtkv_holds_is_empty (&store->tree.holds),
+                       !dtkv_holds_is_empty (&store->tree.holds) || store->topics.taps.count > 0,
         .remotes_bytes = store->tree.remotes.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
@@ -158,6 +158,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     dtkv_links_write (&store->tree.remotes, &self->remotes);
     dtkv_tracks_write (store->tree.tracks, &self->remotes);
     dtkv_holds_write (&store->tree.holds, &self->remotes);
+    dtkv_taps_write (&store->topics.taps, &self->remotes);
     dtkv_migration_write (&store->tree, &self->remotes);
     self->header.migration_bytes = self->remotes.bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);

@@ -14,6 +14,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_expire.h"
+#include "dtkv/core/ops/dtkv_feed_span.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_rules.h"
@@ -268,6 +269,11 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (!code && self->who) {
         const dtkv_permit_t permit = dtkv_store_permit (self, &self->access, self->who);
         code = dtkv_permit (&permit, operation, &request);
+    }
+    if (__builtin_expect (operation == PROTOCOL_TOPIC_SOURCE || operation == PROTOCOL_TOPIC_FINISH, 0) &&
+        !code && self->agreed.has_corrections && dtkv_feed_spans (&self->tree, &request)) {
+        dtkv_context_t context = dtkv_store_context (self, entry, body);
+        return dtkv_feed_open (&context, operation, (msgpack_slice_t){entry->payload, entry->payload_bytes}, &request);
     }
     if (!code && !dt_planted (DT_PLANTED_MOUNT_NOT_CHECKED)) {
         int elsewhere = dtkv_store_route (self, operation, &request, body);
@@ -550,7 +556,7 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     // A CONFIG entry may raise the feature level, and a NOOP entry is the first one after a restore.
     bool reviews = entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP;
     const bool changes_rules = self->access.built_from != self->tree.access_changes;
-    if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
+    if (__builtin_expect ((self->topics.open.bytes | self->topics.feeds.index) != 0, 0)) {
         const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};
         dtkv_queues_commit (&self->topics, now);
         if (!(reviews || changes_rules) || !self->tree.rules) {

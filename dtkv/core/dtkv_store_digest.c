@@ -34,7 +34,7 @@ static uint64_t s_remotes (const dtkv_store_t *self)
     dtkv_migration_write (&self->tree, &migration);
     const uint64_t digest =
         dtkv_links_digest ((dtkv_links_t *) &self->tree.remotes) +
-        dtkv_holds_digest (&self->tree.holds) +
+        dtkv_holds_digest (&self->tree.holds) + dtkv_taps_digest (&self->topics.taps) +
         (migration.bytes > 0 ? dt_hash64 (migration.data, migration.bytes, 1) : 0);
     dt_buffer_deinit (&migration);
     return digest;

@@ -22,5 +22,5 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
            self->access.memory_bytes + (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY +
            self->sessions.bytes + (uint64_t) self->sessions.count * SESSION_MEMORY +
-           self->sessions.ring_bytes + tree->holds.memory;
+           self->sessions.ring_bytes + tree->holds.memory + dtkv_taps_memory (&self->topics.taps);
 }

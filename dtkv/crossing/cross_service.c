@@ -124,7 +124,8 @@ static void s_make_way (void *self, const net_requests_t *read)
 static bool s_spans (cross_service_t *self, uint32_t group, const net_request_t *write)
 {
     const protocol_row_t *row = protocol_row (write->operation);
-    return row && row->paths > (write->names_sessions ? PROTOCOL_PATHS_NONE : PROTOCOL_PATHS_ONE) &&
+    // The home itself sets up a change feed that spans groups.
+    return row && row->paths != PROTOCOL_PATHS_SOURCE && row->paths > (write->names_sessions ? PROTOCOL_PATHS_NONE : PROTOCOL_PATHS_ONE) &&
            cross_routes_span (&self->routes, group, write->operation,
                               (msgpack_slice_t){write->body, write->body_bytes},
                               write->names_sessions);

@@ -9,6 +9,7 @@ static void s_wake (void *argument)
 {
     group_service_t *self = argument;
     self->is_woken = true;
+    self->wakes++;
     fiber_condition_signal_all (self->wanted);
 }
 

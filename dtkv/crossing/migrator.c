@@ -38,7 +38,7 @@ static void s_run_job (void *argument)
 static bool s_is_running (const migrator_t *self, const migrator_job_t *wanted)
 {
     const migrator_job_t *job = self->jobs;
-    while (job && (job->group_id != wanted->group_id || job->run != wanted->run)) {
+    while (job && (job->group_id != wanted->group_id || job->run != wanted->run || job->key != wanted->key)) {
         job = job->next;
     }
     return job != NULL;
@@ -69,6 +69,16 @@ static void s_visit (void *argument, const raft_inspected_t *seen)
     }
     if (migration->line.bytes > 0) {
         s_want (round, seen->group_id, migrator_run_line);
+    }
+    const dtkv_taps_t *taps = &dtkv_store_tree (store)->topics->taps;
+    for (size_t i = 0; i < taps->count; i++) {
+        const dtkv_tap_t *tap = taps->items[i];
+        if (tap->first) {
+            s_want (round, seen->group_id, migrator_deliver_changes)->key = migrator_feed_key (tap);
+        }
+        if (dtkv_tap_next_errand (tap, 0)) {
+            s_want (round, seen->group_id, migrator_run_errands)->key = migrator_feed_key (tap);
+        }
     }
     dt_buffer_t sessions = {0};
     dtkv_guests_take_unidentified (dtkv_store_mover (store), &sessions);

@@ -8,6 +8,7 @@
 
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/ops/dtkv_step.h"
+#include "dtkv/core/topic/dtkv_taps.h"
 #include "dtkv/crossing/group_service.h"
 #include "dtkv/crossing/migrator.h"
 
@@ -20,6 +21,7 @@ struct migrator_job {
     migrator_job_fn *run;
     dt_buffer_t sessions;    // For migrator_identify.
     raft_call_reply_t reply; // To its last request.
+    uint64_t key;            // The migrator_feed_key of its tap; or 0.
     uint32_t group_id;
     uint32_t timeouts; // Of its requests, in a row.
 };
@@ -33,6 +35,11 @@ migrator_job_fn migrator_send_subtree; // In the source, until the move has ende
 migrator_job_fn migrator_ask_sources;  // In the target, while it has an arrival or guest sessions.
 migrator_job_fn migrator_identify;     // In the target, once.
 migrator_job_fn migrator_run_line;     // In a group that has waiting moves, until all have begun.
+
+// For one tap of a change feed, until it has no more such work.
+migrator_job_fn migrator_deliver_changes;
+migrator_job_fn migrator_run_errands;
+uint64_t migrator_feed_key (const dtkv_tap_t *tap);
 
 // migrator_calls.c. All of these suspend the fiber.
 

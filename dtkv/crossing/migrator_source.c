@@ -484,14 +484,40 @@ static bool s_send_page (s_move_t *self)
     return true;
 }
 
+// Change feeds refuse both of these steps with DTKV_BUSY until they are ready (dtkv_feed_span.h).
+static bool s_freeze (s_move_t *self)
+{
+    int code;
+    while ((code = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE})) == DTKV_BUSY) {
+        s_wait (self, "%.190s", s_reason (self, code));
+        if (!s_is_copying (self)) {
+            return false;
+        }
+    }
+    self->has_frozen = true;
+    if (code == DTKV_BAD_CHANGE) {
+        s_fail (self, "%.190s", s_reason (self, code));
+    }
+    return code == 0;
+}
+
+static int s_switch (s_move_t *self, uint64_t frozen_index, int64_t end_ns)
+{
+    const dtkv_step_t step = {.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index};
+    int code;
+    while ((code = s_own_step (self, step)) == DTKV_BUSY && fiber_now_ns () < end_ns) {
+        migrator_pause (self->job, PAUSE_MIN_NS);
+    }
+    return code;
+}
+
 // Freeze the subtree, send what is left, and switch if that takes less than `limit_ns`. Returns false
 // if the attempt is over, which it also is after the switch.
 static bool s_try_switch (s_move_t *self, int64_t limit_ns)
 {
+    bool goes_on = s_freeze (self);
     const int64_t start_ns = fiber_now_ns ();
-    self->has_frozen = true;
     self->page_bytes = PAGE_BYTES_MAX;
-    bool goes_on = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE}) == 0;
     while (goes_on && s_send_page (self)) {
         const uint64_t frozen_index = self->progress.frozen_index;
         int code = DTKV_NOT_FOUND; // The switch needs another page.
@@ -503,8 +529,7 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
             dt_assert (!self->progress.is_empty);
             dt_assert (!self->progress.is_scanning);
             dt_assert (self->progress.changed == 0);
-            code = s_own_step (
-                self, (dtkv_step_t){.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index});
+            code = s_switch (self, frozen_index, start_ns + limit_ns);
             if (code == 0) {
                 self->has_frozen = false;
                 return false;

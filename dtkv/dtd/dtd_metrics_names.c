@@ -207,6 +207,7 @@ static const struct {
      "Timers that have fired since this replica started or loaded a snapshot."},
     {"group_topic_feed_reloads_total",
      "Reload messages that change feeds got instead of too many changes."},
+    {"group_topic_feed_outbox_bytes", "Changes that wait for a change feed in another group."},
     {"group_queues", "Number of work queues."},
     {"group_queue_jobs", "Jobs that are held by a worker or wait for an attempt."},
     {"group_queue_dead_letters", "Dead letters of the group's queues."},

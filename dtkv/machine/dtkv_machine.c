@@ -202,6 +202,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "topic_timers", tree->topics->sums.timers);
     protocol_status_add_uint (map, "topic_timers_fired", tree->topics->fired);
     protocol_status_add_uint (map, "topic_feed_reloads", tree->topics->feeds.reloads);
+    protocol_status_add_uint (map, "topic_feed_outbox_bytes", tree->topics->taps.bytes);
     protocol_status_add_uint (map, "queues", tree->topics->sums.queues);
     protocol_status_add_uint (map, "queue_jobs", tree->topics->sums.open_jobs);
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);

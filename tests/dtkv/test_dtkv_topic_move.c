@@ -6,6 +6,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
+#include "base/dt_level.h"
 #include "tests/dtkv/kv_topic_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"
@@ -189,13 +190,14 @@ START_TEST (a_topic_behind_a_mount_point_goes_only_with_topic_remove)
 }
 END_TEST
 
-START_TEST (a_move_splits_neither_a_topic_nor_a_feed)
+START_TEST (a_move_splits_no_topic_and_below_level_11_no_feed)
 {
     APPLY (s_one, TIMER_SET, SUCCESS, "['a' 'n' [['v']] 5000]");
     s_assert_refused (&s_one, "['a.@timers' 1 2 0]", "part of a topic");
     kv_mkdir (&s_one.kv, "s.inner", PROTOCOL_FLAG_PARENTS);
     APPLY (s_one, TOPIC_SET, SUCCESS, "['f' 1 []]");
     APPLY (s_one, TOPIC_SOURCE, SUCCESS, "['f' 's']");
+    dtkv_store_tell_level (s_one.kv.store, DT_LEVEL_CORRECTIONS - 1);
     s_assert_refused (&s_one, "['f' 1 2 0]", "change feed");
     s_assert_refused (&s_one, "['s' 1 2 0]", "change feed");
     s_assert_refused (&s_one, "['s.inner' 1 2 0]", "change feed");
@@ -286,7 +288,7 @@ int main (void)
     tcase_add_test (tcase, two_topics_with_one_id_keep_their_own_files);
     tcase_add_test (tcase, a_hidden_topic_is_neither_listed_nor_counted_and_its_quota_follows_it);
     tcase_add_test (tcase, a_topic_behind_a_mount_point_goes_only_with_topic_remove);
-    tcase_add_test (tcase, a_move_splits_neither_a_topic_nor_a_feed);
+    tcase_add_test (tcase, a_move_splits_no_topic_and_below_level_11_no_feed);
     tcase_add_test (tcase, pages_are_bounded_count_as_publishes_and_may_be_repeated);
     tcase_add_test (tcase, publishers_that_outrun_the_copy_are_noticed);
     tcase_add_loop_test (tcase, a_damaged_page_leaves_the_target_sound, 0, 3);

@@ -78,6 +78,59 @@ def _await_note(node: lib.Node, pattern: str) -> None:
     node.wait_log("the move of a subtree is waiting: .*" + pattern)
 
 
+def test_a_feed_gets_each_change_once_wherever_its_source_and_topic_are(
+    workspace: lib.Workspace,
+) -> None:
+    cluster = lib.Cluster(workspace, groups="1,2,3,4").start()
+    store = dongting.connect(cluster.endpoints, timeout=WAIT_S, session_ttl=HOUR_S)
+    keys = ("app.n", "app.db.n", "app.web.n")
+    for key in keys:
+        store.put(key, "0", parents=True)
+    store.topic_add("feed")
+
+    def move(path: str, to: str) -> None:
+        cluster.ctl("move-subtree", path, "--to", to, timeout="120s")
+
+    move("app.db", "2")
+    move("feed", "3")
+    store.topic_source("feed", "app")
+    stop = threading.Event()
+
+    def count() -> int:
+        rounds = 0
+        while not stop.wait(0.002):
+            store.increment(keys[0], 1)
+            store.transaction([], [dongting.do.increment(key, 1) for key in keys[1:]])
+            rounds += 1
+        return rounds
+
+    with ThreadPoolExecutor(1) as pool:
+        counting = pool.submit(count)
+        try:
+            move("app.web", "3")
+            move("feed", "2")
+            leader = cluster.nodes[_status(cluster.nodes[1], 2)["leader"]]
+            leader.kill()
+            move("app.db", "parent")
+            leader.start()
+            move("app", "4")
+        finally:
+            stop.set()
+        numbers = [str(n + 1).encode() for n in range(counting.result())]
+    cluster.ctl("mount", "app.new", "2")
+    store.put("app.new.n", "1")
+    cluster.ctl("rm", "-r", "--yes", "app.new")
+    store.put("app.new.n", "2", parents=True)
+    store.topic_source("feed", None)
+    values: dict[bytes, list] = {}
+    for message in store.read("feed"):
+        values.setdefault(message.key, []).append(message.value)
+    expected: dict[bytes, list] = {key.encode(): numbers for key in keys}
+    expected.update({b"app.new": [None] * 3, b"app.new.n": [b"1", None, b"2"]})
+    check_equal(values, expected)
+    store.close()
+
+
 def test_clients_go_on_while_topics_move_out_and_back_with_a_killed_leader(
     workspace: lib.Workspace,
 ) -> None:

@@ -103,7 +103,14 @@ static int s_dispatch (dtkv_stepping_t *self)
         return dtkv_step_in_source (self);
     }
     if (kind >= DTKV_STEP_OPEN && kind <= DTKV_STEP_DISCARD) {
-        return dtkv_step_in_target (self);
+        // The directories that a copy needs are no changes of the tree that clients see.
+        self->mover->tree->topics->feeds.is_muted = true;
+        const int code = dtkv_step_in_target (self);
+        self->mover->tree->topics->feeds.is_muted = false;
+        return code;
+    }
+    if (kind == DTKV_STEP_FEED && self->mover->agreed->has_corrections) {
+        return dtkv_step_for_feeds (self);
     }
     if (kind >= DTKV_STEP_IDENTIFY && kind <= DTKV_STEP_STRAND) {
         return dtkv_step_for_guests (self);
@@ -138,7 +145,7 @@ int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t 
         dtkv_step_read (&stepping.step, (msgpack_slice_t){entry->payload, entry->payload_bytes});
     const int code = is_sound ? s_dispatch (&stepping) : DTKV_CLIENT_REQ_ERROR;
     dtkv_migration_check (self->tree);
-    if (code == DTKV_MOVED) {
+    if (code == DTKV_MOVED || (code == 0 && stepping.step.kind == DTKV_STEP_FEED && replies.bytes > 0)) {
         dt_buffer_append (body, replies.data, replies.bytes);
     } else {
         msgpack_write_nil (body);
@@ -308,18 +315,22 @@ void dtkv_migrate_settle (dtkv_mover_t *self, const dt_entry_t *entry)
     }
     if (entry && entry->type == DT_ENTRY_CLOCK && migration->purge_ms != 0 &&
         now_ms >= migration->purge_ms) {
+        self->tree->topics->feeds.is_muted = true;
         s_purge (self, entry);
+        self->tree->topics->feeds.is_muted = false;
     }
     if (self->export) {
         dtkv_export_drop_if_stale (self);
     }
-    const bool needs_leader = protocol_subtree_is_running (departure->phase) ||
+    dtkv_taps_t *taps = &self->tree->topics->taps;
+    const bool needs_leader = (taps->count > 0 && dtkv_taps_have_work (taps)) || protocol_subtree_is_running (departure->phase) ||
                               migration->arrival.attempt != 0 || self->sessions->guests > 0 ||
                               migration->line.bytes > 0 || self->unidentified_count > 0;
     if (needs_leader != self->needs_leader) {
         self->needs_leader = needs_leader;
         dtkv_mover_tell_migrator (self, needs_leader ? 1 : -1);
-    } else if (needs_leader && entry && entry->operation == PROTOCOL_SUBTREE_MOVE) {
+    } else if (needs_leader && (taps->has_news || (entry && entry->operation == PROTOCOL_SUBTREE_MOVE))) {
         dtkv_mover_tell_migrator (self, 0);
     }
+    taps->has_news = false;
 }

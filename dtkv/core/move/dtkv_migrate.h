@@ -84,6 +84,7 @@ int dtkv_step_in_source (dtkv_stepping_t *self);
 int dtkv_step_repoint (dtkv_stepping_t *self);
 int dtkv_step_in_target (dtkv_stepping_t *self);
 int dtkv_step_for_guests (dtkv_stepping_t *self);
+int dtkv_step_for_feeds (dtkv_stepping_t *self);
 
 // A contender has version 1 when it is created, and 2 once it has been granted the lock after waiting.
 // The source sends it as version 3 if its client has since been told of the grant. So in the target,

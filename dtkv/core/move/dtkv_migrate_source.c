@@ -4,6 +4,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/core/ops/dtkv_feed_span.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_versions.h"
@@ -48,6 +49,19 @@ static void s_redirect (dtkv_stepping_t *self, const dtkv_path_t *path, uint32_t
     dtkv_tree_attach (tree, parent, path->data, path->bytes, mount);
 }
 
+static dtkv_handover_t s_handover (const dtkv_departure_t *departure)
+{
+    const bool is_frozen = departure->phase == PROTOCOL_SUBTREE_FROZEN;
+    return (dtkv_handover_t){dtkv_slice_of (&departure->path), DTKV_ERRAND_MOVE, departure->target,
+                             departure->holder, is_frozen ? departure->frozen_index : 0};
+}
+
+static int s_judge_feeds (dtkv_stepping_t *self, const dtkv_departure_t *departure)
+{
+    const dtkv_handover_t handover = s_handover (departure);
+    return self->mover->agreed->has_corrections ? dtkv_feeds_hand_over (&self->context, &handover) : 0;
+}
+
 static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
 {
     dtkv_tree_t *tree = self->mover->tree;
@@ -61,6 +75,10 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
         !dt_planted (DT_PLANTED_CROSS_SWITCH_IGNORES)) {
         return DTKV_NOT_FOUND; // The freeze lets no new transaction in, so these end soon.
     }
+    const int code = s_judge_feeds (self, departure);
+    if (code) {
+        return code;
+    }
     dt_buffer_t quotas = {0};
     dtkv_export_quotas (tree, &quotas);
     const bool fits = quotas.bytes <= QUOTAS_BYTES_MAX;
@@ -73,6 +91,8 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     // would give them a second session there.
     const uint32_t group = departure->target == departure->holder ? 0 : departure->target;
     const dtkv_path_t path = s_path (departure);
+    const dtkv_handover_t handover = s_handover (departure);
+    dtkv_feeds_handed_over (tree, &handover);
     dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = departure->frozen_index,
                                                      .path = departure->path.data,
                                                      .path_bytes = path.bytes,
@@ -180,6 +200,10 @@ int dtkv_step_in_source (dtkv_stepping_t *self)
     if (step->kind == DTKV_STEP_THAW) {
         dtkv_departure_enter (departure, PROTOCOL_SUBTREE_COPYING);
     } else if (departure->phase == PROTOCOL_SUBTREE_COPYING) {
+        const int code = s_judge_feeds (self, departure);
+        if (code) {
+            return code;
+        }
         dtkv_departure_enter (departure, PROTOCOL_SUBTREE_FROZEN);
         departure->frozen_index = self->context.change.index;
         departure->thaw_ms = self->context.now_ms + DTKV_FREEZE_MS;

@@ -8,6 +8,7 @@
 #include "dtkv/core/move/dtkv_enclaves.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/move/dtkv_versions_move.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/topic/dtkv_topic_import.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
@@ -303,6 +304,7 @@ static void s_reveal (dtkv_stepping_t *self)
     dtkv_enclaves_serve (tree, &path);
     dt_assert (dtkv_tree_find (tree, path.data, path.bytes) == top);
     dtkv_topic_move_reveal (tree, &path, self->context.now_ms - self->step.source_ms);
+    dtkv_taps_announce (tree, dtkv_slice_of (&path), self->context.change.index);
     dtkv_versions_note_switch (tree->versions, &path);
     dt_buffer_deinit (&path);
 }

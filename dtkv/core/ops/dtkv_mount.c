@@ -5,18 +5,54 @@
 // harm.
 
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_feed_span.h"
 #include "dtkv/core/ops/dtkv_quota.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "transport/protocol/protocol.h"
 
-static void s_create (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_path_t *path,
-                      uint32_t group)
+// For a change feed, the directory stays.
+static void s_replace (dtkv_context_t *self, dtkv_node_t *old, const dtkv_path_t *path,
+                       dtkv_node_t *node)
 {
-    dtkv_node_t *node =
-        dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), group);
+    dtkv_feeds_t *feeds = &self->tree->topics->feeds;
+    dtkv_directory_t *parent = old->parent;
+    const bool was_muted = feeds->is_muted;
+    feeds->unreported = old;
+    dtkv_tree_remove (self->tree, &self->change, old, path);
+    feeds->unreported = NULL;
+    feeds->is_muted = true;
     dtkv_tree_create (self->tree, &self->change, parent, path, node);
+    feeds->is_muted = was_muted;
+}
+
+static int s_judge_feeds (dtkv_context_t *self, const dtkv_path_t *path, const dtkv_node_t *node,
+                          const dtkv_handover_t *handover)
+{
+    const dtkv_tree_t *tree = self->tree;
+    if (tree->rules && tree->topics->feeds.is_muted) { // A subtree begins to arrive.
+        return 0;
+    }
+    if (!tree->rules || handover->target == 0) {
+        return !dtkv_feeds_need_path (tree, path)
+                   ? 0
+                   : dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                                  "a change feed would miss later changes at this path (see dtctl "
+                                  "topic list); %s",
+                                  tree->rules ? "use dtctl move-subtree --to parent instead"
+                                              : "run dtctl level raise");
+    }
+    // The removals would have to reach the feed before the other group's first change.
+    bool is_fed = dtkv_feeds_separated (tree, path) != NULL;
+    for (size_t i = 0; i < tree->topics->taps.count; i++) {
+        is_fed |= dtkv_tap_overlaps (tree->topics->taps.items[i], handover->path);
+    }
+    if (is_fed && node && dtkv_node_subtree_nodes (node) > 1) {
+        return dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                            "a change feed gets the changes at this path; empty the directory first");
+    }
+    return dtkv_feeds_hand_over (self, handover);
 }
 
 // May a mount point take the place of a node that is none? 0, or why not.
@@ -105,11 +141,11 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
                                      : dtkv_reply_moved (self->body, mount);
     }
     int code = node ? s_may_replace (self, node, path, request->flags) : 0;
-    if (!code && dtkv_feeds_separated (&self->tree->topics->feeds, path)) {
-        code = dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
-                            "a change feed gets the changes at this path, so the path must "
-                            "stay in the feed's group (see dtctl topic list)");
-    }
+    const dtkv_handover_t handover = {.path = {path->data, path->bytes},
+                                      .kind = DTKV_ERRAND_MOUNT,
+                                      .target = group,
+                                      .index = self->change.index};
+    code = code ? code : s_judge_feeds (self, path, node, &handover);
     if (!code) {
         code = dtkv_versions_judge_leaving (self->tree, path, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
                                             self->why);
@@ -121,17 +157,21 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
     if (!code && node) {
         code = dtkv_quota_judge_value (self, node, path, s_value_bytes (group));
     }
-    dtkv_directory_t *parent = node ? node->parent : NULL;
+    dtkv_directory_t *parent = NULL;
     if (!code && !node) {
         code = s_make_parent (self, request, &parent);
     }
     if (code) {
         return dtkv_reply_nil (self, code);
     }
+    dtkv_node_t *mount =
+        dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), group);
     if (node) {
-        dtkv_tree_remove (self->tree, &self->change, node, path);
+        s_replace (self, node, path, mount);
+    } else {
+        dtkv_tree_create (self->tree, &self->change, parent, path, mount);
     }
-    s_create (self, parent, path, group);
+    dtkv_feeds_handed_over (self->tree, &handover);
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }
 
@@ -168,9 +208,7 @@ int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
     if (!request->subtree.is_any_target && request->subtree.target != mount->group) {
         return dtkv_reply_moved (self->body, mount);
     }
-    dtkv_directory_t *parent = node->parent;
-    dtkv_tree_remove (self->tree, &self->change, node, path);
-    dtkv_tree_create (self->tree, &self->change, parent, path,
+    s_replace (self, node, path,
                       dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path)));
     return dtkv_reply_nil (self, DTKV_SUCCESS);
 }

@@ -35,6 +35,7 @@ typedef struct {
     bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
     bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
     bool has_corrections;    // As in dtkv_agreed_t.
+    bool has_taps;           // The source of a feed that is set now will get taps (dtkv_feed_span.h).
     struct dtkv_types *types; // Keeps the types of keys; NULL if the level is too low.
     uint64_t session;       // on behalf of which it is done; 0: none
     uint64_t now_ms;        // cluster time

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_feed_span.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 
@@ -104,7 +105,7 @@ static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *pa
     size_t at = dtkv_by_path_before (&tree->quotas.items, path->data, path->bytes);
     const char *kept =
         dtkv_quotas_next_own (&tree->quotas, &at, path->data, path->bytes) ? "a quota"
-        : dtkv_feeds_separated (&tree->topics->feeds, path)                ? "a change feed"
+        : dtkv_feeds_need_path (tree, path) ? "a change feed"
         : dtkv_versions_judge_leaving (tree, path, DTKV_MOUNT_POINT, NULL) ? "kept versions"
                                                                            : NULL;
     return kept ? dtkv_refuse (context->why, DTKV_MOUNT_POINT,
@@ -148,7 +149,10 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
         return is_mount ? dtkv_reply_nil (context, DTKV_SUCCESS)
                         : dtkv_remove_node (context, path, flags);
     }
+    // The group that loses the mount point reports the directory itself.
+    context->tree->topics->feeds.unreported = is_mount ? NULL : node;
     int code = dtkv_remove_node (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
+    context->tree->topics->feeds.unreported = NULL;
     if (code == 0 && !context->part->is_promised) {
         code = s_judge_leaving (context, path);
     }

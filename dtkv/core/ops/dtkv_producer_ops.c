@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_publish.h"
 #include "dtkv/core/ops/dtkv_topic_member.h"
 #include "dtkv/core/topic/dtkv_producer.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 
 static int s_find (dtkv_member_t *member, const dtkv_context_t *self, const dtkv_request_t *request)
 {
@@ -112,7 +113,12 @@ int dtkv_producer_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     dtkv_member_t member;
     int code = s_find (&member, self, request);
-    if (member.node) {
+    const dtkv_tap_t *tap =
+        dtkv_feed_tap (self->tree, (msgpack_slice_t){request->path.data, request->path.bytes});
+    if (member.node && tap && dtkv_producer_read (member.node).epoch == tap->id) {
+        code = dtkv_refuse (self->why, PROTOCOL_REASON_CHANGE_FEED,
+                            "the change feed needs this producer for the changes of a group");
+    } else if (member.node) {
         dtkv_tree_remove (self->tree, &self->change, member.node, &member.path);
     } else if (code == 0) {
         code = dtkv_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such producer");

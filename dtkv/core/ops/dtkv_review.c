@@ -4,6 +4,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/topic/dtkv_queues.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 #include "dtkv/core/topic/dtkv_timer.h"
 #include "dtkv/core/tree/dtkv_behalf.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -254,6 +255,10 @@ void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv
     s_review_t self = {
         .tree = tree, .sessions = sessions, .change = change, .now_ms = now_ms, .cause = cause};
     s_review_feeds (&self);
+    for (size_t i = 0; i < tree->topics->taps.count; i++) {
+        dtkv_tap_review (tree, tree->topics->taps.items[i]);
+    }
+    dtkv_feeds_mend (tree, change->index);
     if (!tree->topics->has_no_held_timer) {
         s_find_released_timers (&self);
     }
@@ -272,7 +277,7 @@ void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv
 bool dtkv_review_is_useful (const dtkv_tree_t *tree)
 {
     const dtkv_topics_t *topics = tree->topics;
-    return topics->feeds.count > 0 || tree->temporaries.owners_count > 0 ||
+    return topics->feeds.count > 0 || topics->taps.count > 0 || tree->temporaries.owners_count > 0 ||
            topics->sums.jobs_and_takes > topics->sums.dead_letters ||
            (topics->sums.timers > 0 && !topics->has_no_held_timer);
 }

@@ -56,6 +56,7 @@ typedef enum {
     DTKV_STEP_RECOGNIZE = 16, // guests: record the client ids of guests that arrived without one.
     DTKV_STEP_EXPLAIN = 17,   // token, data: say what a move in the group's line waits for.
     DTKV_STEP_DEQUEUE = 18,   // token: take a move out of that line.
+    DTKV_STEP_FEED = 19,      // data: a step of a change feed (dtkv_tap_step.h).
 } dtkv_step_kind_t;
 
 typedef struct {

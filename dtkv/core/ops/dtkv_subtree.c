@@ -171,7 +171,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
     if (dtkv_versions_overlap (tree->versions, path)) {
         return "keeps versions at the path";
     }
-    if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
+    if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, NULL)) {
         return "has a change feed or its source at the path";
     }
     if (groups->holder == groups->target) {

@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_share.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 
 const char *dtkv_topic_read_settings (msgpack_cursor_t *cursor,
                                       uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
@@ -103,6 +104,7 @@ static void s_add (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_pa
 
 static void s_remove (dtkv_context_t *self, const dtkv_topic_t *topic, const dtkv_path_t *path)
 {
+    dtkv_feed_end_taps (self->tree, &self->change, (msgpack_slice_t){path->data, path->bytes});
     dtkv_topic_refund (topic, self->tree);
     dtkv_topics_remove (self->tree->topics, topic);
     dtkv_tree_remove (self->tree, &self->change,

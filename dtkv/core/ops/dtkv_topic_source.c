@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_feed_span.h"
 #include "dtkv/core/ops/dtkv_share.h"
 
 // What the limits of the other feeds leave of a disk quota.
@@ -52,14 +53,15 @@ int dtkv_feed_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, i
                              dt_buffer_t *why)
 {
     enum { SHOWN_BYTES = 200 };
-    const dtkv_feed_t *feed = dtkv_feeds_separated (&tree->topics->feeds, path);
+    const dtkv_feed_t *feed = tree->rules ? NULL : dtkv_feeds_separated (tree, path);
     if (feed && why) {
         dt_buffer_clear (why);
         dt_buffer_printf (why, "the change feed ");
         dt_escape (why, feed->topic.data,
                    feed->topic.bytes < SHOWN_BYTES ? feed->topic.bytes : SHOWN_BYTES, "");
         dt_buffer_printf (
-            why, " must stay in one group with its source; move a directory that contains both%c",
+            why, " must stay in one group with its source below feature level 11; run dtctl "
+ "level raise%c",
             0);
     }
     return feed ? code : 0;
@@ -115,12 +117,12 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
             self->why, DTKV_INVALID_KEY,
             "a source cannot be the root, begin with @, or be a topic or inside one");
     }
-    if (dtkv_mounts_below (&tree->mounts, source->data, source->bytes)) {
+    if (!self->has_taps && dtkv_mounts_below (&tree->mounts, source->data, source->bytes)) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
-                            "the source contains a mount point, but a change feed gets only "
-                            "the changes of its own group");
+                            "the source contains a mount point, which needs feature level 11 "
+                            "and a request without guards");
     }
-    if (dtkv_migration_overlaps (tree, source) || dtkv_migration_overlaps (tree, &request->path)) {
+    if (!self->has_corrections && (dtkv_migration_overlaps (tree, source) || dtkv_migration_overlaps (tree, &request->path))) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                             "the topic or the source is being moved to another group; try "
                             "again when the move has ended");
@@ -148,10 +150,20 @@ static void s_store (dtkv_context_t *self, dtkv_directory_t *topic, const dtkv_p
     dt_assert (!self->tree->undo);
     dtkv_node_t *node = dtkv_topic_child (topic, PROTOCOL_TOPIC_SOURCE_KEY);
     const bool has_gap = node && dtkv_feed_is_stopped (node) && self->tree->rules;
-    if (node) {
+    const msgpack_slice_t name = {request->path.data, request->path.bytes};
+    const msgpack_slice_t source = {request->topic.source.data, request->topic.source.bytes};
+    // The taps know a feed by this key's create index, so it continues under the same key.
+    const bool continues = dtkv_feed_continues (self->tree, request);
+    if (continues) {
+        do {
+            dtkv_tree_overwrite (self->tree, &self->change, node, path, source.data, source.bytes);
+            node = dtkv_topic_child (topic, PROTOCOL_TOPIC_SOURCE_KEY);
+        } while (dtkv_feed_is_stopped (node));
+    } else if (node) {
+        dtkv_feed_end_taps (self->tree, &self->change, name);
         dtkv_tree_remove (self->tree, &self->change, node, path);
     }
-    if (request->topic.has_source) {
+    if (request->topic.has_source && !continues) {
         node = dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path),
                                     request->topic.source.data, request->topic.source.bytes);
         node->flags |= DTKV_NODE_TOPIC;
@@ -173,6 +185,7 @@ int dtkv_topic_source (dtkv_context_t *self, const dtkv_request_t *request)
     dt_buffer_append (&text, request->path.data, request->path.bytes);
     dt_buffer_printf (&text, ".%s", PROTOCOL_TOPIC_SOURCE_KEY);
     code = code ? code : dtkv_path_parse (&path, text.data, text.bytes, self->limits);
+    code = code ? code : dtkv_feed_drain (self, request);
     if (code == 0) {
         s_store (self, dtkv_topic_directory (topic, self->tree), &path, request);
         msgpack_write_uint (self->body, topic->end);

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -39,7 +40,7 @@ static void s_write_header (dt_buffer_t *out, const char *name, const char *valu
 static void s_write (const s_writer_t *self, const dtkv_node_t *node, msgpack_slice_t path)
 {
     dt_buffer_t *out = &self->feed->messages;
-    const bool is_key = node && !dtkv_node_is_directory (node);
+    const bool is_key = node && !dtkv_node_is_directory (node) && !dtkv_node_is_mount (node);
     const bool is_lock = node && (node->flags & DTKV_NODE_LOCK);
     msgpack_write_array (out, 8);
     if (is_key && self->has_values) {
@@ -64,7 +65,7 @@ static bool s_fits (const s_writer_t *self, uint64_t count)
 
 static void s_add (const s_writer_t *self, const dtkv_node_t *node, msgpack_slice_t path)
 {
-    if (!s_fits (self, 1)) {
+    if (node == self->feeds->unreported || !s_fits (self, 1)) {
         return;
     }
     dtkv_feed_extent_t *collected = &self->feed->collected;
@@ -114,10 +115,9 @@ static void s_add_span (const s_writer_t *self, const dtkv_node_t *parent, dtkv_
     dt_buffer_deinit (&scratch);
 }
 
-static dtkv_topic_t *s_open (const dtkv_tree_t *tree, const dtkv_feed_t *feed)
+static dtkv_topic_t *s_open (const dtkv_tree_t *tree, msgpack_slice_t path)
 {
-    const dtkv_topic_t *topic =
-        dtkv_topics_find (tree->topics, feed->topic.data, feed->topic.bytes);
+    const dtkv_topic_t *topic = dtkv_topics_find (tree->topics, path.data, path.bytes);
     dt_assert (topic);
     return dtkv_topics_open (tree->topics, topic);
 }
@@ -144,8 +144,8 @@ static void s_collect (const dtkv_tree_t *tree, dtkv_feed_t *feed, const dtkv_no
     dtkv_feeds_t *feeds = &tree->topics->feeds;
     const msgpack_slice_t path = {notice->path->data, notice->path->bytes};
     const bool removes = notice->kind == DTKV_TREE_REMOVING;
-    if (feed->collected.cover_bytes == 0) {
-        (void) s_open (tree, feed);
+    if (feed->collected.cover_bytes == 0 && feed->id != 0) {
+        (void) s_open (tree, dtkv_slice_of (&feed->topic));
     }
     feeds->index = notice->index;
     s_cover (feed, path);
@@ -186,32 +186,83 @@ static void s_collect_source (const dtkv_tree_t *tree, dtkv_feed_t *feed,
 {
     const dtkv_path_t path = {.data = feed->source.data, .bytes = (uint32_t) feed->source.bytes};
     const dtkv_node_t *source = dtkv_tree_find (tree, path.data, path.bytes);
-    if (source && notice->kind != DTKV_TREE_UPDATED &&
+    if (source && !dtkv_node_is_mount (source) && notice->kind != DTKV_TREE_UPDATED &&
         (!notice->span || s_is_in_span (source, notice))) {
         s_collect (tree, feed,
                    &(dtkv_notice_t){notice->kind, notice->index, source, &path, NULL, false});
     }
 }
 
+static void s_hear (const dtkv_tree_t *tree, dtkv_feed_t *feed, const dtkv_notice_t *notice)
+{
+    if (notice->path->bytes >= feed->source.bytes) {
+        s_collect (tree, feed, notice);
+    } else {
+        s_collect_source (tree, feed, notice);
+    }
+}
+
+// A mount point stands for the mounted directory. When it goes, the other group may still have changes.
+static void s_hear_mount (const dtkv_tree_t *tree, dtkv_feed_t *feed, const dtkv_notice_t *notice)
+{
+    const dtkv_node_t *node = notice->node;
+    uint32_t group;
+    if (!dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group) || group == 0) {
+        return;
+    }
+    if (notice->kind == DTKV_TREE_REMOVING) {
+        msgpack_write_bin (&feed->unmounted, notice->path->data, notice->path->bytes);
+        msgpack_write_uint (&feed->unmounted, group);
+        feed->collected.unmounted_bytes = feed->unmounted.bytes;
+        tree->topics->feeds.index = notice->index;
+    }
+    if (notice->path->bytes >= feed->source.bytes) {
+        s_collect (tree, feed, notice);
+    } else if (!tree->undo) {
+        feed->certain = feed->collected;
+    }
+}
+
+// A group also has directories above its parts, which belong to other groups.
+static bool s_concerns (const dtkv_tap_t *tap, const dtkv_notice_t *notice)
+{
+    const dtkv_path_t *path = notice->path;
+    return dtkv_borders_above (&tap->parts, DTKV_ENCLAVE, path->data, path->bytes) ||
+           ((path->bytes < tap->feed.source.bytes || dtkv_node_subtree_nodes (notice->node) > 1) &&
+            dtkv_borders_below (&tap->parts, DTKV_ENCLAVE, path->data, path->bytes));
+}
+
+static void s_undo (dtkv_feed_t *feed)
+{
+    feed->collected = feed->certain;
+    feed->messages.bytes = feed->certain.bytes;
+    feed->unmounted.bytes = feed->certain.unmounted_bytes;
+}
+
 void dtkv_feeds_listen (const dtkv_tree_t *tree, const dtkv_notice_t *notice)
 {
     const dtkv_feeds_t *self = &tree->topics->feeds;
+    const dtkv_taps_t *taps = &tree->topics->taps;
     const bool is_undone = notice->kind == DTKV_TREE_UNDONE;
     if (is_undone ? dt_planted (DT_PLANTED_FEED_KEEPS_ABORTED)
-                  : notice->kind == DTKV_TREE_UPDATING ||
-                        (notice->node->flags & (DTKV_NODE_TOPIC | DTKV_NODE_MOUNT)) != 0) {
+                  : notice->kind == DTKV_TREE_UPDATING || (notice->node->flags & DTKV_NODE_TOPIC) ||
+                        self->is_muted) {
         return;
     }
-    for (dtkv_feed_t *feed = self->items; feed < self->items + self->count; feed++) {
+    const bool is_mount = !is_undone && dtkv_node_is_mount (notice->node);
+    for (dtkv_feed_t *feed = self->items; !is_mount && feed < self->items + self->count; feed++) {
         if (is_undone) {
-            feed->collected = feed->certain;
-            feed->messages.bytes = feed->certain.bytes;
-        } else if ((feed->is_stopped && tree->rules) || !dtkv_feed_overlaps (feed, notice->path)) {
-            continue;
-        } else if (notice->path->bytes >= feed->source.bytes) {
-            s_collect (tree, feed, notice);
-        } else {
-            s_collect_source (tree, feed, notice);
+            s_undo (feed);
+        } else if (!(feed->is_stopped && tree->rules) && dtkv_feed_overlaps (feed, notice->path) &&
+                   !dtkv_feed_has_tap (tree, feed)) {
+            s_hear (tree, feed, notice);
+        }
+    }
+    for (size_t i = 0; i < taps->count; i++) {
+        if (is_undone) {
+            s_undo (&taps->items[i]->feed);
+        } else if (s_concerns (taps->items[i], notice)) {
+            (is_mount ? s_hear_mount : s_hear) (tree, &taps->items[i]->feed, notice);
         }
     }
 }
@@ -222,11 +273,18 @@ void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64
     for (dtkv_feed_t *feed = self->items; feed < self->items + self->count; feed++) {
         if (dtkv_bytes_compare (feed->topic.data, feed->topic.bytes, path->data, path->bytes) ==
             0) {
-            (void) s_open (tree, feed);
+            (void) s_open (tree, dtkv_slice_of (&feed->topic));
             s_cover (feed, (msgpack_slice_t){feed->source.data, feed->source.bytes});
             feed->collected.has_overflowed = true;
             self->index = index;
         }
+    }
+}
+
+void dtkv_feeds_mend (const dtkv_tree_t *tree, uint64_t index)
+{
+    if (tree->topics->taps.count > 0) {
+        tree->topics->feeds.index = index;
     }
 }
 
@@ -254,11 +312,14 @@ static bool s_has_outgrown_quota (const dtkv_tree_t *tree, const dtkv_topic_t *t
 }
 
 // Such a feed stops growing, but does not shrink: files that it finishes replace its oldest ones.
-static void s_append (const dtkv_tree_t *tree, const dtkv_publish_t *publish, dtkv_topic_now_t now)
+void dtkv_feed_append (const dtkv_tree_t *tree, msgpack_slice_t path, msgpack_slice_t messages,
+                       uint64_t count, dtkv_topic_now_t now)
 {
-    dtkv_topic_t *topic = publish->topic;
+    dtkv_topic_t *topic = s_open (tree, path);
+    const dtkv_publish_t publish = {
+        .topic = topic, .messages = dtkv_cursor_of (messages.data, messages.bytes), .count = count};
     const size_t old = topic->file_count > 0 ? topic->file_count - 1 : 0; // Finished files.
-    dtkv_topics_append (tree->topics, publish, now, tree->pacer);
+    dtkv_topics_append (tree->topics, &publish, now, tree->pacer);
     if (topic->file_count <= old + 1 || !tree->has_shares || !s_has_outgrown_quota (tree, topic)) {
         return;
     }
@@ -272,6 +333,68 @@ static void s_append (const dtkv_tree_t *tree, const dtkv_publish_t *publish, dt
     }
 }
 
+static void s_reset (dtkv_feed_t *feed)
+{
+    feed->collected = feed->certain = (dtkv_feed_extent_t){0};
+    dt_buffer_clear (&feed->messages);
+    dt_buffer_deinit (&feed->unmounted);
+    if (feed->messages.capacity > KEPT_BYTES) {
+        dt_buffer_deinit (&feed->messages);
+    }
+}
+
+static void s_await_unmounted (const dtkv_tree_t *tree, dtkv_tap_t *tap, dtkv_topic_now_t now)
+{
+    const dt_buffer_t *run = &tap->feed.unmounted;
+    for (msgpack_cursor_t cursor = dtkv_cursor_of (run->data, run->bytes);
+         msgpack_cursor_left (&cursor) > 0;) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        const dtkv_errand_t errand = {.kind = DTKV_ERRAND_AWAIT,
+                                      .group = (uint32_t) msgpack_cursor_uint (&cursor),
+                                      .index = tree->topics->feeds.index,
+                                      .time_ms = now.cluster_ms};
+        (void) dtkv_tap_add_errand (&tree->topics->taps, tap, errand, path);
+    }
+}
+
+// Once a tap has left a change out, it keeps nothing until its outbox is empty. Then a reload follows.
+static void s_flush_tap (const dtkv_tree_t *tree, dtkv_tap_t *tap, dtkv_topic_now_t now)
+{
+    dtkv_taps_t *taps = &tree->topics->taps;
+    dtkv_feed_t *feed = &tap->feed;
+    const dtkv_feed_name_t name = dtkv_tap_name (tap);
+    s_await_unmounted (tree, tap, now);
+    if (feed->collected.has_overflowed && !feed->is_stopped) {
+        s_replace_by_reload (tree, feed);
+    }
+    if (feed->collected.count == 0 && !feed->collected.has_overflowed && !tap->has_gap) {
+        return;
+    }
+    const dtkv_node_t *key = dtkv_feed_key_of (tree, name);
+    const bool is_direct = key && !tap->first && !dtkv_tap_awaits (tap, UINT64_MAX) &&
+                           !dtkv_feed_is_frozen (tree, name.topic);
+    const uint64_t share = dtkv_left (DTKV_OUTBOX_BYTES_MAX, taps->bytes - tap->bytes) / 2;
+    tap->has_gap |= feed->is_stopped || (!is_direct && tap->bytes + feed->messages.bytes > share);
+    if (tap->has_gap && (feed->is_stopped || tap->first)) {
+        return;
+    }
+    if (tap->has_gap) {
+        s_cover (feed, name.source);
+        s_replace_by_reload (tree, feed);
+        tap->has_gap = false;
+    }
+    if (!is_direct) {
+        dtkv_tap_enqueue (taps, tap,
+                          (dtkv_parcel_t){.index = tree->topics->feeds.index,
+                                          .time_ms = now.cluster_ms,
+                                          .cover = {feed->first_path.data, feed->collected.cover_bytes},
+                                          .messages = dtkv_slice_of (&feed->messages)});
+    } else if (!dtkv_feed_is_stopped (key)) {
+        dtkv_feed_append (tree, name.topic, dtkv_slice_of (&feed->messages), feed->collected.count,
+                          now);
+    }
+}
+
 void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)
 {
     for (size_t i = 0; self->index != 0 && i < self->count; i++) {
@@ -280,15 +403,14 @@ void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_n
             s_replace_by_reload (tree, feed);
         }
         if (feed->collected.count > 0) {
-            dtkv_publish_t publish = {.topic = s_open (tree, feed), .count = feed->collected.count};
-            msgpack_cursor_init (&publish.messages, feed->messages.data, feed->messages.bytes);
-            s_append (tree, &publish, now);
+            dtkv_feed_append (tree, dtkv_slice_of (&feed->topic), dtkv_slice_of (&feed->messages),
+                              feed->collected.count, now);
         }
-        feed->collected = feed->certain = (dtkv_feed_extent_t){0};
-        dt_buffer_clear (&feed->messages);
-        if (feed->messages.capacity > KEPT_BYTES) {
-            dt_buffer_deinit (&feed->messages);
-        }
+        s_reset (feed);
+    }
+    for (size_t i = 0; self->index != 0 && i < tree->topics->taps.count; i++) {
+        s_flush_tap (tree, tree->topics->taps.items[i], now);
+        s_reset (&tree->topics->taps.items[i]->feed);
     }
     self->index = self->messages = self->bytes = 0;
 }

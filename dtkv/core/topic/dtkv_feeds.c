@@ -7,14 +7,20 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revoked.h"
 
+void dtkv_feed_deinit (dtkv_feed_t *self)
+{
+    dt_buffer_deinit (&self->topic);
+    dt_buffer_deinit (&self->source);
+    dt_buffer_deinit (&self->messages);
+    dt_buffer_deinit (&self->first_path);
+    dt_buffer_deinit (&self->unmounted);
+}
+
 static void s_remove (dtkv_feeds_t *self, size_t at)
 {
     dt_assert (at < self->count);
     dtkv_feed_t *feed = &self->items[at];
-    dt_buffer_deinit (&feed->topic);
-    dt_buffer_deinit (&feed->source);
-    dt_buffer_deinit (&feed->messages);
-    dt_buffer_deinit (&feed->first_path);
+    dtkv_feed_deinit (feed);
     memmove (feed, feed + 1, (--self->count - at) * sizeof *feed);
 }
 
@@ -49,29 +55,40 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
         self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
         dtkv_feed_t *feed = &self->items[at];
         memmove (feed + 1, feed, (self->count++ - at) * sizeof *feed);
-        *feed = (dtkv_feed_t){.is_stopped = dtkv_feed_is_stopped (source)};
+        *feed = (dtkv_feed_t){.id = source->create_index, .is_stopped = dtkv_feed_is_stopped (source)};
         dt_buffer_append (&feed->topic, path, bytes);
         dt_buffer_append (&feed->source, dtkv_node_value (source), source->value_bytes);
     }
-    tree->listener = self->count > 0 ? dtkv_feeds_listen : NULL;
+    tree->listener = self->count + tree->topics->taps.count > 0 ? dtkv_feeds_listen : NULL;
 }
 
 // A feed of what anyone may watch reveals nothing. So one from before the rules continues in a cluster
 // that stays open, although `anyone` may not manage topics there.
-uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key)
+uint32_t dtkv_feed_lacks_at (const dtkv_access_t *rules, uint64_t writer, msgpack_slice_t topic,
+ msgpack_slice_t source)
 {
     if (!rules->in_force) {
         return 0;
     }
-    const dtkv_principal_t *who = dtkv_behalf_of (rules, key->writer);
+    const dtkv_principal_t *who = dtkv_behalf_of (rules, writer);
     const bool may_watch = dtkv_access_may (rules, who, PROTOCOL_RIGHT_READ | PROTOCOL_RIGHT_WATCH,
-                                            dtkv_node_value (key), key->value_bytes);
+                                            source.data, source.bytes);
     if (who->number == DTKV_ACCESS_NOBODY) {
         return may_watch ? 0 : PROTOCOL_REVOKED_UNKNOWN | PROTOCOL_REVOKED_SOURCE;
     }
-    const bool may_fill = dtkv_behalf_may (rules, who, PROTOCOL_TIMER_SET, &key->parent->node) ||
-                          dtkv_behalf_may (rules, who, PROTOCOL_TOPIC_SOURCE, &key->parent->node);
+    const bool may_fill = dtkv_behalf_may_at (rules, who, PROTOCOL_TIMER_SET, topic) ||
+                          dtkv_behalf_may_at (rules, who, PROTOCOL_TOPIC_SOURCE, topic);
     return (may_watch ? 0 : PROTOCOL_REVOKED_SOURCE) | (may_fill ? 0 : PROTOCOL_REVOKED_TOPIC);
+}
+
+uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key)
+{
+    dt_buffer_t topic = {0};
+    dtkv_node_path (&key->parent->node, &topic);
+    const uint32_t lacks = dtkv_feed_lacks_at (rules, key->writer, dtkv_slice_of (&topic),
+                                    (msgpack_slice_t){dtkv_node_value (key), key->value_bytes});
+    dt_buffer_deinit (&topic);
+    return lacks;
 }
 
 static bool s_is_inside (const dt_buffer_t *inner, const dtkv_path_t *path)
@@ -85,12 +102,19 @@ bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path)
            dtkv_path_is_below (path->data, path->bytes, feed->source.data, feed->source.bytes);
 }
 
-const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_path_t *path)
+bool dtkv_feed_has_tap (const dtkv_tree_t *tree, const dtkv_feed_t *feed)
 {
+    const dtkv_taps_t *taps = &tree->topics->taps;
+    return taps->count > 0 && dtkv_taps_find (taps, (dtkv_feed_name_t){feed->id, dtkv_slice_of (&feed->topic), dtkv_slice_of (&feed->source)});
+}
+
+const dtkv_feed_t *dtkv_feeds_separated (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    const dtkv_feeds_t *self = &tree->topics->feeds;
     for (size_t i = 0; i < self->count; i++) {
         const dtkv_feed_t *feed = &self->items[i];
-        if (s_is_inside (&feed->topic, path) ? !s_is_inside (&feed->source, path)
-                                             : dtkv_feed_overlaps (feed, path)) {
+        if ((s_is_inside (&feed->topic, path) ? !s_is_inside (&feed->source, path)
+                                             : dtkv_feed_overlaps (feed, path)) && !dtkv_feed_has_tap (tree, feed)) {
             return feed;
         }
     }

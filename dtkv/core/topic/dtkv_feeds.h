@@ -1,7 +1,7 @@
 // dtkv_feeds - the change feeds of a group: topics that get a message for each change of a subtree.
 //
 // The list is derived from the topics' @source keys. Messages are collected while an entry runs, and
-// appended when it can no longer fail.
+// appended when it can no longer fail. If a feed spans groups, its taps collect them (dtkv_taps.h).
 //
 // A feed works for the writer of that key. The key is written again whenever the feed stops or starts
 // again for that writer's permissions, so its version is even while the feed is stopped.
@@ -19,17 +19,20 @@ typedef struct {
     uint64_t count;
     size_t bytes;
     size_t cover_bytes; // So much of `first_path` is above all changes; 0 if there are none.
+    size_t unmounted_bytes;
     bool has_overflowed;
 } dtkv_feed_extent_t;
 
 typedef struct {
     dt_buffer_t topic; // Its path.
     dt_buffer_t source;
+    uint64_t id;     // The create index of @source; 0 in a tap.
     bool is_stopped; // This counts only from feature level 11 on.
 
     // These are about the current entry.
     dt_buffer_t messages;
     dt_buffer_t first_path;
+    dt_buffer_t unmounted; // The path and the group of each mount point that has gone.
     dtkv_feed_extent_t collected;
     dtkv_feed_extent_t certain; // The part that no undo log covers.
 } dtkv_feed_t;
@@ -43,8 +46,13 @@ typedef struct {
     uint64_t bytes;
     uint64_t expiry_index; // The removals of the entry with this index are expiries.
     uint64_t reloads;      // How many reload messages this store has appended.
+
+    // A directory that only changes its group is not reported.
+    const dtkv_node_t *unreported; // This node, but not what is below it.
+    bool is_muted;                 // All nodes.
 } dtkv_feeds_t;
 
+void dtkv_feed_deinit (dtkv_feed_t *self);
 void dtkv_feeds_deinit (dtkv_feeds_t *self);
 
 // Call this when the topic at a path has come or gone, or its source has changed.
@@ -58,12 +66,17 @@ static inline bool dtkv_feed_is_stopped (const dtkv_node_t *key)
 
 // The permissions that the feed's principal lacks, as bits of protocol_revoked.h.
 uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key);
+uint32_t dtkv_feed_lacks_at (const dtkv_access_t *rules, uint64_t writer, msgpack_slice_t topic,
+                             msgpack_slice_t source);
 
 // Whether the source is at, above or below a path.
 bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path);
 
-// A feed that would lose a part of its source if a path were in another group, or NULL.
-const dtkv_feed_t *dtkv_feeds_separated (const dtkv_feeds_t *self, const dtkv_path_t *path);
+// Whether taps collect the changes of a feed.
+bool dtkv_feed_has_tap (const dtkv_tree_t *tree, const dtkv_feed_t *feed);
+
+// A feed without a tap that would need one if a path were in another group, or NULL.
+const dtkv_feed_t *dtkv_feeds_separated (const dtkv_tree_t *tree, const dtkv_path_t *path);
 
 // --- dtkv_feed_changes.c ---
 
@@ -74,7 +87,14 @@ dtkv_listener_fn dtkv_feeds_listen;
 // a stop message if it is stopped. That message replaces the entry's others.
 void dtkv_feeds_reload (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t index);
 
-// Append the entry's messages to their topics.
+// Have the entry with this index close the gaps of taps, as far as it can.
+void dtkv_feeds_mend (const dtkv_tree_t *tree, uint64_t index);
+
+// Open the topic at a path, and append valid messages now.
+void dtkv_feed_append (const dtkv_tree_t *tree, msgpack_slice_t topic, msgpack_slice_t messages,
+                       uint64_t count, dtkv_topic_now_t now);
+
+// Append the entry's messages to their topics, or to the outboxes of taps.
 void dtkv_feeds_flush (dtkv_feeds_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
 
 #endif // DTKV_FEEDS_H

@@ -31,6 +31,7 @@ void dtkv_topics_deinit (dtkv_topics_t *self)
     dt_buffer_deinit (&self->selected);
     dt_buffer_deinit (&self->lost_path);
     dtkv_feeds_deinit (&self->feeds);
+    dtkv_taps_deinit (&self->taps);
 }
 
 size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)

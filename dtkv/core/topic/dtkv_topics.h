@@ -9,7 +9,7 @@
 #ifndef DTKV_TOPICS_H
 #define DTKV_TOPICS_H
 
-#include "dtkv/core/topic/dtkv_feeds.h"
+#include "dtkv/core/topic/dtkv_taps.h"
 #include "dtkv/core/topic/dtkv_topic_space.h"
 
 typedef struct {
@@ -54,6 +54,7 @@ typedef struct dtkv_topics {
     bool has_no_held_timer;      // It may be false although there is none.
     bool has_changed_frozen;     // The current entry has changed a topic of a frozen subtree.
     dtkv_feeds_t feeds;
+    dtkv_taps_t taps;
     dt_buffer_t open;         // The topics that the current entry is changing.
     dt_buffer_t staged;       // Its publishes.
     dtkv_topic_sums_t before; // The sums when it began, with the jobs that it has started.

@@ -8,17 +8,23 @@ const dtkv_principal_t *dtkv_behalf_of (const dtkv_access_t *rules, uint64_t num
     return who ? who : dtkv_access_who (rules, number);
 }
 
+bool dtkv_behalf_may_at (const dtkv_access_t *rules, const dtkv_principal_t *who, uint16_t operation,
+                         msgpack_slice_t path)
+{
+    const uint32_t narrow = operation == PROTOCOL_TIMER_SET      ? PROTOCOL_RIGHT_PUBLISH
+                            : operation == PROTOCOL_TOPIC_SOURCE ? PROTOCOL_RIGHT_CREATE
+                                                                 : 0;
+    return dtkv_access_may (rules, who, protocol_row (operation)->right, path.data, path.bytes) ||
+           (narrow && dtkv_access_may (rules, who, narrow, path.data, path.bytes));
+}
+
 bool dtkv_behalf_may (const dtkv_access_t *rules, const dtkv_principal_t *who, uint16_t operation,
                       const dtkv_node_t *node)
 {
     dt_buffer_t path = {0};
     dtkv_node_path (node, &path);
-    const uint32_t narrow = operation == PROTOCOL_TIMER_SET      ? PROTOCOL_RIGHT_PUBLISH
-                            : operation == PROTOCOL_TOPIC_SOURCE ? PROTOCOL_RIGHT_CREATE
-                                                                 : 0;
     const bool may =
-        dtkv_access_may (rules, who, protocol_row (operation)->right, path.data, path.bytes) ||
-        (narrow && dtkv_access_may (rules, who, narrow, path.data, path.bytes));
+        dtkv_behalf_may_at (rules, who, operation, (msgpack_slice_t){path.data, path.bytes});
     dt_buffer_deinit (&path);
     return may;
 }

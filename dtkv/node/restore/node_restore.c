@@ -15,6 +15,8 @@
 #include "dtkv/backup/backup_trees.h"
 #include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/core/topic/dtkv_tap_topic.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
@@ -164,7 +166,9 @@ static int s_raise_index (restore_t *self)
     // A review could append messages, which only a running group can store. Its first entry has one.
     dtkv_machine_tell_level (backup->machine, DT_LEVEL_FIRST);
     if (dtkv_machine_is (backup->machine)) {
-        dtkv_topics_raise_ids (dtkv_store_tree (dtkv_machine_store (backup->machine))->topics, step);
+        dtkv_tree_t *tree = dtkv_store_mover (dtkv_machine_store (backup->machine))->tree;
+        dtkv_topics_raise_ids (tree->topics, step);
+        dtkv_taps_restart (tree, backup->index + tree->migration.index_offset);
     }
     s_forget_other_groups (backup, backup->index - 1);
     s_drop_holds (self);

@@ -42,6 +42,7 @@ typedef struct {
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
     dt_buffer_t source; // Of a change feed, as a path in the cluster. Otherwise it is empty.
     dt_buffer_t owner;  // Whom that feed works for, encoded.
+    bool is_source_apart; // It is in another group than the topic.
     dtkv_used_t below;  // What quotas will count below `to`.
 
     uint64_t old_id;             // Of the topic that is replaced, or 0.

@@ -379,9 +379,7 @@ static int s_plan_topics (s_job_t *self, const restore_piece_t *piece)
         rc = item->source.bytes > 0
                  ? s_find_owner (self, restore_bytes (&item->source), false, &owner)
                  : 0;
-        if (rc == 0 && owner.group != item->group) {
-            restore_topics_drop_source (restore, item, "it is in another group");
-        }
+        item->is_source_apart = owner.group != item->group;
     }
     return rc;
 }

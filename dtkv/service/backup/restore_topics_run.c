@@ -4,6 +4,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_topic.h"
+#include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"
 #include "dtkv/client/dt_client_mount.h"
@@ -41,8 +42,14 @@ static dt_bytes_t s_path (const s_run_t *self)
 static int s_wait (s_run_t *self, dt_operation_t operation, uint32_t elements, uint32_t group)
 {
     const dt_call_options_t options = restore_write_options (self->plan, group);
-    WAIT_FOR (self->caller->client, &self->result, client_topic_send, operation, s_path (self),
-              dt_bytes (self->body.data, self->body.bytes), elements, &options);
+    const dt_bytes_t source = restore_bytes (&self->item->source);
+    const client_element_t path = client_as_path (s_path (self));
+    const client_element_t rest = {CLIENT_AS_ENCODED, elements, dt_bytes (self->body.data, self->body.bytes)};
+    // The source is a path too, and decides with the topic's where the request goes.
+    const bool has_source = operation == DT_OPERATION_TOPIC_FINISH;
+    const client_element_t body[] = {
+        path, has_source ? client_nil_if (source.bytes == 0, client_as_path (source)) : rest, rest};
+    WAIT_FOR (self->caller->client, &self->result, client_send, operation, body, 2 + has_source, &options);
 }
 
 // Send the body, which has so many elements. Returns the reply's code.
@@ -280,19 +287,15 @@ static void s_note_stopped (const s_run_t *self)
 static int s_send_finish (s_run_t *self)
 {
     restore_topic_t *item = self->item;
-    if (item->source.bytes > 0) {
-        msgpack_write_bin (&self->body, item->source.data, (uint32_t) item->source.bytes);
-    } else {
-        msgpack_write_nil (&self->body);
-    }
     msgpack_write_uint (&self->body, item->id);
     msgpack_write_array (&self->body, PROTOCOL_TOPIC_SETTINGS);
     for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
         msgpack_write_uint (&self->body, item->settings[i]);
     }
     dt_buffer_append (&self->body, item->owner.data, item->owner.bytes);
-    const uint32_t elements = item->owner.bytes > 0 ? 4 : 3;
-    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, elements, item->group));
+    const uint32_t elements = item->owner.bytes > 0 ? 3 : 2;
+    const uint32_t group = item->source.bytes > 0 && item->is_source_apart ? 0 : item->group;
+    const int rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FINISH, elements, group));
     item->id = rc ? item->id : 0;
     if (rc == 0 && item->source.bytes > 0) {
         s_note_stopped (self);

@@ -60,9 +60,9 @@ test('timers are listed from all pages', async () => {
   assert.equal(new Set((await store.timerList('many')).map(({ name }) => name)).size, 1500);
 });
 
-test('a feed and its source must be in one group', async () => {
+test('a feed and its source may be in different groups', async () => {
   await store.topicAdd('five.feed');
-  await assert.rejects(store.topicSource('five.feed', 'home'), { code: 'SPANS_GROUPS' });
+  assert.equal(await store.topicSource('five.feed', 'home'), 0);
   assert.equal(await store.topicSource('five.feed', 'five.k'), 0);
 });
 
