@@ -28,6 +28,7 @@
 //        more topics and mount points, a budget for the quotas that a team sets,
 //        access rules of more than 1 MiB, which are copied as changes,
 //        types that follow their keys, refused locks that leave nothing behind, and put_temp with the flag KEEP_TTL;
+//        change feeds that span groups;
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.

@@ -12,10 +12,10 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/core/dtkv_snapshot_check.h"
+#include "dtkv/core/topic/dtkv_taps.h"
 #include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_migration.h"
-#include "dtkv/core/topic/dtkv_taps.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "storage/topic/topic_manifest.h"
@@ -166,7 +166,8 @@ static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
     dtkv_holds_t holds = {0};
     dtkv_taps_t taps = {0};
     const bool is_valid = dtkv_tracks_read (&tracks, &rest, UINT64_MAX) &&
-                          dtkv_holds_read (&holds, &rest, UINT64_MAX) && dtkv_taps_read (&taps, &rest) &&
+                          dtkv_holds_read (&holds, &rest, UINT64_MAX) &&
+                          dtkv_taps_read (&taps, &rest) &&
                           dtkv_migration_read (&migration, &hidden_path, &self->borders, rest);
     dtkv_tracks_destroy (&tracks);
     dtkv_holds_deinit (&holds);
@@ -199,8 +200,9 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         parser->wanted++;
         return 0;
     }
-    if (header.migration_bytes > DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
-                                     (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX + DTKV_TAPS_ENCODED_MAX : 0)) {
+    if (header.migration_bytes >
+        DTKV_TRACKS_BYTES_MAX + DTKV_MIGRATION_BYTES_MAX +
+            (header.is_one_tree ? DTKV_HOLDS_ENCODED_MAX + DTKV_TAPS_ENCODED_MAX : 0)) {
         return s_corrupt (self, s_bad_tree);
     }
     self->group.is_tree = true;

@@ -118,7 +118,7 @@ DT_PUBLIC int dt_client_topic_set (dt_client_t *self, dt_bytes_t path,
                                    const dt_topic_settings_t *settings,
                                    const dt_call_options_t *options, dt_result_t **result_p);
 
-// Make a topic a change feed of the key or directory `source`, which must be in the topic's group.
+// Make a topic a change feed of the key or directory `source`, which may be in any groups.
 // If source.data is NULL, make it an ordinary topic again. dt_result_offset gives the offset of the
 // next message. This call does not accept guards.
 DT_PUBLIC int dt_client_topic_source (dt_client_t *self, dt_bytes_t path, dt_bytes_t source,

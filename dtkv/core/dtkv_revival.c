@@ -56,7 +56,7 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
         dtkv_history_forget (tree->history, tree->forgotten);
     }
     s_renew_topics (&self->topics, rise);
-    dtkv_taps_restart (tree, index + rise);
+    dtkv_taps_restart (tree, index + rise, true);
     tree->access_changes++; // Other nodes may hold lost rules, which these have to replace.
 }
 

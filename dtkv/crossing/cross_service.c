@@ -125,7 +125,8 @@ static bool s_spans (cross_service_t *self, uint32_t group, const net_request_t 
 {
     const protocol_row_t *row = protocol_row (write->operation);
     // The home itself sets up a change feed that spans groups.
-    return row && row->paths != PROTOCOL_PATHS_SOURCE && row->paths > (write->names_sessions ? PROTOCOL_PATHS_NONE : PROTOCOL_PATHS_ONE) &&
+    return row && row->paths != PROTOCOL_PATHS_SOURCE &&
+           row->paths > (write->names_sessions ? PROTOCOL_PATHS_NONE : PROTOCOL_PATHS_ONE) &&
            cross_routes_span (&self->routes, group, write->operation,
                               (msgpack_slice_t){write->body, write->body_bytes},
                               write->names_sessions);

@@ -84,9 +84,9 @@ static int s_call (feed_relay_t *self, uint32_t group, dtkv_tap_step_t step, s_r
     return code;
 }
 
-static bool s_is_gone (const feed_relay_t *self, uint32_t group, bool is_certain)
+static bool s_is_gone (const feed_relay_t *self, uint32_t group)
 {
-    return self->port.is_gone (self->port.argument, group, is_certain);
+    return self->port.is_gone (self->port.argument, group);
 }
 
 static int s_settle (feed_relay_t *self, const dtkv_tap_step_t *task, uint32_t kind, bool has_lost)
@@ -96,9 +96,9 @@ static int s_settle (feed_relay_t *self, const dtkv_tap_step_t *task, uint32_t k
         .name = task->name,
         .stamp = task->stamp,
         .number = task->number,
-        .code = has_lost,
-        .data = self->errand == DTKV_ERRAND_OPEN ? dtkv_slice_of (&self->result)
-                                                 : (msgpack_slice_t){0},
+        .code = kind == DTKV_TAP_END ? self->has_lost_topic : has_lost,
+        .data =
+            self->errand == DTKV_ERRAND_OPEN ? dtkv_slice_of (&self->result) : (msgpack_slice_t){0},
     };
     return s_call (self, self->group, step, NULL);
 }
@@ -115,10 +115,11 @@ static int s_deliver (feed_relay_t *self, dtkv_tap_step_t *feed, uint32_t group,
     if (code == 0) {
         feed->stamp = reply.step.stamp;
         feed->writer = reply.step.writer;
+        feed->number = reply.step.number;
     }
     dt_buffer_deinit (&reply.body);
-    // A group that was merely removed may have passed the topic on.
-    return code != 0 && s_is_gone (self, feed->topic_group, true) ? DTKV_NOT_FOUND : code;
+    self->has_lost_topic = code != 0 && s_is_gone (self, feed->topic_group);
+    return self->has_lost_topic ? DTKV_NOT_FOUND : code;
 }
 
 static int s_tap (feed_relay_t *self, dtkv_tap_step_t step, s_reply_t *reply)
@@ -167,10 +168,9 @@ static int s_run_delivery (feed_relay_t *self, const dtkv_tap_step_t *task)
         self->shrinks += self->shrinks < SHRINKS_MAX;
         return code;
     }
-    return code == DTKV_NOT_FOUND ? s_settle (self, task, DTKV_TAP_END, false)
-           : code == 0 || is_too_big
-               ? s_settle (self, task, DTKV_TAP_DELIVERED, is_too_big)
-               : code;
+    return code == DTKV_NOT_FOUND    ? s_settle (self, task, DTKV_TAP_END, false)
+           : code == 0 || is_too_big ? s_settle (self, task, DTKV_TAP_DELIVERED, is_too_big)
+                                     : code;
 }
 
 // Follow the mount points from this group to the topic. DTKV_NOT_FOUND: no group has it any more.
@@ -184,7 +184,7 @@ static int s_call_topic (feed_relay_t *self, dtkv_tap_step_t step, s_reply_t *re
             continue;
         }
         if (code != DTKV_MOVED) {
-            return code != 0 && s_is_gone (self, group, true) ? DTKV_NOT_FOUND : code;
+            return code != 0 && s_is_gone (self, group) ? DTKV_NOT_FOUND : code;
         }
         msgpack_cursor_t cursor = dtkv_cursor_of (reply->body.data, reply->body.bytes);
         (void) msgpack_cursor_array (&cursor);
@@ -252,12 +252,13 @@ static int s_run_drain (feed_relay_t *self, const dtkv_tap_step_t *task)
     step.number = reply.step.number;
     dt_buffer_deinit (&reply.body);
     if (code == 0 && step.number != 0) {
-        for (asks = 0; (code = s_call (self, task->group, step, NULL)) == DTKV_BUSY && asks < ASKS_MAX; asks++) {
+        for (asks = 0;
+             (code = s_call (self, task->group, step, NULL)) == DTKV_BUSY && asks < ASKS_MAX;
+             asks++) {
         }
     }
-    return code == 0 || s_is_gone (self, task->group, false)
-               ? s_settle (self, task, DTKV_TAP_DONE, false)
-               : s_fail (self, task, code);
+    return code == 0 || s_is_gone (self, task->group) ? s_settle (self, task, DTKV_TAP_DONE, false)
+                                                      : s_fail (self, task, code);
 }
 
 static int s_run_announcement (feed_relay_t *self, const dtkv_tap_step_t *task)
@@ -266,9 +267,8 @@ static int s_run_announcement (feed_relay_t *self, const dtkv_tap_step_t *task)
     step.kind = self->has_ended ? DTKV_TAP_END : DTKV_TAP_INSTALL;
     step.stamp = self->has_ended ? 0 : step.stamp;
     const int code = s_call (self, task->group, step, NULL);
-    return code == 0 || s_is_gone (self, task->group, false)
-               ? s_settle (self, task, DTKV_TAP_DONE, false)
-               : code;
+    return code == 0 || s_is_gone (self, task->group) ? s_settle (self, task, DTKV_TAP_DONE, false)
+                                                      : code;
 }
 
 static int s_run_wait (feed_relay_t *self, const dtkv_tap_step_t *task)
@@ -279,9 +279,19 @@ static int s_run_wait (feed_relay_t *self, const dtkv_tap_step_t *task)
     const int code = s_call (self, task->group, step, &reply);
     const bool has_lost = code != 0 || reply.step.code == 1;
     dt_buffer_deinit (&reply.body);
-    return code == 0 || s_is_gone (self, task->group, false)
+    return code == 0 || s_is_gone (self, task->group)
                ? s_settle (self, task, DTKV_TAP_DONE, has_lost)
                : code;
+}
+
+static int s_run_verification (feed_relay_t *self, const dtkv_tap_step_t *task)
+{
+    dtkv_tap_step_t feed = *task, result = *task;
+    const int code = s_deliver (self, &feed, self->group, (msgpack_slice_t){0});
+    result.stamp = feed.number;
+    return code == 0                ? s_settle (self, &result, DTKV_TAP_DONE, false)
+           : code == DTKV_NOT_FOUND ? s_settle (self, task, DTKV_TAP_END, false)
+                                    : code;
 }
 
 int feed_relay_run (feed_relay_t *self)
@@ -294,6 +304,7 @@ int feed_relay_run (feed_relay_t *self)
         [DTKV_ERRAND_ANNOUNCE] = s_run_announcement,
         [DTKV_ERRAND_AWAIT] = s_run_wait,
         [DTKV_ERRAND_DRAIN] = s_run_drain,
+        [DTKV_ERRAND_VERIFY] = s_run_verification,
     };
     dtkv_tap_step_t task;
     const bool is_sound = dtkv_tap_step_read (&task, dtkv_slice_of (&self->task));

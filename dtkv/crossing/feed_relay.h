@@ -13,16 +13,16 @@ typedef struct {
     // Have a group apply the payload of a DTKV_STEP, and wait. Returns a code of the protocol, and
     // replaces `reply` by the body.
     int (*call) (void *argument, uint32_t group, const dt_buffer_t *payload, dt_buffer_t *reply);
-    // Whether a group that does not answer has been removed. With `is_certain`, whether it was given up.
-    bool (*is_gone) (void *argument, uint32_t group, bool is_certain);
+    // Whether a group that does not answer has been removed.
+    bool (*is_gone) (void *argument, uint32_t group);
 } feed_port_t;
 
 // Start with `port` and `group`, and the rest zero.
 typedef struct {
     feed_port_t port;
-    uint32_t group;      // The leader's own.
-    uint32_t waits_for;  // The group that the last call went to.
-    size_t shrinks;      // How often a delivery was too large for the topic's log.
+    uint32_t group;       // The leader's own.
+    uint32_t waits_for;   // The group that the last call went to.
+    size_t shrinks;       // How often a delivery was too large for the topic's log.
     uint64_t last_errand; // Errands take turns.
 
     // The task.
@@ -31,6 +31,7 @@ typedef struct {
     uint32_t errand;    // Its kind; 0 for a delivery.
     bool has_ended;     // Of the tap.
     bool is_one_parcel;
+    bool has_lost_topic; // The topic's group is gone.
 } feed_relay_t;
 
 void feed_relay_deinit (feed_relay_t *self);

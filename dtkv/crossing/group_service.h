@@ -34,7 +34,7 @@ typedef struct {
     fiber_group_t *fibers; // Where other threads post a wake-up; NULL unless the service runs.
 
     fiber_condition_t *wanted; // Signalled when there is work, and when the node stops.
-    uint64_t wakes; // How often that has happened.
+    uint64_t wakes;            // How often that has happened.
     uint32_t node_id;
     bool is_woken; // A store has asked for work since the service last cleared this.
     bool is_stopping;

@@ -38,7 +38,8 @@ static void s_run_job (void *argument)
 static bool s_is_running (const migrator_t *self, const migrator_job_t *wanted)
 {
     const migrator_job_t *job = self->jobs;
-    while (job && (job->group_id != wanted->group_id || job->run != wanted->run || job->key != wanted->key)) {
+    while (job && (job->group_id != wanted->group_id || job->run != wanted->run ||
+                   job->key != wanted->key)) {
         job = job->next;
     }
     return job != NULL;

@@ -52,12 +52,11 @@ static int s_call (void *argument, uint32_t group, const dt_buffer_t *payload, d
     return code;
 }
 
-static bool s_is_gone (void *argument, uint32_t group, bool is_certain)
+static bool s_is_gone (void *argument, uint32_t group)
 {
     s_self_t *self = argument;
     return migrator_is_abandoned (self->job, group) ||
-           (!is_certain &&
-            group_service_is_gone (&self->job->migrator->service, s_route (self, group)));
+           group_service_is_gone (&self->job->migrator->service, s_route (self, group));
 }
 
 static void s_visit (void *argument, dtkv_store_t *store)

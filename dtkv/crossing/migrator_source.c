@@ -484,13 +484,23 @@ static bool s_send_page (s_move_t *self)
     return true;
 }
 
+// The move fails if the target has been removed.
+static bool s_has_target (s_move_t *self)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 0);
+    const bool has_answered = s_ask (self, &self->target, PROTOCOL_SUBTREE_STATUS, &body);
+    dt_buffer_deinit (&body);
+    return has_answered;
+}
+
 // Change feeds refuse both of these steps with DTKV_BUSY until they are ready (dtkv_feed_span.h).
 static bool s_freeze (s_move_t *self)
 {
     int code;
     while ((code = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE})) == DTKV_BUSY) {
         s_wait (self, "%.190s", s_reason (self, code));
-        if (!s_is_copying (self)) {
+        if (!s_is_copying (self) || !s_has_target (self)) {
             return false;
         }
     }

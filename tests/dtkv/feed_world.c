@@ -55,8 +55,8 @@ uint32_t feed_world_find (const feed_world_t *self, const char *path, uint32_t *
     *holder = 0;
     uint32_t group = 1;
     for (int hops = 0; hops < HOPS_MAX && group != 0; hops++) {
-        const dtkv_mount_t *mount =
-            dtkv_mounts_above (&s_tree (self, group)->mounts, (const uint8_t *) path, strlen (path));
+        const dtkv_mount_t *mount = dtkv_mounts_above (&s_tree (self, group)->mounts,
+                                                       (const uint8_t *) path, strlen (path));
         if (!mount) {
             return group;
         }
@@ -92,9 +92,8 @@ static int s_call (void *argument, uint32_t group, const dt_buffer_t *payload, d
                                 : feed_world_apply (self, group, payload, reply);
 }
 
-static bool s_is_gone (void *argument, uint32_t group, bool is_certain)
+static bool s_is_gone (void *argument, uint32_t group)
 {
-    (void) is_certain;
     return ((feed_world_t *) argument)->is_gone[group];
 }
 

@@ -36,8 +36,8 @@ void feed_world_deinit (feed_world_t *self);
 
 // Send a write, with its body as in kv_pack, to a group, and follow MOVED. Returns the code, which is
 // DTKV_BUSY if the redirections do not end.
-__attribute__ ((format (printf, 4, 5))) int feed_world_ask (feed_world_t *self, uint32_t group,
-                                                            uint16_t operation, const char *format, ...);
+__attribute__ ((format (printf, 4, 5))) int
+feed_world_ask (feed_world_t *self, uint32_t group, uint16_t operation, const char *format, ...);
 
 // The group that serves a path, or 0. `holder` gets the group that has a mount point at the path, or 0.
 uint32_t feed_world_find (const feed_world_t *self, const char *path, uint32_t *holder);

@@ -46,21 +46,26 @@ dtkv_topics_t *kv_group_topics (const kv_group_t *self)
     return dtkv_store_tree (self->kv.store)->topics;
 }
 
-void kv_group_restart (kv_group_t *self)
+void kv_group_load (kv_group_t *self, const dt_buffer_t *stream)
 {
     const dtkv_store_options_t options = s_options (self);
-    dt_buffer_t stream = {0};
-    dtkv_store_check (self->kv.store);
-    kv_snapshot (self->kv.store, 4096, &stream);
-    (void) kv_readers_compare_damaged (&stream, dtkv_store_digest (self->kv.store), 2);
     dtkv_store_destroy (&self->kv.store);
     dtkv_restore_t *restore = dtkv_restore_new (&options);
-    int rc = dtkv_restore_feed (restore, stream.data, stream.bytes);
+    int rc = dtkv_restore_feed (restore, stream->data, stream->bytes);
     rc = rc ? rc : dtkv_restore_finish (restore, &self->kv.store);
     dt_assert (rc == 0);
     s_agree (self);
     dtkv_store_check (self->kv.store);
     dtkv_restore_destroy (&restore);
+}
+
+void kv_group_restart (kv_group_t *self)
+{
+    dt_buffer_t stream = {0};
+    dtkv_store_check (self->kv.store);
+    kv_snapshot (self->kv.store, 4096, &stream);
+    (void) kv_readers_compare_damaged (&stream, dtkv_store_digest (self->kv.store), 2);
+    kv_group_load (self, &stream);
     dt_buffer_deinit (&stream);
 }
 

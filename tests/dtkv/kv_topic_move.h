@@ -20,6 +20,9 @@ void kv_group_deinit (kv_group_t *self);
 
 dtkv_topics_t *kv_group_topics (const kv_group_t *self);
 
+// Replace the store by what a snapshot restores.
+void kv_group_load (kv_group_t *self, const dt_buffer_t *stream);
+
 // Replace the store by what its snapshot restores, and check both.
 void kv_group_restart (kv_group_t *self);
 

@@ -14,8 +14,8 @@
 
 enum { SEEDS = 400, STEPS = 700, LATE_MAX = 16 };
 
-static const char *const s_keys[] = {"top.s.k",     "top.s.a.k", "top.s.a.n.k",
-                                     "top.s.b.k",   "top.s.m.k", "top.other"};
+static const char *const s_keys[] = {"top.s.k",   "top.s.a.k", "top.s.a.n.k",
+                                     "top.s.b.k", "top.s.m.k", "top.other"};
 static const char *const s_movable[] = {"top", "top.s", "top.s.a", "top.s.a.n", "top.s.b", "f"};
 static const char *const s_topics[] = {"f.t", "top.t", "top.s.b.t"};
 
@@ -69,7 +69,8 @@ static void s_write (s_run_t *run)
     }
     char value[16];
     snprintf (value, sizeof value, "%d", ++run->values);
-    const int code = feed_world_ask (&run->world, 1, PROTOCOL_PUT, "['%s' '%s']", s_keys[key], value);
+    const int code =
+        feed_world_ask (&run->world, 1, PROTOCOL_PUT, "['%s' '%s']", s_keys[key], value);
     ck_assert (code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE || code == DTKV_BUSY);
     if (code != DTKV_BUSY) {
         s_record (run, key, code == DTKV_SUCCESS ? "create" : "update", value);
@@ -122,7 +123,8 @@ static bool s_may_move (const s_run_t *run, const char *path, uint32_t target)
     for (size_t i = 0; i < COUNT (s_movable); i++) {
         const size_t bytes = strlen (s_movable[i]);
         is_on_way |= bytes < strlen (path) && strncmp (path, s_movable[i], bytes) == 0 &&
-                     feed_world_find (&run->world, s_movable[i], &ignored) == target && holder != target;
+                     feed_world_find (&run->world, s_movable[i], &ignored) == target &&
+                     holder != target;
     }
     return source != target && !is_on_way;
 }
@@ -205,9 +207,10 @@ static void s_compare (s_run_t *run)
     for (size_t key = 0; key < OTHER_KEY; key++) {
         const dt_buffer_t *all = &run->changes[key];
         const size_t bytes = got[key].bytes;
-        ck_assert_msg (bytes <= all->bytes && bytes >= all->bytes - run->optional[key] &&
-                           (bytes == 0 || memcmp (got[key].data, all->data + all->bytes - bytes, bytes) == 0),
-                       "%s has other changes than its clients made", s_keys[key]);
+        ck_assert_msg (
+            bytes <= all->bytes && bytes >= all->bytes - run->optional[key] &&
+                (bytes == 0 || memcmp (got[key].data, all->data + all->bytes - bytes, bytes) == 0),
+            "%s has other changes than its clients made", s_keys[key]);
         dt_buffer_deinit (&got[key]);
     }
     dt_buffer_deinit (&lines);
@@ -218,7 +221,8 @@ static void s_repeat (s_run_t *run, const char *source)
 {
     int code = DTKV_BUSY;
     for (int tries = 0; code == DTKV_BUSY && tries < 3; tries++) {
-        code = feed_world_ask (&run->world, 1, PROTOCOL_TOPIC_SOURCE, "['%s' %s]", run->topic, source);
+        code =
+            feed_world_ask (&run->world, 1, PROTOCOL_TOPIC_SOURCE, "['%s' %s]", run->topic, source);
         feed_world_settle (&run->world);
     }
     ck_assert_int_eq (code, 0);
@@ -232,7 +236,8 @@ START_TEST (a_feed_has_each_change_once_and_in_order_wherever_its_parts_are)
     feed_world_init (world);
     const char *const directories[] = {"top.s.a.n", "top.s.b", "top.s.m", "f"};
     for (size_t i = 0; i < COUNT (directories); i++) {
-        ck_assert_int_eq (kv_mkdir (&world->groups[1].kv, directories[i], PROTOCOL_FLAG_PARENTS), 0);
+        ck_assert_int_eq (kv_mkdir (&world->groups[1].kv, directories[i], PROTOCOL_FLAG_PARENTS),
+                          0);
     }
     ck_assert_int_eq (feed_world_ask (world, 1, PROTOCOL_TOPIC_SET, "['%s' 1 []]", run.topic), 0);
     for (uint32_t moves = s_below (&run, 3) * 20; moves > 0; moves--) {
@@ -273,7 +278,8 @@ int main (void)
     Suite *suite = suite_create ("dtkv_feed_model");
     TCase *tcase = tcase_create ("model");
     tcase_set_timeout (tcase, 600);
-    tcase_add_loop_test (tcase, a_feed_has_each_change_once_and_in_order_wherever_its_parts_are, 0, SEEDS);
+    tcase_add_loop_test (tcase, a_feed_has_each_change_once_and_in_order_wherever_its_parts_are, 0,
+                         SEEDS);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

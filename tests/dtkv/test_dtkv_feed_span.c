@@ -62,7 +62,8 @@ START_TEST (a_feed_gets_expiries_but_neither_failed_writes_nor_keys_beside_a_par
 {
     ck_assert_int_eq (kv_put_temp (&s_world.groups[2].kv, "s.a.k", "v", 100, 0), 0);
     ck_assert_int_ne (feed_world_ask (&s_world, 2, PROTOCOL_BATCH_PUT,
-                                      "[[['s.a.x' '1'] ['s.a.x.y' '2']] %d]", PROTOCOL_FLAG_ATOMIC), 0);
+                                      "[[['s.a.x' '1'] ['s.a.x.y' '2']] %d]", PROTOCOL_FLAG_ATOMIC),
+                      0);
     ASK (2, PUT, SUCCESS, "['s.beside' 'v']");
     feed_world_pass (&s_world, 200);
     s_expect ("create s.a.k v\nexpire s.a.k -\n");
@@ -146,6 +147,31 @@ START_TEST (a_part_does_not_move_while_its_changes_cannot_reach_the_topic)
 }
 END_TEST
 
+START_TEST (a_tap_whose_topic_is_gone_keeps_nothing_and_holds_no_move_back)
+{
+    s_move ("t", 3);
+    s_world.is_down[3] = s_world.is_gone[3] = true;
+    ASK (1, PUT, SUCCESS, "['s.a.k' '1']");
+    s_move ("s.a", 4);
+    ck_assert_uint_eq (feed_world_taps (&s_world, 2)->bytes, 0);
+}
+END_TEST
+
+START_TEST (a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload)
+{
+    s_move ("t", 3);
+    ck_assert (feed_world_begin_move (&s_world, "t", 4));
+    feed_world_finish_move (&s_world);
+    s_world.is_down[3] = s_world.is_gone[3] = s_world.is_down[4] = true;
+    ASK (1, PUT, SUCCESS, "['s.a.k' '1']");
+    feed_world_settle (&s_world);
+    s_world.is_down[4] = false;
+    feed_world_settle (&s_world);
+    ASK (1, PUT, SUCCESS_OVERWRITE, "['s.a.k' '2']");
+    s_expect ("reload s -\nupdate s.a.k 2\n");
+}
+END_TEST
+
 static void s_ask_as (uint32_t group, uint64_t who)
 {
     s_world.groups[group].kv.context.principal = who;
@@ -156,8 +182,9 @@ static void s_ask_as (uint32_t group, uint64_t who)
 static void s_allow (uint32_t group, const char *lines)
 {
     s_ask_as (group, DTKV_ACCESS_LOCAL);
-    ck_assert_int_le (kv_put (&s_world.groups[group].kv, "@access.who.alice", lines,
-                              PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_int_le (
+        kv_put (&s_world.groups[group].kv, "@access.who.alice", lines, PROTOCOL_FLAG_PARENTS),
+        DTKV_SUCCESS_OVERWRITE);
 }
 
 START_TEST (a_revocation_ends_a_feed_in_whichever_group_has_it)
@@ -205,18 +232,50 @@ START_TEST (a_feed_ends_after_its_last_changes_and_a_new_one_gets_no_old_ones)
     ASK (1, PUT, SUCCESS_OVERWRITE, "['s.a.k' '3']");
     ASK (1, TOPIC_REMOVE, SUCCESS, "['t']");
     feed_world_settle (&s_world);
-    ck_assert_uint_eq (feed_world_taps (&s_world, 1)->count + feed_world_taps (&s_world, 2)->count, 0);
+    ck_assert_uint_eq (feed_world_taps (&s_world, 1)->count + feed_world_taps (&s_world, 2)->count,
+                       0);
     AWAIT (TOPIC_SOURCE, NOT_FOUND, "['t' 's']");
 }
 END_TEST
 
-START_TEST (a_restored_group_adds_a_reload)
+// Each group is saved before or after a change has been delivered.
+START_TEST (a_restore_adds_a_reload_only_if_its_groups_are_at_different_moments)
 {
-    kv_fixture_t *kv = &s_world.groups[_i].kv;
-    dtkv_taps_restart (dtkv_store_mover (kv->store)->tree, dtkv_store_applied_index (kv->store));
-    kv_group_restart (&s_world.groups[_i]);
-    kv->context.type = DT_ENTRY_NOOP;
-    kv_apply (kv, 0);
+    static const char *const expected[] = {
+        "create s.a.k 2\n", "create s.a.k 1\nreload s -\ncreate s.a.k 2\n",
+        "reload s -\nupdate s.a.k 2\n", "create s.a.k 1\nupdate s.a.k 2\n"};
+    dt_buffer_t saved[3] = {0};
+    for (int is_after = 0; is_after <= 1; is_after++) {
+        for (int id = 1; id <= 2; id++) {
+            if ((_i >> (id - 1) & 1) == is_after) {
+                kv_snapshot (s_world.groups[id].kv.store, 4096, &saved[id]);
+            }
+        }
+        if (!is_after) {
+            ASK (2, PUT, SUCCESS, "['s.a.k' '1']");
+            feed_world_settle (&s_world);
+        }
+    }
+    for (int id = 1; id <= 2; id++) {
+        kv_group_t *group = &s_world.groups[id];
+        kv_group_load (group, &saved[id]);
+        dtkv_taps_restart (dtkv_store_mover (group->kv.store)->tree,
+                           dtkv_store_applied_index (group->kv.store), false);
+        kv_group_restart (group);
+        dt_buffer_deinit (&saved[id]);
+    }
+    feed_world_settle (&s_world);
+    ck_assert_int_le (kv_put (&s_world.groups[2].kv, "s.a.k", "2", 0), DTKV_SUCCESS_OVERWRITE);
+    s_expect (expected[_i]);
+}
+END_TEST
+
+START_TEST (a_revived_topic_gets_a_reload)
+{
+    kv_fixture_t *kv = &s_world.groups[1].kv;
+    kv->context.type = DT_ENTRY_CONFIG;
+    dt_buffer_clear (&kv->body);
+    kv_apply (kv, PROTOCOL_GROUP_REVIVE);
     kv->context.type = DT_ENTRY_COMMAND;
     s_expect ("reload s -\n");
 }
@@ -236,7 +295,11 @@ int main (void)
     tcase_add_test (tcase, a_part_does_not_move_while_its_changes_cannot_reach_the_topic);
     tcase_add_loop_test (tcase, a_revocation_ends_a_feed_in_whichever_group_has_it, 1, 3);
     tcase_add_test (tcase, a_feed_ends_after_its_last_changes_and_a_new_one_gets_no_old_ones);
-    tcase_add_loop_test (tcase, a_restored_group_adds_a_reload, 1, 3);
+    tcase_add_loop_test (tcase, a_restore_adds_a_reload_only_if_its_groups_are_at_different_moments,
+                         0, 4);
+    tcase_add_test (tcase, a_tap_whose_topic_is_gone_keeps_nothing_and_holds_no_move_back);
+    tcase_add_test (tcase, a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload);
+    tcase_add_test (tcase, a_revived_topic_gets_a_reload);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

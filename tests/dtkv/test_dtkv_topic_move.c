@@ -6,7 +6,6 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
-#include "base/dt_level.h"
 #include "tests/dtkv/kv_topic_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

@@ -26,6 +26,27 @@ def _take(topic: Topic) -> tuple[int, int]:
     return token, topic.call(TAKE_READ, ["t.q", token])[3]
 
 
+def test_a_feed_that_spans_groups_continues_after_a_restore(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "far", "2")
+    node.ctl("topic", "add", "feed", "--source", "far")
+    node.ctl("put", "far.k", "before")
+    Topic(node).call(READ, ["feed", 0, 0, 0, 0, 60000])
+    folder = str(Path(workspace.path, "backup"))
+    node.ctl("backup", "save", folder)
+
+    def changes(to: Node) -> list[bytes]:
+        """End the feed, and return the values, or for other messages their kind of change."""
+        to.ctl("put", "far.k", "after")
+        to.ctl("topic", "set", "feed", "--no-source")
+        return [each[0] or each[3] for each in _messages(Topic(to), "feed")]
+
+    node.ctl("backup", "restore", folder, "feed", "--yes")
+    check_equal([each for each in changes(node) if each != b"reload"], [b"before", b"after"])
+    found = changes(_restored(workspace, Path(folder), groups="1,2")[0])
+    check_equal(found, [b"before", b"after"])
+
+
 def test_every_full_restore_keeps_timers_producers_feeds_and_order(workspace: Workspace) -> None:
     node = workspace.node()
     topic = Topic(node)

@@ -107,7 +107,9 @@ def test_topics_come_back_and_survive_a_restart_and_a_backup(workspace: Workspac
     check_equal(node.ctl("read", "copy.feed").lines, ["saved", "", "changed"])
     node.ctl("mount", "far", "2")
     node.ctl(*restore, "app.feed", "--to", "far.feed")
-    check_equal(node.ctl("topic", "show", "far.feed", "-o", "json").record()["source"]["text"], "app.key")
+    check_equal(
+        node.ctl("topic", "show", "far.feed", "-o", "json").record()["source"]["text"], "app.key"
+    )
     node.ctl("snapshot", "take")
     node.restart()
     check_equal([_state(node, path) for path in TOPICS], saved)

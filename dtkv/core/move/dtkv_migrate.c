@@ -145,7 +145,8 @@ int dtkv_migrate_step (dtkv_mover_t *self, const dt_entry_t *entry, dt_buffer_t 
         dtkv_step_read (&stepping.step, (msgpack_slice_t){entry->payload, entry->payload_bytes});
     const int code = is_sound ? s_dispatch (&stepping) : DTKV_CLIENT_REQ_ERROR;
     dtkv_migration_check (self->tree);
-    if (code == DTKV_MOVED || (code == 0 && stepping.step.kind == DTKV_STEP_FEED && replies.bytes > 0)) {
+    if (code == DTKV_MOVED ||
+        (code == 0 && stepping.step.kind == DTKV_STEP_FEED && replies.bytes > 0)) {
         dt_buffer_append (body, replies.data, replies.bytes);
     } else {
         msgpack_write_nil (body);
@@ -323,13 +324,15 @@ void dtkv_migrate_settle (dtkv_mover_t *self, const dt_entry_t *entry)
         dtkv_export_drop_if_stale (self);
     }
     dtkv_taps_t *taps = &self->tree->topics->taps;
-    const bool needs_leader = (taps->count > 0 && dtkv_taps_have_work (taps)) || protocol_subtree_is_running (departure->phase) ||
+    const bool needs_leader = (taps->count > 0 && dtkv_taps_have_work (taps)) ||
+                              protocol_subtree_is_running (departure->phase) ||
                               migration->arrival.attempt != 0 || self->sessions->guests > 0 ||
                               migration->line.bytes > 0 || self->unidentified_count > 0;
     if (needs_leader != self->needs_leader) {
         self->needs_leader = needs_leader;
         dtkv_mover_tell_migrator (self, needs_leader ? 1 : -1);
-    } else if (needs_leader && (taps->has_news || (entry && entry->operation == PROTOCOL_SUBTREE_MOVE))) {
+    } else if (needs_leader &&
+               (taps->has_news || (entry && entry->operation == PROTOCOL_SUBTREE_MOVE))) {
         dtkv_mover_tell_migrator (self, 0);
     }
     taps->has_news = false;

@@ -69,10 +69,9 @@ static int s_run_request (const s_self_t *self, dt_buffer_t *body)
                    ? dtkv_request_decode (&request, (uint16_t) step->code, step->data.data,
                                           step->data.bytes, context.limits)
                    : DTKV_CLIENT_REQ_ERROR;
-    if (code == 0 &&
-        (dtkv_bytes_compare (request.path.data, request.path.bytes, step->name.topic.data,
-                             step->name.topic.bytes) != 0 ||
-         !request.topic.has_source)) {
+    if (code == 0 && (dtkv_bytes_compare (request.path.data, request.path.bytes,
+                                          step->name.topic.data, step->name.topic.bytes) != 0 ||
+                      !request.topic.has_source)) {
         code = DTKV_CLIENT_REQ_ERROR;
     }
     if (code) {
@@ -155,12 +154,12 @@ static int s_deliver (s_self_t *self)
         return dtkv_refuse (self->context->why, DTKV_BUSY, "the topic is changing groups");
     }
     const dtkv_change_t *change = &self->context->change;
-    dtkv_tap_accept (tree, change, self->now, step->name, step->group, step->data);
     // This group needs to hear of the topic's later moves too.
-    dtkv_tap_accept (tree, change, self->now, step->name, tree->migration.group_id,
-                     (msgpack_slice_t){0});
-    return s_reply (
-        self, dtkv_tap_describe (dtkv_feed_ensure_tap (tree, step->name.topic, change->index)));
+    (void) dtkv_tap_accept (tree, change, self->now, step->name, tree->migration.group_id,
+                            (msgpack_slice_t){0});
+    dtkv_tap_step_t reply = dtkv_tap_describe (dtkv_feed_ensure_tap (tree, topic, change->index));
+    reply.number = dtkv_tap_accept (tree, change, self->now, step->name, step->group, step->data);
+    return s_reply (self, reply);
 }
 
 // --- in a group that has or needs a tap ------------------------------------------------------------
@@ -203,11 +202,11 @@ static int s_explore (s_self_t *self)
     const dtkv_mounts_t *mounts = &self->tree->mounts;
     const msgpack_slice_t path = self->step.path;
     const dtkv_mount_t *above = dtkv_mounts_above (mounts, path.data, path.bytes);
-    const int code = path.bytes == 0 ? DTKV_CLIENT_REQ_ERROR
-                     : above && above->group == 0
-                         ? dtkv_refuse (self->context->why, DTKV_BUSY,
-                                        "a part of the source is changing groups")
-                         : s_install (self);
+    const int code =
+        path.bytes == 0 ? DTKV_CLIENT_REQ_ERROR
+        : above && above->group == 0
+            ? dtkv_refuse (self->context->why, DTKV_BUSY, "a part of the source is changing groups")
+            : s_install (self);
     if (code) {
         return code;
     }
@@ -229,12 +228,27 @@ static int s_explore (s_self_t *self)
     return DTKV_SUCCESS;
 }
 
+static void s_rest (const s_self_t *self, dtkv_tap_t *tap)
+{
+    tap->group = 0;
+    tap->has_gap = true;
+    dtkv_tap_review (self->tree, tap);
+    dtkv_tap_dequeue (self->taps, tap, UINT64_MAX);
+    while (tap->errand_count > 0) {
+        dtkv_tap_remove_errand (tap, &tap->errands[tap->errand_count - 1]);
+    }
+}
+
 static int s_end (s_self_t *self)
 {
     dtkv_tap_t *tap = self->tap;
     if (tap && tap->id != 0 && (self->step.stamp == 0 || self->step.stamp == tap->stamp) &&
         !dtkv_feed_key_of (self->tree, self->step.name)) {
-        dtkv_tap_end (self->taps, tap);
+        if (self->step.code == 1 && !tap->has_ended) {
+            s_rest (self, tap);
+        } else {
+            dtkv_tap_end (self->taps, tap);
+        }
         s_note_for_backups (self);
     }
     return DTKV_SUCCESS;
@@ -266,12 +280,13 @@ static int s_drain (s_self_t *self)
 {
     const dtkv_tap_t *tap = self->tap;
     if (tap && ((tap->first && tap->first->parcel.sequence <= self->step.number) ||
-                (tap->has_gap && !tap->feed.is_stopped))) {
+                (tap->has_gap && !tap->feed.is_stopped) || dtkv_tap_awaits (tap, 0))) {
         return dtkv_refuse (self->context->why, DTKV_BUSY, "it has changes to deliver");
     }
     const bool is_held =
         dtkv_holds_against (&self->tree->holds, self->step.name.source, false, DTKV_HOLD_GRANTED);
-    return s_reply (self, (dtkv_tap_step_t){.number = tap && tap->first ? tap->sequence : 0, .code = is_held});
+    return s_reply (
+        self, (dtkv_tap_step_t){.number = tap && tap->first ? tap->sequence : 0, .code = is_held});
 }
 
 // --- in the leader's own group ---------------------------------------------------------------------
@@ -332,7 +347,9 @@ static int s_settle_errand (s_self_t *self)
     if (!errand || errand->is_done) {
         return DTKV_NOT_FOUND;
     }
-    const bool is_asked_for = errand->kind == DTKV_ERRAND_MOVE || errand->kind == DTKV_ERRAND_MOUNT || errand->kind == DTKV_ERRAND_DRAIN;
+    const bool is_asked_for = errand->kind == DTKV_ERRAND_MOVE ||
+                              errand->kind == DTKV_ERRAND_MOUNT ||
+                              errand->kind == DTKV_ERRAND_DRAIN;
     if (step->kind == DTKV_TAP_FAILED) {
         if (is_asked_for && self->now.cluster_ms > errand->time_ms + DTKV_ERRAND_PATIENCE_MS) {
             dtkv_tap_remove_errand (tap, errand);
@@ -343,7 +360,9 @@ static int s_settle_errand (s_self_t *self)
         errand->is_done = true;
         errand->time_ms = self->now.cluster_ms;
     } else {
-        tap->has_gap |= step->code == 1 && !tap->has_ended;
+        const bool differs = errand->kind == DTKV_ERRAND_VERIFY &&
+                             (step->stamp < tap->delivered || step->stamp >= errand->number);
+        tap->has_gap |= (step->code == 1 || differs) && !tap->has_ended;
         dtkv_tap_remove_errand (tap, errand);
         self->taps->has_news = true; // Parcels may have been held back.
         if (tap->has_ended) {
@@ -356,11 +375,17 @@ static int s_settle_errand (s_self_t *self)
 int dtkv_step_for_feeds (dtkv_stepping_t *stepping)
 {
     static int (*const handlers[]) (s_self_t *) = {
-        [DTKV_TAP_OPEN] = s_open,           [DTKV_TAP_DELIVER] = s_deliver,
-        [DTKV_TAP_INSTALL] = s_install,     [DTKV_TAP_EXPLORE] = s_explore,
-        [DTKV_TAP_END] = s_end,             [DTKV_TAP_CONFIRM] = s_confirm,
-        [DTKV_TAP_DELIVERED] = s_delivered, [DTKV_TAP_OPENED] = s_settle_errand,
-        [DTKV_TAP_DONE] = s_settle_errand,  [DTKV_TAP_FAILED] = s_settle_errand, [DTKV_TAP_DRAIN] = s_drain,
+        [DTKV_TAP_OPEN] = s_open,
+        [DTKV_TAP_DELIVER] = s_deliver,
+        [DTKV_TAP_INSTALL] = s_install,
+        [DTKV_TAP_EXPLORE] = s_explore,
+        [DTKV_TAP_END] = s_end,
+        [DTKV_TAP_CONFIRM] = s_confirm,
+        [DTKV_TAP_DELIVERED] = s_delivered,
+        [DTKV_TAP_OPENED] = s_settle_errand,
+        [DTKV_TAP_DONE] = s_settle_errand,
+        [DTKV_TAP_FAILED] = s_settle_errand,
+        [DTKV_TAP_DRAIN] = s_drain,
     };
     dtkv_context_t *context = &stepping->context;
     s_self_t self = {.context = context,

@@ -59,7 +59,8 @@ static dtkv_handover_t s_handover (const dtkv_departure_t *departure)
 static int s_judge_feeds (dtkv_stepping_t *self, const dtkv_departure_t *departure)
 {
     const dtkv_handover_t handover = s_handover (departure);
-    return self->mover->agreed->has_corrections ? dtkv_feeds_hand_over (&self->context, &handover) : 0;
+    return self->mover->agreed->has_corrections ? dtkv_feeds_hand_over (&self->context, &handover)
+                                                : 0;
 }
 
 static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)

@@ -34,7 +34,8 @@ static int s_refuse (const dtkv_context_t *self, int code, msgpack_slice_t topic
 }
 
 // Ask for an errand, or go on waiting for it.
-static bool s_is_done (dtkv_context_t *self, dtkv_tap_t *tap, dtkv_errand_t wanted, msgpack_slice_t path)
+static bool s_is_done (dtkv_context_t *self, dtkv_tap_t *tap, dtkv_errand_t wanted,
+                       msgpack_slice_t path)
 {
     for (size_t i = tap->errand_count; i-- > 0;) {
         if (s_is_stale (self, &tap->errands[i])) {
@@ -66,7 +67,8 @@ bool dtkv_feed_continues (const dtkv_tree_t *tree, const dtkv_request_t *request
     const dtkv_tap_t *tap = s_tap_of (tree, request);
     const dtkv_path_t *source = &request->topic.source;
     return tap && request->topic.has_source &&
-           dtkv_bytes_compare (tap->feed.source.data, tap->feed.source.bytes, source->data, source->bytes) == 0;
+           dtkv_bytes_compare (tap->feed.source.data, tap->feed.source.bytes, source->data,
+                               source->bytes) == 0;
 }
 
 int dtkv_feed_drain (dtkv_context_t *self, const dtkv_request_t *request)
@@ -105,7 +107,8 @@ bool dtkv_feed_spans (const dtkv_tree_t *tree, const dtkv_request_t *request)
         return !(one && one->group == 0) && !(other && other->group == 0) &&
                !(one && other && one->group == other->group);
     }
-    return dtkv_mounts_below (&tree->mounts, source->data, source->bytes) || dtkv_feed_continues (tree, request);
+    return dtkv_mounts_below (&tree->mounts, source->data, source->bytes) ||
+           dtkv_feed_continues (tree, request);
 }
 
 // Whether a request needs this group to know where a path is.
@@ -128,8 +131,8 @@ static int s_answer (dtkv_context_t *self, const dtkv_errand_t *errand)
 {
     dtkv_tap_step_t result;
     if (!dtkv_tap_step_read (&result, dtkv_slice_of (&errand->result))) {
-        return dtkv_reply_nil (self, dtkv_refuse (self->why, DTKV_NOT_FOUND,
-                                                  "the topic's group no longer exists"));
+        return dtkv_reply_nil (
+            self, dtkv_refuse (self->why, DTKV_NOT_FOUND, "the topic's group no longer exists"));
     }
     dtkv_buffer_set (self->why, result.path.data, result.path.bytes);
     dt_buffer_append (self->body, result.data.data, result.data.bytes);
@@ -245,8 +248,7 @@ static int s_hand_over (dtkv_context_t *self, dtkv_tap_t *tap, const dtkv_handov
 {
     const dtkv_feed_name_t name = dtkv_tap_name (tap);
     if (tap->id == 0) {
-        return !tap->errands->is_done &&
-                       s_is_on_way (name, handover->path)
+        return !tap->errands->is_done && s_is_on_way (name, handover->path)
                    ? s_refuse (self, DTKV_BUSY, name.topic, "is being set up", 0)
                    : 0;
     }
@@ -256,7 +258,8 @@ static int s_hand_over (dtkv_context_t *self, dtkv_tap_t *tap, const dtkv_handov
     }
     dtkv_tap_deliver_here (self->tree, &self->change,
                            (dtkv_topic_now_t){self->change.wall_ms, self->now_ms}, tap);
-    const dtkv_errand_t errand = {.kind = handover->kind, .group = handover->target, .above = s_above (tap, handover)};
+    const dtkv_errand_t errand = {
+        .kind = handover->kind, .group = handover->target, .above = s_above (tap, handover)};
     if (!s_is_done (self, tap, errand, s_part (tap, handover->path))) {
         return s_refuse (self, DTKV_BUSY, name.topic,
                          "needs its topic's group, and a leader and feature level 11 in",
@@ -298,7 +301,8 @@ bool dtkv_feeds_need_path (const dtkv_tree_t *tree, const dtkv_path_t *path)
         const dtkv_tap_t *tap = taps->items[i];
         const msgpack_slice_t top = {path->data, path->bytes};
         if (dtkv_slice_is_below (dtkv_slice_of (&tap->feed.source), top) &&
-            (tap->id == 0 ? !tap->errands->is_done : !tap->is_tapped_above && dtkv_tap_overlaps (tap, top))) {
+            (tap->id == 0 ? !tap->errands->is_done
+                          : !tap->is_tapped_above && dtkv_tap_overlaps (tap, top))) {
             return true;
         }
     }

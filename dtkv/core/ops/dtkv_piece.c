@@ -105,7 +105,7 @@ static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *pa
     size_t at = dtkv_by_path_before (&tree->quotas.items, path->data, path->bytes);
     const char *kept =
         dtkv_quotas_next_own (&tree->quotas, &at, path->data, path->bytes) ? "a quota"
-        : dtkv_feeds_need_path (tree, path) ? "a change feed"
+        : dtkv_feeds_need_path (tree, path)                                ? "a change feed"
         : dtkv_versions_judge_leaving (tree, path, DTKV_MOUNT_POINT, NULL) ? "kept versions"
                                                                            : NULL;
     return kept ? dtkv_refuse (context->why, DTKV_MOUNT_POINT,

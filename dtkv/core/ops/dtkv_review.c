@@ -277,7 +277,8 @@ void dtkv_review (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, const dtkv
 bool dtkv_review_is_useful (const dtkv_tree_t *tree)
 {
     const dtkv_topics_t *topics = tree->topics;
-    return topics->feeds.count > 0 || topics->taps.count > 0 || tree->temporaries.owners_count > 0 ||
+    return topics->feeds.count > 0 || topics->taps.count > 0 ||
+           tree->temporaries.owners_count > 0 ||
            topics->sums.jobs_and_takes > topics->sums.dead_letters ||
            (topics->sums.timers > 0 && !topics->has_no_held_timer);
 }

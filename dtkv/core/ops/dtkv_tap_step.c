@@ -4,9 +4,9 @@ enum { ELEMENTS = 13 };
 
 void dtkv_tap_step_write (const dtkv_tap_step_t *self, dt_buffer_t *out)
 {
-    const uint64_t numbers[] = {self->kind,        self->name.id, self->stamp,
-                                self->writer,      self->number,  self->topic_group,
-                                self->group,       self->above,   self->code};
+    const uint64_t numbers[] = {self->kind,   self->name.id, self->stamp,
+                                self->writer, self->number,  self->topic_group,
+                                self->group,  self->above,   self->code};
     const msgpack_slice_t slices[] = {self->name.topic, self->name.source, self->path, self->data};
     msgpack_write_array (out, ELEMENTS);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {

@@ -16,14 +16,18 @@ typedef enum {
     // find that feed. The reply has the request's code, its body as `data`, and its message as `path`.
     // If `stamp` is not what the topic gives now, the reply has only that stamp, and the code DTKV_BUSY.
     DTKV_TAP_OPEN = 1,
-    // group, data (parcels): append what is new. DTKV_NOT_FOUND: the feed has ended.
+    // group, data (parcels): append what is new. The reply's number is that of the group's last parcel.
+    // DTKV_NOT_FOUND: the feed has ended.
     DTKV_TAP_DELIVER = 2,
 
     // In a group that has or needs a tap.
 
     DTKV_TAP_INSTALL = 3, // stamp, writer, topic_group, above, path (a part; or empty).
-    DTKV_TAP_EXPLORE = 4, // The same. The reply's `data` is a run of the paths and groups to go on with.
-    DTKV_TAP_END = 5,     // The feed has ended. With a stamp, only if the tap still has that stamp.
+    DTKV_TAP_EXPLORE =
+        4, // The same. The reply's `data` is a run of the paths and groups to go on with.
+    // With the code 1, the topic's group is gone instead. That may have passed the topic on, so the tap only
+    // rests until it hears of another.
+    DTKV_TAP_END = 5, // The feed has ended. With a stamp, only if the tap still has that stamp.
     // path, code (1 if the sender has waited long): DTKV_BUSY until the changes at a path that the group
     // has given up are delivered. The reply's code is 1 if it has not given the path up.
     DTKV_TAP_CONFIRM = 6,
@@ -35,8 +39,10 @@ typedef enum {
 
     DTKV_TAP_DELIVERED = 7, // number, code: drop the parcels up to this one.
     DTKV_TAP_OPENED = 8,    // number, data: keep the reply to an errand's DTKV_TAP_OPEN.
-    DTKV_TAP_DONE = 9,      // number, code, data (as before, or empty): finish an errand.
-    DTKV_TAP_FAILED = 10,   // number: drop an errand if nobody waits for it any more.
+    // number, code, data (as before, or empty): finish an errand. For VERIFY, `stamp` is the number of the
+    // last parcel that the topic has.
+    DTKV_TAP_DONE = 9,
+    DTKV_TAP_FAILED = 10, // number: drop an errand if nobody waits for it any more.
 } dtkv_tap_step_kind_t;
 
 typedef struct {

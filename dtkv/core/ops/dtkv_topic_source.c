@@ -60,8 +60,9 @@ int dtkv_feed_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, i
         dt_escape (why, feed->topic.data,
                    feed->topic.bytes < SHOWN_BYTES ? feed->topic.bytes : SHOWN_BYTES, "");
         dt_buffer_printf (
-            why, " must stay in one group with its source below feature level 11; run dtctl "
- "level raise%c",
+            why,
+            " must stay in one group with its source below feature level 11; run dtctl "
+            "level raise%c",
             0);
     }
     return feed ? code : 0;
@@ -122,7 +123,8 @@ static int s_judge (const dtkv_context_t *self, const dtkv_topic_t *topic,
                             "the source contains a mount point, which needs feature level 11 "
                             "and a request without guards");
     }
-    if (!self->has_corrections && (dtkv_migration_overlaps (tree, source) || dtkv_migration_overlaps (tree, &request->path))) {
+    if (!self->has_corrections && (dtkv_migration_overlaps (tree, source) ||
+                                   dtkv_migration_overlaps (tree, &request->path))) {
         return dtkv_refuse (self->why, PROTOCOL_REASON_BEING_MOVED,
                             "the topic or the source is being moved to another group; try "
                             "again when the move has ended");

@@ -384,11 +384,12 @@ static void s_flush_tap (const dtkv_tree_t *tree, dtkv_tap_t *tap, dtkv_topic_no
         tap->has_gap = false;
     }
     if (!is_direct) {
-        dtkv_tap_enqueue (taps, tap,
-                          (dtkv_parcel_t){.index = tree->topics->feeds.index,
-                                          .time_ms = now.cluster_ms,
-                                          .cover = {feed->first_path.data, feed->collected.cover_bytes},
-                                          .messages = dtkv_slice_of (&feed->messages)});
+        dtkv_tap_enqueue (
+            taps, tap,
+            (dtkv_parcel_t){.index = tree->topics->feeds.index,
+                            .time_ms = now.cluster_ms,
+                            .cover = {feed->first_path.data, feed->collected.cover_bytes},
+                            .messages = dtkv_slice_of (&feed->messages)});
     } else if (!dtkv_feed_is_stopped (key)) {
         dtkv_feed_append (tree, name.topic, dtkv_slice_of (&feed->messages), feed->collected.count,
                           now);

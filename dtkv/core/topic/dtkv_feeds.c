@@ -55,7 +55,8 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
         self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
         dtkv_feed_t *feed = &self->items[at];
         memmove (feed + 1, feed, (self->count++ - at) * sizeof *feed);
-        *feed = (dtkv_feed_t){.id = source->create_index, .is_stopped = dtkv_feed_is_stopped (source)};
+        *feed =
+            (dtkv_feed_t){.id = source->create_index, .is_stopped = dtkv_feed_is_stopped (source)};
         dt_buffer_append (&feed->topic, path, bytes);
         dt_buffer_append (&feed->source, dtkv_node_value (source), source->value_bytes);
     }
@@ -65,7 +66,7 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
 // A feed of what anyone may watch reveals nothing. So one from before the rules continues in a cluster
 // that stays open, although `anyone` may not manage topics there.
 uint32_t dtkv_feed_lacks_at (const dtkv_access_t *rules, uint64_t writer, msgpack_slice_t topic,
- msgpack_slice_t source)
+                             msgpack_slice_t source)
 {
     if (!rules->in_force) {
         return 0;
@@ -85,8 +86,9 @@ uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key)
 {
     dt_buffer_t topic = {0};
     dtkv_node_path (&key->parent->node, &topic);
-    const uint32_t lacks = dtkv_feed_lacks_at (rules, key->writer, dtkv_slice_of (&topic),
-                                    (msgpack_slice_t){dtkv_node_value (key), key->value_bytes});
+    const uint32_t lacks =
+        dtkv_feed_lacks_at (rules, key->writer, dtkv_slice_of (&topic),
+                            (msgpack_slice_t){dtkv_node_value (key), key->value_bytes});
     dt_buffer_deinit (&topic);
     return lacks;
 }
@@ -105,7 +107,9 @@ bool dtkv_feed_overlaps (const dtkv_feed_t *feed, const dtkv_path_t *path)
 bool dtkv_feed_has_tap (const dtkv_tree_t *tree, const dtkv_feed_t *feed)
 {
     const dtkv_taps_t *taps = &tree->topics->taps;
-    return taps->count > 0 && dtkv_taps_find (taps, (dtkv_feed_name_t){feed->id, dtkv_slice_of (&feed->topic), dtkv_slice_of (&feed->source)});
+    return taps->count > 0 &&
+           dtkv_taps_find (taps, (dtkv_feed_name_t){feed->id, dtkv_slice_of (&feed->topic),
+                                                    dtkv_slice_of (&feed->source)});
 }
 
 const dtkv_feed_t *dtkv_feeds_separated (const dtkv_tree_t *tree, const dtkv_path_t *path)
@@ -114,7 +118,8 @@ const dtkv_feed_t *dtkv_feeds_separated (const dtkv_tree_t *tree, const dtkv_pat
     for (size_t i = 0; i < self->count; i++) {
         const dtkv_feed_t *feed = &self->items[i];
         if ((s_is_inside (&feed->topic, path) ? !s_is_inside (&feed->source, path)
-                                             : dtkv_feed_overlaps (feed, path)) && !dtkv_feed_has_tap (tree, feed)) {
+                                              : dtkv_feed_overlaps (feed, path)) &&
+            !dtkv_feed_has_tap (tree, feed)) {
             return feed;
         }
     }

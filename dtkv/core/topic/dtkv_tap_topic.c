@@ -57,10 +57,11 @@ dtkv_tap_t *dtkv_tap_install (dtkv_tree_t *tree, dtkv_feed_name_t name)
 void dtkv_tap_review (const dtkv_tree_t *tree, dtkv_tap_t *tap)
 {
     tap->feed.is_stopped =
-        tree->rules &&
-        dtkv_feed_lacks_at (tree->rules, tap->writer, dtkv_slice_of (&tap->feed.topic),
-                            dtkv_slice_of (&tap->feed.source)) != 0 &&
-        !dt_planted (DT_PLANTED_FEED_OUTLIVES_RIGHT);
+        tap->group == 0 ||
+        (tree->rules &&
+         dtkv_feed_lacks_at (tree->rules, tap->writer, dtkv_slice_of (&tap->feed.topic),
+                             dtkv_slice_of (&tap->feed.source)) != 0 &&
+         !dt_planted (DT_PLANTED_FEED_OUTLIVES_RIGHT));
 }
 
 dtkv_tap_t *dtkv_feed_ensure_tap (dtkv_tree_t *tree, msgpack_slice_t topic, uint64_t index)
@@ -68,7 +69,7 @@ dtkv_tap_t *dtkv_feed_ensure_tap (dtkv_tree_t *tree, msgpack_slice_t topic, uint
     const dtkv_node_t *key = dtkv_feed_key (tree, topic);
     dt_assert (key);
     dtkv_tap_t *tap = dtkv_feed_tap (tree, topic);
-    const bool has_new_writer = !tap || tap->writer != key->writer;
+    const bool has_new_writer = !tap || tap->writer != key->writer || tap->group == 0;
     tap = tap ? tap : dtkv_tap_install (tree, s_name (key, topic));
     tap->stamp = index;
     tap->writer = key->writer;
@@ -107,7 +108,8 @@ static uint32_t s_group_of (const dtkv_node_t *node, uint64_t id)
     const size_t skip = sizeof PREFIX - 1;
     uint32_t group;
     return node->name_bytes > skip && memcmp (dtkv_node_name (node), PREFIX, skip) == 0 &&
-                   dtkv_mount_read (dtkv_node_name (node) + skip, node->name_bytes - skip, &group) &&
+                   dtkv_mount_read (dtkv_node_name (node) + skip, node->name_bytes - skip,
+                                    &group) &&
                    dtkv_producer_read (node).epoch == id
                ? group
                : 0;
@@ -138,8 +140,8 @@ static void s_store (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_direct
     dt_buffer_deinit (&value);
 }
 
-void dtkv_tap_accept (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
-                      dtkv_feed_name_t name, uint32_t group, msgpack_slice_t run)
+uint64_t dtkv_tap_accept (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
+                          dtkv_feed_name_t name, uint32_t group, msgpack_slice_t run)
 {
     const dtkv_node_t *key = dtkv_feed_key_of (tree, name);
     dt_assert (key);
@@ -166,6 +168,7 @@ void dtkv_tap_accept (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic
         s_store (tree, change, key->parent, &path, &producer);
     }
     dt_buffer_deinit (&text);
+    return producer.sequence;
 }
 
 void dtkv_tap_deliver_here (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
@@ -177,7 +180,8 @@ void dtkv_tap_deliver_here (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv
     }
     dt_buffer_t run = {0};
     const uint64_t sequence = dtkv_tap_write_parcels (tap, DELIVERED_HERE_BYTES, &run);
-    dtkv_tap_accept (tree, change, now, name, tree->migration.group_id, dtkv_slice_of (&run));
+    (void) dtkv_tap_accept (tree, change, now, name, tree->migration.group_id,
+                            dtkv_slice_of (&run));
     dtkv_tap_dequeue (&tree->topics->taps, tap, sequence);
     dt_buffer_deinit (&run);
 }
@@ -209,7 +213,8 @@ static void s_announce (dtkv_tree_t *tree, dtkv_tap_t *tap, uint64_t index)
             dtkv_tap_remove_errand (tap, old);
         }
         if (groups[i] != tree->migration.group_id) {
-            const dtkv_errand_t errand = {.kind = DTKV_ERRAND_ANNOUNCE, .group = groups[i], .index = index};
+            const dtkv_errand_t errand = {
+                .kind = DTKV_ERRAND_ANNOUNCE, .group = groups[i], .index = index};
             (void) dtkv_tap_add_errand (&tree->topics->taps, tap, errand, none);
         }
     }
@@ -246,11 +251,20 @@ void dtkv_feed_end_taps (dtkv_tree_t *tree, const dtkv_change_t *change, msgpack
     dt_buffer_deinit (&text);
 }
 
-void dtkv_taps_restart (dtkv_tree_t *tree, uint64_t index)
+void dtkv_taps_restart (dtkv_tree_t *tree, uint64_t index, bool is_alone)
 {
-    const dtkv_taps_t *taps = &tree->topics->taps;
+    static const msgpack_slice_t none;
+    dtkv_taps_t *taps = &tree->topics->taps;
     for (size_t i = 0; i < taps->count; i++) {
-        taps->items[i]->has_gap = taps->items[i]->id != 0 && !taps->items[i]->has_ended;
+        dtkv_tap_t *tap = taps->items[i];
+        if (dtkv_feed_key_of (tree, dtkv_tap_name (tap))) {
+            tap->has_gap |= is_alone;
+        } else if (tap->group != 0 && !tap->has_ended &&
+                   !dtkv_tap_find_errand (tap, DTKV_ERRAND_VERIFY, 0, none)) {
+            // With the index 0, its number is the one after the tap's last parcel or errand.
+            (void) dtkv_tap_add_errand (taps, tap, (dtkv_errand_t){.kind = DTKV_ERRAND_VERIFY},
+                                        none);
+        }
     }
-    dtkv_taps_announce (tree, (msgpack_slice_t){0}, index);
+    dtkv_taps_announce (tree, none, index);
 }

@@ -35,8 +35,9 @@ void dtkv_tap_review (const dtkv_tree_t *tree, dtkv_tap_t *tap);
 
 // Append the parcels of a valid run that the topic lacks. The run may be empty, to make a group known.
 // A stopped feed drops them, because its stop message stands for them. The topic is not frozen.
-void dtkv_tap_accept (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
-                      dtkv_feed_name_t name, uint32_t group, msgpack_slice_t run);
+// Returns the sequence of the group's producer.
+uint64_t dtkv_tap_accept (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
+                          dtkv_feed_name_t name, uint32_t group, msgpack_slice_t run);
 
 // If the topic is here, accept a bounded number of a tap's own parcels, and drop them.
 void dtkv_tap_deliver_here (dtkv_tree_t *tree, const dtkv_change_t *change, dtkv_topic_now_t now,
@@ -51,8 +52,9 @@ void dtkv_taps_announce (dtkv_tree_t *tree, msgpack_slice_t top, uint64_t index)
 // Call this before the topic at a path loses its source.
 void dtkv_feed_end_taps (dtkv_tree_t *tree, const dtkv_change_t *change, msgpack_slice_t topic);
 
-// After a restore or a revival, the groups of a feed may be at different moments. So each tap adds a
-// reload message, and the topic's group announces itself again.
-void dtkv_taps_restart (dtkv_tree_t *tree, uint64_t index);
+// After a restore or a revival, the groups of a feed may be at different moments. A tap that turns out to
+// be ahead of its topic, or behind it, adds a reload message. If `is_alone`, the other groups do not look,
+// so a feed whose topic is here gets that message in any case.
+void dtkv_taps_restart (dtkv_tree_t *tree, uint64_t index, bool is_alone);
 
 #endif // DTKV_TAP_TOPIC_H

@@ -125,8 +125,9 @@ void dtkv_tap_add_part (dtkv_tap_t *self, msgpack_slice_t path)
 
 bool dtkv_tap_overlaps (const dtkv_tap_t *self, msgpack_slice_t path)
 {
-    return dtkv_borders_above (&self->parts, DTKV_ENCLAVE, path.data, path.bytes) ||
-           dtkv_borders_below (&self->parts, DTKV_ENCLAVE, path.data, path.bytes);
+    return self->group != 0 &&
+           (dtkv_borders_above (&self->parts, DTKV_ENCLAVE, path.data, path.bytes) ||
+            dtkv_borders_below (&self->parts, DTKV_ENCLAVE, path.data, path.bytes));
 }
 
 // --- the outbox ------------------------------------------------------------------------------------
@@ -202,6 +203,7 @@ void dtkv_tap_dequeue (dtkv_taps_t *taps, dtkv_tap_t *self, uint64_t sequence)
     while (self->first && self->first->parcel.sequence <= sequence) {
         dtkv_queued_t *queued = self->first;
         self->first = queued->next;
+        self->delivered = queued->parcel.sequence;
         self->digest -= dt_hash64 (queued->encoded, queued->bytes, 0);
         self->bytes -= queued->bytes + DTKV_PARCEL_MEMORY;
         taps->bytes -= queued->bytes + DTKV_PARCEL_MEMORY;
@@ -211,17 +213,21 @@ void dtkv_tap_dequeue (dtkv_taps_t *taps, dtkv_tap_t *self, uint64_t sequence)
 
 const dtkv_errand_t *dtkv_tap_awaits (const dtkv_tap_t *self, uint64_t index)
 {
+    const dtkv_errand_t *lowest = NULL;
     for (size_t i = 0; i < self->errand_count; i++) {
-        if (self->errands[i].kind == DTKV_ERRAND_AWAIT && self->errands[i].index <= index) {
-            return &self->errands[i];
+        const dtkv_errand_t *errand = &self->errands[i];
+        if ((errand->kind == DTKV_ERRAND_AWAIT || errand->kind == DTKV_ERRAND_VERIFY) &&
+            errand->index <= index) {
+            lowest = errand;
+            index = errand->index;
         }
     }
-    return NULL;
+    return lowest;
 }
 
 uint64_t dtkv_tap_write_parcels (const dtkv_tap_t *self, size_t bytes_max, dt_buffer_t *run)
 {
-    const dtkv_errand_t *awaited = dtkv_tap_awaits (self, UINT64_MAX); // The oldest one.
+    const dtkv_errand_t *awaited = dtkv_tap_awaits (self, UINT64_MAX);
     uint64_t sequence = 0;
     for (const dtkv_queued_t *queued = self->first;
          queued && !(awaited && awaited->index <= queued->parcel.index) &&
@@ -322,6 +328,7 @@ static void s_write_head (const dtkv_tap_t *self, dt_buffer_t *out)
     msgpack_write_uint (out, self->writer);
     msgpack_write_uint (out, self->group);
     msgpack_write_uint (out, self->sequence);
+    msgpack_write_uint (out, self->delivered);
     msgpack_write_bool (out, self->feed.is_stopped);
     msgpack_write_bool (out, self->has_gap);
     msgpack_write_bool (out, self->has_ended);
@@ -381,7 +388,7 @@ static void s_read_errand (dtkv_tap_t *tap, msgpack_cursor_t *cursor)
     self->number = msgpack_cursor_uint_max (cursor, tap->sequence);
     self->index = msgpack_cursor_uint (cursor);
     self->time_ms = msgpack_cursor_uint (cursor);
-    self->kind = s_read_32 (cursor, DTKV_ERRAND_DRAIN);
+    self->kind = s_read_32 (cursor, DTKV_ERRAND_VERIFY);
     dtkv_require (cursor, self->kind != 0);
     self->group = s_read_32 (cursor, UINT32_MAX);
     self->operation = s_read_32 (cursor, UINT16_MAX);
@@ -414,6 +421,7 @@ static void s_read_tap (dtkv_taps_t *taps, msgpack_cursor_t *cursor)
     self->writer = msgpack_cursor_uint (cursor);
     self->group = s_read_32 (cursor, UINT32_MAX);
     self->sequence = msgpack_cursor_uint_max (cursor, INT64_MAX / 2);
+    self->delivered = msgpack_cursor_uint_max (cursor, self->sequence);
     self->feed.is_stopped = msgpack_cursor_bool (cursor);
     self->has_gap = msgpack_cursor_bool (cursor);
     self->has_ended = msgpack_cursor_bool (cursor);
@@ -427,8 +435,9 @@ static void s_read_tap (dtkv_taps_t *taps, msgpack_cursor_t *cursor)
     while (cursor->rc == 0 && !msgpack_cursor_take_nil (cursor)) {
         uint64_t count;
         const dtkv_parcel_t parcel = dtkv_parcel_read (cursor, &count);
-        dtkv_require (cursor, parcel.sequence <= self->sequence &&
-                                  parcel.sequence > (self->first ? self->last->parcel.sequence : 0));
+        dtkv_require (cursor,
+                      parcel.sequence <= self->sequence &&
+                          parcel.sequence > (self->first ? self->last->parcel.sequence : 0));
         if (cursor->rc == 0) {
             s_push (taps, self, &parcel);
         }

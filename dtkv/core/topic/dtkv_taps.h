@@ -42,22 +42,25 @@ typedef struct dtkv_queued {
 
 // The numbers are stored.
 typedef enum {
-    DTKV_ERRAND_OPEN = 1,     // Carry out a client's request at the topic, and tap the whole source.
-    DTKV_ERRAND_MOVE = 2,     // Tap the group to which the path is about to move.
-    DTKV_ERRAND_MOUNT = 3,    // Tap the group that is about to be mounted, and those that it mounts.
+    DTKV_ERRAND_OPEN = 1,  // Carry out a client's request at the topic, and tap the whole source.
+    DTKV_ERRAND_MOVE = 2,  // Tap the group to which the path is about to move.
+    DTKV_ERRAND_MOUNT = 3, // Tap the group that is about to be mounted, and those that it mounts.
     DTKV_ERRAND_ANNOUNCE = 4, // Tell the group where the topic is now, or that the feed has ended.
     // Wait until the group, which is no longer mounted at the path, has delivered its changes there.
     // Meanwhile the parcels from this errand's index on are held back.
     DTKV_ERRAND_AWAIT = 5,
-    DTKV_ERRAND_DRAIN = 6, // Wait until the group has delivered what it has, so that the feed can end.
+    DTKV_ERRAND_DRAIN =
+        6, // Wait until the group has delivered what it has, so that the feed can end.
+    // After a restore, compare the topic's producer with the tap. Meanwhile all parcels are held back.
+    DTKV_ERRAND_VERIFY = 7,
 } dtkv_errand_kind_t;
 
 // Whether the group that mounts a tap's group, at or above the source, has a tap too.
 typedef enum { DTKV_ABOVE_UNCHANGED, DTKV_ABOVE_UNTAPPED, DTKV_ABOVE_TAPPED } dtkv_above_t;
 
 typedef struct {
-    uint64_t number; // From the tap's sequence.
-    uint64_t index;  // Of the entry that made it.
+    uint64_t number;  // From the tap's sequence.
+    uint64_t index;   // Of the entry that made it.
     uint64_t time_ms; // When it was made, last asked for, or done.
     uint32_t kind;
     uint32_t group;
@@ -71,13 +74,14 @@ typedef struct {
 
 typedef struct {
     dtkv_feed_t feed;
-    uint64_t id;       // The create index of the topic's @source. 0: it only has an OPEN errand.
-    uint64_t stamp;    // The index in the topic's group at which the next two were true.
-    uint64_t writer;   // Whom the feed works for.
-    uint32_t group;    // Of the topic.
-    uint64_t sequence; // The latest of a parcel or an errand.
-    bool has_gap;      // Changes were left out, so a reload message is due.
-    bool has_ended;    // It only has to tell the other groups.
+    uint64_t id;        // The create index of the topic's @source. 0: it only has an OPEN errand.
+    uint64_t stamp;     // The index in the topic's group at which the next two were true.
+    uint64_t writer;    // Whom the feed works for.
+    uint32_t group;     // Of the topic; 0 if that group is gone.
+    uint64_t sequence;  // The latest of a parcel or an errand.
+    uint64_t delivered; // The latest parcel that has left the outbox.
+    bool has_gap;       // Changes were left out, so a reload message is due.
+    bool has_ended;     // It only has to tell the other groups.
     bool is_tapped_above;
     dtkv_mounts_t parts; // Its enclaves are the paths whose changes it collects.
     dtkv_queued_t *first, *last;
@@ -147,7 +151,7 @@ bool dtkv_taps_read (dtkv_taps_t *self, msgpack_slice_t *encoded);
 // Collect the changes at and below a path in the source too.
 void dtkv_tap_add_part (dtkv_tap_t *self, msgpack_slice_t path);
 
-// Whether a path is at, above or below one of its parts.
+// Whether a path is at, above or below one of its parts. False if the topic's group is gone.
 bool dtkv_tap_overlaps (const dtkv_tap_t *self, msgpack_slice_t path);
 
 // Read the next parcel of a run. Its messages are checked and counted. Anything else fails the cursor.
@@ -159,7 +163,7 @@ void dtkv_tap_enqueue (dtkv_taps_t *taps, dtkv_tap_t *self, dtkv_parcel_t parcel
 // Drop the parcels up to a sequence number.
 void dtkv_tap_dequeue (dtkv_taps_t *taps, dtkv_tap_t *self, uint64_t sequence);
 
-// The AWAIT errand that holds back the parcels of an index, or NULL.
+// The errand with the lowest index that holds back the parcels of an index, or NULL.
 const dtkv_errand_t *dtkv_tap_awaits (const dtkv_tap_t *self, uint64_t index);
 
 // Append the oldest parcels that are not held back: one, and more while they fit into `bytes_max`.

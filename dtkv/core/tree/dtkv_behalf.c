@@ -8,8 +8,8 @@ const dtkv_principal_t *dtkv_behalf_of (const dtkv_access_t *rules, uint64_t num
     return who ? who : dtkv_access_who (rules, number);
 }
 
-bool dtkv_behalf_may_at (const dtkv_access_t *rules, const dtkv_principal_t *who, uint16_t operation,
-                         msgpack_slice_t path)
+bool dtkv_behalf_may_at (const dtkv_access_t *rules, const dtkv_principal_t *who,
+                         uint16_t operation, msgpack_slice_t path)
 {
     const uint32_t narrow = operation == PROTOCOL_TIMER_SET      ? PROTOCOL_RIGHT_PUBLISH
                             : operation == PROTOCOL_TOPIC_SOURCE ? PROTOCOL_RIGHT_CREATE

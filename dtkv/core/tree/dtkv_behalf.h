@@ -23,8 +23,8 @@ bool dtkv_behalf_may (const dtkv_access_t *rules, const dtkv_principal_t *who, u
                       const dtkv_node_t *node);
 
 // The same at a path.
-bool dtkv_behalf_may_at (const dtkv_access_t *rules, const dtkv_principal_t *who, uint16_t operation,
-                         msgpack_slice_t path);
+bool dtkv_behalf_may_at (const dtkv_access_t *rules, const dtkv_principal_t *who,
+                         uint16_t operation, msgpack_slice_t path);
 
 // Whether a session may no longer have a lock contender or a key that it owns.
 bool dtkv_behalf_has_lost (const dtkv_tree_t *tree, const dtkv_session_t *session,

@@ -168,7 +168,7 @@ static int s_raise_index (restore_t *self)
     if (dtkv_machine_is (backup->machine)) {
         dtkv_tree_t *tree = dtkv_store_mover (dtkv_machine_store (backup->machine))->tree;
         dtkv_topics_raise_ids (tree->topics, step);
-        dtkv_taps_restart (tree, backup->index + tree->migration.index_offset);
+        dtkv_taps_restart (tree, backup->index + tree->migration.index_offset, false);
     }
     s_forget_other_groups (backup, backup->index - 1);
     s_drop_holds (self);

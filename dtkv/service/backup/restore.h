@@ -40,10 +40,10 @@ typedef struct {
     uint64_t file_index; // These six are as in the backup.
     uint64_t first, end, time_ms;
     uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
-    dt_buffer_t source; // Of a change feed, as a path in the cluster. Otherwise it is empty.
-    dt_buffer_t owner;  // Whom that feed works for, encoded.
+    dt_buffer_t source;   // Of a change feed, as a path in the cluster. Otherwise it is empty.
+    dt_buffer_t owner;    // Whom that feed works for, encoded.
     bool is_source_apart; // It is in another group than the topic.
-    dtkv_used_t below;  // What quotas will count below `to`.
+    dtkv_used_t below;    // What quotas will count below `to`.
 
     uint64_t old_id;             // Of the topic that is replaced, or 0.
     uint64_t old_first, old_end; // The offsets of that topic.

@@ -44,12 +44,14 @@ static int s_wait (s_run_t *self, dt_operation_t operation, uint32_t elements, u
     const dt_call_options_t options = restore_write_options (self->plan, group);
     const dt_bytes_t source = restore_bytes (&self->item->source);
     const client_element_t path = client_as_path (s_path (self));
-    const client_element_t rest = {CLIENT_AS_ENCODED, elements, dt_bytes (self->body.data, self->body.bytes)};
+    const client_element_t rest = {CLIENT_AS_ENCODED, elements,
+                                   dt_bytes (self->body.data, self->body.bytes)};
     // The source is a path too, and decides with the topic's where the request goes.
     const bool has_source = operation == DT_OPERATION_TOPIC_FINISH;
     const client_element_t body[] = {
         path, has_source ? client_nil_if (source.bytes == 0, client_as_path (source)) : rest, rest};
-    WAIT_FOR (self->caller->client, &self->result, client_send, operation, body, 2 + has_source, &options);
+    WAIT_FOR (self->caller->client, &self->result, client_send, operation, body, 2 + has_source,
+              &options);
 }
 
 // Send the body, which has so many elements. Returns the reply's code.
