@@ -8,6 +8,7 @@
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/crossing/feed_relay.h"
 #include "dtkv/crossing/migrator_internal.h"
+#include "transport/protocol/protocol_operation.h"
 
 #define PAUSE_MIN_NS  CLUSTER_MS (2)   // After a failure. It doubles each time,
 #define PAUSE_MAX_NS  CLUSTER_MS (500) // up to this.
@@ -15,11 +16,16 @@
 #define WARN_AFTER_NS CLUSTER_MS (5000)
 
 typedef struct {
+    group_route_t route;
+    bool is_found; // The group has answered the latest call.
+} s_route_t;
+
+typedef struct {
     migrator_job_t *job;
     feed_relay_t relay;
     bool runs_errands;
     bool has_task;
-    group_route_t *routes; // Owned.
+    s_route_t *routes; // Owned.
     size_t route_count;
 } s_self_t;
 
@@ -30,24 +36,40 @@ uint64_t migrator_feed_key (const dtkv_tap_t *tap)
                       dt_hash64 (feed->topic.data, feed->topic.bytes, tap->id));
 }
 
-static group_route_t *s_route (s_self_t *self, uint32_t group)
+static s_route_t *s_route (s_self_t *self, uint32_t group)
 {
     for (size_t i = 0; i < self->route_count; i++) {
-        if (self->routes[i].id == group) {
+        if (self->routes[i].route.id == group) {
             return &self->routes[i];
         }
     }
     self->routes = dt_realloc (self->routes, (self->route_count + 1) * sizeof *self->routes);
-    self->routes[self->route_count] = (group_route_t){.id = group};
+    self->routes[self->route_count] = (s_route_t){.route.id = group};
     return &self->routes[self->route_count++];
+}
+
+// A step is proposed unchecked, so a read must first show that the group stores a tree. A node also
+// redirects a read without the catalog, which it does not do for a step.
+static int s_call_other (migrator_job_t *job, s_route_t *other, const dt_buffer_t *payload)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 0);
+    int code =
+        other->is_found ? 0 : migrator_call (job, &other->route, PROTOCOL_SUBTREE_STATUS, &body);
+    dt_buffer_deinit (&body);
+    if (code == 0) {
+        code = migrator_call (job, &other->route, DTKV_STEP, payload);
+        other->is_found = other->route.silent_ns == 0;
+    }
+    return code;
 }
 
 static int s_call (void *argument, uint32_t group, const dt_buffer_t *payload, dt_buffer_t *reply)
 {
     s_self_t *self = argument;
     migrator_job_t *job = self->job;
-    const int code = migrator_call (job, group == job->group_id ? NULL : s_route (self, group),
-                                    DTKV_STEP, payload);
+    const int code = group == job->group_id ? migrator_call (job, NULL, DTKV_STEP, payload)
+                                            : s_call_other (job, s_route (self, group), payload);
     dtkv_buffer_set (reply, job->reply.body.data, job->reply.body.bytes);
     return code;
 }
@@ -56,7 +78,7 @@ static bool s_is_gone (void *argument, uint32_t group)
 {
     s_self_t *self = argument;
     return migrator_is_abandoned (self->job, group) ||
-           group_service_is_gone (&self->job->migrator->service, s_route (self, group));
+           group_service_is_gone (&self->job->migrator->service, &s_route (self, group)->route);
 }
 
 static void s_visit (void *argument, dtkv_store_t *store)

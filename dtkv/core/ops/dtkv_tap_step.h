@@ -23,11 +23,11 @@ typedef enum {
     // In a group that has or needs a tap.
 
     DTKV_TAP_INSTALL = 3, // stamp, writer, topic_group, above, path (a part; or empty).
-    DTKV_TAP_EXPLORE =
-        4, // The same. The reply's `data` is a run of the paths and groups to go on with.
-    // With the code 1, the topic's group is gone instead. That may have passed the topic on, so the tap only
-    // rests until it hears of another.
-    DTKV_TAP_END = 5, // The feed has ended. With a stamp, only if the tap still has that stamp.
+    // The same. The reply's `data` is a run of the paths and groups to go on with.
+    DTKV_TAP_EXPLORE = 4,
+    // stamp, code: the feed has ended, unless the tap has another stamp than one that is given. With the
+    // code 1, the topic's group is gone instead. It may have passed the topic on, so the tap only rests.
+    DTKV_TAP_END = 5,
     // path, code (1 if the sender has waited long): DTKV_BUSY until the changes at a path that the group
     // has given up are delivered. The reply's code is 1 if it has not given the path up.
     DTKV_TAP_CONFIRM = 6,
