@@ -173,7 +173,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
         return "keeps versions at the path; if it has a part of the subtree, first move that back "
                "with --to parent";
     }
-    if (dtkv_feeds_separated (&tree->topics->feeds, path)) {
+    if (dtkv_feed_judge_leaving (tree, path, DTKV_BAD_CHANGE, NULL)) {
         return "has a change feed or its source at the path";
     }
     if (groups->holder == groups->target) {
