@@ -122,7 +122,7 @@ def test_bench_instructions(workspace):
     if not shutil.which("callgrind_control"):
         raise lib.Skipped("valgrind is not installed")
     text = output_of(workspace, "bench-instructions", "--rounds", "1", "--frames", "4")
-    check_lines(text, r"^\| /[^|]+ \| [1-9][\d,]* \| [1-9][\d,]* \|$")
+    check_lines(text, r"^\| /[^|]+( \| [1-9][\d,]*){3} \|$")
 
 
 def test_bench_render(workspace):
