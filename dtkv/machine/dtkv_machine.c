@@ -221,14 +221,14 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 28 + has_offset;
+        return 29 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
     machine_history_t *history = s_of_const (self)->history;
-    return 30 + has_offset + (history ? machine_history_status (history, store, map) : 0);
+    return 31 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

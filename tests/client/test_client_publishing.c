@@ -121,10 +121,9 @@ START_TEST (timers_work_in_transactions_and_under_guards)
 }
 END_TEST
 
-START_TEST (a_source_must_be_in_the_group_of_its_topic)
+START_TEST (a_source_may_be_in_another_group_than_its_topic)
 {
-    ck_assert_int_eq (dt_client_topic_source (client, s_path (0), dt_text ("k"), NULL, NULL),
-                      DT_SPANS_GROUPS);
+    ck_assert_int_eq (dt_client_topic_source (client, s_path (0), dt_text ("k"), NULL, NULL), 0);
     ck_assert_int_eq (dt_client_topic_source (client, s_path (0), dt_text ("m.k"), NULL, NULL), 0);
     ck_assert_int_eq (dt_client_topic_source (client, s_path (0), none, NULL, NULL), 0);
 }
@@ -351,7 +350,7 @@ int main (void)
     tcase_add_checked_fixture (real, s_setup, s_teardown);
     tcase_set_timeout (real, 60);
     tcase_add_test (real, timers_work_in_transactions_and_under_guards);
-    tcase_add_test (real, a_source_must_be_in_the_group_of_its_topic);
+    tcase_add_test (real, a_source_may_be_in_another_group_than_its_topic);
     tcase_add_test (real, other_topics_are_not_taken_for_partitioned_ones);
     tcase_add_test (real, each_message_gets_its_offset_in_its_partition);
     tcase_add_test (real, a_producer_outlasts_its_session);

@@ -178,6 +178,7 @@ def test_a_feed_starts_and_ends(workspace: Workspace) -> None:
     check_equal(field(node, "read g", "key"), ["far.x"])
     run(node, "topic rm -y g")
     says(run(node, "topic add f --source s --keep 7d"), "does not exist yet")
+    run(node, "topic add f --source far.x", 4)
     run(node, "put -p s.a 1")
     says(run(node, "publish f v", 4), "change feed")
     check_equal(field(node, "topic list", "source"), ["s"])

@@ -82,6 +82,11 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 '_says(_run(node, "move-subtree t --to 2", 4)',
                 '_run(node, "mkdir t.a.d"); _says(_run(node, "move-subtree t.a.d --to 2", 4)',
             ),
+            (
+                "dtctl_publishing",  # A feed may have its source in another group.
+                'says(run(node, "topic add f --source far.x", 4), "has been removed")',
+                'run(node, "topic add g --source far.x"); run(node, "topic rm -y g")',
+            ),
             # Documents, copies and moves cross mount points.
             (
                 "http_documents",
