@@ -124,7 +124,7 @@ def test_a_feed_gets_each_change_once_wherever_its_source_and_topic_are(
     store.topic_source("feed", None)
     values: dict[bytes, list] = {}
     for message in store.read("feed"):
-        values.setdefault(message.key, []).append(message.value)
+        values.setdefault(message.key or b"", []).append(message.value)
     expected: dict[bytes, list] = {key.encode(): numbers for key in keys}
     expected.update({b"app.new": [None] * 3, b"app.new.n": [b"1", None, b"2"]})
     check_equal(values, expected)
