@@ -101,6 +101,29 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
     return is_present && operation == PROTOCOL_GET_AT ? PROTOCOL_GET : operation;
 }
 
+// Prepare a read of the past. Returns true if that has already answered it, with *code.
+static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_request_t *request,
+                            dt_buffer_t *reply, int *code)
+{
+    *code = s_is_to_come (self, *operation, request) ? DTKV_CLIENT_REQ_ERROR
+            : self->tree.migration.is_used           ? s_judge_index (self, *operation, request)
+                                                     : 0;
+    if (*code == 0 && *operation == PROTOCOL_GET_AT &&
+        dtkv_versions_get_at (&self->tree, request, reply)) {
+        return true;
+    }
+    if (*code == 0 && self->mover.switches.count > 0 && !s_look_back (self, *operation, request)) {
+        *code = dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_MOVE,
+                             "the subtree has changed groups since then");
+    }
+    if (*code != 0) {
+        msgpack_write_nil (reply);
+    } else if (self->tree.tracks) {
+        *operation = s_skip_quiet_past (self, *operation, request);
+    }
+    return *code != 0;
+}
+
 // Below the level nothing is told, so that no client raises the level just by sending `track`.
 protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracked_id)
 {
@@ -164,23 +187,8 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         code = s_read_transaction (self, access->in_force ? permit.who : NULL, &request, reply);
         return dtkv_store_expect_page (self, reply, code);
     }
-    if (s_is_to_come (self, operation, &request)) { // Only the path's own group can tell.
-        return dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
-    }
-    if (__builtin_expect (self->tree.migration.is_used, 0) &&
-        (code = s_judge_index (self, operation, &request)) != 0) {
-        return dtkv_answer_nil (reply, code);
-    }
-    if (operation == PROTOCOL_GET_AT && dtkv_versions_get_at (&self->tree, &request, reply)) {
-        return DTKV_SUCCESS;
-    }
-    if (__builtin_expect (self->mover.switches.count > 0, 0) &&
-        !s_look_back (self, operation, &request)) {
-        return dtkv_answer_nil (reply, dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_MOVE,
-                                                    "the subtree has changed groups since then"));
-    }
-    if (__builtin_expect (self->tree.tracks != NULL, 0)) {
-        operation = s_skip_quiet_past (self, operation, &request);
+    if (operation != PROTOCOL_GET && s_answers_past (self, &operation, &request, reply, &code)) {
+        return code;
     }
     const dtkv_view_t view = {
         .tree = &self->tree,
@@ -200,6 +208,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .why = self->why,
     };
     code = dtkv_run_read (&view, operation, &request, reply);
+    if (operation == PROTOCOL_GET) {
+        return code;
+    }
     if ((operation == PROTOCOL_SESSION_GET || operation == PROTOCOL_SESSION_NODES) && code == 0 &&
         dtkv_store_may_have_guests (self,
                                     dtkv_sessions_find (&self->sessions, request.session.id, 0))) {

@@ -39,6 +39,9 @@ static inline uint64_t dtkv_store_work_ms_max (const dtkv_store_t *self,
 static inline int dtkv_store_route (dtkv_store_t *self, uint16_t operation,
                                     const dtkv_request_t *request, dt_buffer_t *reply)
 {
+    if (__builtin_expect ((self->tree.mounts.count | self->tree.mounts.border_bytes) == 0, 1)) {
+        return 0;
+    }
     const int code = dtkv_route (&self->tree, operation, request, &self->limits, reply);
     if (code == DTKV_SPANS_GROUPS) {
         self->obstacle = self->agreed.has_corrections ? RAFT_OBSTACLE_SPANS : RAFT_OBSTACLE_NONE;

@@ -104,7 +104,8 @@ static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_sl
         self->unanswered++;
         s_send (self, group,
                 (dtkv_cross_step_t){.kind = DTKV_CROSS_COMMIT,
-                                    .ticket = ticket, .tie = tie,
+                                    .ticket = ticket,
+                                    .tie = tie,
                                     .stamp = self->hold.stamp,
                                     .decided_index = self->hold.ticket},
                 s_on_committed);

@@ -5,6 +5,7 @@
 #include "base/dt_escape.h"
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_fallback.h"
+#include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 
 enum { QUIET_MS = 60000, SHOWN_BYTES = 200 };
@@ -51,15 +52,15 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
     if (topics->lost_jobs > 0 && entry->wall_ms >= self->quiet_ms) {
         s_warn_of_losses (self, topics, entry->wall_ms);
     }
-    const uint64_t broken_promises = dtkv_store_broken_promises (store);
-    if (broken_promises > self->broken_promises) {
+    if (entry->operation == DTKV_CROSS &&
+        dtkv_store_broken_promises (store) > self->broken_promises) {
+        self->broken_promises = dtkv_store_broken_promises (store);
         dt_log_error (self->env, s_part,
                       "group %" PRIu32 " could not carry out its part of a committed transaction "
                       "in log entry %" PRIu64 ", so only the other groups have applied it. This "
                       "is a bug: keep the data directory, and report it",
                       self->group_id, entry->index);
     }
-    self->broken_promises = broken_promises;
     const uint32_t fallbacks = dtkv_store_take_fallbacks (store) & ~self->fallbacks;
     // The level may have been raised since an entry that is only being replayed.
     if (fallbacks != 0 && entry->wall_ms >= self->started_ms) {

@@ -157,7 +157,8 @@ def test_a_directory_that_has_left_the_group_of_the_leases_is_reported(
     gateway.call("/v3/kv/put", {**put, "lease": lease})
     node.ctl("group", "set", "2", "value-bytes-max=1536KiB")
     until(lambda: "value-bytes-max=1536KiB" in gateway.log(), "group 1 has the same limit")
-    node.ctl("move-subtree", "etcd", "--to", "2")
+    ran = node.ctl("move-subtree", "etcd", "--to", "2")
+    check("An etcd gateway has stored its keys here" in ran.text + ran.err, ran.text + ran.err)
     check_equal(gateway.call("/v3/kv/range", {"key": put["key"]})["kvs"][0]["value"], put["value"])
     until(lambda: "the directory etcd is in group 2" in gateway.log(), "the gateway reports it")
     try:

@@ -93,6 +93,7 @@ typedef struct {
     uint64_t disk_bytes;  // Like `bytes`, for the messages of topics.
     uint64_t disk_free;   // Like `bytes_free`, for those messages.
     msgpack_slice_t enclaves; // In the source: its mount points that lead to the target, as bins.
+    uint32_t tracked;         // In the source: the tracked paths at, above or below the path.
 } protocol_subtree_check_t;
 
 static inline bool protocol_subtree_is_running (uint32_t phase)

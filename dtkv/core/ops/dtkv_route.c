@@ -102,9 +102,6 @@ static void s_reply_place (dt_buffer_t *reply, const s_place_t *place)
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
                 const dtkv_limits_t *limits, dt_buffer_t *reply)
 {
-    if (__builtin_expect ((tree->mounts.count | tree->mounts.border_bytes) == 0, 1)) {
-        return 0;
-    }
     s_route_t route = {.mounts = &tree->mounts, .follows_reach = tree->has_shares};
     dtkv_visit (operation, request, limits, s_add, &route);
     if (route.spans && route.mark && tree->has_shares) {

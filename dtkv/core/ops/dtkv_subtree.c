@@ -11,6 +11,7 @@
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
+#include "dtkv/core/tree/dtkv_tracks.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -566,6 +567,7 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
         .key_bytes_max = view->limits->key_bytes_max,
         .value_bytes_max = view->limits->value_bytes_max,
         .depth_max = view->limits->depth_max,
+        .tracked = is_source ? dtkv_tracks_count_related (view->tree->tracks, path) : 0,
         .leased_keys = is_source ? s_count_leased (view, path) : 0,
         .keys_free = UINT64_MAX,
         .bytes_free = UINT64_MAX,

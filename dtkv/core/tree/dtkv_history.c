@@ -197,7 +197,7 @@ static dtkv_history_chunk_t *s_add_chunk (dtkv_history_t *self, size_t bytes, si
     return chunk;
 }
 
-static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t bytes,
+static inline __attribute__ ((always_inline)) dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t bytes,
                                                 size_t large_bytes)
 {
     dtkv_history_chunk_t *chunk = self->newest;

@@ -176,6 +176,15 @@ uint32_t dtkv_tracks_count (const dtkv_tracks_t *self, msgpack_slice_t path)
     return count;
 }
 
+uint32_t dtkv_tracks_count_related (const dtkv_tracks_t *self, const dtkv_path_t *path)
+{
+    uint32_t count = dtkv_tracks_count (self, (msgpack_slice_t){path->data, path->bytes});
+    for (uint32_t i = 0; self && i < self->count; i++) {
+        count += self->items[i].path.bytes < path->bytes && s_covers (&self->items[i], path);
+    }
+    return count;
+}
+
 uint64_t dtkv_tracks_same_until (const dtkv_tracks_t *self, const dtkv_path_t *path, uint64_t index)
 {
     for (uint32_t i = 0; self && i < self->count; i++) {

@@ -36,7 +36,8 @@ static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer
                           "raise, transactions, batches, renames and guarded writes that use keys "
                           "both inside and outside the subtree will be refused%s.",
                           group, DT_LEVEL_CORRECTIONS,
-                          self->check.leased_keys > 0 ? ", and so will writes under its leases" : "");
+                          self->check.leased_keys > 0 ? ", and so will writes under its leases"
+                                                      : "");
     }
 }
 
@@ -132,6 +133,12 @@ void admin_move_write_warning (admin_move_t *self)
 {
     dt_buffer_t *warning = &self->warning;
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    if (self->check.tracked > 0 && subtree->holder != subtree->target) {
+        dt_buffer_printf (warning,
+                          " An etcd gateway has stored its keys here. If one still does, the move "
+                          "separates them from its leases and users, and its puts with a lease "
+                          "fail until you move the subtree back.");
+    }
     s_warn_of_voters (self, warning);
     s_warn_of_quota (self, warning);
     s_warn_of_messages (self, warning);
