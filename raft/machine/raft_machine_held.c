@@ -5,6 +5,7 @@
 
 #include "base/dt_error.h"
 #include "raft/machine/raft_machine_internal.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { HELD_MAX = 1000 }; // Further reads are refused, and their clients try again.
 
@@ -42,8 +43,17 @@ bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requ
     if (obstacle == RAFT_OBSTACLE_HELD && requests->message.type == NET_READ) {
         return s_let_wait (self, requests, at);
     }
-    return obstacle != RAFT_OBSTACLE_NONE &&
-           self->relay.take (self->relay.argument, requests, at, obstacle);
+    if (obstacle == RAFT_OBSTACLE_NONE ||
+        self->relay.take (self->relay.argument, requests, at, obstacle)) {
+        return obstacle != RAFT_OBSTACLE_NONE;
+    }
+    // The group's own answer would look final. That is right only for a session that it has closed.
+    if (requests->items[at].operation == PROTOCOL_SESSION_CLOSE) {
+        return false;
+    }
+    net_replies_add (raft_machine_replies_to (self, requests->net), requests, at,
+                     &(net_answer_t){.code = DT_ERR_STOPPING, .text = "this node is stopping"});
+    return true;
 }
 
 void raft_machine_retry_held (raft_machine_host_t *self)

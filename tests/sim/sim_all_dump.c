@@ -9,6 +9,7 @@
 
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "tests/sim/sim_all_internal.h"
 
 enum { SHOWN_BYTES_MAX = 60, SHOWN_LINE_MAX = 150 };
@@ -199,21 +200,47 @@ static void s_dump_topic (dump_t *self, const char *path, msgpack_cursor_t *rest
     s_for_each (self, path, *rest, s_dump_consumer);
 }
 
-static void s_dump_versions (dump_t *self, const char *path, msgpack_cursor_t *rest)
+// With `is_part`, the group leaves out the subtrees that are mounted below the path.
+static void s_dump_log (dump_t *self, const char *path, bool is_part)
 {
-    (void) rest;
+    static const char *const rules[2][2] = {{"[ $ $a ]", "[ $ $a $name ]"},
+                                            {"[ $ $a nil 1 ]", "[ $ $a $name 1 ]"}};
     sim_fact_t about = {.path = path};
     char *after = NULL;
     do {
         about.name = after;
         msgpack_cursor_t cursor =
-            s_read (self, PROTOCOL_VERSIONS_LOG, about, after ? "[ $ $a $name ]" : "[ $ $a ]", "");
+            s_read (self, PROTOCOL_VERSIONS_LOG, about, rules[is_part][after != NULL], "");
         msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
         about.a = msgpack_cursor_uint (&cursor);
         free (after);
         after = s_take_text (&cursor);
     } while (about.a != 0);
     free (after);
+}
+
+// The list shows a part under the path of the whole subtree, so the paths come from the leader's store.
+static void s_dump_versions (dump_t *self)
+{
+    s_read (self, PROTOCOL_VERSIONS_LIST, (sim_fact_t){0}, "[ $ ]", "");
+    const sim_cluster_t *cluster = self->all->cluster;
+    raft_status_t status;
+    if (!sim_cluster_leader (cluster, self->group, &status)) {
+        sim_fail (self->all, "group %u has no leader for its dump", self->group);
+        return;
+    }
+    const dtkv_tree_t *tree =
+        dtkv_store_tree (sim_node_store (cluster->nodes[status.leader - 1].node, self->group));
+    dt_buffer_t paths = {0}; // Each begins with 1 if it has stamps, or else 0, and ends with a zero byte.
+    dtkv_scope_t scope;
+    for (bool has = dtkv_scope_first (tree->versions, (const uint8_t *) "", 0, &scope); has;
+         has = dtkv_scope_next (tree->versions, 0, &scope)) {
+        dt_buffer_printf (&paths, "%d%.*s%c", dtkv_scope_has_stamps (&scope), (int) scope.path_bytes, (const char *) scope.path, 0);
+    }
+    for (size_t at = 0; at < paths.bytes; at += strlen ((const char *) paths.data + at) + 1) {
+        s_dump_log (self, (const char *) paths.data + at + 1, paths.data[at] == '1');
+    }
+    dt_buffer_deinit (&paths);
 }
 
 void sim_all_dump (sim_all_t *self, dt_buffer_t *text)
@@ -226,8 +253,7 @@ void sim_all_dump (sim_all_t *self, dt_buffer_t *text)
         s_for_each (&dump, "",
                     s_read (&dump, PROTOCOL_TOPIC_LIST, root, "[ $ ]", "0*10 0*16*30 0*16*39"),
                     s_dump_topic);
-        s_for_each (&dump, "", s_read (&dump, PROTOCOL_VERSIONS_LIST, root, "[ $ ]", ""),
-                    s_dump_versions);
+        s_dump_versions (&dump);
     }
     dt_buffer_append (text, "\n", 2);
 }

@@ -259,8 +259,8 @@ typedef enum {
     X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   ONE,     BOTH,        YES,    NONE,    \
        PORT, "[ path, from or nil, to or nil, flags ? ]", .more_flags = PROTOCOL_FLAG_ABSENT_OK | PROTOCOL_FLAG_REVERSE) \
     X (PATCH,             160, patch,             WRITE,  WRITE,   NO,         PATCH,    ONE,     GUARDED,     YES,    CONTENT, \
-       DATA, "[ path, message or nil, [ index, count ] or digest or nil, [ [ action, name, value ? ] ... ] ]; action 0 to " \
-       "3, a value only with action 0, a message of at most 1024 bytes") \
+       DATA, "[ path, message or nil, [ index, count ] or nil, [ [ action, name, value ? ] ... ] ]; action 0 to 3, a value " \
+       "only with action 0, a message of at most 1024 bytes") \
     X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
        DATA, "[ path, value, session-id, flags ? ]") \
     X (PUT_IMPORTED,      180, put_imported,      WRITE,  WRITE,   SEQUENTIAL, IMPORTED_VERSIONS, ONE, BOTH,   YES,    ANY,     \

@@ -122,8 +122,9 @@ static void s_show_dry_run (dtctl_t *ctl, admin_move_t *self)
     if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
         dtctl_output_number (out, "disk_bytes", self->check.disk_bytes);
         dtctl_output_text (out, "goal", goal);
+        const size_t blank = self->warning.bytes > 0; // Each sentence begins with one.
         dt_buffer_append (&self->warning, "", 1);
-        dtctl_output_text (out, "warning", (const char *) self->warning.data + 1);
+        dtctl_output_text (out, "warning", (const char *) self->warning.data + blank);
     }
     dtctl_output_end (out);
     dtctl_output_flush (out);

@@ -420,7 +420,7 @@ const dtctl_command_t dtctl_command_txn = {
     "  publish [DUE] [-k MESSAGE-KEY] TOPIC VALUE  position [--topic-id N] TOPIC CONSUMER OFFSET\n"
     "  timer-set DUE [-k MESSAGE-KEY] [--keep-existing] TOPIC NAME VALUE\n"
     "  timer-move DUE [-k MESSAGE-KEY] TOPIC NAME  timer-cancel [-k MESSAGE-KEY] TOPIC NAME\n"
-    "In a partitioned topic, -k selects the partition, which must be in the group of the other paths.\n"
+    "In a partitioned topic, -k selects the partition.\n"
     "DUE is --delay DURATION or --at TIME. A missing timer fails timer-move, but not timer-cancel.\n"
     "In place of -k and VALUE, --messages JSON gives several messages, as in the HTTP API. Their\n"
     "keys select the partition if all of them belong to the same one.\n"

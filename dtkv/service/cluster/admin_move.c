@@ -543,8 +543,10 @@ int admin_move_start (admin_move_t *self)
         return rc;
     }
     admin_move_write_warning (self);
-    service_warn (self->reconciler.caller, "warning:%.*s", (int) self->warning.bytes,
-                  (const char *) self->warning.data);
+    if (self->warning.bytes > 0) {
+        service_warn (self->reconciler.caller, "warning:%.*s", (int) self->warning.bytes,
+                      (const char *) self->warning.data);
+    }
     if (self->catalog_code == DT_SUCCESS) {
         const bool lacks_target =
             self->reconciler.is_dry_run && self->destination == ADMIN_MOVE_TO_NEW;

@@ -46,7 +46,7 @@ def _operations() -> dict[str, Operation]:
     for head, strings in re.findall(r'\bX \(([A-Z_]+, *\d+,[\w, ]+)((?:"[^"]*" *)+)', text):
         _, number, name, kind, right, *_, inside, _, _, charge = head.replace(",", " ").split()
         form, _, limits = "".join(re.findall('"([^"]*)"', strings)).partition(";")
-        first, *words = re.findall(r"[][]|\.\.\.|[\w-]+", re.sub(r" or \w+", "", form))
+        first, *words = re.findall(r"[][]|\.\.\.|[\w-]+", form.replace(" or nil", ""))
         array = _array(words) if first == "[" else None
         found[name] = Operation(int(number), name, kind, right, inside, charge, array, limits)
     lib.check_equal(len(found), len(re.findall(r"\bX \(", text)) - 1, "rows that were understood")
