@@ -338,7 +338,7 @@ static void s_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uint6
 }
 
 // Append the reply to the step's read for another session id, if the read succeeds.
-static int s_read_as (const dtkv_store_t *self, const dtkv_cross_step_t *step, uint64_t id,
+static int s_read_as (dtkv_store_t *self, const dtkv_cross_step_t *step, uint64_t id,
                       dt_buffer_t *reply)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (step->body.data, step->body.bytes);
@@ -348,9 +348,12 @@ static int s_read_as (const dtkv_store_t *self, const dtkv_cross_step_t *step, u
     msgpack_write_uint (&body, id);
     dt_buffer_append (&body, cursor.place, msgpack_cursor_left (&cursor));
     const size_t start = reply->bytes;
+    const dtkv_access_t *newer = self->newer;
+    self->newer = NULL; // This is an entry's reply, so only the group's own rules may judge it.
     const int code = dtkv_store_read_for (
         self, step->flags & DTKV_CROSS_PROVEN ? step->principal : DTKV_ACCESS_NOBODY,
         (uint16_t) step->operation, body.data, body.bytes, 0, reply);
+    self->newer = newer;
     reply->bytes = code == 0 ? reply->bytes : start;
     dt_buffer_deinit (&body);
     return code;
