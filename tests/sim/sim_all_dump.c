@@ -231,11 +231,13 @@ static void s_dump_versions (dump_t *self)
     }
     const dtkv_tree_t *tree =
         dtkv_store_tree (sim_node_store (cluster->nodes[status.leader - 1].node, self->group));
-    dt_buffer_t paths = {0}; // Each begins with 1 if it has stamps, or else 0, and ends with a zero byte.
+    dt_buffer_t paths = {
+        0}; // Each begins with 1 if it has stamps, or else 0, and ends with a zero byte.
     dtkv_scope_t scope;
     for (bool has = dtkv_scope_first (tree->versions, (const uint8_t *) "", 0, &scope); has;
          has = dtkv_scope_next (tree->versions, 0, &scope)) {
-        dt_buffer_printf (&paths, "%d%.*s%c", dtkv_scope_has_stamps (&scope), (int) scope.path_bytes, (const char *) scope.path, 0);
+        dt_buffer_printf (&paths, "%d%.*s%c", dtkv_scope_has_stamps (&scope),
+                          (int) scope.path_bytes, (const char *) scope.path, 0);
     }
     for (size_t at = 0; at < paths.bytes; at += strlen ((const char *) paths.data + at) + 1) {
         s_dump_log (self, (const char *) paths.data + at + 1, paths.data[at] == '1');
