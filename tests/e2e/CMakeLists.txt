@@ -151,16 +151,19 @@ foreach (script IN LISTS scripts ITEMS bench-greedy) # That one is tests/bench/g
 endforeach ()
 
 # Configuration and queues again, with every directory mounted and moving. The functions that are left out use what
-# belongs to one group: a snapshot file, an index, a quota's own key, or a limit that lags for a moment after a move.
+# belongs to one group: a snapshot file, an index, a quota's own key, the kind "mount point" in a listing, or a limit
+# that lags for a moment after a move. test_versions.py is missing because most of its functions notice mount points.
 function (sharded_test name)
     add_test (NAME sharded_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sharded.py test_${name}.py ${CMAKE_BINARY_DIR} ${ARGN})
     set_tests_properties (sharded_${name} PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 900)
 endfunction ()
-foreach (name dtctl_programs dtctl_typed import_export queues_http http_documents versions dtctl_topics)
+foreach (name dtctl_programs dtctl_typed import_export queues_http)
     sharded_test (${name})
 endforeach ()
 sharded_test (apply --except test_a_restore_in_several_transactions_removes_typed_keys test_a_refusal_changes_nothing)
+sharded_test (http_documents --except test_the_log_shows_types_and_an_undo_loses_nothing_unasked)
+sharded_test (dtctl_topics --except test_commands_for_keys_never_drop_a_topic_silently)
 sharded_test (dtctl_queues --except test_other_commands_leave_a_queue_alone test_mistakes_are_pointed_out)
 
 # The default suite tries each feature once, through the files that take a few seconds.
