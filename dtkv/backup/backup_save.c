@@ -8,6 +8,7 @@
 //   both sides of a mount point that has appeared or disappeared.
 // - Each group is then asked whether a subtree has moved in or out since its snapshot, which the
 //   mount points need not show (backup_moves.h). If so, the group becomes due.
+// - From the second round on, moves wait before their switch, so they cannot spoil every round.
 //
 // Groups with transactions across groups begin their snapshots together, at the start of a round
 // (backup_cut.h). If one of them is due, they all are.
@@ -339,14 +340,23 @@ static int s_run_round (s_save_t *self, bool is_last)
     return rc;
 }
 
+static void s_hold_moves (const s_save_t *self, bool holds)
+{
+    if (self->source->hold_moves) {
+        self->source->hold_moves (self->source->context, holds);
+    }
+}
+
 static int s_save_groups (s_save_t *self)
 {
     int rc = s_survey (self);
     for (uint32_t round = 0; rc == 0 && self->due.count > 0 && round < ROUNDS_MAX; round++) {
+        s_hold_moves (self, round > 0);
         rc = self->source->pause (self->source->context, round * ROUND_PAUSE_MS)
                  ? s_run_round (self, round + 1 == ROUNDS_MAX)
                  : DT_ERR_INTERRUPTED;
     }
+    s_hold_moves (self, false);
     if (rc == 0 && self->due.count > 0) {
         dt_log_error (self->env, BACKUP_LOG_PART,
                       "the groups and their mount points did not agree in %d attempts%s%s",

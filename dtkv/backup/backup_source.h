@@ -76,6 +76,9 @@ typedef struct {
     int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
                        dt_buffer_t *body, backup_why_t *why);
 
+    // Have all nodes that answer hold back the switches of moves, or stop doing so. May be NULL.
+    void (*hold_moves) (void *context, bool holds);
+
     // The rest is for backup_cut.h. They may all be NULL if there are no transactions across groups.
 
     // Send transaction_list, without asking for items. DT_ERR_UNKNOWN_OPERATION as above.

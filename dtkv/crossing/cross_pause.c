@@ -1,8 +1,21 @@
 #include "dtkv/crossing/cross_pause.h"
 
+#include "transport/protocol/protocol_holds.h"
+
 typedef struct {
     net_requests_t *request;
 } s_waiting_t;
+
+bool cross_pause_read (cross_pause_request_t *request, const void *body, size_t bytes)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body, bytes);
+    const uint32_t count = msgpack_cursor_array (&cursor);
+    request->duration_ms = msgpack_cursor_uint_max (&cursor, CROSS_PAUSE_MOVES_MS_MAX);
+    request->waits = count > 1 && msgpack_cursor_uint_max (&cursor, 1);
+    request->of_moves = count > 2 && msgpack_cursor_uint_max (&cursor, 1);
+    return cursor.rc == 0 && (request->of_moves || request->duration_ms <= PROTOCOL_PAUSE_MS_MAX);
+}
 
 bool cross_pause_takes (cross_pause_t *self, net_requests_t *request, cross_cause_t cause,
                         int64_t now_ns)

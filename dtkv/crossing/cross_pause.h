@@ -7,6 +7,18 @@
 
 #include "dtkv/crossing/cross_coordinator.h"
 
+enum { CROSS_PAUSE_MOVES_MS_MAX = 60000 };
+
+// The body of transaction_pause.
+typedef struct {
+    uint64_t duration_ms;
+    bool waits;    // For the running transactions.
+    bool of_moves; // The switches of moves are held back instead of transactions.
+} cross_pause_request_t;
+
+// Returns false if the body is malformed.
+bool cross_pause_read (cross_pause_request_t *request, const void *body, size_t bytes);
+
 // All zero: there is no pause. The owner sets `until_ns`.
 typedef struct {
     int64_t until_ns;

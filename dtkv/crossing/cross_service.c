@@ -203,19 +203,19 @@ static void s_search (void *argument)
 static void s_on_pause (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
     cross_service_t *self = argument;
-    msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, asked->body, asked->bytes);
-    const uint32_t count = msgpack_cursor_array (&cursor);
-    const uint64_t duration_ms = msgpack_cursor_uint_max (&cursor, PROTOCOL_PAUSE_MS_MAX);
-    const bool waits = count > 1 && msgpack_cursor_uint_max (&cursor, 1);
-    if (cursor.rc != 0) {
+    cross_pause_request_t pause;
+    if (!cross_pause_read (&pause, asked->body, asked->bytes)) {
         cluster_actor_refuse (reply, DT_ERR_MALFORMED, "%s", protocol_row (asked->operation)->form);
         return;
     }
-    const int64_t now_ns = fiber_now_ns (), duration_ns = CLUSTER_MS ((int64_t) duration_ms);
+    if (pause.of_moves) { // The migrator is the service behind this one.
+        self->service.inner.on_client (self->service.inner.argument, asked, reply);
+        return;
+    }
+    const int64_t now_ns = fiber_now_ns (), duration_ns = CLUSTER_MS ((int64_t) pause.duration_ms);
     self->pause.until_ns = now_ns + duration_ns;
     group_service_count (&self->service, 0);
-    while (waits && cross_coordinator_is_writing (self->coordinator)) {
+    while (pause.waits && cross_coordinator_is_writing (self->coordinator)) {
         if (fiber_now_ns () >= now_ns + duration_ns / 2 ||
             fiber_sleep_until (fiber_now_ns () + CLUSTER_MS (1)) != 0) {
             cluster_actor_refuse (reply, DT_ERR_BUSY, "some transactions have not finished");

@@ -4,10 +4,12 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/move/dtkv_migrate.h"
+#include "dtkv/crossing/cross_pause.h"
 #include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
 #include "raft/node/raft_node_inspect.h"
+#include "transport/protocol/protocol_operation.h"
 
 #define ROUND_NS CLUSTER_MS (250) // A new leader finds its work within this time.
 
@@ -129,8 +131,21 @@ void migrator_on_migration (void *self, int change)
     group_service_count (&((migrator_t *) self)->service, change);
 }
 
+// transaction_pause for moves, which the cross service has checked and passed on.
+static void s_on_pause (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
+{
+    (void) reply;
+    migrator_t *self = argument;
+    cross_pause_request_t pause;
+    if (cross_pause_read (&pause, asked->body, asked->bytes)) {
+        self->paused_until_ns = fiber_now_ns () + CLUSTER_MS ((int64_t) pause.duration_ms);
+    }
+}
+
 void migrator_serve (migrator_t *self, cluster_actor_t *cluster, raft_node_options_t *node)
 {
+    self->service.serve = s_on_pause;
+    self->service.request = PROTOCOL_TRANSACTION_PAUSE;
     group_service_serve (&self->service, cluster, node);
 }
 

@@ -29,6 +29,7 @@ struct migrator_job {
 struct migrator {
     group_service_t service; // It counts the stores that have work for their leaders.
     migrator_job_t *jobs;
+    int64_t paused_until_ns; // No move begins its switch before then, for the sake of a backup.
 };
 
 migrator_job_fn migrator_send_subtree; // In the source, until the move has ended.

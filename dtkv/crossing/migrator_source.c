@@ -611,6 +611,11 @@ static void s_copy (s_move_t *self)
             if (!s_is_copying (self)) {
                 return;
             }
+        } else if (fiber_now_ns () < self->job->migrator->paused_until_ns) {
+            s_wait (self, "a backup is being taken");
+            if (!s_is_copying (self)) {
+                return;
+            }
         } else if (left->changed == 0 || (left->unknown == 0 && fiber_now_ns () >= stall_ns)) {
             // If the changes come too fast, short freezes hold the writers back.
             const uint64_t before = left->changed;

@@ -20,7 +20,7 @@ from dongting import do  # noqa: E402
 
 def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
     cluster, stop = _sharded(workspace), threading.Event()
-    folder, done = Path(workspace.path, "backup"), [0] * 3
+    folder, done = Path(workspace.path, "backup"), [0] * 4
 
     def transfer(number: int) -> None:
         chance = random.Random(number)
@@ -31,14 +31,25 @@ def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
                 own.transaction([], [do.increment(source, -amount), do.increment(target, amount)])
                 done[number] += 1
 
-    with dongting.connect(cluster.endpoints, timeout=60) as store, ThreadPoolExecutor(3) as pool:
-        store.put_many(dict.fromkeys(ACCOUNTS, "100"), parents=True)
+    def move() -> None:
+        while not stop.is_set():
+            cluster.ctl("move-subtree", "bank.roams", "--to", str(2 + done[3] % 2), timeout="60s")
+            done[3] += 1
+
+    with dongting.connect(cluster.endpoints, timeout=60) as store, ThreadPoolExecutor(4) as pool:
+        store.put_many(dict.fromkeys([*ACCOUNTS, "bank.roams.key"], "100"), parents=True)
         workers = [pool.submit(transfer, number) for number in range(3)]
         try:
-            until(lambda: min(done) >= 10, "the transfers run")
+            until(lambda: min(done[:3]) >= 10, "the transfers run")
             check_equal(cluster.ctl("backup", "save", str(folder)).err, "")
-            before = max(done)
-            until(lambda: min(done) > before, "the transfers continue")
+            # With access rules, the backup writes to each group, which leads dtctl from node to node.
+            cluster.ctl("access", "grant", "anyone", "all", ".")
+            check_equal(cluster.ctl("backup", "save", str(folder)).err, "")
+            workers.append(pool.submit(move))
+            until(lambda: done[3] > 0, "the moves run")
+            check_equal(cluster.ctl("backup", "save", str(folder)).err, "")
+            before = done.copy()
+            until(lambda: all(a > b for a, b in zip(done, before)), "transfers and moves continue")
         finally:
             stop.set()
         for worker in workers:
@@ -50,6 +61,7 @@ def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
     new.start()
     check_equal(new.ctl("transactions").lines, [])
     with dongting.connect(new.endpoints, timeout=60) as store:
+        check_equal(store.get("bank.roams.key"), b"100")
         balances = [int(value) for value in store.get_many(ACCOUNTS)]
     check(balances != [100] * 6 and sum(balances) == 600, f"the restored balances: {balances}")
 

@@ -142,7 +142,8 @@ typedef enum {
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ node ? ]") \
     X (TRANSACTION_PAUSE, 232, transaction_pause, NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "[ duration-ms, waits ? ]; duration-ms at most 5000, waits 0 or 1", .labels = "duration-ms,waits") \
+       PORT, "[ duration-ms, waits ?, moves ? ]; duration-ms at most 5000, or 60000 with moves; waits and moves 0 or 1", \
+       .labels = "duration-ms,waits,moves") \
     X (GROUP_REVIVE,      189, group_revive,      NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ group, dry-run ?, source ?, last-index ? ]", .labels = "group,dry run,from node,last index")
 

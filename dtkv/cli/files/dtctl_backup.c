@@ -158,14 +158,15 @@ static void s_note_older_cluster (const cluster_catalog_t *catalog)
 static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest)
 {
     backup_why_t why;
-    const bool has_defects = backup_defects_explain (backup_manifest_defects (manifest), &why);
+    const backup_defects_t defects = backup_manifest_defects (manifest);
+    const bool has_defects = backup_defects_explain (defects, &why);
     s_show_whole (source->ctl, manifest, !has_defects);
     save_source_note_gaps (&source->save);
     s_note_older_cluster (&source->save.view.catalog);
     if (has_defects) {
-        dtctl_complain ("%s: the backup is saved, but %s. Keep your earlier backups, repair the "
-                        "cluster, and save again",
-                        s_save, why.text);
+        dtctl_complain (
+            "%s: the backup is saved, but %s. Keep your earlier backups, %sand save again", s_save,
+            why.text, defects.disputes + defects.unfinished > 0 ? "repair the cluster, " : "");
         return DTCTL_EXIT_UNAVAILABLE;
     }
     if (save_source_record (&source->save, &why) != 0) {

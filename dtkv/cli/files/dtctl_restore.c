@@ -40,7 +40,7 @@ static void s_warn_late (const restore_topic_t *topic, uint64_t messages)
 // --- showing the plan ----------------------------------------------------------------------------
 
 // The user is told before being asked.
-static bool s_is_disputed (const restore_t *self)
+static bool s_is_doubtful (const restore_t *self)
 {
     const size_t disputes = backup_reader_find_disputes (self->reader);
     const bool is_disputed =
@@ -52,10 +52,12 @@ static bool s_is_disputed (const restore_t *self)
         dtctl_complain ("note: the groups disagreed when this backup was taken, but not about what "
                         "is restored now");
     }
-    if (backup_reader_defects (self->reader).is_torn) {
-        dtctl_complain ("warning: this backup may have only a part of a transaction across groups");
+    const bool is_torn = backup_reader_defects (self->reader).is_torn;
+    if (is_torn) {
+        dtctl_complain ("warning: this backup may have only a part of a transaction across groups. "
+                        "Use an earlier backup, or check the restored data");
     }
-    return is_disputed;
+    return is_disputed || is_torn;
 }
 
 static void s_show_keys (s_command_t *self, const restore_part_t *part)
@@ -325,12 +327,12 @@ static int s_run (s_command_t *self, const char *name)
                         self->caller.base.action, name);
         return DTCTL_EXIT_CORRUPT;
     }
-    const bool is_disputed = s_is_disputed (restore);
+    const bool is_doubtful = s_is_doubtful (restore);
     int rc = s_plan (self);
     if (rc == 0) {
         rc = dtctl_args_has (&self->ctl->args, "dry-run") ? s_try_out (self) : s_carry_out (self);
     }
-    return rc == 0 && (is_disputed || restore->is_incomplete) ? DTCTL_EXIT_ERROR : rc;
+    return rc == 0 && (is_doubtful || restore->is_incomplete) ? DTCTL_EXIT_ERROR : rc;
 }
 
 int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *name, bool is_file,

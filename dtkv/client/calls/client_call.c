@@ -83,6 +83,7 @@ int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t b
                  operation == DT_ADMIN_CLUSTER_GET || operation == DT_ADMIN_SUBTREE_STATUS ||
                  operation == DT_ADMIN_SUBTREE_CHECK || operation == DT_ADMIN_USAGE ||
                  operation == (dt_admin_t) DT_OPERATION_STATUS ||
+                 operation == (dt_admin_t) DT_OPERATION_PING ||
                  operation == (dt_admin_t) DT_OPERATION_GET ||
                  operation == (dt_admin_t) DT_OPERATION_SESSION_GET ||
                  operation == (dt_admin_t) DT_OPERATION_GROUP_USAGE ||

@@ -222,6 +222,7 @@ struct dt_client {
     _Atomic (bool) has_sessions_elsewhere; // It has opened one in a group other than its own.
     _Atomic (bool) has_mounts;     // some are remembered
     _Atomic (uint32_t) read_at;    // of dt_client_read_at
+    _Atomic (uint32_t) pinned; // client_pin
 
     // Of the client's own group, and of those that subtrees live in: a list that only grows.
     client_session_t session;

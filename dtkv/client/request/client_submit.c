@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/connection/client_fork.h"
 #include "dtkv/client/request/client_doubt.h"
+#include "dtkv/client/request/client_pin.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
@@ -416,12 +417,19 @@ static bool s_is_for_node (uint32_t operation)
            protocol_is (operation, PROTOCOL_KIND_PORT);
 }
 
-// The node that the program wants its reads answered by.
+void client_pin (dt_client_t *self, uint32_t node_id)
+{
+    atomic_store_explicit (&self->pinned, node_id, memory_order_relaxed);
+}
+
+// The node that the program wants its request answered by.
 static uint32_t s_at (const dt_client_t *client, const client_call_t *call)
 {
     bool reads =
         protocol_is (call->operation, PROTOCOL_KIND_READ) && !(call->flags & SLOT_INTERNAL);
-    return reads ? atomic_load_explicit (&client->read_at, memory_order_relaxed) : 0;
+    const uint32_t pinned = atomic_load_explicit (&client->pinned, memory_order_relaxed);
+    return reads ? atomic_load_explicit (&client->read_at, memory_order_relaxed)
+           : call->flags & SLOT_INTERNAL ? 0 : pinned;
 }
 
 // A renewal may happen twice, so it goes without a number rather than wait behind other writes. That of

@@ -13,7 +13,11 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 
-enum { POLL_MS = 50 };
+enum {
+    POLL_MS = 50,
+    MOVES_PAUSE_MS = 30000, // If the backup dies, moves continue after this.
+    MOVES_RENEW_MS = 5000,
+};
 
 // The requests to one replica.
 typedef struct {
@@ -22,6 +26,7 @@ typedef struct {
     admin_link_t *link;
     dt_call_options_t options; // The port's, with the group.
     backup_why_t *why;
+    uint32_t at; // The node that is to answer; 0: any that the link reaches.
 } s_visit_t;
 
 // A node that does not answer is remembered, so it costs one wait at most.
@@ -54,9 +59,12 @@ static admin_link_t *s_link (save_source_t *self, uint32_t node_id)
 static int s_begin (s_visit_t *self, save_source_t *source, backup_replica_t replica,
                     backup_why_t *why)
 {
-    *self = (s_visit_t){source, &source->port,
+    *self = (s_visit_t){source,
+                        &source->port,
                         replica.node ? s_link (source, replica.node) : &source->home,
-                        source->port.options, why};
+                        source->port.options,
+                        why,
+                        0};
     self->options.group = replica.group;
     if (self->link && self->link->source) {
         return 0;
@@ -65,12 +73,21 @@ static int s_begin (s_visit_t *self, save_source_t *source, backup_replica_t rep
     return DT_ERR_TIMEOUT;
 }
 
+// The same for requests that only one node can answer. A client would otherwise choose among its nodes.
+static int s_begin_at (s_visit_t *self, save_source_t *source, backup_replica_t replica,
+                       uint32_t node_id, backup_why_t *why)
+{
+    const int rc = s_begin (self, source, replica, why);
+    self->at = node_id;
+    return rc;
+}
+
 // Send a request and free its body. Returns the client's code.
 static int s_send (const s_visit_t *self, uint32_t operation, dt_buffer_t *body,
                    dt_call_options_t options)
 {
-    const int code =
-        admin_link_ask (self->link, operation, dt_bytes (body->data, body->bytes), options);
+    const int code = admin_link_ask_at (self->link, self->at, operation,
+                                        dt_bytes (body->data, body->bytes), options);
     dt_buffer_deinit (body);
     return code;
 }
@@ -91,6 +108,84 @@ static bool s_pause (const s_visit_t *self, uint32_t duration_ms)
 static uint64_t s_now_ms (const s_visit_t *self)
 {
     return (uint64_t) (self->port->env->now_ns (self->port->env) / 1000000);
+}
+
+// --- pauses --------------------------------------------------------------------------------------
+
+static int s_send_to_node (save_source_t *self, uint32_t node_id, uint32_t operation,
+                           dt_buffer_t *body)
+{
+    const backup_replica_t replica = {.node = node_id == self->home.limits.node_id ? 0 : node_id};
+    s_visit_t visit;
+    backup_why_t why;
+    if (s_begin_at (&visit, self, replica, node_id, &why) != 0) {
+        dt_buffer_deinit (body);
+        return DT_TIMEOUT;
+    }
+    return s_send (&visit, operation, body, visit.options);
+}
+
+// The nodes are greeted first, so that a pause waits neither for a connection nor for a dead node. A
+// node that is left out can only make the backup try again.
+static void s_greet_nodes (save_source_t *self)
+{
+    dt_buffer_clear (&self->paused);
+    for (size_t i = 0; i < self->view.catalog.nodes_count; i++) {
+        const cluster_node_t *node = &self->view.catalog.nodes[i];
+        if (node->is_up &&
+            s_send_to_node (self, node->id, DT_OPERATION_PING, &(dt_buffer_t){0}) == DT_SUCCESS) {
+            dt_buffer_append (&self->paused, &node->id, sizeof node->id);
+        }
+    }
+}
+
+typedef enum { PAUSE_TRANSACTIONS, PAUSE_AND_WAIT, PAUSE_MOVES } s_pause_kind_t;
+
+static void s_send_pause (save_source_t *self, s_pause_kind_t kind, uint32_t duration_ms)
+{
+    const uint32_t *nodes = (const uint32_t *) (const void *) self->paused.data;
+    for (size_t i = 0; i < self->paused.bytes / sizeof *nodes; i++) {
+        dt_buffer_t body = {0};
+        msgpack_write_array (&body, 3);
+        msgpack_write_uint (&body, duration_ms);
+        msgpack_write_uint (&body, kind == PAUSE_AND_WAIT);
+        msgpack_write_uint (&body, kind == PAUSE_MOVES);
+        (void) s_send_to_node (self, nodes[i], DT_OPERATION_TRANSACTION_PAUSE, &body);
+    }
+}
+
+static void s_hold_back (void *context, uint32_t duration_ms)
+{
+    if (duration_ms == 0) {
+        s_send_pause (context, PAUSE_TRANSACTIONS, 0);
+        return;
+    }
+    s_greet_nodes (context);
+    s_send_pause (context, PAUSE_TRANSACTIONS, duration_ms);
+    s_send_pause (context, PAUSE_AND_WAIT, duration_ms);
+}
+
+static void s_hold_moves (void *context, bool holds)
+{
+    save_source_t *self = context;
+    const uint64_t now_ms = (uint64_t) (self->port.env->now_ns (self->port.env) / 1000000);
+    if (holds && now_ms >= self->renew_ms) {
+        self->renew_ms = now_ms + MOVES_RENEW_MS;
+        s_greet_nodes (self);
+        s_send_pause (self, PAUSE_MOVES, MOVES_PAUSE_MS);
+    } else if (!holds && self->renew_ms != 0) {
+        self->renew_ms = 0;
+        s_send_pause (self, PAUSE_MOVES, 0);
+    }
+}
+
+// Begin to fetch something from a node. That is what takes long, so the pause of moves is renewed here.
+static int s_begin_fetch (s_visit_t *self, save_source_t *source, backup_replica_t replica,
+                          uint32_t node_id, backup_why_t *why)
+{
+    s_hold_moves (source, source->renew_ms != 0);
+    source->read_node = node_id;
+    return s_begin_at (self, source, replica, node_id, why);
 }
 
 // --- failures ------------------------------------------------------------------------------------
@@ -518,7 +613,7 @@ static int s_await (void *context, const backup_begun_t *begun, backup_taken_t *
 {
     s_visit_t visit;
     admin_node_t status;
-    int rc = s_begin (&visit, context, begun->replica, why);
+    int rc = s_begin_fetch (&visit, context, begun->replica, begun->taken.node_id, why);
     rc = rc ? rc : s_wait_for_snapshot (&visit, begun->taken.index, &status);
     if (rc != 0) {
         return rc;
@@ -531,46 +626,6 @@ static int s_await (void *context, const backup_begun_t *begun, backup_taken_t *
                     dt_result_piece (&visit.link->result, &piece, &taken->bytes))
                ? 0
                : backup_why (why, DT_ERR_AGAIN, "the node does not have the snapshot");
-}
-
-static void s_send_pause (save_source_t *self, uint32_t duration_ms, bool waits)
-{
-    const uint32_t *nodes = (const uint32_t *) (const void *) self->paused.data;
-    for (size_t i = 0; i < self->paused.bytes / sizeof *nodes; i++) {
-        s_visit_t visit;
-        backup_why_t why;
-        if (s_begin (&visit, self, (backup_replica_t){.node = nodes[i]}, &why) == 0) {
-            dt_buffer_t body = {0};
-            msgpack_write_array (&body, 2);
-            msgpack_write_uint (&body, duration_ms);
-            msgpack_write_uint (&body, waits);
-            (void) s_send (&visit, DT_OPERATION_TRANSACTION_PAUSE, &body, visit.options);
-        }
-    }
-}
-
-// The nodes are greeted first, so that the pause waits neither for a connection nor for a dead node. A
-// node that is left out can only make the cut fail.
-static void s_hold_back (void *context, uint32_t duration_ms)
-{
-    save_source_t *self = context;
-    if (duration_ms == 0) {
-        s_send_pause (self, 0, false);
-        return;
-    }
-    dt_buffer_clear (&self->paused);
-    for (size_t i = 0; i < self->view.catalog.nodes_count; i++) {
-        const cluster_node_t *node = &self->view.catalog.nodes[i];
-        const uint32_t id = node->id == self->home.limits.node_id ? 0 : node->id;
-        s_visit_t visit;
-        backup_why_t why;
-        if (node->is_up && s_begin (&visit, self, (backup_replica_t){.node = id}, &why) == 0 &&
-            s_send (&visit, DT_OPERATION_PING, &(dt_buffer_t){0}, visit.options) == DT_SUCCESS) {
-            dt_buffer_append (&self->paused, &id, sizeof id);
-        }
-    }
-    s_send_pause (self, duration_ms, false);
-    s_send_pause (self, duration_ms, true);
 }
 
 static int s_ask_holds (void *context, backup_replica_t replica, bool is_stale,
@@ -622,7 +677,7 @@ static int s_read (void *context, backup_replica_t replica, const backup_taken_t
                    uint64_t offset, dt_buffer_t *piece, backup_why_t *why)
 {
     s_visit_t visit;
-    const int rc = s_begin (&visit, context, replica, why);
+    const int rc = s_begin_fetch (&visit, context, replica, taken->node_id, why);
     if (rc != 0) {
         return rc;
     }
@@ -659,13 +714,14 @@ static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *bo
 static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffer_t *request,
                          dt_buffer_t *body, backup_why_t *why)
 {
+    save_source_t *source = context;
     s_visit_t visit;
-    const int rc = s_begin (&visit, context, replica, why);
+    const int rc = s_begin_fetch (&visit, source, replica, source->read_node, why);
     if (rc != 0) {
         return rc;
     }
-    switch (admin_link_ask (visit.link, DT_OPERATION_TOPIC_FILE_READ,
-                            dt_bytes (request->data, request->bytes), visit.options)) {
+    switch (admin_link_ask_at (visit.link, visit.at, DT_OPERATION_TOPIC_FILE_READ,
+                               dt_bytes (request->data, request->bytes), visit.options)) {
     case DT_SUCCESS:
         return s_receive (&visit, body, visit.link->result.body);
     case DT_NOT_FOUND:
@@ -684,6 +740,7 @@ void save_replica_connect (backup_source_t *source)
     source->read = s_read;
     source->ask_moves = s_ask_moves;
     source->ask_blocks = s_ask_blocks;
+    source->hold_moves = s_hold_moves;
     source->ask_holds = s_ask_holds;
     source->prepare = s_prepare;
     source->hold_back = s_hold_back;

@@ -45,7 +45,9 @@ typedef struct {
     admin_link_t home;
     dt_buffer_t links;   // An admin_link_t for each other node that was needed.
     admin_link_t member; // To a node that reaches the reconciler, if the nearest one does not.
-    dt_buffer_t paused;  // The ids of the nodes that hold back transactions, as uint32_t.
+    dt_buffer_t paused;  // The ids of the nodes that are asked to pause, as uint32_t.
+    uint64_t renew_ms;   // When to renew the pause of moves; 0 if there is none.
+    uint32_t read_node;  // The node whose snapshot was read last. It also has the message files.
     bool has_sought;     // It is looked for only once.
 } save_source_t;
 

@@ -1,5 +1,6 @@
 #include "dtkv/service/cluster/admin_link.h"
 
+#include "dtkv/client/request/client_pin.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum { S_TRY_MS = 1000 };
@@ -82,6 +83,18 @@ int admin_link_ask (admin_link_t *self, uint32_t operation, dt_bytes_t body,
         self->result = self->reply ? *self->reply : (dt_result_t){.code = code};
     }
     return self->result.code;
+}
+
+int admin_link_ask_at (admin_link_t *self, uint32_t node_id, uint32_t operation, dt_bytes_t body,
+                       dt_call_options_t options)
+{
+    if (!self->client) {
+        return admin_link_ask (self, operation, body, options);
+    }
+    client_pin (self->client, node_id);
+    const int code = admin_link_ask (self, operation, body, options);
+    client_pin (self->client, 0);
+    return code;
 }
 
 int admin_link_ask_number (admin_link_t *self, uint32_t operation, uint64_t number,

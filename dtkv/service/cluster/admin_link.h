@@ -59,6 +59,10 @@ int admin_link_ask (admin_link_t *self, uint32_t operation, dt_bytes_t body,
 int admin_link_ask_number (admin_link_t *self, uint32_t operation, uint64_t number,
                            dt_call_options_t options);
 
+// The same as admin_link_ask, but a client sends the request to this node while that answers. 0: to any.
+int admin_link_ask_at (admin_link_t *self, uint32_t node_id, uint32_t operation, dt_bytes_t body,
+                       dt_call_options_t options);
+
 // Send a request without a body, as dt_client_admin_async does. The callback may run at once.
 int admin_link_post (admin_link_t *self, uint32_t operation, dt_call_options_t options,
                      dt_callback_t *callback, void *user);
