@@ -6,6 +6,7 @@ from lib import check, check_equal, until
 from test_backup import backup_time, cut_off_node
 
 SNAPSHOT_READ = 99
+TRANSACTION_PAUSE = 232
 SNAPSHOT_BEGIN = 233
 NO_QUORUM = 83
 STALE = {5: 2}  # the option read-mode
@@ -41,6 +42,20 @@ def test_a_begun_snapshot_is_kept_until_it_has_been_read(workspace: lib.Workspac
     write_and_take()
     client.call(SNAPSHOT_READ, [index, 0], expect=(dongting_client.NOT_FOUND,))
     client.close()
+
+
+def test_a_move_waits_for_the_pause_of_a_backup(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("put", "-p", "app.key", "1")
+    client = dongting_client.Client(node.endpoint)
+    check_equal(client.call(TRANSACTION_PAUSE, [60000, 0, 1]).code, 0)
+    move = node.ctl_start("move-subtree", "app", "--to", "2")
+    lib.until(lambda: "a backup is being taken" in node.log(), "the move waits")
+    node.ctl("put", "app.key", "2")
+    check_equal(move.poll(), None)
+    check_equal(client.call(TRANSACTION_PAUSE, [0, 0, 1]).code, 0)
+    move.communicate(timeout=lib.WAIT_S)
+    check_equal(move.returncode, 0)
 
 
 if __name__ == "__main__":

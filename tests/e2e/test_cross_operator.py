@@ -1,5 +1,7 @@
 """Transactions across groups as an operator meets them: in backups, and while their home is down."""
 
+import hashlib
+import json
 import os
 import random
 import sys
@@ -16,6 +18,14 @@ sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
 import dongting  # noqa: E402  after the path
 from dongting import do  # noqa: E402
+
+
+def _mark_as_torn(file: Path) -> None:
+    manifest = {**json.loads(file.read_text()), "partial_transactions": True}
+    del manifest["checksum"]
+    text = json.dumps(manifest, sort_keys=True, separators=(",", ":")).encode()
+    manifest["checksum"] = hashlib.blake2b(text, digest_size=32).hexdigest()
+    file.write_text(json.dumps(manifest))
 
 
 def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
@@ -64,6 +74,10 @@ def test_a_backup_during_transfers_has_the_total(workspace: Workspace) -> None:
         check_equal(store.get("bank.roams.key"), b"100")
         balances = [int(value) for value in store.get_many(ACCOUNTS)]
     check(balances != [100] * 6 and sum(balances) == 600, f"the restored balances: {balances}")
+
+    _mark_as_torn(folder / "manifest.json")
+    said = new.ctl("backup", "restore", str(folder), "bank", "--yes", code=1).err
+    check("only a part of a transaction" in said, said)
 
 
 def test_only_the_held_paths_wait_for_a_home_without_a_quorum(workspace: Workspace) -> None:
