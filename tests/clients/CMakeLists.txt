@@ -39,8 +39,8 @@ add_test (NAME clients_js_installed
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/e2e/test_javascript.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
-# The case in which a subtree moves.
-set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case moves)
+# The cases in which a subtree moves.
+set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case moves --case left_group)
 set (python_runner ${PROJECT_SOURCE_DIR}/tests/python_client/runner.py)
 add_test (NAME clients_moves_c COMMAND ${moves} $<TARGET_FILE:clients_runner>)
 add_test (NAME clients_moves_js COMMAND ${deps_js} ${moves} node ${js}/test/runner.js)

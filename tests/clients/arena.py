@@ -102,6 +102,7 @@ class Arena(lib.Cluster):
             "answer late": self._answer_late,
             "mend": self.mend,
             **{f"kill {number}": node.kill for number, node in self.nodes.items()},
+            **{f"silence {number}": node.pause for number, node in self.nodes.items()},
         }
 
     def _addresses(self, ports: list[int]) -> None:
@@ -162,10 +163,11 @@ class Arena(lib.Cluster):
 
         lib.until(free, f"{lock} is free", period_s=0.02)
 
-    def move_subtree(self, path: str, group: int) -> None:
+    def move_subtree(self, path: str, group: int, voters: str = "") -> None:
         """Move a directory to a group, which is created when a case first needs it."""
         if group not in self.groups:
-            self.ctl("group", "add", str(group), timeout="60s")
+            members = ["--voters", voters] if voters else []
+            self.ctl("group", "add", str(group), *members, timeout="60s")
             self.groups.add(group)
         self.ctl("move-subtree", path, "--to", str(group), timeout="60s")
 

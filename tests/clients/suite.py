@@ -243,7 +243,7 @@ class Case:
         elif step.get("fault") == "wait until free":
             self.arena.wait_until_free(step["path"])
         elif step.get("fault") == "move subtree":
-            self.arena.move_subtree(step["path"], step["to"])
+            self.arena.move_subtree(step["path"], step["to"], step.get("voters", ""))
         elif step.get("fault") == "freeze clients":
             freeze(self.runner.process.pid, step["ms"])
         elif step.get("fault") == "wait":

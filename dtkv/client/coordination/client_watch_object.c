@@ -30,6 +30,7 @@ enum {
     WINDOW_BYTES_MIN = 4096,
     WINDOW_BYTES_MAX = 8 << 20,
     STALE_MS = 3000,
+    DOUBT_FAILURES = 2, // After so many, the subtree may have left a remembered group.
     PATH_BYTES_MAX = 65535,
 };
 
@@ -41,6 +42,7 @@ struct s_stream {
     client_watch_source_t source; // Under the watch's mutex. The rest is the I/O thread's.
     s_stream_t *next;
     uint32_t group;      // that is asked
+    bool is_remembered;  // Only the cache has named that group, and the group has not answered.
     uint32_t tag;        // of the stream that a node has; 0: there is none
     client_lane_t lane;  // for the choice of a node only
     uint32_t link;       // to that node
@@ -246,6 +248,8 @@ static void s_match_streams (dt_watch_t *self)
             client_watch_source_init (&stream->source, events, lane,
                                       client->task.client_id ^ (uintptr_t) stream);
             stream->group = lane->group ? lane->group : self->group;
+            stream->is_remembered =
+                !lane->group && !events->stays && self->group != client->options.group;
             stream->lane.link = UINT32_MAX; // the node that worked last
             stream->next = self->streams;
             self->streams = stream;
@@ -501,7 +505,15 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     }
     int host = s_referral (self, link, reply);
     pthread_mutex_lock (&watch->mutex);
-    if (host >= 0) {
+    stream->is_remembered &= reply->code != DT_SUCCESS;
+    const bool is_unknown = reply->code == DT_UNKNOWN_GROUP && host < 0;
+    if (stream->is_remembered && (is_unknown || stream->source.state.failures >= DOUBT_FAILURES)) {
+        client_watch_state_lost (&stream->source.state, self->loop->now_ms, reply->code);
+        s_leave (self, stream);
+        client_route_forget (self, stream->group);
+        stream->group = self->options.group;
+        stream->is_remembered = false;
+    } else if (host >= 0) {
         client_watch_state_lost (&stream->source.state, self->loop->now_ms, reply->code);
         s_leave (self, stream);
         stream->lane.link = (uint32_t) host;

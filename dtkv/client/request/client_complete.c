@@ -70,6 +70,13 @@ static bool s_is_unheard_of (int code)
     return code >= DT_MALFORMED && code < DT_CLOSED && strcmp (dt_code_name (code), "UNKNOWN") == 0;
 }
 
+// Whether a request ends with this code if its group is down or gone.
+static bool s_is_unserved (int code)
+{
+    return code == DT_TIMEOUT || code == DT_OUTCOME_UNKNOWN || code == DT_UNKNOWN_GROUP ||
+           code == DT_NOT_LEADER || code == DT_NOT_READY;
+}
+
 static dt_outcome_t s_outcome (int code, uint8_t flags)
 {
     if (dt_code_is_success (code)) {
@@ -88,6 +95,9 @@ void client_complete (dt_client_t *self, uint32_t number, dt_result_t *result)
     result->operation = slot->operation;
     result->group = s_frame (slot)->key.group;
     result->outcome = s_outcome (result->code, slot->flags);
+    if (result->code >= DT_MALFORMED && s_is_unserved (result->code)) {
+        client_route_doubt (self, slot);
+    }
     if (slot->flags & SLOT_WRITE && !(slot->flags & SLOT_INTERNAL) &&
         result->outcome != DT_OUTCOME_NOT_DONE) {
         atomic_fetch_add_explicit (&self->writes, 1, memory_order_relaxed);
@@ -283,7 +293,7 @@ static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result,
         client_link_leave (self, key, link);
         delay_ms = 10 + client_backoff_ms (self, slot);
     }
-    if (!client_retry (self, number, delay_ms)) {
+    if (!client_route_escapes (self, number) && !client_retry (self, number, delay_ms)) {
         char text[EXPLANATION_BYTES];
         s_explain (self, slot, result, text);
         s_complete_refused (self, number, result);
@@ -387,6 +397,9 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
     case DT_STOPPING:
     case DT_TOO_STALE:
         client_link_leave (self, &s_frame (slot)->key, link);
+        if (client_route_escapes (self, number)) {
+            return;
+        }
         delay_ms = client_backoff_ms (self, slot);
         break;
     case DT_BUSY:

@@ -88,7 +88,7 @@ void client_route_learn (dt_client_t *self, dt_bytes_t mount, uint32_t group)
     pthread_mutex_unlock (&self->places_lock);
 }
 
-static void s_forget_group (dt_client_t *self, uint32_t group)
+void client_route_forget (dt_client_t *self, uint32_t group)
 {
     pthread_mutex_lock (&self->places_lock);
     client_places_forget_group (&self->places, group);
@@ -197,7 +197,7 @@ static bool s_next_group (dt_client_t *self, client_slot_t *slot, uint32_t asked
         return false;
     }
     // What was remembered does not hold any more.
-    s_forget_group (self, asked);
+    client_route_forget (self, asked);
     slot->flags &= (uint8_t) ~SLOT_LED;
     *group = own;
     return asked != own;
@@ -239,6 +239,45 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
     slot->freezes = 0;
     slot->hops += slot->hops < UINT16_MAX;
     return client_retry (self, number, delay_ms);
+}
+
+static bool s_is_remembered (const dt_client_t *self, const client_slot_t *slot)
+{
+    return (slot->flags & (SLOT_FOLLOW | SLOT_LED)) == SLOT_FOLLOW &&
+           slot->group != self->options.group;
+}
+
+void client_route_doubt (dt_client_t *self, const client_slot_t *slot)
+{
+    if (s_is_remembered (self, slot)) {
+        client_route_forget (self, slot->group);
+    }
+}
+
+static bool s_start_over (dt_client_t *self, uint32_t number)
+{
+    client_route_doubt (self, &self->slots[number]);
+    return s_is_remembered (self, &self->slots[number]) &&
+           client_route_answered (self, number, &(dt_result_t){.code = DT_UNKNOWN_GROUP});
+}
+
+bool client_route_escapes (dt_client_t *self, uint32_t number)
+{
+    const client_slot_t *slot = &self->slots[number];
+    if (slot->attempts < CLIENT_ATTEMPTS_MAX || slot->group == self->options.group) {
+        return false;
+    }
+    // The writes that wait for a session make no attempts of their own.
+    const bool opens = slot->operation == PROTOCOL_SESSION_OPEN && (slot->flags & SLOT_INTERNAL);
+    for (uint32_t i = 0; opens && i < self->slot_count; i++) {
+        const client_slot_t *write = &self->slots[i];
+        client_frame_t *frame = atomic_load_explicit (&write->frame, memory_order_acquire);
+        if (frame && client_frame_state (frame) == FRAME_TAKEN && write->sequence != 0 &&
+            write->group == slot->group) {
+            (void) s_start_over (self, i);
+        }
+    }
+    return s_start_over (self, number);
 }
 
 size_t client_route_rewrite (client_slot_t *slot, const uint8_t *from, uint8_t *place)

@@ -42,6 +42,14 @@ static inline void client_route_note_session (dt_client_t *self, const dt_call_o
 // False: the result is final; *result says more then.
 bool client_route_answered (dt_client_t *self, uint32_t slot, dt_result_t *result);
 
+// The slot's group does not serve it. If only a remembered mount point has led it there, forget that,
+// because the subtree may have left the group.
+void client_route_doubt (dt_client_t *self, const client_slot_t *slot);
+
+// Call this before a retry that an unavailable group has caused. After several, it does the above. It also
+// sends the request to the client's own group, unless an attempt may have been carried out. True: it has.
+bool client_route_escapes (dt_client_t *self, uint32_t slot);
+
 // Copy the slot's request to `place` for slot->group and, if it is not 0, under slot->sequence.
 // Sets slot->timeout_offset; returns how many bytes it has, CLIENT_ROUTE_BYTES more at most.
 enum { CLIENT_ROUTE_BYTES = 16 };
@@ -52,6 +60,9 @@ uint32_t client_route_of (dt_client_t *self, dt_bytes_t path);
 
 // A node has reported the group of a mount point; 0: it is no longer a mount point.
 void client_route_learn (dt_client_t *self, dt_bytes_t mount, uint32_t group);
+
+// Forget the mount points that lead to a group.
+void client_route_forget (dt_client_t *self, uint32_t group);
 
 // Let the lanes of a key, first attempts and later ones, use a link.
 void client_link_prefer (dt_client_t *self, const client_key_t *key, uint32_t link);

@@ -10,7 +10,7 @@
 import { Alarms } from './alarms.js';
 import { DongtingError, OutcomeUnknownError, codes } from './errors.js';
 import { Nodes } from './nodes.js';
-import { Places, movePause } from './places.js';
+import { DOUBT_MS, Places, movePause } from './places.js';
 import { Session, newClientId } from './session.js';
 import { Writer, toText } from './wire.js';
 
@@ -26,6 +26,14 @@ const PROLONG_MIN_MS = 2000; // a timeout that restarts leaves a node time to an
 const TIMEOUT_MAX_MS = 600000;
 const SWITCHING =
   'the subtree is switching groups; a move ends by itself, but if a mount or unmount was interrupted, run it again';
+const UNSERVED = [
+  codes.NOT_LEADER,
+  codes.NOT_READY,
+  codes.STOPPING,
+  codes.TIMEOUT,
+  codes.OUTCOME_UNKNOWN,
+  codes.UNKNOWN_GROUP,
+];
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
 /**
@@ -59,6 +67,7 @@ export class Call {
     this.maybe = false; // an attempt may have been carried out
     this.sentAt = 0; // of the earliest attempt that an answer may be about
     this.due = Infinity;
+    this.routedAt = 0; // when its group was chosen
     this.attempts = 0;
     this.hops = 0; // from group to group
     this.freezes = 0; // how often the store of the present group has answered BUSY
@@ -120,6 +129,7 @@ export class Core {
   /** @param {Request} request */
   submit(request) {
     const call = new Call(request);
+    call.routedAt = this.alarms.now;
     if (request.timeout !== undefined) this.#limit(call, request.timeout);
     if (this.closed) this.settle(call, new DongtingError(codes.CLOSED));
     else if (request.body.length > this.frameMax - 1000) {
@@ -141,6 +151,7 @@ export class Core {
       const error = switching
         ? new DongtingError(codes.TIMEOUT, SWITCHING)
         : this.timedOut(call.group, limit ?? call.refused);
+      if (this.#isStranded(call)) this.places.forget(call.group);
       if (call.request.persists?.()) {
         if (first) this.warn?.(`still trying to settle or extend a job: ${error.message}`);
         this.#limit(call, Math.max(timeout, PROLONG_MIN_MS));
@@ -224,10 +235,36 @@ export class Core {
 
   /** @param {Call} call */
   #resume(call) {
+    if (this.alarms.now - call.routedAt >= DOUBT_MS && this.doubt(call)) return;
     if (call.request.plain && call.maybe) {
       this.cancel(call, new Error('no node has confirmed or refused the write'));
     } else if (call.session) call.session.pacer.send(call);
     else this.route(call);
+  }
+
+  /** Only a cached mount point has led it to a group that does not serve it. @param {Call} call */
+  #isStranded({ request, group, led, refused }) {
+    const isRemembered = !request.session && !request.group && !request.link && !led;
+    return (
+      isRemembered &&
+      group > 0 &&
+      group !== this.home &&
+      (!refused || UNSERVED.includes(refused.code))
+    );
+  }
+
+  /**
+   * The subtree may have left a group that is unavailable. Only a call that has done nothing there starts again.
+   * @param {Call} call @returns {boolean} whether it has
+   */
+  doubt(call) {
+    if (!this.#isStranded(call)) return false;
+    this.places.forget(call.group);
+    if (call.maybe && call.request.write) return false;
+    call.queue?.delete(call);
+    call.queue = undefined;
+    this.#hop(call, 0);
+    return true;
   }
 
   /** How long to wait before the next attempt. @param {number} attempts @param {number} [most] in ms */
@@ -416,6 +453,7 @@ export class Core {
 
   /** An answer to the last attempt; from 64 on it says nothing of those before. @param {Call} call @param {Reply} reply */
   #finish(call, reply) {
+    if (reply.code >= 64 && this.#isStranded(call)) this.places.forget(call.group);
     if (reply.code >= 64 && call.maybe) this.cancel(call, refusal(reply));
     else this.settle(call, undefined, reply);
   }
@@ -467,6 +505,7 @@ export class Core {
     // Had a lost attempt been carried out, its session would have answered with the stored reply.
     call.maybe = false;
     call.led = group;
+    call.routedAt = this.alarms.now;
     call.attempts = call.freezes = 0;
     if (++call.hops <= HOPS_AT_ONCE) this.route(call);
     else this.#again(call, movePause(call.hops - HOPS_AT_ONCE - 1));

@@ -7,6 +7,9 @@
  */
 export const movePause = (pauses) => Math.min(4 + (pauses * pauses) / 8, 250);
 
+/** A remembered group that is unavailable for so many ms may have lost the subtree. */
+export const DOUBT_MS = 1000;
+
 export class Places {
   /** @type {Map<string, number>} */ #mounts = new Map();
 

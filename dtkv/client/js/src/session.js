@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { DongtingError, codes } from './errors.js';
 import { IdleAck } from './idle_ack.js';
 import { Pacer } from './pacer.js';
+import { DOUBT_MS } from './places.js';
 import * as protocol from './protocol.js';
 import { encode, exact } from './wire.js';
 
@@ -140,9 +141,14 @@ export class Session {
 
   #begin() {
     if (this.#opening) return;
+    // The writes that wait for it make no attempts of their own.
+    const doubt = this.core.alarms.after(DOUBT_MS, () => {
+      for (const call of [...this.#queue]) this.core.doubt(call);
+    });
     /** @type {Request['done']} */
     const done = (error, reply, sentAt) => {
       this.#opening = undefined;
+      this.core.alarms.cancel(doubt);
       if (!reply || reply.code) {
         if (reply?.code === codes.UNKNOWN_GROUP) this.core.places.forget(this.group);
         for (const call of this.#queue) this.core.settle(call, error, reply);

@@ -86,6 +86,7 @@ export class Stream {
   #turn;
   /** @type {Link | undefined} */ #host = undefined; // the last node asked has referred to this one
   #group; // that is asked; 0: where the path is known to live
+  #isRemembered = false; // only the cache has named that group
   #origin; // the group that has promised to continue behind #after; 0: none
   #arriving; // the old group has sent all its changes, and no group has accepted it since
   #hops = 0; // from group to group since it was last served
@@ -152,7 +153,10 @@ export class Stream {
       return;
     }
     // Not looked up each time: other calls may have learned of a move before this group has sent all its changes.
-    this.#group ||= this.core.locate([this.path]);
+    if (!this.#group) {
+      this.#group = this.core.locate([this.path]);
+      this.#isRemembered = this.#group !== this.core.home;
+    }
     this.#id = this.#seq = this.#acked = this.#cut = this.#mute = 0;
     this.#held = [];
     this.#old = oldLink && new OldNode(this.#watch, this.lane, this.#after);
@@ -218,6 +222,11 @@ export class Stream {
     }
     this.#isLost ||= !this.#hopping || this.#hops >= HOPS_QUIET;
     if (!this.#hopping) this.lane.isAway = ++this.#failures >= AWAY_AFTER;
+    if (this.#isRemembered && this.#failures >= AWAY_AFTER) {
+      // The subtree may have left that group.
+      this.core.places.forget(this.#group);
+      this.#group = 0;
+    }
     this.#hopping = false;
     this.#stream = undefined;
     this.#watch.advance();
@@ -256,6 +265,7 @@ export class Stream {
 
   /** @param {Call} stream @param {Reply} reply */
   #added(stream, { body, index, message }) {
+    this.#isRemembered = false;
     const [, code, , ...more] = body.find((/** @type {any[]} */ item) => item[1]) ?? body[0];
     const { moves, depth, merge, needsMounts } = this.#watch;
     const ignoresParts = !this.#old && !moves && more.length < 2;

@@ -50,6 +50,7 @@ if TYPE_CHECKING:
 
 ATTEMPT_S = 2.0  # a node that is silent for so long is left
 HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
+DOUBT_S = 1.0  # a remembered group that is unavailable for so long may have lost the subtree
 PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2  # read-mode
 SESSIONS_HERE = 11  # an option of the protocol
@@ -61,6 +62,7 @@ SWITCHING = (
     "the subtree is switching groups; a move ends by itself, "
     "but if a mount or unmount was interrupted, run it again"
 )
+UNSERVED = (NOT_LEADER, NOT_READY, STOPPING, TIMEOUT, OUTCOME_UNKNOWN, UNKNOWN_GROUP)
 # Like the codes from 64 on, these say nothing about an earlier attempt.
 OF_SESSION = (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
 
@@ -78,6 +80,7 @@ class Call:
         self.request = request
         self.options = options
         self.deadline = engine.kernel.now + options.timeout
+        self.doubt_at = engine.kernel.now + min(DOUBT_S, options.timeout / 2)
         self.home = group  # where it begins, and begins anew
         self.group = group if request.attaches else engine.places.route(request.places) or group
         self.lane = lane  # which session of the group
@@ -110,6 +113,8 @@ class Call:
                     pause = self._pause() if is_outage(refusal) else None
                 else:
                     pause = self._judge(reply)
+                if self._is_remembered() and (reply is None or reply.code in UNSERVED):
+                    pause = self._doubt(pause)
                 if pause is None or engine.kernel.now + pause >= self.deadline or engine.closed:
                     if not self._prolong(reply):
                         return self._outcome(reply)
@@ -124,6 +129,20 @@ class Call:
                     path.rpartition(b".")[0] for path in self.request.places
                 )
             self._settle()
+
+    def _is_remembered(self) -> bool:
+        """Has only a cached mount point led it to its group?"""
+        return self.group != self.home and not self.led
+
+    def _doubt(self, pause: Optional[float]) -> Optional[float]:
+        """The subtree may have left a group that is unavailable. Only a call that has done nothing there starts again."""
+        now = self.engine.kernel.now
+        if now < self.doubt_at and pause is not None and now + pause < self.deadline:
+            return pause
+        self.engine.places.forget(self.group)
+        if self.perhaps or pause is None or now >= self.deadline:
+            return pause
+        return self._hop(self.home)
 
     def _prolong(self, reply: Optional[Reply]) -> bool:
         """Restart the timeout if the call is to outlast an outage. It keeps its number, so it learns what it has done."""
@@ -165,7 +184,8 @@ class Call:
         elif self.request.numbered:
             if self.number is None:
                 self.session = engine.session(self.group, self.lane)
-                self.number = self.session.begin(self.deadline)
+                is_doubtful = self._is_remembered() and not self.session.is_open()
+                self.number = self.session.begin(self.doubt_at if is_doubtful else self.deadline)
             number = await self.number
             assert self.session
             if number == 0:
@@ -174,6 +194,8 @@ class Call:
                     why = "too many writes are in flight"
                 else:
                     why = "cannot open a session: the request timed out"
+                    if self._is_remembered() and self.doubt_at <= engine.kernel.now < self.deadline:
+                        return Reply.own(NOT_READY, why)
                 # If there is time left, the session has ended, and the next one is asked.
                 return Reply.own(TIMEOUT if engine.kernel.now >= self.deadline else BUSY, why)
             pacer, full, self.full = self.session.pacer, self.full, False
@@ -303,7 +325,7 @@ class Call:
             engine.places.learn(to_value(mount), group)
             self.led = bool(group)
             self.refusal = SWITCHING if self.hops >= HOPS_AT_ONCE else ""
-            self.group = group or self.home
+            target = group or self.home
         elif reply.code == UNKNOWN_GROUP and self.strangers + 1 < engine.links.count():
             self.strangers += 1
             assert self.link
@@ -314,7 +336,12 @@ class Call:
         else:
             engine.places.forget(asked)
             self.led = False
-            self.group = self.home
+            target = self.home
+        return self._hop(target)
+
+    def _hop(self, group: int) -> float:
+        """Start again in another group. Returns the pause before that."""
+        self.group = group
         self._settle()
         self.perhaps = False
         self.session = None

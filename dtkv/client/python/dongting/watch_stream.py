@@ -105,6 +105,7 @@ class Stream:
         self._reached = lane.after  # everything up to this index has come
         cached = 0 if lane.is_sequel else engine.places.route([self._path])
         self.group = lane.group or cached or engine.group  # that is asked
+        self._is_remembered = bool(cached and not lane.group)  # only the cache has named the group
         self._arriving = lane.after is not None  # no group has accepted it with that index yet
         self._origin = lane.group or None  # the group that promised to continue after `_reached`
         self._hops = 0  # from group to group since it was last served
@@ -163,6 +164,9 @@ class Stream:
                     reason = engine.links.reason(self.group)
                     self._watch.end(error_of(codes.DENIED, text, reason=reason))
                 failures += 1
+            if self._is_remembered and failures >= AWAY_AFTER:  # The subtree may have left it.
+                engine.places.forget(self.group)
+                self.group, self._is_remembered, failures = engine.group, False, 0
             self.is_lost |= not hopped or self._hops >= HOPS_QUIET
             self.lane.is_away = failures >= AWAY_AFTER
             self._watch.advance()
@@ -255,6 +259,7 @@ class Stream:
             added = await links.ask(link, do.WATCH_ADD, [stream, watches], self.group, OPEN_S)
             if added is None or added.code:
                 return added and added._replace(body=None)
+            self._is_remembered = False
             code, *more = max(added.body, key=lambda item: bool(item[1]))[1:]
             if old and code == codes.MOVED:
                 is_live = self._watch.merge.phase == LIVE
