@@ -6,30 +6,24 @@
 #include "base/dt_quantity.h"
 #include "dtkv/service/cluster/admin_change.h"
 #include "dtkv/service/cluster/admin_group.h"
+#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_move.h"
-#include "dtkv/service/cluster/admin_node.h"
 
 enum { S_KEY_MEMORY = 128 }; // About what a node needs for a key, beside its name and value.
 
 // Append a warning about the feature level of a group, unless the level is known to be high enough.
 static void s_warn_of_level (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
 {
-    const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_ASK_MS};
-    admin_node_t state = {0};
-    dt_result_t *result = NULL;
-    if (dt_client_status (self->reconciler.caller->client, &options, &result) == DT_SUCCESS) {
-        admin_node_read (&state, result);
-    }
-    dt_result_free (&result);
-    if (!state.answers || state.level < DT_LEVEL_SUBTREES) {
+    const uint32_t level = admin_level_of_group (&self->reconciler.caller->cluster, group);
+    if (level < DT_LEVEL_SUBTREES) {
         dt_buffer_printf (warning,
                           " Group %" PRIu32
                           " %s be raised to feature level %d, after which its nodes "
                           "cannot go back to version 0.2.0.",
-                          group, state.answers ? "will" : "may", DT_LEVEL_SUBTREES);
+                          group, level > 0 ? "will" : "may", DT_LEVEL_SUBTREES);
     }
     const cluster_subtree_t *subtree = &self->plan.goal.subtree;
-    if (state.answers && state.level < DT_LEVEL_CORRECTIONS && group == subtree->source &&
+    if (level > 0 && level < DT_LEVEL_CORRECTIONS && group == subtree->source &&
         subtree->holder != subtree->target) {
         dt_buffer_printf (warning,
                           " Group %" PRIu32 " is below feature level %d. Until you run dtctl level "

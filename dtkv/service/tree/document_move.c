@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
-#include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
 #include "dtkv/service/tree/document_types.h"
@@ -110,15 +110,7 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
 
 bool document_node_keeps_types (service_caller_t *caller, uint32_t group)
 {
-    enum { STATUS_MS = 2000 };
-    admin_node_t state = {0};
-    dt_result_t *result = NULL;
-    const dt_call_options_t options = {.group = group, .timeout_ms = STATUS_MS};
-    if (dt_client_status (caller->client, &options, &result) == DT_SUCCESS) {
-        admin_node_read (&state, result);
-    }
-    dt_result_free (&result);
-    return state.level >= DT_LEVEL_CORRECTIONS;
+    return admin_level_of_group (&caller->cluster, group) >= DT_LEVEL_CORRECTIONS;
 }
 
 static int s_read_types (document_move_t *move, document_types_t *types)
