@@ -58,6 +58,7 @@ typedef struct {
     bool only_makes_way, is_read, is_ordered;
     bool is_spanning;     // The home has said so.
     bool is_unsupported;  // A group cannot take part.
+    bool has_asked_again; // After a group's refusal.
     bool is_described;    // The home has told its sessions,
     dt_buffer_t sessions; // which are these.
 
@@ -624,13 +625,19 @@ static void s_on_trouble (cross_coordinator_t *self, s_transaction_t *transactio
     }
     const bool is_refusal = rc == DT_ERR_BUSY || rc == DT_ERR_NO_SPACE || rc == DT_ERR_NO_MEMORY ||
                             rc == DT_ERR_READ_ONLY || rc == DT_ERR_TOO_BIG || rc == DT_ERR_DENIED;
-    if (!is_refusal) {
+    // The group has not looked at the paths, so the route to it may be out of date.
+    if (rc != DT_ERR_BUSY && (at > 0 || !is_refusal)) {
         cross_routes_forget (self->routes, (uint32_t) transaction->home->group, group);
+    }
+    if (rc != DT_ERR_BUSY && is_refusal && at > 0 && !transaction->has_asked_again) {
+        transaction->has_asked_again = true;
+        s_begin_again (self, transaction);
+        return;
     }
     const msgpack_slice_t cause = reply->message;
     char text[640];
     snprintf (text, sizeof text, "the request needs group %" PRIu32 "%s: %.*s", group,
-              is_refusal ? "" : ", which is unavailable", cause.bytes ? (int) cause.bytes : 200,
+              is_refusal || rc == DT_ERR_AGAIN ? "" : ", which is unavailable", cause.bytes ? (int) cause.bytes : 200,
               cause.bytes ? (const char *) cause.data : dt_error_text (rc));
     s_refuse (self, transaction,
               (net_answer_t){.code = is_refusal ? rc : DT_ERR_BUSY,

@@ -10,6 +10,7 @@
 
 #define FRESH_NS  CLUSTER_MS (1000) // An older verdict is checked again while it is being used.
 #define COMMIT_NS CLUSTER_MS (1000) // An admitted write is applied within this time.
+#define RETRY_NS  CLUSTER_MS (3000) // A client repeats a request within this time.
 
 enum {
     VERDICTS_BYTES_MAX = 8 * 1024 * 1024,
@@ -136,7 +137,7 @@ static bool s_begin (home_guard_t *self, const home_question_t *question, uint64
 }
 
 void home_guard_consult (home_guard_t *self, const home_question_t *question, uint64_t principal,
-                         int64_t since_ns, home_verdict_t *verdict)
+                         int64_t since_ns, bool can_wait, home_verdict_t *verdict)
 {
     const dt_env_t *env = self->service.env;
     size_t end;
@@ -149,7 +150,7 @@ void home_guard_consult (home_guard_t *self, const home_question_t *question, ui
         }
         *verdict = entry->verdict;
     } else if ((entry = s_find (self, question, &end)) && !entry->verdict.lasts &&
-               entry->begun_ns >= since_ns) {
+               (can_wait ? entry->begun_ns : entry->ended_ns + RETRY_NS) >= since_ns) {
         *verdict = entry->verdict;
     } else if (self->has_stopped) {
         *verdict =

@@ -102,9 +102,10 @@ struct home_guard {
 
 // home_guard.c
 // Give the verdict for a write that came at `since_ns`. Unless it lasts, it is from an inquiry that
-// began after that. If there is none yet, one is started and the rc is DT_ERR_AGAIN. Any thread.
+// began after that. If there is none yet, one is started and the rc is DT_ERR_AGAIN. A write that
+// cannot wait comes again as a new one, so it gets the verdict of its recent predecessor. Any thread.
 void home_guard_consult (home_guard_t *self, const home_question_t *question, uint64_t principal,
-                         int64_t since_ns, home_verdict_t *verdict);
+                         int64_t since_ns, bool can_wait, home_verdict_t *verdict);
 // See home_sight_t.is_changing.
 bool home_guard_is_unmounting (home_guard_t *self, uint32_t group, msgpack_slice_t path);
 

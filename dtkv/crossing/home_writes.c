@@ -71,7 +71,8 @@ static uint32_t s_scope (const s_judge_t *self, msgpack_slice_t path)
 static void s_consult (const s_judge_t *self, home_question_t question, home_verdict_t *verdict)
 {
     question.group = self->writes->group_id;
-    home_guard_consult (self->guard, &question, self->who->number, self->writes->taken_ns, verdict);
+    home_guard_consult (self->guard, &question, self->who->number, self->writes->taken_ns,
+                        self->writes->by_node == 0, verdict);
 }
 
 static void s_follow (s_judge_t *self, const home_verdict_t *verdict)

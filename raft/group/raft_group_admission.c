@@ -60,7 +60,7 @@ void raft_group_admit (raft_group_t *self, net_requests_t *requests)
 {
     const raft_admission_t *admission = &self->options.admission;
     // A node's own entries may have a client's write in them. They never wait, because others in their
-    // batch may be what the wait is for.
+    // batch may be what the wait is for. Their sender gets DT_ERR_AGAIN instead.
     const bool is_own = requests->by_node != 0;
     if (!admission->judge ||
         (is_own && requests->count > 0 && requests->items->operation < PROTOCOL_ROWS)) {
@@ -79,8 +79,7 @@ void raft_group_admit (raft_group_t *self, net_requests_t *requests)
             s_let_wait (self, requests, at, refusal.text);
             continue;
         }
-        raft_group_refuse (self, requests, at, at + 1,
-                           refusal.rc == DT_ERR_AGAIN ? DT_ERR_BUSY : refusal.rc, refusal.text);
+        raft_group_refuse (self, requests, at, at + 1, refusal.rc, refusal.text);
         net_request_t *refused = &requests->items[at];
         memmove (refused, refused + 1, (--requests->count - at) * sizeof *refused);
     }

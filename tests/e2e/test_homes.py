@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from pathlib import Path
 
 import lib
 from lib import Workspace, check, check_equal, until
@@ -128,6 +129,24 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
 
 
+def test_a_teams_requests_do_not_fail_for_a_route_that_is_out_of_date(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-4")
+    key = guarded.add("shop")
+    guarded.admin("team", "add", "shop", "--dir", "t")
+    for path, group in (("t.app", "2"), ("t.app.db", "3"), ("t.app.web", "4")):
+        guarded.ask(key, "mkdir", path)
+        guarded.admin("move-subtree", path, "--to", group)
+    guarded.ask(key, "put", "t.k", "1")
+    guarded.ask(key, "mv", "t.k", "t.app.db.k")  # The node does not know the inner mount point yet.
+    guarded.ask(key, "rm", "-r", "-y", "t.app.db")
+    guarded.ask(key, "put", "-p", "t.app.db.a", "1")
+    guarded.ask(key, "mv", "t.app.db.a", "t.app.web.a")
+    guarded.ask(key, "rm", "-r", "-y", "t.app.web")
+    guarded.admin("group", "set", "4", "read-only=yes")
+    guarded.ask(key, "put", "-p", "t.app.web.b", "1")
+    guarded.ask(key, "mv", "t.app.web.b", "t.b")
+
+
 def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> None:
     guarded, alice = _team(workspace)
     operator = connect(guarded, guarded.add("operator", "admin ."))
@@ -194,6 +213,13 @@ def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Work
     guarded.ask(alice, "--group", "3", "put", "-p", "t.a.k", "1", code=DENIED)
     guarded.admin("move-subtree", "t.a.sub.m", "--to", "3")
     guarded.ask(alice, "put", "t.a.sub.m.k", "2")
+    # Node 1 has to ask another node for the level of group 3.
+    guarded.admin("group", "add", "4", "--voters", "1")
+    guarded.admin("mount", "t.a.sub.m.n", "4")
+    document = Path(workspace.path, "document.json")
+    document.write_text('{"k": "2", "n": {}}')
+    guarded.ask(alice, "apply", str(document), "--to", "t.a.sub.m", node=1)
+    guarded.ask(alice, "rm", "t.a.sub.m.n", node=1)
     guarded.admin("move-subtree", "t.a.sub.m", "--to", "2")
     guarded.ask(alice, "put", "t.a.sub.m.k", "3")
     client = connect(guarded, guarded.add("operator", "admin ."), guarded.leader())
