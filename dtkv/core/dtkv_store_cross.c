@@ -14,6 +14,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_meters.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
@@ -31,6 +32,8 @@ struct dtkv_crossing {
     dt_buffer_t freed, list, vote; // For the verdict.
     dt_buffer_t findings, tie;     // Likewise.
     dt_buffer_t part;              // The body of the home's part. Staged messages point into it.
+    dtkv_meters_t meters;          // Of the latest run of a part,
+    dt_buffer_t readings;          // and what they have shown after it.
     dtkv_caller_t caller;          // Of a trial outside the home, or of a commit.
 };
 
@@ -110,6 +113,20 @@ static int s_run (dtkv_context_t *context, uint16_t operation, const dtkv_reques
     return code;
 }
 
+// The same for a part that is not promised yet. `others`: as for dtkv_meters_start.
+static int s_run_metered (s_self_t *self, dtkv_context_t *context, uint16_t operation,
+                          const dtkv_request_t *request, dtkv_undo_t *undo, msgpack_slice_t others)
+{
+    if (undo) {
+        dtkv_meters_start (&self->meters, operation, request, others);
+    }
+    context->part->meters = &self->meters;
+    const int code = s_run (context, operation, request, undo);
+    dt_buffer_clear (&self->readings);
+    dtkv_meters_read (&self->meters, context->part->margin, &self->readings);
+    return code;
+}
+
 static void s_take_back (dtkv_store_t *store, dtkv_undo_t *undo)
 {
     dtkv_transact_take_back (&store->tree, undo);
@@ -155,15 +172,15 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     const uint16_t operation = (uint16_t) self->step.operation;
     dt_buffer_t tried = {0}, caller = {0}, changed = {0};
     dtkv_undo_t undo = {0};
-    dtkv_part_t part = {.is_trial = true,
-                        .margin = dtkv_holds_promised (self->holds, hold->writer)};
+    dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.caller = hold->home != store->group_id ? &self->caller : NULL;
     context.session = self->caller.session;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
-    int code =
-        part.is_untried ? dtkv_answer_nil (&tried, 0) : s_run (&context, operation, request, &undo);
+    int code = part.is_untried
+                   ? dtkv_answer_nil (&tried, 0)
+                   : s_run_metered (self, &context, operation, request, &undo, self->step.readings);
     dtkv_tie_write_paths (&undo, &changed);
     s_take_back (store, &undo);
     if (self->caller.unidentified) {
@@ -199,6 +216,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                               (writes && wants_meta && s_names_index (&tried, self->entry->index)),
                           .answers = s_slice (&part.answers),
                           .changed = s_slice (&changed),
+                          .readings = s_slice (&self->readings),
                           .reply = part.is_untried ? (msgpack_slice_t){&nil, 1} : s_slice (&tried)},
             reply);
     }
@@ -348,6 +366,7 @@ typedef struct {
     msgpack_slice_t places; // Those that have not been used yet.
     bool is_misplaced;      // A path is given to the home although it is mounted, or the reverse.
     dt_buffer_t outcome, tried, reply;
+    dt_buffer_t readings; // Scratch.
     dtkv_part_t part;
     dtkv_undo_t undo;
 } s_decision_t;
@@ -404,6 +423,15 @@ static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
            s_divide (self, decision);
 }
 
+// Of all parts but one, or of all if `except` is SIZE_MAX.
+static msgpack_slice_t s_readings (s_decision_t *decision, size_t except)
+{
+    dt_buffer_clear (&decision->readings);
+    dtkv_meters_collect (&decision->split, decision->votes, decision->parts, decision->outcome.data,
+                         except, &decision->readings);
+    return s_slice (&decision->readings);
+}
+
 // Carry out the home's part for the outcome, and make that its vote. Returns false if the transaction
 // cannot be decided now, with the verdict set and `code` in the vote.
 static bool s_run_own (s_self_t *self, s_decision_t *decision)
@@ -437,14 +465,17 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
     dtkv_context_t context = dtkv_store_context (store, self->entry, &decision->reply);
     context.part = &decision->part;
     // A write that cannot be taken back is the only one in its request, and the votes allow it.
-    code = code ? dtkv_answer_nil (&decision->reply, code)
-                : s_run (&context, operation, &request,
-                         dtkv_part_can_try (decision->split.number) ? &decision->undo : NULL);
+    code = code
+               ? dtkv_answer_nil (&decision->reply, code)
+               : s_run_metered (self, &context, operation, &request,
+                                dtkv_part_can_try (decision->split.number) ? &decision->undo : NULL,
+                                s_readings (decision, 0));
     *vote = (dtkv_vote_t){.group = store->group_id,
                           .code = (uint32_t) code,
                           .failed_item = decision->part.failed_item,
                           .outcome = s_slice (&decision->tried),
                           .answers = s_slice (&decision->part.answers),
+                          .readings = s_slice (&self->readings),
                           .reply = s_slice (&decision->reply)};
     dtkv_split_judge (&decision->split, decision->votes, decision->parts, &decision->outcome);
     return true;
@@ -572,6 +603,7 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         self->verdict.kind = DTKV_VERDICT_ENDED;
         return dtkv_answer_nil (reply, (int) decision->votes[0].code);
     }
+    const size_t start = reply->bytes;
     const dtkv_joined_t joined =
         dtkv_spread_join (&decision->spread, &decision->split, decision->votes, decision->parts,
                           decision->outcome.data, true, reply);
@@ -583,6 +615,11 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         self->verdict.blamed = joined.blamed;
         s_take_back (store, &decision->undo);
         return joined.code;
+    }
+    if (!self->meters.is_strict && !dtkv_meters_fit (s_readings (decision, SIZE_MAX))) {
+        s_take_back (store, &decision->undo);
+        reply->bytes = start;
+        return s_postpone (self, DTKV_VERDICT_EXCEEDS, reply);
     }
     s_write_tie (self, decision);
     dtkv_undo_commit (&decision->undo);
@@ -692,6 +729,7 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
     dt_buffer_deinit (&decision.outcome);
     dt_buffer_deinit (&decision.tried);
     dt_buffer_deinit (&decision.reply);
+    dt_buffer_deinit (&decision.readings);
     s_part_deinit (&decision.part);
     return code;
 }
@@ -926,6 +964,9 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
                                (msgpack_slice_t){entry->payload, entry->payload_bytes})) {
         return dtkv_store_apply_entry (store, entry, body, outcome); // It refuses the operation.
     }
+    self.meters = (dtkv_meters_t){.tree = &store->tree,
+                                  .group = store->group_id,
+                                  .is_strict = self.step.flags & DTKV_CROSS_STRICT};
     dt_entry_t inner = *entry;
     s_exceed (store, entry, self.step.least_index);
     s_forget (&self);
@@ -962,6 +1003,8 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     dt_buffer_deinit (&self.findings);
     dt_buffer_deinit (&self.tie);
     dt_buffer_deinit (&self.part);
+    dt_buffer_deinit (&self.readings);
+    dtkv_meters_deinit (&self.meters);
     return code;
 }
 

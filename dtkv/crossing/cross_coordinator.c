@@ -18,6 +18,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_meters.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
@@ -56,6 +57,7 @@ typedef struct {
     struct s_home *home;
     uint32_t attempts;
     bool only_makes_way, is_read, is_ordered;
+    bool is_strict;       // See dtkv_meters.h. It is then ordered too.
     bool is_spanning;     // The home has said so.
     bool is_unsupported;  // A group cannot take part.
     bool has_asked_again; // After a group's refusal.
@@ -250,6 +252,7 @@ static dtkv_cross_step_t s_step (const cross_coordinator_t *self,
     const bool writes = !transaction->is_read;
     return (dtkv_cross_step_t){.kind = kind,
                                .flags = (request->proven ? DTKV_CROSS_PROVEN : 0) |
+                                        (transaction->is_strict ? DTKV_CROSS_STRICT : 0) |
                                         (request->names_sessions ? DTKV_CROSS_SESSIONS_HERE : 0) |
                                         (transaction->is_described ? DTKV_CROSS_DESCRIBED : 0),
                                .client_id = writes ? request->client_id : 0,
@@ -312,6 +315,12 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
             s_set_needs (&step, (uint16_t) step.operation, step.body);
         }
     }
+    if (transaction->is_strict && !transaction->is_whole) {
+        dt_buffer_clear (&self->votes);
+        dtkv_meters_collect (&transaction->split, transaction->votes, transaction->count,
+                             transaction->outcome.data, at, &self->votes);
+        step.readings = s_slice (&self->votes);
+    }
     part->state = ASKED;
     part->is_nudged = part->is_stale = false;
     self->port.send (self->port.argument, part->group, &step, s_on_heard, self);
@@ -326,7 +335,7 @@ static void s_write_votes (cross_coordinator_t *self, const s_transaction_t *tra
         dtkv_vote_t vote = transaction->votes[at];
         if (!fits) {
             vote.code = DTKV_BATCH_TOO_LARGE;
-            vote.changed.bytes = 0;
+            vote.changed.bytes = vote.readings.bytes = 0;
             vote.reply = (msgpack_slice_t){&nil, 1};
         } else if (transaction->is_read && vote.reply.bytes > 1) {
             vote.reply = (msgpack_slice_t){&empty, 1};
@@ -442,7 +451,9 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
     bool is_ready = true;
     const bool needs_home = is_spread && transaction->is_ordered; // For its findings and failures.
     for (size_t at = needs_home ? 0 : 1; at < transaction->count; at++) {
-        if (parts[at].state == NEW || parts[at].is_stale || s_has_tried_others (transaction, at)) {
+        if ((is_ready || !transaction->is_strict) &&
+            (parts[at].state == NEW || parts[at].is_stale ||
+             s_has_tried_others (transaction, at))) {
             s_prepare (self, transaction, at);
             is_ready = false;
         }
@@ -601,8 +612,10 @@ static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
         s_learn (self, transaction, heard);
         // Only the home's decision can say that the request belongs elsewhere.
         transaction->is_ordered &= heard->group != transaction->home->group;
-    } else if (kind == DTKV_VERDICT_BLOCKED) {
+        transaction->is_strict &= transaction->is_ordered;
+    } else if (kind == DTKV_VERDICT_BLOCKED || kind == DTKV_VERDICT_EXCEEDS) {
         transaction->is_ordered = true;
+        transaction->is_strict |= kind == DTKV_VERDICT_EXCEEDS;
     } else if (kind == DTKV_VERDICT_FENCED) {
         transaction->is_described = false; // A session may have ended.
     } else {
@@ -637,7 +650,8 @@ static void s_on_trouble (cross_coordinator_t *self, s_transaction_t *transactio
     const msgpack_slice_t cause = reply->message;
     char text[640];
     snprintf (text, sizeof text, "the request needs group %" PRIu32 "%s: %.*s", group,
-              is_refusal || rc == DT_ERR_AGAIN ? "" : ", which is unavailable", cause.bytes ? (int) cause.bytes : 200,
+              is_refusal || rc == DT_ERR_AGAIN ? "" : ", which is unavailable",
+              cause.bytes ? (int) cause.bytes : 200,
               cause.bytes ? (const char *) cause.data : dt_error_text (rc));
     s_refuse (self, transaction,
               (net_answer_t){.code = is_refusal ? rc : DT_ERR_BUSY,

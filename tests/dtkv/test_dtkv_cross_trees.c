@@ -115,6 +115,74 @@ START_TEST (a_move_cannot_exceed_the_quota_of_its_destination)
 }
 END_TEST
 
+// A quota on `b`, of which group 2 uses two keys and group 3 one.
+static void s_limit_keys (unsigned most)
+{
+    char body[96];
+    snprintf (body, sizeof body, "['@quota.b' 'keys %u' 1]", most);
+    MUST (s_two, PUT, body);
+    ck_assert_int_eq (kv_apply_text (s_two, DTKV_REMOTE_SET, "[<[3 'b.n' 1 2]>]"), 0);
+    snprintf (body, sizeof body, "[<[2 'b.n' 2 4 2 'b' %u 1000]>]", most);
+    ck_assert_int_eq (kv_apply_text (s_three, DTKV_REMOTE_SET, body), 0);
+}
+
+static int s_do_in_two (uint16_t operation, const char *body)
+{
+    cross_call_t *call = cross_world_call (s_world, operation, body);
+    call->home = 2;
+    cross_world_send (s_world, 1, call);
+    cross_world_run (s_world, 0);
+    return call->code;
+}
+
+START_TEST (a_full_quota_admits_what_adds_nothing_across_groups)
+{
+    s_limit_keys (3);
+    ck_assert_int_eq (s_do_in_two (PROTOCOL_MOVE, "['b.k' 'b.n.l']"), 0);
+    ck_assert_int_eq (s_do_in_two (PROTOCOL_MOVE, "['b.n.l' 'b.k']"), 0);
+    EXPECT (TRANSACTION, "[[[0 'a']] [[87 ['b.k' 'b.n.l']] [87 ['b.n.k' 'b.k']]]]", SUCCESS);
+    EXPECT (TRANSACTION, "[[[0 'a']] [[70 ['b.n.l']] [6 ['b.l' '1']]]]", SUCCESS);
+    ck_assert_ptr_nonnull (s_node (s_two, "b.l"));
+}
+END_TEST
+
+START_TEST (only_a_removal_below_the_quota_makes_space_in_it)
+{
+    static const char *const writes[] = {
+        "[[] [[70 ['c.k']] [6 ['b.l' '1']]]]",
+        "[[] [[87 ['c.k' 'b.l']]]]",
+        "[[] [[70 ['b.k']] [6 ['b.n.l' '1']] [6 ['b.n.m' '1']]]]",
+        "[[] [[89 <[[[0 'a.absent']] [[70 ['b.k']]]]>] [6 ['b.n.l' '1']]]]",
+    };
+    MUST (s_three, PUT, "['c.k' '1']");
+    s_limit_keys (3);
+    EXPECT (TRANSACTION, writes[_i], OVER_QUOTA);
+    ck_assert_ptr_nonnull (s_node (s_two, "b.k"));
+}
+END_TEST
+
+START_TEST (parts_share_what_a_quota_has_left)
+{
+    s_limit_keys (4);
+    ck_assert_int_eq (s_do_in_two (PROTOCOL_BATCH_PUT, "[[['b.l' '1'] ['b.n.l' '1']] 32]"),
+                      DTKV_OVER_QUOTA);
+    EXPECT (BATCH_PUT, "[[['a.l' '1'] ['b.l' '1'] ['b.n.l' '1']] 32]", OVER_QUOTA);
+    EXPECT (TRANSACTION, "[[[0 'c.absent']] [] [[6 ['b.l' '1']] [6 ['b.n.l' '1']]]]", OVER_QUOTA);
+    ck_assert (!s_node (s_two, "b.l") && !s_node (s_three, "b.n.l"));
+    ck_assert_int_eq (s_do_in_two (PROTOCOL_BATCH_PUT, "[[['b.l' '1'] ['b.n.l' '1']]]"), 0);
+    ck_assert (s_node (s_two, "b.l") && !s_node (s_three, "b.n.l"));
+}
+END_TEST
+
+// Otherwise a team could empty one group again and again, and fill it before the figures arrive.
+START_TEST (no_group_takes_more_than_the_whole_quota)
+{
+    s_limit_keys (2);
+    EXPECT (MOVE, "['b.n.k' 'b.l']", OVER_QUOTA);
+    EXPECT (MOVE, "['b.k' 'b.n.l']", SUCCESS);
+}
+END_TEST
+
 START_TEST (a_guard_in_any_group_fences_all_of_them)
 {
     static const char *const writes[] = {"70 ['b' 4]", "87 ['b' 'a.b']",
@@ -301,6 +369,10 @@ int main (void)
     tcase_add_test (tcase, a_lock_in_a_mounted_group_refuses_the_whole);
     tcase_add_loop_test (tcase, a_removal_does_not_strand_a_quota_or_kept_versions, 0, 2);
     tcase_add_test (tcase, a_move_cannot_exceed_the_quota_of_its_destination);
+    tcase_add_test (tcase, a_full_quota_admits_what_adds_nothing_across_groups);
+    tcase_add_loop_test (tcase, only_a_removal_below_the_quota_makes_space_in_it, 0, 4);
+    tcase_add_test (tcase, parts_share_what_a_quota_has_left);
+    tcase_add_test (tcase, no_group_takes_more_than_the_whole_quota);
     tcase_add_loop_test (tcase, a_guard_in_any_group_fences_all_of_them, 0, 3);
     tcase_add_loop_test (tcase, a_digest_notices_any_change_in_any_group, 0, 5);
     tcase_add_test (tcase, a_mounted_group_gets_the_message_of_a_patch);

@@ -38,6 +38,7 @@ enum {
     DTKV_CROSS_PUBLISHES = 8,        // This group's part may append messages.
     DTKV_CROSS_WHOLE = 16,           // DECIDE: the request is applied as if the client had sent it.
     DTKV_CROSS_GIVES_UP = 32,        // With the flag before: SPANS_GROUPS is the client's answer.
+    DTKV_CROSS_STRICT = 64,          // See dtkv_meters.h.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
 };
@@ -63,6 +64,7 @@ typedef struct {
     msgpack_slice_t vetoes;    // these two as well.
     msgpack_slice_t sessions;  // A run of dtkv_guest_t, in the order of their ids in the home.
     msgpack_slice_t tie;       // COMMIT: as in the home's verdict.
+    msgpack_slice_t readings;  // A strict PREPARE: those of the other parts.
     msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
 } dtkv_cross_step_t;
 
@@ -77,7 +79,8 @@ typedef struct {
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
     msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.
     msgpack_slice_t reply;
-    msgpack_slice_t changed; // The paths that the trial has changed (dtkv_tie_write_paths).
+    msgpack_slice_t changed;  // The paths that the trial has changed (dtkv_tie_write_paths).
+    msgpack_slice_t readings; // See dtkv_meters.h.
 } dtkv_vote_t;
 
 typedef enum {
@@ -89,6 +92,7 @@ typedef enum {
     DTKV_VERDICT_FENCED,     // The transaction has been aborted, and may start again.
     DTKV_VERDICT_ENDED, // Nothing is to be committed. The entry's code and `reply` are the answer.
     DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
+    DTKV_VERDICT_EXCEEDS,   // The parts together exceed a quota. A strict attempt has to follow.
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 

@@ -22,7 +22,8 @@ typedef struct dtkv_part {
     uint64_t items;        // How many items of batches have been begun.
     dt_buffer_t refusals;  // Owned: the number and code of each of those that the trial refused.
     msgpack_cursor_t next; // When it is promised: at the next of these refusals.
-    struct dtkv_caller *caller; // The client's sessions (dtkv_caller.h). NULL in the home.
+    struct dtkv_caller *caller;       // The client's sessions (dtkv_caller.h). NULL in the home.
+    const struct dtkv_meters *meters; // See dtkv_meters.h. NULL if the part is judged alone.
 } dtkv_part_t;
 
 // Whether the tree's undo log can take the operation back.

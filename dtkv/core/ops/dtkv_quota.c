@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_meters.h"
 #include "dtkv/core/ops/dtkv_quota_keys.h"
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_access.h"
@@ -60,6 +61,12 @@ static s_growth_t s_grow (const dtkv_quota_t *quota, size_t there, const dtkv_pa
 static bool s_fits (int64_t growth, uint64_t used, uint64_t most)
 {
     return growth <= 0 || used + (uint64_t) growth <= most;
+}
+
+static inline dtkv_used_t s_count (const dtkv_context_t *self, const dtkv_quota_t *quota,
+                                   dtkv_used_t used)
+{
+    return self->part ? dtkv_meters_count (self->part->meters, quota, used) : used;
 }
 
 static void s_say_used (dt_buffer_t *why, const char *before, uint64_t used, uint64_t most,
@@ -248,8 +255,9 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
             used.bytes += directory->below_bytes + dtkv_tree_copied (self->tree, directory);
         }
         const s_growth_t growth = s_grow (quota, there, path, load);
-        if (!s_fits (growth.nodes, used.keys, quota->limits.keys_max) ||
-            !s_fits (growth.bytes, used.bytes, quota->limits.bytes_max)) {
+        const dtkv_used_t counted = s_count (self, quota, used);
+        if (!s_fits (growth.nodes, counted.keys, quota->limits.keys_max) ||
+            !s_fits (growth.bytes, counted.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }
         if (growth.nodes > 0 &&
@@ -291,7 +299,7 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
                                       dtkv_tree_copied (self->tree, directory) + elsewhere.bytes +
                                       s_kept (self, quota) + dtkv_part_margin (self->part).bytes,
                                   0};
-        if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
+        if (!s_fits (growth, s_count (self, quota, used).bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used, false);
         }
     }

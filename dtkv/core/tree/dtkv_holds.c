@@ -430,9 +430,17 @@ dtkv_hold_t *dtkv_holds_take (dtkv_holds_t *self, uint64_t id, dt_buffer_t *free
     return &record->hold;
 }
 
-dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, uint64_t writer)
+dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, const dtkv_hold_t *hold)
 {
-    return self->promised ? self->promised[writer % DTKV_HOLDS_WRITERS] : (dtkv_growth_t){0};
+    const uint64_t slot = hold->writer % DTKV_HOLDS_WRITERS;
+    dtkv_growth_t growth = self->promised ? self->promised[slot] : (dtkv_growth_t){0};
+    const s_record_t *own = dt_ranked_at (&self->items, s_position (self, hold->id));
+    if (own && own->hold.id == hold->id && own->hold.writer == hold->writer &&
+        s_is_granted (&own->hold) && own->hold.body.bytes > 0) {
+        growth.keys -= own->count;
+        growth.bytes -= own->hold.body.bytes;
+    }
+    return growth;
 }
 
 // --- the table as a whole --------------------------------------------------------------------------

@@ -115,7 +115,8 @@ bool dtkv_holds_is_turn (const dtkv_holds_t *self, msgpack_slice_t claims, uint6
 // Append the paths that a hold claims for writing, as a run.
 void dtkv_hold_write_paths (const dtkv_hold_t *hold, dt_buffer_t *paths);
 
-dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, uint64_t writer);
+// For the writer of a hold, without what an earlier round of that hold has promised.
+dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, const dtkv_hold_t *hold);
 
 // The part of `memory` that a principal's transactions take, and how much they may take.
 uint64_t dtkv_holds_memory_of (const dtkv_holds_t *self, uint64_t writer);
