@@ -182,6 +182,11 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                    ? dtkv_answer_nil (&tried, 0)
                    : s_run_metered (self, &context, operation, request, &undo, self->step.readings);
     dtkv_tie_write_paths (&undo, &changed);
+    if (part.deferred.data) { // Watches need the tie to see that the path has gone.
+        const bool fits =
+            part.deferred.bytes < DTKV_TIE_PATHS_BYTES_MAX; // Else the root stands for it.
+        msgpack_write_bin (&changed, part.deferred.data, fits ? (uint32_t) part.deferred.bytes : 0);
+    }
     s_take_back (store, &undo);
     if (self->caller.unidentified) {
         s_release (self);
@@ -657,7 +662,8 @@ static bool s_belongs_elsewhere (const s_self_t *self, const s_decision_t *decis
                                  const dtkv_request_t *request)
 {
     const dtkv_store_t *store = self->store;
-    if (!(self->step.flags & DTKV_CROSS_SESSIONS_HERE) || decision->parts != 2) {
+    if (!(self->step.flags & DTKV_CROSS_SESSIONS_HERE) || decision->parts != 2 ||
+        decision->spread.number == PROTOCOL_TOPIC_REMOVE) {
         return false;
     }
     dt_buffer_t reply = {0};

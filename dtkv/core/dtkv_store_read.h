@@ -42,7 +42,11 @@ static inline int dtkv_store_route (dtkv_store_t *self, uint16_t operation,
     if (__builtin_expect ((self->tree.mounts.count | self->tree.mounts.border_bytes) == 0, 1)) {
         return 0;
     }
-    const int code = dtkv_route (&self->tree, operation, request, &self->limits, reply);
+    const size_t start = reply->bytes;
+    int code = dtkv_route (&self->tree, operation, request, &self->limits, reply);
+    if (code == DTKV_MOVED && operation == PROTOCOL_TOPIC_REMOVE) {
+        code = dtkv_route_topic_removal (&self->tree, self->who, &request->path, reply, start);
+    }
     if (code == DTKV_SPANS_GROUPS) {
         self->obstacle = self->agreed.has_corrections ? RAFT_OBSTACLE_SPANS : RAFT_OBSTACLE_NONE;
     }

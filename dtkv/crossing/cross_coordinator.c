@@ -521,7 +521,10 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     dtkv_spread_t *spread = &transaction->spread;
     spread->home = (uint32_t) transaction->home->group;
     if (!transaction->is_read || request->operation == PROTOCOL_TRANSACTION) {
-        cross_routes_collect (self->routes, spread->home, request->operation,
+        // Only the home knows whether a topic's mount point goes too (dtkv_route_topic_removal).
+        const bool unmounts =
+            request->operation == PROTOCOL_TOPIC_REMOVE && transaction->is_spanning;
+        cross_routes_collect (self->routes, spread->home, request->operation, unmounts,
                               (msgpack_slice_t){request->body, request->body_bytes},
                               &spread->routes);
     }

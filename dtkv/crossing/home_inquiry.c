@@ -288,6 +288,7 @@ static void s_judge_uproot (s_case_t *self)
             self, DT_ERR_DENIED,
             "is mounted, so a team cannot remove it, rename it or make it temporary; empty it "
             "instead, or ask an administrator to unmount it or move it back");
+        self->verdict->is_mounted = true;
     } else if (has_arrived && !is_home && self->there.unmounted_bytes != HOME_NONE) {
         // A move may bring a subtree here at any time, so this lasts only in a separate tree.
         s_admit_below (self, s_lower (s_lower (self->entry_bytes, self->there.unmounted_bytes),

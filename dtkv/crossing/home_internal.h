@@ -50,6 +50,7 @@ typedef struct {
     uint32_t quota_bytes;   // The highest quota that the refusal protects; or HOME_NONE.
     bool is_recalled;       // The first group was not asked, because it has been silent.
     bool is_blind;          // It admits the write without knowing the quotas, so not a team's.
+    bool is_mounted;        // It refuses the write because a mount point leads to the path.
     bool lasts;             // It admits later writes too, of any principal:
     uint32_t subtree_bytes; // those at and below this path, or only at the path if HOME_NONE.
 } home_verdict_t;

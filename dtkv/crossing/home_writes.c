@@ -5,6 +5,7 @@
 #include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_piece.h"
+#include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/crossing/home_internal.h"
 #include "transport/protocol/protocol_operation.h"
@@ -47,13 +48,9 @@ static bool s_may_change (const s_judge_t *self, msgpack_slice_t path)
     return false;
 }
 
-// `dtctl team add` grants `create` without `admin`. No principal of release 0.3.0 has that.
 static bool s_is_team (const s_judge_t *self, msgpack_slice_t path)
 {
-    return s_may (self, PROTOCOL_RIGHT_CREATE, path.data, path.bytes) &&
-           !s_may (self, PROTOCOL_RIGHT_ADMIN, path.data, path.bytes) &&
-           !s_may (self, PROTOCOL_RIGHT_CREATE, NULL, 0) &&
-           !s_may (self, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+    return dtkv_route_is_team (self->access, self->who, path);
 }
 
 // The length of the highest path at or above this one that the principal administers; or HOME_NONE.
@@ -159,6 +156,13 @@ static void s_judge_uproot (s_judge_t *self, const dtkv_place_t *place)
         dtkv_operation_has (place->operation, DTKV_UPROOTS) ? HOME_UPROOT : HOME_PRUNE;
     home_verdict_t verdict;
     s_consult (self, (home_question_t){.kind = kind, .path = path}, &verdict);
+    if (verdict.is_mounted && place->operation == PROTOCOL_TOPIC_REMOVE && !place->is_inside) {
+        // The client then forgets its route, and comes to the group that has the mount point.
+        verdict.refusal = (raft_refusal_t){
+            DTKV_SPANS_GROUPS,
+            "the topic is mounted, so a team must remove it together with its mount point; "
+            "do that without naming a group"};
+    }
     if (verdict.lasts) {
         self->rooted = (msgpack_slice_t){path.data, verdict.subtree_bytes};
     }

@@ -11,7 +11,9 @@
 enum { RAFT_ADMISSION_TEXT_BYTES = 512 };
 
 typedef struct {
-    int rc; // A DT_ERR_*. With DT_ERR_AGAIN the write waits, and is judged again when there is news.
+    // A DT_ERR_*, or a result code of the state machine. With DT_ERR_AGAIN the write waits, and is judged
+    // again when there is news.
+    int rc;
     char text[RAFT_ADMISSION_TEXT_BYTES];
 } raft_refusal_t;
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import sys
 from pathlib import Path
 
 import lib
@@ -11,11 +12,16 @@ from test_access import DENIED, Guarded
 from test_rights import REFUSED, code, connect
 from test_rules_unknown import add_group_to_joiner, start_joiner
 
+sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
+
+import dongting  # noqa: E402  after the path
+
 PUT, REMOVE, MKDIR, BATCH_PUT, MOUNT, UNMOUNT = 6, 70, 71, 74, 101, 102
-TRACK, SUBTREE_MOVE, TOPIC_BEGIN = 167, 141, 192
+TRACK, SUBTREE_MOVE, TOPIC_BEGIN, TOPIC_REMOVE = 167, 141, 192, 133
 BATCH_REMOVE, COMPARE_AND_SET, MKDIR_TEMP, TRANSACTION, PATCH = 75, 76, 81, 89, 160
 MOVE, RECURSIVE, CONVERT = 87, 4, 512
 OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
+NOT_FOUND, SPANS_GROUPS, NOT_TOPIC = 2, 45, 49
 HIDDEN = 4294960001
 
 
@@ -103,6 +109,7 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     for path in ("t.shop.in.top.k", "t.shop.d.k"):
         guarded.ask(key, "put", "-p", path, "1")
     guarded.ask(key, "topic", "add", "t.shop.jobs")
+    guarded.ask(key, "publish", "t.shop.jobs", "one")
     for path, group in (("t.shop", "2"), ("t.shop.in.top", "3"), ("t.shop.jobs", "3")):
         guarded.admin("move-subtree", path, "--to", group)
     guarded.ask(key, "rm", "t.shop.in.top.k")
@@ -121,11 +128,20 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     check_equal(code(client, PATCH, b"t.shop.in", None, None, [[3, b"top"]]), REFUSED)
     check_equal(code(client, PUT, b"t.shop.in.top.k", b"1"), 0)
     check_equal(code(client, PATCH, b"t.shop.in.top", None, None, [[3, b"k"]]), 0)
-    said = guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs", code=DENIED).err
-    check("ask an administrator to unmount it or move it back" in said, said)
-    guarded.admin("move-subtree", "t.shop.jobs", "--to", "parent")
-    guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
-    guarded.ask(key, "rm", "-r", "-y", "t.shop.in")  # This takes the mount point along.
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.jobs"), SPANS_GROUPS)
+    client.group = 2
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.jobs", 1), NOT_FOUND, "another topic's id")
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.in.top"), NOT_TOPIC)
+    # The next two removals take the mount points along.
+    with dongting.connect(guarded.cluster.endpoints, key=key) as store, store.watch(
+        "t.shop"
+    ) as watch:
+        guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
+        change = watch.next(10)
+        check_equal(change and (change.kind, change.path), ("remove", "t.shop.jobs"))
+    guarded.ask(key, "rm", "-r", "-y", "t.shop.in")
+    guarded.ask(key, "topic", "add", "t.shop.jobs")
+    check_equal(guarded.admin("--group", "3", "status", "-o", "json").record()["topics"], 0)
     check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
 
 

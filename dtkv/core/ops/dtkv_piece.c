@@ -3,7 +3,9 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_feed_span.h"
+#include "dtkv/core/ops/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 
@@ -157,4 +159,32 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
         code = s_judge_leaving (context, path);
     }
     return code ? code : s_leave_mark (context, path, parent);
+}
+
+// The removal of a topic cannot be taken back, so the trial only looks. No operation follows this one.
+int dtkv_piece_remove_topic (dtkv_context_t *context, const dtkv_request_t *request)
+{
+    dt_assert (context->part);
+    dtkv_tree_t *tree = context->tree;
+    const dtkv_path_t *path = &request->path;
+    msgpack_cursor_t cargo = dtkv_cursor_of (request->piece.cargo.data, request->piece.cargo.bytes);
+    const dtkv_request_t removal = {.path = *path, .topic.id = msgpack_cursor_uint (&cargo)};
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (tree, path, removal.topic.id, context->why, &topic);
+    if (code && !(code == DTKV_NOT_TOPIC && topic)) { // An unfinished topic can be removed.
+        return dtkv_reply_nil (context, code);
+    }
+    dt_buffer_clear (context->why);
+    if (!context->part->is_promised) {
+        context->part->deferred = (msgpack_slice_t){path->data, path->bytes};
+        return dtkv_reply_nil (context, s_judge_leaving (context, path));
+    }
+    dtkv_directory_t *parent = dtkv_tree_find (tree, path->data, path->bytes)->parent;
+    dtkv_undo_t *undo = tree->undo;
+    tree->undo = NULL;
+    code = dtkv_definition (PROTOCOL_TOPIC_REMOVE)->write (context, &removal);
+    dt_assert (code == DTKV_SUCCESS);
+    code = s_leave_mark (context, path, parent);
+    tree->undo = undo;
+    return code;
 }

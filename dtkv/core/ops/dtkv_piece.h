@@ -41,6 +41,9 @@ void dtkv_piece_report_number (const dtkv_context_t *context, const dtkv_piece_t
 int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dtkv_path_t *path,
                        uint32_t flags);
 
+// Carry out a remove with the role MOUNTED and a cargo. It stands for topic_remove, whose topic id is the cargo.
+int dtkv_piece_remove_topic (dtkv_context_t *context, const dtkv_request_t *request);
+
 // Carry out a piece of a move.
 int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request);
 

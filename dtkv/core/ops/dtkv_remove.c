@@ -66,6 +66,9 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 int dtkv_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
+    if (request->piece.role == DTKV_PIECE_MOUNTED && request->piece.cargo.bytes > 0) {
+        return dtkv_piece_remove_topic (self, request);
+    }
     return request->piece.role == DTKV_PIECE_NONE
                ? dtkv_remove_node (self, &request->path, request->flags)
                : dtkv_piece_remove (self, request->piece.role, &request->path, request->flags);

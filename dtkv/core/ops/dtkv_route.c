@@ -18,12 +18,12 @@ typedef struct {
 typedef struct {
     const dtkv_mounts_t *mounts;
     s_place_t first;
-    s_place_t other; // in another group than the first
-    bool any;        // first is known
-    bool spans;      // so is other
-    const dtkv_mount_t *mark; // One of the mount points names group 0; or NULL.
-    const dtkv_mount_t *last; // The one that was listed last,
-    dt_buffer_t *list;        // if they are listed,
+    s_place_t other;            // in another group than the first
+    bool any;                   // first is known
+    bool spans;                 // so is other
+    const dtkv_mount_t *mark;   // One of the mount points names group 0; or NULL.
+    const dtkv_mount_t *last;   // The one that was listed last,
+    dt_buffer_t *list;          // if they are listed,
     const dtkv_routes_t *known; // except for these.
     bool follows_reach;
 } s_route_t;
@@ -114,6 +114,31 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
         return DTKV_SPANS_GROUPS;
     }
     return route.first.mount ? dtkv_reply_moved (reply, route.first.mount) : 0;
+}
+
+bool dtkv_route_is_team (const dtkv_access_t *access, const dtkv_principal_t *who,
+                         msgpack_slice_t path)
+{
+    return dtkv_access_may (access, who, PROTOCOL_RIGHT_CREATE, path.data, path.bytes) &&
+           !dtkv_access_may (access, who, PROTOCOL_RIGHT_ADMIN, path.data, path.bytes) &&
+           !dtkv_access_may (access, who, PROTOCOL_RIGHT_CREATE, NULL, 0) &&
+           !dtkv_access_may (access, who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+}
+
+int dtkv_route_topic_removal (const dtkv_tree_t *tree, const dtkv_principal_t *who,
+                              const dtkv_path_t *path, dt_buffer_t *reply, size_t start)
+{
+    const msgpack_slice_t topic = {path->data, path->bytes};
+    const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, topic.data, topic.bytes);
+    if (!tree->has_shares || !who || !mount || mount->group == 0 ||
+        mount->path_bytes != topic.bytes || !dtkv_route_is_team (tree->access, who, topic)) {
+        return DTKV_MOVED;
+    }
+    reply->bytes = start;
+    msgpack_write_array (reply, 2);
+    s_reply_place (reply, &(s_place_t){{path->data, path->parent_bytes}, NULL});
+    s_reply_place (reply, &(s_place_t){topic, mount});
+    return DTKV_SPANS_GROUPS;
 }
 
 bool dtkv_route_list (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,

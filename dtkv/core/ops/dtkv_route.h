@@ -9,6 +9,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 struct dtkv_routes;
@@ -19,6 +20,16 @@ struct dtkv_routes;
 // and a request also spans the groups that it reaches (dtkv_reach.h).
 int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
                 const dtkv_limits_t *limits, dt_buffer_t *reply);
+
+// `dtctl team add` grants `create` without `admin`. No principal of release 0.3.0 has that.
+bool dtkv_route_is_team (const dtkv_access_t *access, const dtkv_principal_t *who,
+                         msgpack_slice_t path);
+
+// A team's topic_remove takes the topic's mount point along, so it spans groups. If the path is a mount
+// point of this group, replace the reply that begins at `start`, and return DTKV_SPANS_GROUPS. Otherwise
+// return DTKV_MOVED.
+int dtkv_route_topic_removal (const dtkv_tree_t *tree, const dtkv_principal_t *who,
+                              const dtkv_path_t *path, dt_buffer_t *reply, size_t start);
 
 // Append the path and group of each mount point that a request goes through or reaches, unless the
 // routes have it (dtkv_routes_correct). They may be NULL. False if nothing was appended.

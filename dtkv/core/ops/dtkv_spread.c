@@ -217,7 +217,7 @@ static uint32_t s_add_slot (s_writer_t *self, dtkv_slot_kind_t kind)
     return dtkv_spread_slots (self->spread) - 1;
 }
 
-static void s_write_remove (s_writer_t *self, dtkv_piece_role_t role, msgpack_slice_t path,
+static void s_write_remove (s_writer_t *self, dtkv_piece_t piece, msgpack_slice_t path,
                             uint32_t flags, bool is_shown)
 {
     s_list_t *list = self->slot.code ? &self->held : &self->pieces;
@@ -227,7 +227,7 @@ static void s_write_remove (s_writer_t *self, dtkv_piece_role_t role, msgpack_sl
     }
     msgpack_write_array (list->out, 3);
     s_write_bytes (list->out, path);
-    dtkv_piece_write (&(dtkv_piece_t){.role = role}, list->out);
+    dtkv_piece_write (&piece, list->out);
     msgpack_write_uint (list->out, is_shown ? flags : flags & ~(uint32_t) PROTOCOL_FLAG_PREVIOUS);
     s_end (self, list, PROTOCOL_REMOVE, body_at);
 }
@@ -237,13 +237,27 @@ static void s_add_remove (s_writer_t *self, const dtkv_path_t *path, uint32_t fl
 {
     size_t end, at = dtkv_routes_within (&self->spread->table, s_path (path),
                                          flags & PROTOCOL_FLAG_RECURSIVE, &end);
-    s_write_remove (self, DTKV_PIECE_OUTER, s_path (path), flags, !s_reaches (self, path, false));
+    s_write_remove (self, (dtkv_piece_t){.role = DTKV_PIECE_OUTER}, s_path (path), flags,
+                    !s_reaches (self, path, false));
     for (const dtkv_hop_t *hop; (hop = s_next_live (self, &at, end));) {
-        s_write_remove (self, DTKV_PIECE_MOUNTED, hop->path, flags, hop->path.bytes == path->bytes);
+        s_write_remove (self, (dtkv_piece_t){.role = DTKV_PIECE_MOUNTED}, hop->path, flags,
+                        hop->path.bytes == path->bytes);
     }
     if (self->slot.code == 0) {
         s_cut (self, path);
     }
+}
+
+static void s_add_topic_removal (s_writer_t *self, const dtkv_request_t *request)
+{
+    const msgpack_slice_t path = s_path (&request->path);
+    dt_buffer_clear (&self->scratch);
+    msgpack_write_uint (&self->scratch, request->topic.id);
+    s_write_remove (self, (dtkv_piece_t){.role = DTKV_PIECE_OUTER}, path, 0, false);
+    s_write_remove (self,
+                    (dtkv_piece_t){.role = DTKV_PIECE_MOUNTED, .cargo = s_slice (&self->scratch)},
+                    path, 0, true);
+    s_cut (self, &request->path);
 }
 
 static void s_write_move (s_writer_t *self, const dtkv_request_t *request, msgpack_slice_t from,
@@ -531,6 +545,8 @@ static bool s_needs_bundle (s_writer_t *self, uint16_t operation, dtkv_request_t
     switch (operation) {
     case PROTOCOL_REMOVE:
         return s_reaches (self, &request.path, request.flags & PROTOCOL_FLAG_RECURSIVE);
+    case PROTOCOL_TOPIC_REMOVE:
+        return s_reaches (self, &request.path, false);
     case PROTOCOL_MOVE:
         return s_reaches (self, &request.path, true) ||
                s_group_of_parent (self, &request.path) !=
@@ -567,6 +583,8 @@ static void s_add_bundle (s_writer_t *self, s_list_t *list, uint16_t operation,
     self->slot = (dtkv_slot_t){0};
     if (operation == PROTOCOL_REMOVE) {
         s_add_remove (self, &request->path, request->flags);
+    } else if (operation == PROTOCOL_TOPIC_REMOVE) {
+        s_add_topic_removal (self, request);
     } else if (operation == PROTOCOL_MOVE) {
         s_add_move (self, request);
     } else if (operation == PROTOCOL_BATCH_REMOVE) {
