@@ -50,6 +50,7 @@ typedef struct {
     uint32_t quota_bytes;   // The highest quota that the refusal protects; or HOME_NONE.
     bool is_recalled;       // The first group was not asked, because it has been silent.
     bool is_blind;          // It admits the write without knowing the quotas, so not a team's.
+    bool is_mounted;        // It refuses the write because a mount point leads to the path.
     bool lasts;             // It admits later writes too, of any principal:
     uint32_t subtree_bytes; // those at and below this path, or only at the path if HOME_NONE.
 } home_verdict_t;
@@ -102,9 +103,10 @@ struct home_guard {
 
 // home_guard.c
 // Give the verdict for a write that came at `since_ns`. Unless it lasts, it is from an inquiry that
-// began after that. If there is none yet, one is started and the rc is DT_ERR_AGAIN. Any thread.
+// began after that. If there is none yet, one is started and the rc is DT_ERR_AGAIN. A write that
+// cannot wait comes again as a new one, so it gets the verdict of its recent predecessor. Any thread.
 void home_guard_consult (home_guard_t *self, const home_question_t *question, uint64_t principal,
-                         int64_t since_ns, home_verdict_t *verdict);
+                         int64_t since_ns, bool can_wait, home_verdict_t *verdict);
 // See home_sight_t.is_changing.
 bool home_guard_is_unmounting (home_guard_t *self, uint32_t group, msgpack_slice_t path);
 

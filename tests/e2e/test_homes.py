@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import os
+import sys
+from pathlib import Path
 
 import lib
 from lib import Workspace, check, check_equal, until
@@ -10,11 +12,16 @@ from test_access import DENIED, Guarded
 from test_rights import REFUSED, code, connect
 from test_rules_unknown import add_group_to_joiner, start_joiner
 
+sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
+
+import dongting  # noqa: E402  after the path
+
 PUT, REMOVE, MKDIR, BATCH_PUT, MOUNT, UNMOUNT = 6, 70, 71, 74, 101, 102
-TRACK, SUBTREE_MOVE, TOPIC_BEGIN = 167, 141, 192
+TRACK, SUBTREE_MOVE, TOPIC_BEGIN, TOPIC_REMOVE = 167, 141, 192, 133
 BATCH_REMOVE, COMPARE_AND_SET, MKDIR_TEMP, TRANSACTION, PATCH = 75, 76, 81, 89, 160
 MOVE, RECURSIVE, CONVERT = 87, 4, 512
 OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
+NOT_FOUND, SPANS_GROUPS, NOT_TOPIC = 2, 45, 49
 HIDDEN = 4294960001
 
 
@@ -102,6 +109,7 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     for path in ("t.shop.in.top.k", "t.shop.d.k"):
         guarded.ask(key, "put", "-p", path, "1")
     guarded.ask(key, "topic", "add", "t.shop.jobs")
+    guarded.ask(key, "publish", "t.shop.jobs", "one")
     for path, group in (("t.shop", "2"), ("t.shop.in.top", "3"), ("t.shop.jobs", "3")):
         guarded.admin("move-subtree", path, "--to", group)
     guarded.ask(key, "rm", "t.shop.in.top.k")
@@ -120,12 +128,39 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     check_equal(code(client, PATCH, b"t.shop.in", None, None, [[3, b"top"]]), REFUSED)
     check_equal(code(client, PUT, b"t.shop.in.top.k", b"1"), 0)
     check_equal(code(client, PATCH, b"t.shop.in.top", None, None, [[3, b"k"]]), 0)
-    said = guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs", code=DENIED).err
-    check("ask an administrator to unmount it or move it back" in said, said)
-    guarded.admin("move-subtree", "t.shop.jobs", "--to", "parent")
-    guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
-    guarded.ask(key, "rm", "-r", "-y", "t.shop.in")  # This takes the mount point along.
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.jobs"), SPANS_GROUPS)
+    client.group = 2
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.jobs", 1), NOT_FOUND, "another topic's id")
+    check_equal(code(client, TOPIC_REMOVE, b"t.shop.in.top"), NOT_TOPIC)
+    # The next two removals take the mount points along.
+    with dongting.connect(guarded.cluster.endpoints, key=key) as store, store.watch(
+        "t.shop"
+    ) as watch:
+        guarded.ask(key, "topic", "rm", "-y", "t.shop.jobs")
+        change = watch.next(10)
+        check_equal(change and (change.kind, change.path), ("remove", "t.shop.jobs"))
+    guarded.ask(key, "rm", "-r", "-y", "t.shop.in")
+    guarded.ask(key, "topic", "add", "t.shop.jobs")
+    check_equal(guarded.admin("--group", "3", "status", "-o", "json").record()["topics"], 0)
     check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
+
+
+def test_a_teams_requests_do_not_fail_for_a_route_that_is_out_of_date(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1-4")
+    key = guarded.add("shop")
+    guarded.admin("team", "add", "shop", "--dir", "t")
+    for path, group in (("t.app", "2"), ("t.app.db", "3"), ("t.app.web", "4")):
+        guarded.ask(key, "mkdir", path)
+        guarded.admin("move-subtree", path, "--to", group)
+    guarded.ask(key, "put", "t.k", "1")
+    guarded.ask(key, "mv", "t.k", "t.app.db.k")  # The node does not know the inner mount point yet.
+    guarded.ask(key, "rm", "-r", "-y", "t.app.db")
+    guarded.ask(key, "put", "-p", "t.app.db.a", "1")
+    guarded.ask(key, "mv", "t.app.db.a", "t.app.web.a")
+    guarded.ask(key, "rm", "-r", "-y", "t.app.web")
+    guarded.admin("group", "set", "4", "read-only=yes")
+    guarded.ask(key, "put", "-p", "t.app.web.b", "1")
+    guarded.ask(key, "mv", "t.app.web.b", "t.b")
 
 
 def test_mount_points_that_lead_nowhere_stop_no_backup(workspace: Workspace) -> None:
@@ -194,6 +229,13 @@ def test_groups_on_other_nodes_are_guarded_and_outlast_the_first(workspace: Work
     guarded.ask(alice, "--group", "3", "put", "-p", "t.a.k", "1", code=DENIED)
     guarded.admin("move-subtree", "t.a.sub.m", "--to", "3")
     guarded.ask(alice, "put", "t.a.sub.m.k", "2")
+    # Node 1 has to ask another node for the level of group 3.
+    guarded.admin("group", "add", "4", "--voters", "1")
+    guarded.admin("mount", "t.a.sub.m.n", "4")
+    document = Path(workspace.path, "document.json")
+    document.write_text('{"k": "2", "n": {}}')
+    guarded.ask(alice, "apply", str(document), "--to", "t.a.sub.m", node=1)
+    guarded.ask(alice, "rm", "t.a.sub.m.n", node=1)
     guarded.admin("move-subtree", "t.a.sub.m", "--to", "2")
     guarded.ask(alice, "put", "t.a.sub.m.k", "3")
     client = connect(guarded, guarded.add("operator", "admin ."), guarded.leader())
