@@ -50,7 +50,7 @@ static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
 {
     uint64_t indexes[2] = {0};
     if (operation == PROTOCOL_GET_AT || operation == PROTOCOL_RANGE_LIST ||
-        operation == PROTOCOL_DIFF) {
+        (operation == PROTOCOL_DIFF && !request->scan.ticket.data)) { // Its part is judged later.
         indexes[0] = request->scan.index;
         indexes[1] = request->scan.to_index;
     }
@@ -63,6 +63,20 @@ static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
         }
     }
     return 0;
+}
+
+// Whether a path has come back from another group, by an unmount or a removal, since the index of a read.
+static bool s_was_mounted (const dtkv_store_t *self, uint16_t operation,
+                           const dtkv_request_t *request)
+{
+    // An unmount does not raise the index, so the other group's may be far ahead.
+    const bool is_ahead = request->scan.index > self->applied_index + PROTOCOL_INDEX_DISTANCE / 16;
+    const uint64_t index = is_ahead ? 0 : request->scan.index;
+    return (operation == PROTOCOL_GET_AT ||
+            (operation == PROTOCOL_RANGE_LIST && request->scan.index != 0)) &&
+           index < self->history.unmounted_index &&
+           dtkv_history_next_unmount (
+               &self->history, (msgpack_slice_t){request->path.data, request->path.bytes}, index);
 }
 
 // Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
@@ -112,7 +126,10 @@ static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_
         dtkv_versions_get_at (&self->tree, request, reply)) {
         return true;
     }
-    if (*code == 0 && self->mover.switches.count > 0 && !s_look_back (self, *operation, request)) {
+    if (s_was_mounted (self, *operation, request) ||
+        (*code == 0 && self->mover.switches.count > 0 &&
+         !s_look_back (self, *operation, request))) {
+        dt_buffer_clear (self->why);
         *code = dtkv_refuse (self->why, PROTOCOL_REASON_BEFORE_MOVE,
                              "the subtree has changed groups since then");
     }

@@ -25,6 +25,7 @@
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/crossing/cross_survey.h"
 #include "storage/log/log_entry.h"
+#include "transport/protocol/protocol_index.h"
 
 enum {
     ATTEMPTS_MAX = 12, // Mount points that are nested deeper are learnt over the client's retries.
@@ -281,7 +282,8 @@ static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *
 }
 
 // The index that a part's group must exceed if it loses a mount point; otherwise 0. No other part has
-// given out a higher one for its paths, because it has held them since its first vote.
+// given out a higher one for its paths, because it has held them since its first vote. The margin
+// also puts the others' commits below it, which a watch needs in order to continue in this group.
 static uint64_t s_least_index (const s_transaction_t *transaction, size_t at)
 {
     const bool is_heir = dtkv_spread_is_heir (&transaction->spread, transaction->parts[at].group);
@@ -289,7 +291,7 @@ static uint64_t s_least_index (const s_transaction_t *transaction, size_t at)
     for (size_t other = 1; is_heir && other < transaction->count; other++) {
         least = dtkv_most (least, other == at ? 0 : transaction->parts[other].first_index);
     }
-    return least;
+    return least ? least + PROTOCOL_INDEX_DISTANCE / 16 : 0;
 }
 
 static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, size_t at)

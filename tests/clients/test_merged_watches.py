@@ -267,6 +267,28 @@ def test_a_removal_across_groups_is_one_write(workspace):
         lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
 
 
+def test_a_watch_outlives_the_mounted_directory_that_it_is_on(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    clients = start_clients(workspace, node)
+    paths = ["app", "app.m", "app.m.k"]
+    node.ctl("put", "-p", "app.m.k", "v")
+    followers = [Follower("follower", [client]) for client in clients]
+    for line in "mv app other", "rm -r --yes app":
+        node.ctl("move-subtree", "app", "--to", "2")
+        index = node.ctl("put", "app.m.k", "v", "-o", "json").record()["index"]
+        node.ctl("move-subtree", "app.m", "--to", "3")
+        followers[0].take(1)
+        followers[0].pause()
+        node.ctl(*line.split())
+        node.ctl("put", "-p", "app.m.k", "again")
+        followers[0].resume()
+        for follower in followers:
+            follower.take(2 if follower is followers[0] else 3)
+            lib.check_equal(sorted(follower.taken[-2]), [["remove", path] for path in paths])
+            lib.check_equal([change[1] for change in follower.taken[-1]], paths)
+        node.ctl("watch", "app", "--from", str(index), "-n", "1", code=12)
+
+
 def test_http_and_dtctl_get_a_transaction_as_one_write(workspace):
     node = workspace.node(groups="1,2", console=PORT)
     node.ctl("mount", "-p", "app.a", "2")

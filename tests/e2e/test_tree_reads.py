@@ -124,6 +124,61 @@ def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
     check_equal(_run(node, f"get app.db.host --at {inner}").lines, ["new"])
 
 
+def _divide(node: Node, top: str) -> None:
+    for key in "db.host", "db.pool.size", "web":
+        _put(node, f"{top}.{key} old")
+    _run(node, f"move-subtree {top}.db --to 2")
+    _run(node, f"move-subtree {top}.db.pool --to 3")
+
+
+def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    for top, change in ("a", "mv a.db a.db2"), ("b", "rm -r -y b.db"):
+        early = _put(node, f"{top}.db.host first")
+        _divide(node, top)
+        inner, index = _put(node, f"{top}.db.host mid"), _put(node, f"{top}.web mid")
+        state = _run(node, f"ls -Rv {top}").lines
+        _run(node, change)
+        gone = _put(node, "elsewhere 1")
+        _put(node, f"{top}.db.host new")
+        for at, value in (early, "first"), (inner, "mid"), (index, "mid"):
+            check_equal(_run(node, f"get {top}.db.host --at {at}").lines, [value])
+        check_equal(_run(node, f"get {top}.db.pool.size --at {index}").lines, ["old"])
+        _run(node, f"get {top}.db.host --at {gone}", 3)
+        _says(_run(node, f"ls {top}.db.pool --at {index}", 1), "changed groups")
+        check_equal(
+            _run(node, f"diff {top}.db.host {index} {gone}").lines, [f"- {top}.db.host\tmid"]
+        )
+        check_equal(_run(node, f"diff {top}.db {early}").lines, [f"~ {top}.db.host\tfirst\tnew"])
+        _run(node, f"move-subtree {top}.db --to 2")
+        _run(node, f"revert {top} {index}")
+        check_equal(_run(node, f"ls -Rv {top}").lines, state)
+    _run(node, "mount -p c.m 2")
+    inner, index = _put(node, "c.m.k 1"), _put(node, "c.web 1")
+    _run(node, "mv c.m.k c.k")
+    _run(node, "unmount c.m")
+    for at in inner, index:
+        _says(_run(node, f"get c.m.k --at {at}", 1), "changed groups")
+    _says(_run(node, f"revert c {index}", 4), "moved out of it: c.k")
+    check_equal(_run(node, "get c.k").lines, ["1"])
+
+
+def test_a_divided_subtree_compares_the_entries_of_its_log(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3", console="tcp://127.0.0.1:*")
+    _run(node, "versions app --count 9")
+    _divide(node, "app")
+    first, second = _put(node, "app.db.host 1"), _put(node, "app.web 2")
+    third = _put(node, "app.db.host 3")
+    _put(node, "app.db.host 1")
+    check_equal(_run(node, f"diff app {first} {second}").lines, ["~ app.web\told\t2"])
+    check_equal(_run(node, f"diff app {second} {third}").lines, ["~ app.db.host\t1\t3"])
+    history = Http(node).get("/v1/history/app/db/host").json()["items"]
+    check_equal([item["value"]["text"] for item in history], ["1", "3", "1", "old"])
+    for line in "rm -r -y app", "rm -r -n app.db", "apply - --format json --prune -n --to app":
+        ran = node.ctl(*line.split(), stdin=b'{"web": 1}', code=4)
+        check("--to parent" in ran.err and "unmount" not in ran.err, ran.err)
+
+
 def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3", console="tcp://127.0.0.1:*")
     console = Http(node)

@@ -77,8 +77,8 @@ static int dtctl_diff (dtctl_t *self)
     int rc = dtctl_take_index (self, 1, &range.from_index);
     if (rc == 0 && self->args.arguments_count > 2) {
         rc = dtctl_take_index (self, 2, &range.to_index);
-        if (rc == 0 && range.to_index < range.from_index) {
-            rc = dtctl_usage (self, "the second index is lower than the first");
+        if (rc == 0 && range.to_index == 0 && range.from_index > 0) { // 0 would mean the present.
+            rc = dtctl_usage (self, DOCUMENT_BACKWARDS);
         }
     }
     if (rc == 0) {

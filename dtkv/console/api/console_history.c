@@ -2,6 +2,7 @@
 //
 // A watch that begins with the oldest change kept tells it, removals included.
 
+#include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/access/access_rule.h"
@@ -31,9 +32,9 @@ static size_t s_bytes (const s_history_t *self, const json_t *item)
            (size_t) json_integer_value (json_object_get (item, "bytes"));
 }
 
-static void s_add (s_history_t *self, json_t *item)
+static void s_add (s_history_t *self, json_t *item, size_t place)
 {
-    json_array_append_new (self->items, item);
+    json_array_insert_new (self->items, place, item);
     self->bytes += s_bytes (self, item);
     while (json_array_size (self->items) > self->limit ||
            (self->bytes > BYTES_MAX && json_array_size (self->items) > 1)) {
@@ -61,11 +62,12 @@ static void s_take_changes (s_history_t *self, const dt_watch_event_t *event)
     for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
         // What it was before the oldest change kept is known by that change.
         if (json_array_size (self->items) == 0 && change.has_previous) {
-            s_add (self, console_json_node (change.path, &change.previous, true, UINT64_MAX));
+            s_add (self, console_json_node (change.path, &change.previous, true, UINT64_MAX), 0);
         }
-        s_add (self, change.removed
-                         ? s_show_removed (change.path, event->index)
-                         : console_json_node (change.path, &change.node, true, UINT64_MAX));
+        s_add (self,
+               change.removed ? s_show_removed (change.path, event->index)
+                              : console_json_node (change.path, &change.node, true, UINT64_MAX),
+               json_array_size (self->items));
     }
 }
 
@@ -109,6 +111,29 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
     }
     dt_watch_destroy (&watch);
     return code == DT_NOT_FOUND ? DT_SUCCESS : code;
+}
+
+// A watch cannot begin before the key came from another group, but a read of the past follows it back.
+// This ends at the key's creation, or where no history reaches.
+static void s_read_backwards (console_call_t *call, s_history_t *self, dt_node_t node)
+{
+    const dt_call_options_t options = {.flags = DT_META};
+    const dt_bytes_t path = console_call_path (call);
+    const int64_t deadline_ns = call->env->now_ns (call->env) + WAIT_MS * INT64_C (1000000);
+    dt_result_t *result = NULL;
+    json_array_clear (self->items);
+    self->bytes = 0;
+    for (bool more = true; more;) {
+        const uint64_t index = node.meta.modify_index;
+        s_add (self, console_json_node (path, &node, true, UINT64_MAX), 0);
+        dt_result_free (&result);
+        more = json_array_size (self->items) < self->limit && !self->is_refused &&
+               call->env->now_ns (call->env) < deadline_ns &&
+               dt_client_get_at (call->client, path, index - 1, &options, &result) == DT_SUCCESS &&
+               dt_result_node (result, &node) && node.meta.modify_index < index &&
+               self->bytes + node.value.bytes < BYTES_MAX;
+    }
+    dt_result_free (&result);
 }
 
 static void s_answer (console_call_t *call, const s_history_t *self)
@@ -155,8 +180,12 @@ void console_history (console_call_t *call)
         code = there && node.meta.modify_index <= oldest ? DT_SUCCESS
                                                          : s_read (call, &self, oldest, &oldest);
     }
+    if (there && code == DT_COMPACTED) {
+        s_read_backwards (call, &self, node);
+        code = DT_SUCCESS;
+    }
     if (there && dt_code_is_success (code) && json_array_size (self.items) == 0) {
-        s_add (&self, console_json_node (console_call_path (call), &node, true, UINT64_MAX));
+        s_add (&self, console_json_node (console_call_path (call), &node, true, UINT64_MAX), 0);
     }
     if (!self.is_refused && dt_code_is_success (code)) {
         s_answer (call, &self);

@@ -4,6 +4,9 @@
 // A diff begins at the group that has the path now. If the path has arrived since the start, that group
 // only refers back to the source. The group that had the path at the start then refers forward again.
 // Parts may overlap, which does no harm.
+//
+// A mounted directory that is removed comes back without a switch. Its group has the events of the removal,
+// and the group that had the mount point continues with higher indexes.
 
 #include "dtkv/core/ops/dtkv_diff_part.h"
 
@@ -31,6 +34,7 @@ typedef struct {
     uint64_t from_ms, to_ms; // The ends of the whole diff; 0 if they are not known.
     uint64_t until;          // On the way back: the index at which the path left this group.
     uint64_t base;
+    uint64_t ceiling; // If the subtree was removed during the diff: the last order before that.
 } s_ticket_t;
 
 typedef struct {
@@ -40,6 +44,7 @@ typedef struct {
     msgpack_slice_t path;
     dtkv_moments_t moments;
     s_ticket_t ticket;
+    const dtkv_event_t *origin; // The removal at which the part begins; or NULL.
 } s_search_t;
 
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
@@ -59,8 +64,8 @@ static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
     ticket->start = msgpack_cursor_uint_max (&cursor, FROM_CREATION);
-    uint64_t *const numbers[] = {&ticket->from,  &ticket->to,    &ticket->from_ms,
-                                 &ticket->to_ms, &ticket->until, &ticket->base};
+    uint64_t *const numbers[] = {&ticket->from,  &ticket->to,   &ticket->from_ms, &ticket->to_ms,
+                                 &ticket->until, &ticket->base, &ticket->ceiling};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
@@ -83,8 +88,8 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
          !s_is_below (after, path))) {
         return;
     }
-    const uint64_t numbers[] = {ticket.start, ticket.from,  ticket.to,  ticket.from_ms,
-                                ticket.to_ms, ticket.until, ticket.base};
+    const uint64_t numbers[] = {ticket.start, ticket.from,  ticket.to,   ticket.from_ms,
+                                ticket.to_ms, ticket.until, ticket.base, ticket.ceiling};
     dt_buffer_t encoded = {0};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         msgpack_write_uint (&encoded, numbers[i]);
@@ -101,7 +106,96 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
 static s_ticket_t s_below (const s_search_t *self, s_start_t start)
 {
     const s_ticket_t *own = &self->ticket;
-    return (s_ticket_t){start, .from_ms = own->from_ms, .to_ms = own->to_ms, .base = own->base};
+    return (s_ticket_t){start, .from_ms = own->from_ms, .to_ms = own->to_ms, .base = own->base,
+                        .ceiling = own->ceiling};
+}
+
+// --- removed mount points ------------------------------------------------------------------------
+
+static void s_collect_unmounts (const s_search_t *self)
+{
+    const dtkv_history_t *history = self->view->history;
+    for (uint64_t i = dtkv_history_find (history, self->part->from);
+         i < history->next && dtkv_history_at (history, i)->index <= history->unmounted_index;
+         i++) {
+        const dtkv_event_t *event = dtkv_history_at (history, i);
+        const msgpack_slice_t path = dtkv_event_path (event);
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (dtkv_event_unmounted_group (event) &&
+            (s_is_below (path, self->path) || s_is_below (self->path, path))) {
+            dt_buffer_append (&self->part->unmounts, &event, sizeof (const dtkv_event_t *));
+        }
+    }
+}
+
+// The first of those events that is at or above a path, from an index on; or NULL.
+static const dtkv_event_t *s_next_unmount (const dtkv_diff_part_t *part, const dtkv_view_t *view,
+                                           msgpack_slice_t path, uint64_t index)
+{
+    const dtkv_event_t *const *events = (const dtkv_event_t *const *) part->unmounts.data;
+    for (size_t i = 0; i < part->unmounts.bytes / sizeof (const dtkv_event_t *); i++) {
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
+        if (events[i]->index >= index && s_is_below (path, dtkv_event_path (events[i]))) {
+            return events[i];
+        }
+    }
+    return NULL;
+}
+
+// Unlike an unmount, a removal is a transaction with the mounted group.
+static bool s_is_removal (const s_search_t *self, const dtkv_event_t *unmount)
+{
+    return unmount && dtkv_history_tie_of (self->view->history, unmount->index).bytes > 0;
+}
+
+// Refer to a group that was mounted at an index. If the subtree has been removed since, it ends there.
+static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint32_t group,
+                             uint64_t index, s_ticket_t ticket)
+{
+    const dtkv_event_t *end = s_next_unmount (self->part, self->view, path, index);
+    if (s_is_removal (self, end)) {
+        // The group may have got the path again since.
+        ticket.until = ticket.start == FROM_TIME ? end->index : 0;
+        if (end->index <= self->part->to) {
+            ticket.to = 0;
+            ticket.to_ms = NOW;
+            ticket.ceiling = dtkv_diff_part_order (self->part, end) - 1;
+        }
+    }
+    s_refer (self, path, group, ticket);
+}
+
+// An index that this group has skipped may be one of a group whose directory has been removed since. That
+// group judges it. False if there is no such group, or if the ticket has come back from it.
+static bool s_refer_to_origin (s_search_t *self)
+{
+    const s_ticket_t *ticket = &self->ticket;
+    const dtkv_event_t *end =
+        dtkv_history_next_unmount (self->view->history, self->path, ticket->from);
+    if (ticket->to != 0 || ticket->until != 0 || !s_is_removal (self, end)) {
+        return false;
+    }
+    s_ticket_t earlier = *ticket;
+    earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
+    s_refer (self, self->path, dtkv_event_unmounted_group (end), earlier);
+    self->origin = end;
+    self->ticket.from = end->index - 1;
+    return true;
+}
+
+// The first entry of the part after which this group no longer had the path; or else the last one.
+static uint64_t s_find_leaving (const s_search_t *self)
+{
+    const dtkv_history_t *history = self->view->history;
+    for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
+        const dtkv_event_t *event = dtkv_history_at (history, i);
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (s_is_below (self->path, dtkv_event_path (event)) && event->after_bytes > 0 &&
+            dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_MOUNT) {
+            return event->index;
+        }
+    }
+    return self->view->applied_index;
 }
 
 // --- the ends of the part ------------------------------------------------------------------------
@@ -213,8 +307,11 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
         if (*times[i] != 0 || (arrival && indexes[i] < arrival->frozen_index)) {
             continue;
         }
-        if (dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
-            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
+        const bool is_ahead = ticket->ceiling != 0 && indexes[i] > self->view->applied_index;
+        if (is_ahead || dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
+            return s_refer_to_origin (self)
+                       ? 0
+                       : dtkv_refuse_foreign_index (self->view->why, indexes[i]);
         }
         const bool is_paused = arrival && indexes[i] < arrival->index;
         *times[i] =
@@ -228,25 +325,28 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
 static void s_refer_departures (const s_search_t *self)
 {
     const dtkv_switches_t *switches = self->view->switches;
-    bool is_here = true; // A directory that leaves after the path does not take it along.
+    uint64_t left = 0; // A directory that leaves after the path does not take it along.
     for (uint32_t i = 0; i < switches->count; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
-        if (moved->index <= self->part->from) {
+        if (moved->index <= self->part->from ||
+            (self->part->ceiling != 0 && moved->index > self->part->to)) {
             continue;
         }
         s_ticket_t ticket = s_below (self, FROM_ARRIVAL);
         ticket.from = moved->index;
         if (dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
             ticket.to = self->ticket.to;
-            if (is_here && !moved->is_arrival) {
-                s_refer (self, self->path, moved->peer, ticket);
+            const dtkv_event_t *back = s_next_unmount (self->part, self->view, self->path, left);
+            if (!moved->is_arrival && (left == 0 || (back && back->index < moved->index))) {
+                s_refer_mounted (self, self->path, moved->peer, moved->index, ticket);
             }
-            is_here = moved->is_arrival;
+            left = moved->is_arrival ? 0 : moved->index;
         } else if (!moved->is_arrival &&
                    dtkv_switch_is_below (moved, self->path.data, self->path.bytes)) {
             // A part that is empty may still have taken mount points along.
             ticket.to = moved->index > self->part->to ? moved->index : 0;
-            s_refer (self, (msgpack_slice_t){moved->path, moved->path_bytes}, moved->peer, ticket);
+            s_refer_mounted (self, (msgpack_slice_t){moved->path, moved->path_bytes}, moved->peer,
+                             moved->index, ticket);
         }
     }
 }
@@ -275,28 +375,29 @@ static bool s_is_old (const s_search_t *self, msgpack_slice_t path, uint64_t mod
     return next && next->is_arrival && next->path_bytes < path.bytes; // It came with its directory.
 }
 
-static void s_refer_for_event (const s_search_t *self, const dtkv_event_t *event)
+// `path` is that of the event, or that of the part if the event is above it.
+static void s_refer_for_event (const s_search_t *self, const dtkv_event_t *event,
+                               msgpack_slice_t path)
 {
-    const msgpack_slice_t path = dtkv_event_path (event);
     const uint32_t before = dtkv_image_group (dtkv_event_before (event), event->before_bytes);
     const uint32_t after = dtkv_image_group (dtkv_event_after (event), event->after_bytes);
     if (before &&
-        s_is_old (self, path,
+        s_is_old (self, dtkv_event_path (event),
                   dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes))) {
-        s_refer (self, path, before, s_below (self, FROM_TIME));
+        s_refer_mounted (self, path, before, event->index, s_below (self, FROM_TIME));
         if (after) { // A mount point is changed a little later than its subtree moves on.
-            s_refer (self, path, after, s_below (self, FROM_TIME));
+            s_refer_mounted (self, path, after, event->index, s_below (self, FROM_TIME));
         }
     }
     const bool mounts = after && event->before_bytes == 0;
-    const bool unmounts = before && event->after_bytes == 0;
+    const bool unmounts = before && event->after_bytes == 0 && !s_is_removal (self, event);
     if ((mounts || unmounts) && event->index <= self->part->to) {
         // Unlike a move, these do not keep the indexes of the path rising.
         s_ticket_t ticket = s_below (self, FROM_CREATION);
         ticket.base += event->index;
         const bool has_moved =
             dtkv_switches_next (self->view->switches, path.data, path.bytes, event->index);
-        s_refer (self, path, has_moved ? 0 : after, ticket);
+        s_refer_mounted (self, path, has_moved ? 0 : after, event->index, ticket);
     }
 }
 
@@ -308,8 +409,12 @@ static void s_refer_mounts (const s_search_t *self)
     for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
         const dtkv_event_t *event = dtkv_history_at (history, i);
         raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
-        if (s_is_below (dtkv_event_path (event), self->path) && dtkv_event_is_of_mount (event)) {
-            s_refer_for_event (self, event);
+        const msgpack_slice_t path = dtkv_event_path (event);
+        const bool is_inside = s_is_below (path, self->path);
+        if ((is_inside || (s_is_below (self->path, path) &&
+                           s_next_unmount (self->part, self->view, path, event->index))) &&
+            dtkv_event_is_of_mount (event) && event != self->origin) {
+            s_refer_for_event (self, event, is_inside ? path : self->path);
         }
     }
     const size_t end = dtkv_by_path_end (mounts, self->path.data, self->path.bytes);
@@ -345,9 +450,20 @@ static int s_find (s_search_t *self)
     if (!view->history->bytes_max || part->from < oldest || (is_first && part->to < oldest)) {
         return is_first ? DTKV_COMPACTED : s_refuse_lost (self);
     }
-    if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
+    part->leaving = part->ceiling || view->switches->count ? s_find_leaving (self) : NOW;
+    if (part->ceiling != 0) {
+        part->to = part->leaving;
+    } else if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
         const dtkv_moment_t end = {self->ticket.to_ms, .is_end = true, .since = part->from};
         code = s_find_by_time (self, end, &part->to);
+    }
+    s_collect_unmounts (self);
+    // An end after the path has left is another group's index, which says nothing about later arrivals.
+    const dtkv_switch_t *next =
+        dtkv_switches_next (view->switches, self->path.data, self->path.bytes, part->from);
+    if (next && !next->is_arrival && next->index < self->ticket.to &&
+        !s_next_unmount (part, view, self->path, next->index)) {
+        part->to = next->index;
     }
     s_refer_departures (self);
     s_refer_mounts (self);
@@ -369,12 +485,25 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
         return DTKV_CLIENT_REQ_ERROR;
     }
     self->base = search.ticket.base;
+    self->ceiling = search.ticket.ceiling;
     const int code = s_find (&search);
     return code == 0 && self->referrals.bytes > request->bytes_max
                ? dtkv_refuse (view->why, PROTOCOL_REASON_REPLY_TOO_LARGE,
                               "there are too many mount points below this path; compare smaller "
                               "subtrees one by one")
                : code;
+}
+
+void dtkv_diff_part_deinit (dtkv_diff_part_t *self)
+{
+    dt_buffer_deinit (&self->unmounts);
+    dt_buffer_deinit (&self->referrals);
+}
+
+uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t *event)
+{
+    const uint64_t order = self->base + event->index;
+    return self->ceiling != 0 && order > self->ceiling ? self->ceiling : order;
 }
 
 bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
@@ -388,12 +517,17 @@ bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view
     raft_pacer_charge (view->tree->pacer, (uint64_t) switches->count * DTKV_COST_VISIT_NS);
     for (uint32_t i = 0; i < switches->count; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
+        if (event->index <= self->leaving && moved->index > self->leaving) {
+            break;
+        }
         if (moved->index > self->from &&
             dtkv_switch_covers (moved, event->path, event->path_bytes)) {
             if (moved->index >= event->index) {
                 return is_here && !moved->is_arrival;
             }
-            is_here = moved->is_arrival;
+            const dtkv_event_t *back =
+                s_next_unmount (self, view, dtkv_event_path (event), moved->index);
+            is_here = moved->is_arrival || (back && back->index <= event->index);
         }
     }
     return is_here;

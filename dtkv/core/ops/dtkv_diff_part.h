@@ -13,14 +13,21 @@ typedef struct {
     uint64_t from, to; // The events after `from` and up to `to` belong to the part.
     // Added to their indexes, this orders them among the events of the same key in other parts.
     uint64_t base;
+    uint64_t leaving;      // The group had the path from `from` up to this entry.
+    uint64_t ceiling;      // If it is not 0, none of those sums may be higher.
+    dt_buffer_t unmounts;  // Owned: pointers to the events after `from` that ended mount points.
     dt_buffer_t referrals; // Owned: a run of [ path, group, ticket ].
     uint32_t referral_count;
 } dtkv_diff_part_t;
 
-// Find the part that a request asks for. Returns 0, or a code and why. The caller frees the referrals in
-// either case.
+// Find the part that a request asks for. Returns 0, or a code and why. Call deinit in either case.
 int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
                          const dtkv_request_t *request);
+
+void dtkv_diff_part_deinit (dtkv_diff_part_t *self);
+
+// The number that orders an event among those of the same key in other parts.
+uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t *event);
 
 // Whether an event of the part changed data. The others made or removed mount points, or prepared a move.
 bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,

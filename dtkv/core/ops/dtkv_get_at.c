@@ -74,22 +74,22 @@ static s_changes_t s_collect (const dtkv_view_t *view, const dtkv_request_t *req
     return changes;
 }
 
-// `base` is NULL unless the client merges this item with those of other parts.
+// `part` is NULL unless the client merges this item with those of other parts.
 static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const dtkv_event_t *last,
-                            uint32_t flags, const uint64_t *base)
+                            uint32_t flags, const dtkv_diff_part_t *part)
 {
     bool values = !(flags & PROTOCOL_FLAG_KEYS_ONLY);
     bool meta = flags & PROTOCOL_FLAG_META;
-    msgpack_write_array (out, base ? 6 : 4);
+    msgpack_write_array (out, part ? 6 : 4);
     msgpack_write_uint (out, !first->before_bytes ? DTKV_DIFF_CREATED
                              : !last->after_bytes ? DTKV_DIFF_REMOVED
                                                   : DTKV_DIFF_CHANGED);
     msgpack_write_bin (out, first->path, first->path_bytes);
     dtkv_image_write (out, dtkv_event_before (first), first->before_bytes, values, meta);
     dtkv_image_write (out, dtkv_event_after (last), last->after_bytes, values, meta);
-    if (base) {
-        msgpack_write_uint (out, *base + first->index);
-        msgpack_write_uint (out, *base + last->index);
+    if (part) {
+        msgpack_write_uint (out, dtkv_diff_part_order (part, first));
+        msgpack_write_uint (out, dtkv_diff_part_order (part, last));
     }
 }
 
@@ -123,7 +123,7 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         const dtkv_event_t *last = changes.events[end - 1].event;
         raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
         if (first->before_bytes || last->after_bytes || is_merged) {
-            s_write_change (&items, first, last, request->flags, is_merged ? &part->base : NULL);
+            s_write_change (&items, first, last, request->flags, is_merged ? part : NULL);
             count++;
         }
         i = end;
@@ -153,7 +153,7 @@ static int s_diff_part (const dtkv_view_t *view, const dtkv_request_t *request, 
         msgpack_write_array (reply, part.referral_count);
         dt_buffer_append (reply, part.referrals.data, part.referrals.bytes);
     }
-    dt_buffer_deinit (&part.referrals);
+    dtkv_diff_part_deinit (&part);
     return code ? dtkv_answer_nil (reply, code) : DTKV_SUCCESS;
 }
 

@@ -108,10 +108,8 @@ static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *pa
         : dtkv_feeds_need_path (tree, path)                                ? "a change feed"
         : dtkv_versions_judge_leaving (tree, path, DTKV_MOUNT_POINT, NULL) ? "kept versions"
                                                                            : NULL;
-    return kept ? dtkv_refuse (context->why, DTKV_MOUNT_POINT,
-                               "group %" PRIu32 " has %s for the directory that is mounted there; "
-                               "remove only its contents, or first bring it back with dtctl "
-                               "move-subtree --to parent",
+    return kept ? dtkv_refuse (context->why, PROTOCOL_REASON_MOUNT_HAS_SETTINGS,
+                               "group %" PRIu32 " has %s for the directory that is mounted there",
                                tree->migration.group_id, kept)
                 : 0;
 }

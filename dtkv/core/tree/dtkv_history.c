@@ -8,6 +8,7 @@
 #include "dtkv/core/tree/dtkv_history_chunk.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_pack.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -279,6 +280,11 @@ s_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after, msgpack_s
     s_add_image (self, after);
     const uint32_t after_bytes = (uint32_t) (self->record.bytes - sizeof (dtkv_event_t)) -
                                  self->path_bytes - self->before_bytes;
+    if (after_bytes == 0 &&
+        dtkv_image_group (self->record.data + sizeof (dtkv_event_t) + self->path_bytes,
+                          self->before_bytes)) {
+        self->unmounted_index = index;
+    }
     const size_t large_bytes = dtkv_image_is_large (self->record.bytes, self->is_compact)
                                    ? s_hold_large (self, after_bytes)
                                    : 0;
@@ -574,6 +580,19 @@ bool dtkv_event_is_of_mount (const dtkv_event_t *self)
 {
     return s_is_mount (dtkv_event_before (self), self->before_bytes) ||
            s_is_mount (dtkv_event_after (self), self->after_bytes);
+}
+
+const dtkv_event_t *dtkv_history_next_unmount (const dtkv_history_t *self, msgpack_slice_t path,
+                                               uint64_t index)
+{
+    for (uint64_t at = dtkv_history_find (self, index); at < self->next; at++) {
+        const dtkv_event_t *event = dtkv_history_at (self, at);
+        if (dtkv_path_is_below (path.data, path.bytes, event->path, event->path_bytes) &&
+            dtkv_event_unmounted_group (event)) {
+            return event;
+        }
+    }
+    return NULL;
 }
 
 uint64_t dtkv_event_time_ms (const dtkv_event_t *self)

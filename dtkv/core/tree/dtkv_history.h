@@ -74,6 +74,7 @@ typedef struct {
     uint64_t gap_index;           // The last entry that left a gap,
     dtkv_gap_t gap;               // and that gap. A mirror does not have it.
     uint64_t tied_index;          // The last entry that has a tie; 0: none has.
+    uint64_t unmounted_index;     // No later entry has ended a mount point. Not in a mirror.
     uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
@@ -235,6 +236,16 @@ static inline msgpack_slice_t dtkv_event_path (const dtkv_event_t *self)
 
 // Whether there is a mount point before or after the event.
 bool dtkv_event_is_of_mount (const dtkv_event_t *self);
+
+// The group of the mount point that an unmount or a removal has ended with this event; otherwise 0.
+static inline uint32_t dtkv_event_unmounted_group (const dtkv_event_t *self)
+{
+    return self->after_bytes ? 0 : dtkv_image_group (dtkv_event_before (self), self->before_bytes);
+}
+
+// The first such event at or above a path, after an index; or NULL.
+const dtkv_event_t *dtkv_history_next_unmount (const dtkv_history_t *self, msgpack_slice_t path,
+                                               uint64_t index);
 
 // When it happened, or 0. Only a put says that: a removal leaves no key, and a moved key keeps its time.
 uint64_t dtkv_event_time_ms (const dtkv_event_t *self);

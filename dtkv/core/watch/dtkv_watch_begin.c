@@ -5,8 +5,11 @@
 // history, or the watch has missed changes.
 
 #include "base/dt_planted.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_migration.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
+#include "transport/protocol/protocol_index.h"
 
 enum { EVENT_COST = 32 }; // Of the budget, for an event or a switch that is looked at.
 
@@ -122,10 +125,53 @@ static s_moves_t s_find_moves (dtkv_watches_t *self, const watch_part_t *part)
     return moves;
 }
 
+// Whether an index is one that another group gave out after it had agreed to a removal.
+static bool s_follows_vote (const dtkv_watches_t *self, const dtkv_event_t *removal, uint64_t index)
+{
+    const msgpack_slice_t tie = dtkv_history_tie_of (&self->view.mirror.history, removal->index);
+    msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
+    for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
+        if (member.group != self->view.group && index > member.ticket &&
+            index - member.ticket < PROTOCOL_INDEX_DISTANCE / 16) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Let a watch whose mounted directory was removed continue with this group's share of that write. False:
+// the path was mounted at the part's index, and the watch has not had the other group's share.
+static bool s_place_after_removal (dtkv_watches_t *self, watch_part_t *part)
+{
+    const dtkv_history_t *history = &self->view.mirror.history;
+    watch_spend (self,
+                 EVENT_COST * (size_t) (history->next - dtkv_history_find (history, part->index)));
+    for (const dtkv_event_t *end = dtkv_history_next_unmount (history, part->path, part->index);
+         end; end = dtkv_history_next_unmount (history, part->path, end->index)) {
+        const bool was_mounted =
+            dtkv_image_modify_index (dtkv_event_before (end), end->before_bytes) <= part->index;
+        const bool follows = s_follows_vote (self, end, part->index);
+        if (was_mounted && follows) {
+            part->index = end->index - 1;
+            part->group = self->view.group;
+            part->is_news = true;
+            return true;
+        }
+        if (follows || (was_mounted && dtkv_history_tie_of (history, end->index).bytes > 0)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 // Let a part that comes from another group begin with its arrival.
 static int s_place (dtkv_watches_t *self, watch_part_t *part)
 {
     const s_moves_t moves = s_find_moves (self, part);
+    if (part->is_top && part->group == 0 && !moves.arrival &&
+        part->index < self->view.mounts_index && !s_place_after_removal (self, part)) {
+        return DTKV_LAGGED;
+    }
     const bool is_redirected = s_redirection (self, part) != NULL;
     if (is_redirected && part->is_top && part->group == 0 && !moves.arrival) {
         return DTKV_MOVED;

@@ -269,10 +269,18 @@ static uint32_t s_group (const dtkv_event_t *event)
     return group;
 }
 
-// The watched path may have left with this mount point. The watch still gets the events of a removal.
-static void s_miss_at_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *mount)
+// The watched path may have left with this mount point. After a removal, it continues in the group above.
+static void s_leave_at_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *mount,
+                              s_news_t *news)
 {
-    (void) s_stop (self, watch, mount->index, s_is_removal (self, mount));
+    const watch_part_t *holder =
+        watch_parts_find (watch->stream->parts, mount->path, mount->path_bytes);
+    if (s_is_removal (self, mount) && (!holder || holder->path.bytes == mount->path_bytes)) {
+        s_set (news, (msgpack_slice_t){watch->place->path, watch->place->path_bytes}, 0,
+               mount->index);
+    } else {
+        (void) s_stop (self, watch, mount->index, s_is_removal (self, mount));
+    }
 }
 
 // An unmount begins with a mount point of group 0 in the place of the part.
@@ -286,7 +294,7 @@ static void s_judge_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_even
     const uint32_t group = s_group (event);
     const bool is_part = holder->path.bytes == event->path_bytes;
     if (is_part ? holder->is_top || group != 0 : group == 0) {
-        s_miss_at_mount (self, watch, event);
+        s_leave_at_mount (self, watch, event, news);
     } else {
         s_set (news, s_path (event), group, 0);
     }
@@ -327,7 +335,7 @@ static void s_judge_either (dtkv_watches_t *self, watch_t *watch, const dtkv_eve
                                    event->path_bytes) &&
                s_concerned (watch->stream->parts, (msgpack_slice_t){place->path, place->path_bytes},
                             event->index)) {
-        s_miss_at_mount (self, watch, event);
+        s_leave_at_mount (self, watch, event, news);
     }
 }
 

@@ -93,6 +93,13 @@ static bool s_is_kept_in_parts (service_caller_t *caller, dt_bytes_t path, uint6
                                  &options, NULL) == DT_SUCCESS;
 }
 
+static bool s_are_kept_in_parts (service_caller_t *caller, dt_bytes_t path,
+                                 const dt_diff_range_t *range)
+{
+    return s_is_kept_in_parts (caller, path, range->from_index) &&
+           (!range->to_index || s_is_kept_in_parts (caller, path, range->to_index));
+}
+
 // Fetch the page that replaces *result_p. Another one follows if range->after is not empty then.
 static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **result_p,
                    dt_iterator_t *items)
@@ -102,19 +109,26 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     const dt_call_options_t options = caller->options (caller, self->flags);
     const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self};
     dt_result_t *previous = *result_p;
-    const int code = client_diff (caller->client, path, range, &options, &hooks, result_p);
+    const bool is_backwards =
+        self->may_use_kept && range->to_index && range->to_index < range->from_index;
+    const int code = is_backwards
+                         ? DT_CLIENT_REQ_ERROR
+                         : client_diff (caller->client, path, range, &options, &hooks, result_p);
     dt_result_free (&previous);
-    const bool is_divided = code == DT_CLIENT_REQ_ERROR || self->has_parts;
-    if (self->may_use_kept && !range->to_index &&
-        (code == DT_COMPACTED
+    const bool is_divided = code == DT_CLIENT_REQ_ERROR || code == DT_COMPACTED || self->has_parts;
+    if (self->may_use_kept && range->after.bytes == 0 &&
+        (code == DT_COMPACTED && !range->to_index
              ? s_is_kept (caller, path, range->from_index)
-             : is_divided && s_is_kept_in_parts (caller, path, range->from_index))) {
+             : is_divided && s_are_kept_in_parts (caller, path, range))) {
         caller->note (caller, code == DT_COMPACTED
                                   ? "the history does not reach that index, " S_KEPT_NOTE
                                   : "the subtree's past is in several groups, " S_KEPT_NOTE);
         json_decref (self->reach->left_out);
         self->reach->left_out = NULL;
         return S_USE_KEPT;
+    }
+    if (is_backwards) {
+        return service_refuse (caller, SERVICE_BAD_RANGE, DOCUMENT_BACKWARDS);
     }
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         return service_refuse (caller, SERVICE_BAD_RANGE, "index %" PRIu64 " is in the future",
@@ -166,6 +180,103 @@ int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flag
     return s_each ((s_reading_t){caller, path, flags, false, .reach = reach}, range, each, user);
 }
 
+// --- between two kept states ---------------------------------------------------------------------
+
+// The differences between one kept state and the present, one at a time.
+typedef struct {
+    service_caller_t *caller;
+    dt_bytes_t path;
+    dt_versions_diff_t diff;
+    dt_result_t *result; // Owned.
+    dt_iterator_t items;
+    dt_diff_item_t item;
+    bool has_item;
+} s_since_t;
+
+static int s_advance (s_since_t *self)
+{
+    service_caller_t *caller = self->caller;
+    while (!(self->has_item = self->result && dt_diff_item_next (&self->items, &self->item))) {
+        if (self->result && (self->items.malformed || self->diff.after.bytes == 0)) {
+            return self->items.malformed ? service_refuse_reply (caller) : 0;
+        }
+        const dt_call_options_t options = caller->options (caller, 0);
+        dt_result_t *previous = self->result;
+        self->result = NULL;
+        const int code = dt_client_versions_diff (caller->client, self->path, self->diff, &options,
+                                                  &self->result);
+        dt_result_free (&previous);
+        if (code != DT_SUCCESS) {
+            return caller->fail (caller, self->path, code, self->result);
+        }
+        if (!dt_result_diff (self->result, &self->items, &self->diff.after)) {
+            return service_refuse_reply (caller);
+        }
+    }
+    return 0;
+}
+
+static bool s_differs (const dt_diff_item_t *item)
+{
+    const dt_node_t *before = &item->before, *after = &item->after;
+    const uint32_t directories =
+        (before->flags & DT_NODE_DIRECTORY) + (after->flags & DT_NODE_DIRECTORY);
+    return item->has_before != item->has_after ||
+           (item->has_before &&
+            (directories ? directories == DT_NODE_DIRECTORY
+                         : client_compare_paths (before->value, after->value) != 0));
+}
+
+// Compare the two states of a path. `items` has its difference to the present for each, or NULL.
+static int s_compare_kept (const s_since_t sides[2], const dt_diff_item_t *items[2],
+                           document_diff_fn *each, void *user)
+{
+    const size_t lacking = items[0] ? 1 : 0;
+    const dt_diff_item_t *known = items[!lacking];
+    dt_diff_item_t same = {.has_before = known->has_after, .before = known->after};
+    s_since_t again = {sides->caller, known->path, .diff.index = sides[lacking].diff.index};
+    int rc = 0;
+    if (!items[lacking]) { // The path may have changed since that side's page was read.
+        rc = s_advance (&again);
+        items[lacking] =
+            again.has_item && again.item.path.bytes == known->path.bytes ? &again.item : &same;
+    }
+    dt_diff_item_t item = {.path = known->path,
+                           .has_before = items[0]->has_before,
+                           .before = items[0]->before,
+                           .has_after = items[1]->has_before,
+                           .after = items[1]->before};
+    item.kind = !item.has_before ? DT_DIFF_CREATED
+                : item.has_after ? DT_DIFF_CHANGED
+                                 : DT_DIFF_REMOVED;
+    rc = rc == 0 && s_differs (&item) ? each (user, &item) : rc;
+    dt_result_free (&again.result);
+    return rc;
+}
+
+static int s_each_between (service_caller_t *caller, dt_bytes_t path, const dt_diff_range_t *range,
+                           document_diff_fn *each, void *user)
+{
+    s_since_t sides[] = {{caller, path, .diff.index = range->from_index},
+                         {caller, path, .diff.index = range->to_index}};
+    int rc = s_advance (&sides[0]);
+    rc = rc ? rc : s_advance (&sides[1]);
+    while (rc == 0 && (sides[0].has_item || sides[1].has_item)) {
+        const int order = !sides[1].has_item ? -1
+                          : !sides[0].has_item
+                              ? 1
+                              : client_compare_paths (sides[0].item.path, sides[1].item.path);
+        const dt_diff_item_t *items[] = {order <= 0 ? &sides[0].item : NULL,
+                                         order >= 0 ? &sides[1].item : NULL};
+        rc = s_compare_kept (sides, items, each, user);
+        rc = rc == 0 && order <= 0 ? s_advance (&sides[0]) : rc;
+        rc = rc == 0 && order >= 0 ? s_advance (&sides[1]) : rc;
+    }
+    dt_result_free (&sides[0].result);
+    dt_result_free (&sides[1].result);
+    return rc;
+}
+
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                               dt_diff_range_t *range, document_reach_t *reach,
                               document_diff_fn *each, void *user)
@@ -173,6 +284,9 @@ int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_
     int rc = s_each ((s_reading_t){caller, path, flags, true, .reach = reach}, range, each, user);
     if (rc != S_USE_KEPT) {
         return rc;
+    }
+    if (range->to_index) {
+        return s_each_between (caller, path, range, each, user);
     }
     rc = document_diff_each_kept (caller, path, (dt_versions_diff_t){.index = range->from_index},
                                   false, each, user);

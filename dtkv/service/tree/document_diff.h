@@ -8,6 +8,8 @@
 #include "dtkv/client/dt_client_versions.h"
 #include "dtkv/service/service_caller.h"
 
+#define DOCUMENT_BACKWARDS "the second index is lower than the first"
+
 // Take one difference. A result other than 0 ends the reading, and is returned.
 typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
 
@@ -26,7 +28,8 @@ int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flag
                         void *user);
 
 // The same, but if the history does not reach back that far and the range ends at the present, read the
-// kept versions instead, with a note. Their old nodes have no metadata.
+// kept versions instead, with a note. Their old nodes have no metadata. The versions of a divided subtree
+// are read for any range, because its log has the indexes of several groups, which do not ascend.
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                               dt_diff_range_t *range, document_reach_t *reach,
                               document_diff_fn *each, void *user);

@@ -91,6 +91,10 @@ void document_revert_add (document_revert_t *self, const dt_diff_item_t *item)
     if (was & is & DT_NODE_DIRECTORY) {
         return; // what became of its children is told one by one
     }
+    if (item->has_after && !(is & DT_NODE_DIRECTORY) && !document_is_types (path) &&
+        (!item->has_before || item->before.meta.create_index != item->after.meta.create_index)) {
+        document_skipped_add (&self->newcomers, path);
+    }
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 64;
         self->changes = dt_realloc (self->changes, self->capacity * sizeof *self->changes);
@@ -291,6 +295,7 @@ static void s_clear (document_revert_t *self)
     dt_buffer_deinit (&self->topics.names);
     dt_buffer_deinit (&self->mounted.names);
     dt_buffer_deinit (&self->irreversible.names);
+    dt_buffer_deinit (&self->newcomers.names);
     dt_buffer_deinit (&self->lost.names);
     dt_buffer_deinit (&self->recreated.names);
     dt_buffer_deinit (&self->mount);
@@ -323,7 +328,7 @@ static int s_read_history (document_revert_t *self)
         document_map_set (&self->skipped, document_map_name (at), json_true ());
         s_keep_parents (self, document_map_name (at));
     }
-    return rc;
+    return rc ? rc : document_revert_check_newcomers (self);
 }
 
 static int s_collect (document_revert_t *self)

@@ -52,6 +52,7 @@ struct document_revert {
     document_skipped_t mounted; // Directories that did not exist then, and are mount points now.
     document_skipped_t irreversible; // Keys that have become mount points, and former mount points.
     document_reach_t reach;          // The mounted subtrees whose past is not known.
+    document_skipped_t newcomers;    // Keys that go, and may have been moved out of those.
     dt_buffer_t mount;       // The prefix of the last mount point that an old node has shown.
     json_t *skipped;         // The paths of all the above.
     document_skipped_t lost; // Keys without the needed version.
@@ -138,6 +139,9 @@ int document_revert_lists_check (service_caller_t *caller,
 int document_revert_moves_restore (document_revert_t *self);
 
 void document_skipped_add (document_skipped_t *self, dt_bytes_t path);
+
+// Refuse if a subtree is left out, and a key that the revert discards may have come from there.
+int document_revert_check_newcomers (const document_revert_t *self);
 
 // Call this if nothing differs. A path that does not exist is noted, as it may be misspelt. It is a
 // failure, DT_NOT_FOUND, if its subtree keeps versions and has none of it.

@@ -4,6 +4,7 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_log.h"
+#include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 enum { NAMES_MAX = 10 };
@@ -42,6 +43,29 @@ void document_revert_say_temporary (const document_revert_t *self)
 bool document_revert_say_lost (const document_revert_t *self)
 {
     return s_say (self, &self->lost, "keys whose version is no longer kept stay unchanged");
+}
+
+int document_revert_check_newcomers (const document_revert_t *self)
+{
+    service_caller_t *caller = self->caller;
+    const document_skipped_t *keys = &self->newcomers;
+    // Below feature level 11, no key can move between groups.
+    if (!self->reach.left_out || keys->count == 0 ||
+        !document_node_keeps_types (caller, caller->group)) {
+        return 0;
+    }
+    void *first = json_object_iter (self->reach.left_out);
+    dt_buffer_t path = {0};
+    dt_escape (&path, document_map_name (first).data, document_map_name (first).bytes, "\\");
+    const int rc = service_refuse (
+        caller, SERVICE_IN_THE_WAY,
+        "nothing was written, because %.*s %s. The revert would discard keys that may have been "
+        "moved out of it%.*s%s. Check them, and revert the other paths one by one",
+        (int) path.bytes, (const char *) path.data,
+        json_string_value (json_object_iter_value (first)), (int) keys->names.bytes,
+        (const char *) keys->names.data, keys->count > NAMES_MAX ? ", ..." : "");
+    dt_buffer_deinit (&path);
+    return rc;
 }
 
 static bool s_stop_at_first (void *user, const dt_version_t *version)
