@@ -127,8 +127,9 @@ def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
 def _divide(node: Node, top: str) -> None:
     for key in "db.host", "db.pool.size", "web":
         _put(node, f"{top}.{key} old")
-    _run(node, f"move-subtree {top}.db --to 2")
     _run(node, f"move-subtree {top}.db.pool --to 3")
+    _run(node, f"move-subtree {top}.db --to 2")
+    _put(node, f"{top}.db.pool.size moved")
 
 
 def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
@@ -143,7 +144,7 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
         _put(node, f"{top}.db.host new")
         for at, value in (early, "first"), (inner, "mid"), (index, "mid"):
             check_equal(_run(node, f"get {top}.db.host --at {at}").lines, [value])
-        check_equal(_run(node, f"get {top}.db.pool.size --at {index}").lines, ["old"])
+        check_equal(_run(node, f"get {top}.db.pool.size --at {index}").lines, ["moved"])
         _run(node, f"get {top}.db.host --at {gone}", 3)
         _says(_run(node, f"ls {top}.db.pool --at {index}", 1), "changed groups")
         check_equal(

@@ -35,6 +35,7 @@ typedef struct {
     uint64_t until;          // On the way back: the index at which the path left this group.
     uint64_t base;
     uint64_t ceiling; // If the subtree was removed during the diff: the last order before that.
+    uint64_t removed; // The index of its removal in the group that has the path since; or 0.
 } s_ticket_t;
 
 typedef struct {
@@ -65,7 +66,7 @@ static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
     ticket->start = msgpack_cursor_uint_max (&cursor, FROM_CREATION);
     uint64_t *const numbers[] = {&ticket->from,  &ticket->to,   &ticket->from_ms, &ticket->to_ms,
-                                 &ticket->until, &ticket->base, &ticket->ceiling};
+                                 &ticket->until, &ticket->base, &ticket->ceiling, &ticket->removed};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
@@ -88,8 +89,9 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
          !s_is_below (after, path))) {
         return;
     }
-    const uint64_t numbers[] = {ticket.start, ticket.from,  ticket.to,   ticket.from_ms,
-                                ticket.to_ms, ticket.until, ticket.base, ticket.ceiling};
+    const uint64_t numbers[] = {ticket.start,   ticket.from,    ticket.to,
+                                ticket.from_ms, ticket.to_ms,   ticket.until,
+                                ticket.base,    ticket.ceiling, ticket.removed};
     dt_buffer_t encoded = {0};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         msgpack_write_uint (&encoded, numbers[i]);
@@ -106,8 +108,12 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
 static s_ticket_t s_below (const s_search_t *self, s_start_t start)
 {
     const s_ticket_t *own = &self->ticket;
-    return (s_ticket_t){start, .from_ms = own->from_ms, .to_ms = own->to_ms, .base = own->base,
-                        .ceiling = own->ceiling};
+    return (s_ticket_t){start,
+                        .from_ms = own->from_ms,
+                        .to_ms = own->to_ms,
+                        .base = own->base,
+                        .ceiling = own->ceiling,
+                        .removed = own->removed};
 }
 
 // --- removed mount points ------------------------------------------------------------------------
@@ -154,9 +160,12 @@ static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint3
 {
     const dtkv_event_t *end = s_next_unmount (self->part, self->view, path, index);
     if (s_is_removal (self, end)) {
+        // A group that lost the part in the same write has not raised its index above the mounted group's.
+        const bool is_heir = end->index != self->part->leaving;
+        ticket.removed = is_heir ? end->index : ticket.removed;
         // The group may have got the path again since.
-        ticket.until = ticket.start == FROM_TIME ? end->index : 0;
-        if (end->index <= self->part->to) {
+        ticket.until = ticket.start == FROM_TIME ? ticket.removed : 0;
+        if (is_heir && end->index <= self->part->to) {
             ticket.to = 0;
             ticket.to_ms = NOW;
             ticket.ceiling = dtkv_diff_part_order (self->part, end) - 1;
@@ -176,6 +185,7 @@ static bool s_refer_to_origin (s_search_t *self)
         return false;
     }
     s_ticket_t earlier = *ticket;
+    earlier.removed = end->index;
     earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
     s_refer (self, self->path, dtkv_event_unmounted_group (end), earlier);
     self->origin = end;
@@ -183,7 +193,7 @@ static bool s_refer_to_origin (s_search_t *self)
     return true;
 }
 
-// The first entry of the part after which this group no longer had the path; or else the last one.
+// The first entry of the part after which this group no longer had the path; or else NOW.
 static uint64_t s_find_leaving (const s_search_t *self)
 {
     const dtkv_history_t *history = self->view->history;
@@ -195,7 +205,7 @@ static uint64_t s_find_leaving (const s_search_t *self)
             return event->index;
         }
     }
-    return self->view->applied_index;
+    return NOW;
 }
 
 // --- the ends of the part ------------------------------------------------------------------------
@@ -450,9 +460,9 @@ static int s_find (s_search_t *self)
     if (!view->history->bytes_max || part->from < oldest || (is_first && part->to < oldest)) {
         return is_first ? DTKV_COMPACTED : s_refuse_lost (self);
     }
-    part->leaving = part->ceiling || view->switches->count ? s_find_leaving (self) : NOW;
+    part->leaving = !is_first || view->switches->count ? s_find_leaving (self) : NOW;
     if (part->ceiling != 0) {
-        part->to = part->leaving;
+        part->to = part->leaving < view->applied_index ? part->leaving : view->applied_index;
     } else if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
         const dtkv_moment_t end = {self->ticket.to_ms, .is_end = true, .since = part->from};
         code = s_find_by_time (self, end, &part->to);
