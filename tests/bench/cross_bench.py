@@ -32,7 +32,7 @@ Turn = collections.namedtuple("Turn", "rate latency_ms longest_ms processor_us f
 class Bench:
     def __init__(self, workspace, far_leader, seconds):
         self.cluster = cluster = lib.Cluster(workspace).start()
-        self.seconds = seconds
+        self.seconds, self.far_leader = seconds, far_leader
         self.expected = collections.Counter()
         self.context = zmq.Context()
         for directory in ("top", "top.own", NEAR):
@@ -87,9 +87,12 @@ class Bench:
         return Turn(rate, statistics.median(waits), max(waits), each_us, min(done), max(done))
 
     def watch_ms(self, directory):
-        """The median time from the start of a put until a watcher of `top` has it."""
-        endpoints, waits = self.cluster.endpoints, []
-        with dongting.connect(endpoints) as writer, dongting.connect(endpoints) as reader:
+        """The median time from the start of a put until a watcher of `top` has it.
+
+        The watcher is at the directory's leader, because a follower hears of a commit some milliseconds later.
+        """
+        leader, waits = self.cluster.service[self.far_leader if directory == FAR else 1], []
+        with dongting.connect(self.cluster.endpoints) as writer, dongting.connect(leader) as reader:
             with reader.watch("top") as changes:
                 for n in range(200):
                     start = time.perf_counter()
