@@ -121,6 +121,9 @@ class Workers(unittest.TestCase):
             self.world.engine.places.learn(path, 5)
 
     def answer(self, asked: Asked) -> Answer:
+        if asked.operation in (do.SETTLE, do.TAKE_EXTEND, do.TAKE, do.TAKE_READ, do.TAKE_END):
+            if asked.body[0][:3] in (b"p.1", b"p.3") and asked.group != 5:
+                return [codes.MOVED, 9, [asked.body[0][:3], 5]]
         if asked.operation in (do.SETTLE, do.TAKE_EXTEND):
             return self.faults.get(int(asked.body[0].split(b".")[1]), DONE)
         if asked.operation not in (do.TAKE, do.TAKE_READ, do.TAKE_END):

@@ -324,6 +324,7 @@ test('a doubtful call that 0.2.0 accepted goes ahead, and warns once', async () 
     said.length = 0;
     await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
     await assert.rejects(async () => attempt(), { code: 'TIMEOUT' });
+    await new Promise(setImmediate); // Node.js delivers a warning in a later tick than a call may time out.
     assert.equal(said.length, 1, String(attempt));
     assert.match(said[0], warning);
   }
