@@ -62,6 +62,7 @@ CONSTANTS = {
     **dict.fromkeys(("ttl-ms", "lease-ms", "delay-ms", "backoff-ms", "max-backoff-ms"), HOUR_MS),
     **dict.fromkeys(("items-max", "bytes-max", "messages-max", "window-bytes"), MOST),
     "transaction_list items-max": 1000,
+    **dict.fromkeys(("parts", "root-bytes"), END),
     **dict.fromkeys(("shared", "latencies"), True),
     **dict.fromkeys(("get flags", "get_at flags", "batch_get flags"), META),
     **dict.fromkeys(("batch_put flags", "batch_remove flags"), ATOMIC),
