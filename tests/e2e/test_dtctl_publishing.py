@@ -412,13 +412,12 @@ def test_a_worker_that_starts_in_a_read_only_group_waits(workspace: Workspace) -
 def test_a_refused_mount_removes_only_its_own_directories(workspace: Workspace) -> None:
     node = with_group(workspace)
     run(node, "put -p s.o.a 1")
-    run(node, "topic add s.f --source s.o")
-    run(node, "versions s.o --count 2")
+    run(node, "quota set s.o --keys 1")
     run(node, "-g5 mkdir s")
-    check("move-subtree" not in run(node, "mount s.o.x 5", 4).err, "a move would not help")
+    check("move-subtree" not in run(node, "mount s.o.x 5", 8).err, "a move would not help")
     check_equal(run(node, "-g5 ls -R").lines, ["s."])
     run(node, "-g5 rm s")
-    says(run(node, "mount s.o.x 5", 4), "versions")
+    says(run(node, "mount s.o.x 5", 8), "quota")
     check_equal(run(node, "-g5 ls -R").lines, [])
     run(node, "move-subtree s --to 5")
 

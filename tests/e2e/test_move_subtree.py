@@ -84,7 +84,7 @@ def test_a_subtree_goes_out_on_and_back_with_all_that_it_has(workspace):
 
     dry = world.do("move-subtree", "app", "--to", "new", "--dry-run", "-o", "json")
     check_equal([dry.record()[name] for name in ("source", "target", "keys")], [1, 4, 5])
-    _says(dry, "Transactions")
+    check_equal(dry.record()["warning"], "")
     check_equal((_groups(world), _mounts(world)), ({1, 2, 3}, {"app.nested": 3}))
 
     world.do("group", "add", 4)
