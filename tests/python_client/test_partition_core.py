@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """The pure producer and partitioned worker of the Python client, with nodes that fail. No test takes any time."""
 
+import itertools
+import random
 import unittest
 from collections import Counter
 from datetime import datetime
@@ -208,7 +210,8 @@ class Workers(unittest.TestCase):
         self.assertEqual((self.world.result(self.worker.next(1)), self.worker.stopped), ([], True))
 
     def test_cancellations_do_not_renew_the_patience(self) -> None:
-        for jobs_before in 0, 4:
+        for jobs_before, seed in itertools.product((0, 4), range(8)):
+            random.seed(seed)  # It chooses the first partition.
             self.setUp()
             self.backlog = [99] * 4
             self.start()

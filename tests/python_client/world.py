@@ -2,6 +2,7 @@
 
 import logging
 import os
+import random
 import sys
 from typing import Any, Callable, Coroutine, Dict, List, NamedTuple, Optional, TypeVar
 
@@ -18,6 +19,8 @@ from dongting.links import unpack  # noqa: E402
 logging.getLogger("dongting").setLevel(
     logging.ERROR
 )  # outages are the rule here, and each one logs a warning
+
+random.seed(0)  # The client draws its pauses and turns from it.
 
 T = TypeVar("T")
 HELLO_BODY = [1, 0, 77, 1, 5, {"session_replies_max": 4}, [1], "test"]

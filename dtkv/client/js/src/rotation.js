@@ -100,8 +100,10 @@ export class Rotation {
   /** Wait for no partition of this one's group until it has answered. @param {Source} silent */
   #passOver(silent) {
     const { core } = this.#client;
-    const group = core.locate([silent.path]);
-    for (const source of this.#sources) source.silent ||= core.locate([source.path]) === group;
+    // The cache of routes forgets a group that is down, so the group that answered last stands in.
+    const groupOf = (/** @type {Source} */ source) =>
+      core.places.locate([source.path]) || source.answeringGroup;
+    for (const source of this.#sources) source.silent ||= groupOf(source) === groupOf(silent);
   }
 
   /** @param {Source} source */

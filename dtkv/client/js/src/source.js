@@ -34,6 +34,7 @@ export class Source {
   silent = false; // other partitions do not wait for it until it has answered
   waited = 0; // how long aborted calls have waited for it since it last answered
   stalled = false; // an outage has been warned of, and has not ended
+  answeringGroup = 0; // where it has last answered; 0: in the store's own group, or never
   #place;
   #options;
   #working;
@@ -86,6 +87,7 @@ export class Source {
       if (take?.unstarted.length) this.hadJobs = true;
       this.stalled = this.silent = false;
       this.waited = 0;
+      this.answeringGroup = this.#place.client.core.places.locate([this.path]);
     } catch (/** @type {any} */ error) {
       const crowded = error?.number === codes.OVER_QUOTA && this.#queueId; // too many workers wait
       if (!PASSING.includes(error?.number) && !crowded) throw error;

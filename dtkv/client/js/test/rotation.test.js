@@ -14,7 +14,7 @@ for (const hadJobs of [false, true]) {
   test(`aborts do not renew the patience with a silent partition (hadJobs: ${hadJobs})`, async (t) => {
     t.mock.method(Math, 'random', () => 0); // the silent one has the first turn
     /** @type {any} */
-    const client = { now: 0, core: { locate: String } };
+    const client = { now: 0, core: { places: { locate: String } } };
     const timers = new Set();
     t.mock.method(globalThis, 'setTimeout', (/** @type {() => void} */ wake, ms = 0) => {
       const timer = { wake, at: client.now + ms };

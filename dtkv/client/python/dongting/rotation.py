@@ -21,7 +21,6 @@ RECHECK_S = 0.25  # a partition that was empty loses its turns for so long
 
 class Rotation:
     def __init__(self, engine: Engine, sources: List[Source]) -> None:
-        self._engine = engine
         self._kernel = engine.kernel
         self._sources = sources
         self._last = random.choice(sources)  # the latest winner
@@ -98,9 +97,8 @@ class Rotation:
 
     def _pass_over(self, silent: Source) -> None:
         """Wait for no partition of this one's group until it has answered."""
-        route = self._engine.places.route
         for source in self._sources:
-            source.silent |= route([source.path]) == route([silent.path])
+            source.silent |= source.group == silent.group
 
     def _start_steps(self) -> None:
         for source in self._racing:

@@ -51,6 +51,12 @@ class Source:
         self._terms = terms
         self._queue_id = 0
         self._take: Optional[Take] = None  # the latest one
+        self._answering_group = engine.places.route([path])
+
+    @property
+    def group(self) -> int:
+        """The cache of routes forgets a group that is down, so the group that answered last stands in."""
+        return self._engine.places.route([self.path]) or self._answering_group
 
     def current(self) -> Optional[Take]:
         """The take that has or may get jobs to hand out. A spent one is ended."""
@@ -123,6 +129,7 @@ class Source:
         if reply.code in (codes.SUCCESS, codes.NOT_HELD):
             self.stalled = self.silent = False
             self.waited = 0.0
+            self._answering_group = self._engine.places.route([self.path])
             return reply.code == codes.SUCCESS
         error = refusal(reply, self.path)
         crowded = reply.code == codes.OVER_QUOTA and self._queue_id  # too many workers wait
