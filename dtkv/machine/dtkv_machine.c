@@ -577,6 +577,13 @@ uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
                : 0;
 }
 
+bool dtkv_machine_is_sharded (const dt_machine_t *self)
+{
+    const dtkv_tree_t *tree =
+        dtkv_machine_is (self) ? dtkv_store_tree (s_of_const (self)->store) : NULL;
+    return tree && (tree->mounts.count > 0 || tree->migration.index_offset > 0);
+}
+
 protocol_changed_t dtkv_machine_changed (const dt_machine_t *self, uint64_t tracked_id)
 {
     return dtkv_machine_is (self) ? dtkv_store_changed (s_of_const (self)->store, tracked_id)

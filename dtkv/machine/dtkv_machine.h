@@ -78,6 +78,9 @@ uint64_t dtkv_machine_releases (const dt_machine_t *self);
 void dtkv_machine_tell_stale (dt_machine_t *self, bool is_stale);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
+
+// Whether the group has mount points, or has jumped to a range of indexes as a mounted group does.
+bool dtkv_machine_is_sharded (const dt_machine_t *self);
 bool dtkv_machine_restores_other_digest (const dt_machine_t *self, uint64_t digest);
 
 // What replies say about a tracked path. All 0 for a machine of another kind.

@@ -286,6 +286,7 @@ const raft_machine_talk_t node_machine_talk = {
     .snapshot_check = s_snapshot_check,
     .tell_level = dtkv_machine_tell_level,
     .index_offset = s_index_offset,
+    .is_sharded = dtkv_machine_is_sharded,
     .changed = dtkv_machine_changed,
     .history = &dtkv_machine_history_ops,
     .feed = dtkv_machine_feed,

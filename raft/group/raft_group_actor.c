@@ -171,6 +171,9 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
         s_propose (self, requests);
     } else if (requests->message.type == NET_READ) {
         self->tally.reads += requests->count;
+        if (requests->min_index != 0 && self->sharded_index != 0) {
+            net_requests_replace_far_indexes (requests, self->sharded_index);
+        }
         raft_group_step (self, &(raft_event_t){
                                    .kind = RAFT_EVENT_READ,
                                    .read = {.request = requests,
@@ -248,6 +251,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
         return;
     }
     self->applied = applied->index;
+    self->sharded_index = applied->is_sharded ? applied->index + applied->index_offset : 0;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
     uint64_t wall_due_ms = applied->wall_due_ms == UINT64_MAX ? 0 : applied->wall_due_ms;
     raft_group_note_wall_timers (self, applied);

@@ -120,6 +120,7 @@ struct raft_group {
     // after them waits in `held`.
     uint64_t replay_next, replay_last; // still to be read; next > last: no replay
     uint64_t applied;                  // the machine reported
+    uint64_t sharded_index;            // The same as clients see it; 0 unless the machine is sharded.
     bool replay_reading;               // a read is on its way
     bool log_failed;                   // it said so, and answers nothing any more
     bool lost;                         // recovery, replay or install can never be finished

@@ -151,6 +151,7 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     applied->used_wall_time = self->used_wall_time;
     self->used_wall_time = false;
     applied->index_offset = s_index_offset (self);
+    applied->is_sharded = self->talk.is_sharded && self->talk.is_sharded (self->machine);
     applied->stopped = stopped;
     applied->may_want_copies =
         self->outbox ? self->talk.may_want_copies (self->machine) : RAFT_COPIES_NONE;

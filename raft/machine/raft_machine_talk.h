@@ -70,6 +70,8 @@ typedef struct {
     void (*tell_level) (dt_machine_t *machine, uint32_t level);
     // What the machine adds to positions in the log when it gives indexes to clients. It only grows.
     uint64_t (*index_offset) (const dt_machine_t *machine);
+    // Whether clients may come with the indexes of other groups (protocol_index.h).
+    bool (*is_sharded) (const dt_machine_t *machine);
     // What the reply to a request with this net_request_t.tracked_id says about the present state.
     protocol_changed_t (*changed) (const dt_machine_t *machine, uint64_t tracked_id);
     // How the machine's history survives a restart.

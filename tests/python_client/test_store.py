@@ -149,9 +149,12 @@ def test_a_tree_over_two_groups_is_one_tree(workspace: lib.Workspace) -> None:
         lib.check_equal((far.is_directory, far.is_mount, far.value), (True, True, None))
         lib.check_equal([node.path for node in store.list("app.far.b")], ["app.far.b.c"])
         lib.check_equal(store.get_many(["z", "app.far.a", "no"]), [b"z", b"app.far.a", None])
-        store.put_many({"z": "1", "app.far.a": "1"})
-        stale = store.using(stale=60)
-        lib.check_equal(stale.get_many(["z", "app.far.a"]), [b"1", b"1"])
+        for value in b"0", b"1":
+            store.put_many({"z": value, "app.far.a": value})
+            stale = store.using(stale=60, min_index=store.put("y", value))
+            lib.check_equal(stale.get_many(["z", "app.far.a"]), [value, value])
+        stale = store.using(stale=60, min_index=store.put("app.far.a", "far"))
+        lib.check_equal(stale.get("z"), b"1")  # The first group never reaches that index.
         with store.watch("app.far") as changes, store.lock("app.far.lock") as lock:
             lock.guarded.put("app.far.a", "2")
             store.put("app.far.here", "1", owned=True)

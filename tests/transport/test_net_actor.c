@@ -459,6 +459,22 @@ START_TEST (no_read_waits_for_the_index_of_another_client)
 }
 END_TEST
 
+START_TEST (the_index_of_another_group_makes_a_stale_read_linearizable)
+{
+    const uint64_t present = UINT64_C (1) << 28, others[] = {present - 1000, 57, 2 * present};
+    s_push (1, (protocol_request_t){
+                   .operation = READ, .read_mode = PROTOCOL_READ_STALE, .min_index = present + 5});
+    s_push (1, (protocol_request_t){
+                   .operation = READ, .read_mode = PROTOCOL_READ_STALE, .min_index = others[_i]});
+    s_turn ();
+    net_requests_t *reads = s_world.groups[0].batches[0];
+    ck_assert_uint_eq (reads->count, 2);
+    net_requests_replace_far_indexes (reads, present);
+    ck_assert_uint_eq (reads->min_index, present + 5);
+    ck_assert_uint_eq (reads->read_mode, _i == 0 ? PROTOCOL_READ_STALE : PROTOCOL_READ_LINEARIZABLE);
+}
+END_TEST
+
 START_TEST (a_frame_full_of_nonsense_is_not_answered_with_a_book)
 {
     s_ask_at_once (5000, UNKNOWN, 1, 0);
@@ -572,6 +588,7 @@ int main (void)
     tcase_add_loop_test (facts, a_full_node_admits_only_waits_and_upkeep, 0,
                          sizeof s_classes / sizeof *s_classes);
     tcase_add_test (facts, no_read_waits_for_the_index_of_another_client);
+    tcase_add_loop_test (facts, the_index_of_another_group_makes_a_stale_read_linearizable, 0, 3);
     tcase_add_test (facts, a_frame_full_of_nonsense_is_not_answered_with_a_book);
     tcase_add_test (facts, a_group_is_told_how_long_its_clients_wait);
     tcase_add_test (facts, answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its_id);

@@ -7,6 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_index.h"
 #include "transport/protocol/protocol_operation.h"
 
 uint64_t net_client_owner (const net_client_t *client)
@@ -48,6 +49,21 @@ net_requests_t *net_requests_copy (const net_requests_t *self, uint32_t at)
     copy->items->body = data;
     copy->items->trace_at = item->body_bytes;
     return copy;
+}
+
+void net_requests_replace_far_indexes (net_requests_t *self, uint64_t present)
+{
+    self->min_index = 0;
+    for (net_request_t *item = self->items; item < self->items + self->count; item++) {
+        if (item->min_index != 0 && protocol_index_is_far (item->min_index, present)) {
+            item->min_index = 0;
+            if (self->read_mode == PROTOCOL_READ_STALE) {
+                self->read_mode = PROTOCOL_READ_LINEARIZABLE;
+                self->age_ms_max = 0;
+            }
+        }
+        self->min_index = item->min_index > self->min_index ? item->min_index : self->min_index;
+    }
 }
 
 net_requests_t *net_requests_split (net_requests_t *self, net_wanted_fn *wanted, void *argument)

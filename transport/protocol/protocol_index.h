@@ -7,6 +7,7 @@
 #ifndef PROTOCOL_INDEX_H
 #define PROTOCOL_INDEX_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum {
@@ -30,6 +31,12 @@ static inline uint64_t protocol_index_apart (uint32_t group, uint64_t own, uint6
         start += group % 2 ? step : 0;
     }
     return start < least ? start + PROTOCOL_INDEX_ROUND : start;
+}
+
+// Whether an index is so far from a group's present one that it is probably another group's.
+static inline bool protocol_index_is_far (uint64_t index, uint64_t present)
+{
+    return (index > present ? index - present : present - index) >= PROTOCOL_INDEX_DISTANCE / 2;
 }
 
 #endif // PROTOCOL_INDEX_H

@@ -68,7 +68,7 @@ static int s_complete (dt_client_t *self, dt_bytes_t path, dt_call_options_t opt
     }
     client_walk_t walk = client_walk (self, path, options, 0);
     walk.options.flags = DT_KEYS_ONLY;
-    options.min_index = 0; // It is an index of the first group.
+    client_route_leave_group (&options);
     dt_result_t *last = NULL;
     int code = DT_SUCCESS;
     for (; code == DT_SUCCESS && client_walk_next (&walk); count.uncounted--) {

@@ -220,7 +220,9 @@ static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
     };
     dt_call_options_t options = self->options;
     options.group = part->group;
-    options.min_index = is_first ? options.min_index : 0; // It is an index of the first group.
+    if (!is_first) {
+        client_route_leave_group (&options);
+    }
     dt_result_free (&self->result);
     WAIT_FOR (self->client, &self->result, client_send, DT_OPERATION_DIFF, body, 8, &options);
 }

@@ -74,6 +74,12 @@ static bool s_is_stray (s_gather_t *self, const dt_result_t *result)
         self->waits = true;
         return true;
     }
+    if (result->group != self->client->options.group && self->min_index != 0 &&
+        self->options.read_mode == DT_READ_STALE) {
+        self->options.min_index = self->min_index;
+        client_route_leave_group (&self->options);
+        return true;
+    }
     for (uint32_t i = 0; i < self->parts; i++) {
         if (self->results[i]->group == result->group) { // it was sent on there: two indexes
             return true;

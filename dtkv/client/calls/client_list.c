@@ -147,7 +147,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
 {
     dt_buffer_t path = {0};
     dt_call_options_t options = self->options;
-    options.min_index = 0; // of this group
+    client_route_leave_group (&options);
     if (self->path.bytes) {
         dt_buffer_append (&path, self->path.data, self->path.bytes);
         dt_buffer_append (&path, ".", 1);

@@ -64,7 +64,7 @@ static int s_list_mounted (s_listing_t *self, const client_walk_t *walk)
         }
     }
     self->options.group = walk->group;
-    self->options.min_index = 0; // It is an index of the first group.
+    client_route_leave_group (&self->options);
     const int code = walk->code ? walk->code : s_list_group (self, walk->path);
     if (code == DT_UNKNOWN_GROUP || code == DT_TIMEOUT || code == DT_NOT_LEADER ||
         code == DT_NOT_READY) {

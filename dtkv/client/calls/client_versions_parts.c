@@ -8,6 +8,7 @@
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/client/wire/client_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -59,7 +60,7 @@ static bool s_next (s_walk_t *self)
     dt_buffer_clear (&self->path);
     dt_buffer_append (&self->path, path.data, path.bytes);
     if (self->visits++ > 0) {
-        self->options.min_index = 0; // It is an index of the first group.
+        client_route_leave_group (&self->options);
     }
     return true;
 }

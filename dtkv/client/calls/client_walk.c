@@ -1,6 +1,7 @@
 #include "dtkv/client/calls/client_walk.h"
 
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/request/client_route.h"
 
 enum { ENOUGH = -1 }; // No code has this number.
 
@@ -54,7 +55,7 @@ static bool s_open_next (client_walk_t *self)
     self->options.group = header.group;
     self->options.flags |= DT_RECURSIVE | DT_MOUNTS_ONLY;
     self->list = dt_list_open (self->client, path, 0, &self->options);
-    self->options.min_index = 0; // It is an index of the first group.
+    client_route_leave_group (&self->options);
     return true;
 }
 

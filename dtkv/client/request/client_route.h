@@ -38,6 +38,17 @@ static inline void client_route_note_session (dt_client_t *self, const dt_call_o
     }
 }
 
+// Adapt the options of a read that continues in another group. Its min_index means nothing there, but a
+// linearizable read includes that write too.
+static inline void client_route_leave_group (dt_call_options_t *options)
+{
+    if (options->min_index != 0 && options->read_mode == DT_READ_STALE) {
+        options->read_mode = DT_READ_LINEARIZABLE;
+        options->max_age_ms = 0;
+    }
+    options->min_index = 0;
+}
+
 // A node answered that the request belongs elsewhere, or that there is no such group: send it on.
 // False: the result is final; *result says more then.
 bool client_route_answered (dt_client_t *self, uint32_t slot, dt_result_t *result);

@@ -314,6 +314,15 @@ export function guardsAmong(given, hasMissedLock) {
   return [...guards.values()];
 }
 
+/**
+ * The options of a read that continues in another group. An index means nothing there, but a linearizable read includes
+ * that write too.
+ * @template {import('../index.js').Options} T @param {T} options @returns {T}
+ */
+export function elsewhere(options) {
+  return options?.minIndex ? { ...options, minIndex: undefined, stale: undefined } : options;
+}
+
 /** The protocol's options of a read. @param {import('../index.js').Options} options */
 export function reading({ stale, minIndex }) {
   if (!stale && minIndex === undefined) return undefined;

@@ -14,7 +14,15 @@ import { acquire, contender } from './lock.js';
 import { Mirror } from './mirror.js';
 import { LISTING, asking } from './operation.js';
 import * as op from './operations.js';
-import { checkOptions, guardsAmong, guardsOf, optionsAt, ownOptions, reading } from './options.js';
+import {
+  checkOptions,
+  elsewhere,
+  guardsAmong,
+  guardsOf,
+  optionsAt,
+  ownOptions,
+  reading,
+} from './options.js';
 import { Partitioned, partitionedAdd } from './partitions.js';
 import { diffPages, diffPart } from './past.js';
 import { Producer, producerRemove, toProducer } from './producer.js';
@@ -338,7 +346,7 @@ export class Store extends WithMethods {
    */
   async *#mounted(path, name, options, start, entered) {
     const mount = [op.text(path), name].filter(Boolean).join('.');
-    const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+    const there = elsewhere(options);
     for await (const item of this.#subtree(mount, there, start, entered)) {
       yield { ...item, name: `${name}.${item.name}` };
     }
@@ -386,7 +394,7 @@ export class Store extends WithMethods {
       /** @type {Set<string>} */ const mounts = new Set();
       if (page.uncounted) await this.#mounts(path, options, mounts);
       if (mounts.size !== page.uncounted) continue;
-      const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+      const there = elsewhere(options);
       for (const name of mounts) {
         const mount = [op.text(path), name].filter(Boolean).join('.');
         page.count += (await this.#count(mount, there).catch(unlessEmpty)) ?? 0;
@@ -399,7 +407,7 @@ export class Store extends WithMethods {
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
     const options = optionsAt(arguments, 3);
-    const there = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+    const there = elsewhere(options);
     const pages = diffPages((part, after) =>
       this.#run(
         (own) => diffPart(op.diff(path, from, to, own, after), part),
@@ -437,7 +445,7 @@ export class Store extends WithMethods {
       /** @type {Set<string>} */ const mounts = new Set();
       await this.#mounts(path, { ...options, recursive: true }, mounts).catch(unlessEmpty);
       for (const name of mounts) paths.push(path ? `${path}.${name}` : name);
-      options = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+      options = elsewhere(options);
     }
     return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
   }

@@ -52,7 +52,7 @@ async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted:
         mounts = await mounts_below(engine, options, path) if uncounted else []
         if len(mounts) == sum(uncounted):
             for mount in mounts:  # An index of one group means nothing in another.
-                total += await _count_tree(engine, options._replace(min_index=0), mount, True)
+                total += await _count_tree(engine, options.elsewhere(), mount, True)
             return int(total)
     raise error_of(BUSY, "the mount points below the path keep changing")
 

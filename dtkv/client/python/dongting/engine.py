@@ -51,6 +51,10 @@ class Options(NamedTuple):
     wait: float = 0.0  # the node may hold the request for so long without counting as silent
     persists: Optional[Callable[[], bool]] = None  # while true, an outage restarts the timeout
 
+    def elsewhere(self) -> "Options":
+        """For another group. An index means nothing there, but a linearizable read includes that write too."""
+        return self._replace(min_index=0, stale=None) if self.min_index else self
+
 
 class Engine:
     def __init__(

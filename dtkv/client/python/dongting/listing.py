@@ -116,7 +116,7 @@ class Listing:
 
     def _options_for(self, path: bytes) -> "Options":
         """An index of one group means nothing in another."""
-        return self._options if path == self._top else self._options._replace(min_index=0)
+        return self._options if path == self._top else self._options.elsewhere()
 
     async def _find_mounts(self, path: bytes) -> None:
         """Add the present mount points below a path to those that are known."""

@@ -90,7 +90,7 @@ class Partitions:
     def __init__(self, engine: Engine, options: Options, path: Path, count: int) -> None:
         self.paths = tuple(_child(path, number) for number in range(count))
         self._engine = engine
-        self._options = options._replace(min_index=0)  # an index means nothing in another group
+        self._options = options.elsewhere()
         self._turn = random.randrange(count)  # where the last messages without a key went
 
     @classmethod

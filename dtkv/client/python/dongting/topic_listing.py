@@ -20,7 +20,7 @@ async def list_topics(engine: Engine, options: Options, top: bytes) -> List[Topi
             for after, topic, *_ in items:
                 found[after] = to_topic(after, topic)
         paths += await mounts_below(engine, options, path)
-        options = options._replace(min_index=0)  # an index of one group means nothing in another
+        options = options.elsewhere()
     return [found[path] for path in sorted(found)]
 
 
