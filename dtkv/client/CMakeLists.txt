@@ -24,6 +24,7 @@ add_library (dt_client_objects OBJECT
     coordination/client_job_lease.c coordination/client_job_search.c coordination/client_thread.c coordination/client_worker.c
     coordination/client_election.c coordination/client_lock_object.c coordination/client_lock_state.c
     coordination/client_objects.c coordination/client_watch_body.c coordination/client_watch_object.c
+    coordination/client_watch_io.c
     coordination/client_watch_cursor.c coordination/client_watch_events.c coordination/client_watch_merge.c
     coordination/client_watch_gather.c coordination/client_watch_piece.c coordination/client_watch_state.c
     mirror/client_mirror.c mirror/client_tree.c mirror/client_value.c mirror/client_view.c

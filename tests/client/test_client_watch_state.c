@@ -510,7 +510,7 @@ static void s_use (unsigned pace)
     }
 }
 
-// --- what client_watch_object.c does -------------------------------------------------------------
+// --- what client_watch_io.c does -----------------------------------------------------------------
 
 static void s_carry (void)
 {

@@ -15,7 +15,7 @@ typedef struct {
     uint64_t ticket;
     uint32_t group;  // 0: any entry that has been promised by now.
     uint32_t source; // The group whose tie has named it.
-    bool is_sought;  // The streams have been opened anew since then.
+    bool is_sought;  // The streams have been reopened since then.
 } client_missing_t;
 
 // What a stream has said last about the entries that are still to come.

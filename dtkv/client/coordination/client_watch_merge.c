@@ -285,7 +285,7 @@ static bool s_await (client_merge_t *self, const client_missing_t *entry)
     return may_come;
 }
 
-// Open all streams anew, so that their horizons are later than what the gathering knows.
+// Reopen all streams, so that their horizons are later than what the gathering knows.
 static void s_seek (client_merge_t *self)
 {
     client_missing_t *missing;

@@ -9,7 +9,7 @@
  * other entry that concerns the watch.
  * Settled: once everything up to `index` has been taken from a stream, no entry with a ticket up to `ticket` follows.
  * Missing: an entry that has not come yet; group 0 stands for every entry that has been promised by now. `source` is the
- * group whose tie has named it. isSought: the streams have been opened anew since then.
+ * group whose tie has named it. isSought: the streams have been reopened since then.
  * @typedef {{ type: 'tie', index: number, ticket: number, others: number[] }} Tie
  * @typedef {{ index: number, ticket: number, isInDoubt: boolean }} Settled
  * @typedef {{ group: number, ticket: number, source?: number, isSought?: boolean }} Missing

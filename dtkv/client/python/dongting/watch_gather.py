@@ -35,7 +35,7 @@ class Gathering:
         self.before = before  # None: it ends a state, so changes are given as they come
         # With the group whose tie has named each.
         self.missing: Dict[Entry, Optional[int]] = {} if before else {ANY_PROMISED: None}
-        self.sought: Set[Entry] = set()  # the streams have been opened anew since they were missed
+        self.sought: Set[Entry] = set()  # the streams have been reopened since they were missed
         self.changes: List[Any] = []
         self._seen: Set[Entry] = set()
         self._weight = 0
