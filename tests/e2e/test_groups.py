@@ -372,6 +372,8 @@ def test_level_follows_a_mount_point_to_a_node_without_the_first_group(workspace
     lib.until(lambda: side.ctl("ping", code=None).code == 0, "the second node answers", period_s=0.1)
     cluster.nodes[1].ctl("group", "add", "104", "--voters", "2", "--node", place)
     cluster.nodes[1].ctl("mount", "e", "104")
+    own = cluster.nodes[1].ctl("put", "e.key", "x", "-o", "json").record()["index"]
+    check(own > 1 << 24, "the group has its own indexes, although the endpoint does not host it")
     for node, verb in ((cluster.nodes[1], "raise"), (cluster.nodes[1], "show"), (side, "show")):
         groups = [record["group"] for record in node.ctl("level", verb, "-o", "json").records()]
         check(104 in groups, f"level {verb} at {node.name}: {groups}")

@@ -6,6 +6,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
+#include "dtkv/client/calls/client_sync.h"
 
 static int s_call_nil (dt_client_t *self, const client_call_t *call)
 {
@@ -68,6 +69,20 @@ int dt_client_status_async (dt_client_t *self, const dt_call_options_t *options,
 {
     client_call_t call = {DT_OPERATION_STATUS, SLOT_SAFE, options, callback, user, {0}};
     return s_call_nil (self, &call);
+}
+
+static int s_group_status_async (dt_client_t *self, const dt_call_options_t *options,
+                                 dt_callback_t *callback, void *user)
+{
+    client_call_t call = {DT_OPERATION_STATUS, SLOT_SAFE, options, callback, user, {0}};
+    call.route.seeks_host = true;
+    return s_call_nil (self, &call);
+}
+
+int client_group_status (dt_client_t *self, const dt_call_options_t *options,
+                         dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, s_group_status_async, options);
 }
 
 int dt_client_admin_async (dt_client_t *self, dt_admin_t operation, dt_bytes_t body,

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "transport/protocol/protocol_index.h"
 
@@ -75,7 +76,7 @@ static bool s_has_level (const client_handover_t *self, const dt_call_options_t 
     dt_result_t *result = NULL;
     dt_iterator_t items;
     uint64_t level = 0;
-    const bool is_read = dt_client_status (self->client, options, &result) == DT_SUCCESS &&
+    const bool is_read = client_group_status (self->client, options, &result) == DT_SUCCESS &&
                          dt_result_status (result, &items);
     for (dt_status_item_t item; is_read && dt_status_item_next (&items, &item);) {
         if (item.name.bytes == 5 && memcmp (item.name.data, "level", 5) == 0) {

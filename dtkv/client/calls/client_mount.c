@@ -173,7 +173,7 @@ static int s_name_holder (s_mount_t *self, uint32_t *group)
     options.group = 0;
     options.guard_count = 0;
     dt_result_free (&self->result);
-    int code = dt_client_status (self->client, &options, &self->result);
+    int code = client_group_status (self->client, &options, &self->result);
     if (code) {
         return code;
     }

@@ -29,6 +29,10 @@ int client_waiter_wait (client_waiter_t *self, int submitted);
               : client_waiter_wait (&waiter,                                                       \
                                     call (self, __VA_ARGS__, client_waiter_done, &waiter))
 
+// Like dt_client_status, but a node that does not host the group redirects the request.
+int client_group_status (dt_client_t *self, const dt_call_options_t *options,
+                         dt_result_t **result_p);
+
 // The result and all it points to, in one allocation.
 dt_result_t *client_result_copy (const dt_result_t *result);
 

@@ -504,7 +504,7 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
                         group,
                         numbered,
                         call->flags & SLOT_ASIDE,
-                        s_is_for_node (call->operation),
+                        s_is_for_node (call->operation) && !call->route.seeks_host,
                         s_at (client, call)};
     self->lane = client_lanes_find (&self->side->lanes, &key);
     if (!self->lane) {
