@@ -28,7 +28,7 @@ def switching(workspace: lib.Workspace) -> lib.Node:
 
 def test_dtctl_waits_through_a_switch_and_an_ordinary_call_ends(workspace: lib.Workspace) -> None:
     node = switching(workspace)
-    for command in ("get", "m.k"), ("read", "m.t"), ("read", "m.t", "--follow"):
+    for command in ("get", "m.k"), ("read", "m.t"):
         ran = node.ctl("-t", "2s", *command, code=4)
         check(SWITCHING in ran.err, ran.err)
 
@@ -36,17 +36,22 @@ def test_dtctl_waits_through_a_switch_and_an_ordinary_call_ends(workspace: lib.W
 
     worker = node.ctl_start("-t", "1s", "work", "m.t", "--consumer", "q", "-n", "1", "--", "cat")
     waiter = node.ctl_start("-t", "1s", "lock", "m.l", "--", "echo", "held")
-    for process in worker, waiter:
+    follow = ("-t", "1s", "read", "m.t", "--follow", "-n", "1")
+    readers = [node.ctl_start(*follow), node.ctl_start(*follow, "--consumer=c", "--from=first")]
+    for process in worker, waiter, *readers:
         line = process.stderr.readline().decode()
         check(SWITCHING in line and "still trying" in line, line)
-    worker.send_signal(signal.SIGSTOP)  # A real move brings its topics along.
+    for process in worker, *readers:
+        process.send_signal(signal.SIGSTOP)  # A real move brings its topics along.
     node.ctl("mount", "m", "5")
     node.ctl("topic", "add", "m.t")
     node.ctl("publish", "m.t", "job")
-    worker.send_signal(signal.SIGCONT)
-    for process, printed in (worker, b"job"), (waiter, b"held"):
+    for process in worker, waiter, *readers:
+        process.send_signal(signal.SIGCONT)
         out, _ = process.communicate(timeout=lib.WAIT_S)
-        check_equal((process.returncode, out.strip()), (0, printed))
+        check_equal(
+            (process.returncode, out.strip()), (0, b"held" if process is waiter else b"job")
+        )
 
 
 def test_http_waits_outlast_a_switch_or_end_as_in_an_outage(workspace: lib.Workspace) -> None:
@@ -58,7 +63,7 @@ def test_http_waits_outlast_a_switch_or_end_as_in_an_outage(workspace: lib.Works
         answer = http_.ask(method, "/v1/" + path, text, {"Content-Type": "application/json"})
         return f"{answer.status} {answer.json().get('error', '')}"
 
-    with concurrent.futures.ThreadPoolExecutor(8) as pool:
+    with concurrent.futures.ThreadPoolExecutor(12) as pool:
 
         def waits(wait_ms: int) -> list[Any]:
             return [
@@ -69,7 +74,13 @@ def test_http_waits_outlast_a_switch_or_end_as_in_an_outage(workspace: lib.Works
 
         long = waits(25000)
         ordinary = pool.submit(ask, "keys/m/k")
-        check_equal([each.result() for each in waits(1)], ["504 TIMEOUT"] * 3)
+        finishing = [
+            pool.submit(ask, "jobs/m/t/q", do="ack", token=1, offset=0),
+            pool.submit(ask, "jobs/m/t/q", do="extend", token=1),
+            pool.submit(ask, "keys/m/k", do="renew"),
+            pool.submit(ask, "locks/m/l", do="renew", session=str(1 << 63 | 7), token=1),
+        ]
+        check_equal([each.result() for each in waits(1) + finishing], ["504 TIMEOUT"] * 7)
         check_equal(ordinary.result(), "409 MOVED")
         check(not any(each.done() for each in long), "the long waits continue")
         node.ctl("mount", "m", "5")

@@ -53,16 +53,45 @@ static int s_take_flags (s_read_t *self)
     return rc || !consumer.data ? rc : dtctl_check_consumer (dtctl, "--consumer", consumer);
 }
 
+// Judge a failed request. 0: try again, because a follower outlasts an outage once it has started,
+// or has met the switch of a move.
+static int s_fail (s_read_t *self, const char *action, int code, const dt_result_t *result)
+{
+    const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
+    const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
+                           client_result_is_hidden_outage (result);
+    const bool is_switching = result && client_result_is_switching (result);
+    const bool has_begun = self->position.topic_id || is_switching || self->reported_ms;
+    if (!self->what.follow || !has_begun || !is_outage) {
+        return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
+    }
+    if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
+        const dt_bytes_t why = is_switching ? result->message : dt_text (dt_code_text (code));
+        dtctl_complain ("%s %s: %.*s; still trying", action, self->dtctl->args.arguments[0],
+                        (int) why.bytes, (const char *) why.data);
+        self->reported_ms = dtctl_now_ms ();
+    }
+    service_sleep (S_RETRY_MS);
+    return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
+}
+
 // Say so if the consumer's position overrides --from.
-static int s_note_override (const s_read_t *self)
+static int s_note_override (s_read_t *self)
 {
     const dt_bytes_t name = self->what.consumer;
     if (!name.data || !dtctl_args_has (&self->dtctl->args, "from")) {
         return 0;
     }
-    dt_topic_t topic;
+    dt_topic_t topic = {0};
     dt_result_t *result = NULL;
-    const int rc = dtctl_topic_get (self->dtctl, self->position.topic, &topic, &result);
+    int code, rc;
+    do {
+        const dt_call_options_t options = dtctl_call_options (self->dtctl, 0);
+        dt_result_free (&result);
+        code = dt_client_topic_get (self->dtctl->client, self->position.topic, &options, &result);
+        rc = code ? s_fail (self, "read", code, result) : 0;
+    } while (code && rc == 0);
+    rc = rc || dt_result_topic (result, &topic) ? rc : dtctl_fail_answer ("read");
     for (dt_consumer_t consumer; rc == 0 && dt_consumer_next (&topic.consumers, &consumer);) {
         if (!consumer.is_queue && consumer.name.bytes == name.bytes &&
             memcmp (consumer.name.data, name.data, name.bytes) == 0) {
@@ -74,27 +103,6 @@ static int s_note_override (const s_read_t *self)
     }
     dt_result_free (&result);
     return rc;
-}
-
-// Judge a failed request. 0: try again, because a follower that has started outlasts an outage.
-static int s_fail (s_read_t *self, const char *action, int code, const dt_result_t *result)
-{
-    const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
-    const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
-                           client_result_is_hidden_outage (result);
-    const bool is_switching = result && client_result_is_switching (result);
-    if (!self->what.follow || !self->position.topic_id || !is_outage) {
-        code = is_switching ? DT_MOVED : code; // A following reader calls it a timeout.
-        return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
-    }
-    if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
-        const dt_bytes_t why = is_switching ? result->message : dt_text (dt_code_text (code));
-        dtctl_complain ("%s %s: %.*s; still trying", action, self->dtctl->args.arguments[0],
-                        (int) why.bytes, (const char *) why.data);
-        self->reported_ms = dtctl_now_ms ();
-    }
-    service_sleep (S_RETRY_MS);
-    return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
 }
 
 static int s_save (s_read_t *self, const dt_position_t *position)

@@ -285,8 +285,8 @@ bool console_fail (console_call_t *self, int code, const dt_result_t *result)
         }
         s_hint_quorum (self);
     }
-    // A program that polls asks again after an outage, but would give up after a 409.
-    code = self->is_poll && client_result_is_switching (result) ? DT_TIMEOUT : code;
+    // Such a program asks again after an outage, but would give up after a 409.
+    code = self->persists && client_result_is_switching (result) ? DT_TIMEOUT : code;
     // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to
     // the nodes of a path's group, and 404 would pass for "there is no such key".
     const char *target = self->request->target;

@@ -75,7 +75,7 @@ struct console_call {
     dt_client_t *client;           // of who asks
     dt_buffer_t path;              // of the key, behind the route's part of the address
     bool directory;                // it ended with a slash
-    bool is_poll;                  // It has asked to wait for jobs, messages or a lock.
+    bool persists;                 // It waits for work or a lock, or settles or renews one.
     bool has_turn;                 // See console_call_take_turn.
     console_condition_t condition; // All lines of If-Match and If-None-Match.
     dt_call_options_t reading;     // How to read. Only console_stale_run sets it.

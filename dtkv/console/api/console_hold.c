@@ -13,6 +13,7 @@
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_wait.h"
+#include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
 
 enum {
@@ -24,6 +25,8 @@ enum {
     REPEAT_MS = 1000,         // A waiter renews its place this often.
     LOOK_MS = 25,             // A waiter that may not watch its place reads it at most this often.
     GROUPS_MAX = 8,           // That a request may pass on its way to the lock.
+    SWITCH_MS = 5000,         // A renewal or release waits this long for the switch of a move,
+    SWITCH_RETRY_MS = 100,    // and tries this often.
 };
 
 typedef enum { S_ACQUIRE, S_RENEW, S_RELEASE } s_step_t;
@@ -104,7 +107,8 @@ static int s_send (s_hold_t *self, s_step_t step)
 // the group behind a mount point, so the session may have to be opened again there.
 static int s_open_and_send (s_hold_t *self, s_step_t step)
 {
-    for (int i = 0; i < GROUPS_MAX; i++) {
+    const service_retry_t retry = service_retry (SWITCH_MS, SWITCH_RETRY_MS, NULL);
+    for (int i = 0; i < GROUPS_MAX || (step != S_ACQUIRE && service_retry_wait (&retry)); i++) {
         const uint32_t group = self->group;
         int code = s_open (self);
         if (code != DT_SUCCESS) {
@@ -347,7 +351,7 @@ static void s_contend (s_hold_t *self, uint64_t wait_ms)
     self->request.wait_ms = wait_ms ? PLACE_MS : 0;
     self->session = DT_SESSION_WISHED | call->env->entropy (call->env);
     self->code = s_open_and_send (self, S_ACQUIRE);
-    call->is_poll = wait_ms > 0;
+    call->persists = wait_ms > 0;
     const bool waits = (self->code == DT_LOCK_BY_OTHER && wait_ms > 0) ||
                        console_wait_is_for_move (call, call->result, self->deadline_ms);
     if (waits && console_wait_begin (call, s_decide)) {

@@ -207,7 +207,7 @@ void console_messages_get (console_call_t *call)
         !console_call_id (call, "topic_id", &self.read.topic_id)) {
         return;
     }
-    call->is_poll = wait_ms > 0;
+    call->persists = wait_ms > 0;
     if (!s_read_start (call, &self.read)) {
         return;
     }

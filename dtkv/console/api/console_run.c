@@ -310,6 +310,7 @@ static const http_kind_t *s_kind_of_action (console_call_t *call)
     } else if (json_integer_value (json_object_get (body, "wait_ms")) > 0) {
         kind = call->run.route->run == console_hold ? &s_queueing : &console_waiting;
     }
+    call->persists = kind == &s_finishing;
     json_decref (body);
     return kind;
 }

@@ -277,7 +277,7 @@ void console_take (console_call_t *call)
     self.take.count = (uint32_t) count;
     self.take.lease_ms = (uint32_t) lease_ms;
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
-    call->is_poll = wait_ms > 0;
+    call->persists = wait_ms > 0;
     if (wait_ms == 0) {
         int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,
                                    console_reply (call));
