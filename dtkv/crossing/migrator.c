@@ -90,6 +90,24 @@ static void s_visit (void *argument, const raft_inspected_t *seen)
     }
 }
 
+// Takes the job.
+static void s_start (migrator_job_t *job)
+{
+    if (cluster_actor_spawn ("move", s_run_job, job)) {
+        job->next = job->migrator->jobs;
+        job->migrator->jobs = job;
+    } else {
+        s_free_job (job);
+    }
+}
+
+void migrator_note_unmoved (migrator_t *self, uint64_t token, uint32_t target)
+{
+    if (protocol_subtree_has_own_target (token, target) && !self->service.is_stopping) {
+        s_start (s_want (&(s_round_t){.migrator = self}, target, migrator_drop_unused));
+    }
+}
+
 static void s_round (migrator_t *self)
 {
     s_round_t round = {.migrator = self};
@@ -100,9 +118,8 @@ static void s_round (migrator_t *self)
         round.wanted = job->next;
         // Each batch of sessions is a job of its own, so that no client waits for an earlier one.
         const bool is_new = job->run == migrator_identify || !s_is_running (self, job);
-        if (is_new && migrator_leads (job) && cluster_actor_spawn ("move", s_run_job, job)) {
-            job->next = self->jobs;
-            self->jobs = job;
+        if (is_new && migrator_leads (job)) {
+            s_start (job);
         } else {
             s_free_job (job);
         }

@@ -36,6 +36,10 @@ migrator_job_fn migrator_send_subtree; // In the source, until the move has ende
 migrator_job_fn migrator_ask_sources;  // In the target, while it has an arrival or guest sessions.
 migrator_job_fn migrator_identify;     // In the target, once.
 migrator_job_fn migrator_run_line;     // In a group that has waiting moves, until all have begun.
+migrator_job_fn migrator_drop_unused;  // In a group that was created for a move, once.
+
+// Call this when a move has failed or been cancelled. It starts migrator_drop_unused if that applies.
+void migrator_note_unmoved (migrator_t *self, uint64_t token, uint32_t target);
 
 // For one tap of a change feed, until it has no more such work.
 migrator_job_fn migrator_deliver_changes;

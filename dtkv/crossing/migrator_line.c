@@ -179,6 +179,7 @@ static void s_take_refusal (s_line_t *self, const protocol_waiting_t *waiting, c
         dt_log_warn (self->job->migrator->service.env, "moves",
                      "group %" PRIu32 ": the waiting move of a subtree has failed: %s",
                      self->job->group_id, text);
+        migrator_note_unmoved (self->job->migrator, move->token, move->subtree.target);
     }
 }
 

@@ -740,6 +740,10 @@ void migrator_send_subtree (migrator_job_t *job)
             migrator_pause (job, self.pause_ns); // The source may be refusing its own step.
         }
     }
+    if (self.seen.phase == PROTOCOL_SUBTREE_FAILED ||
+        self.seen.phase == PROTOCOL_SUBTREE_CANCELLED) {
+        migrator_note_unmoved (job->migrator, self.seen.token, self.seen.target);
+    }
     dt_buffer_deinit (&self.seen.path);
     dt_buffer_deinit (&self.seen.note);
     dt_buffer_deinit (&self.quotas);

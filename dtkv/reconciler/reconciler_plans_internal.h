@@ -49,9 +49,18 @@ typedef struct {
     int64_t percent_ns;                 // A subtree's progress is not recorded again before then.
 } reconciler_run_t;
 
+// What this reconciler remembers of a group that was created for a move which did not take place.
+typedef struct {
+    uint64_t plan_id;   // 0 if the slot has never been used.
+    bool is_judged;     // The group has been found to be unused, in use or gone.
+    bool has_begun;     // A node has removed its replica.
+    cluster_ids_t left; // The nodes that have yet to do so.
+} reconciler_target_t;
+
 struct reconciler_plans {
     const reconciler_port_t *port;
     reconciler_run_t runs[CLUSTER_PLANS_MAX];
+    reconciler_target_t targets[CLUSTER_PLANS_MAX];
     reconciler_worker_t *workers; // The oldest first.
     uint32_t fibers_count;        // Workers and other fibers that have not ended.
     uint64_t current_id;          // The plan that had the last turn.
@@ -115,6 +124,10 @@ int reconciler_plans_begin_subtree (reconciler_plans_t *self, reconciler_run_t *
 
 // Start, follow or cancel the move of a subtree, whose plan is RUNNING or CANCELLING.
 int reconciler_plans_follow_subtree (reconciler_plans_t *self, reconciler_run_t *run);
+
+// Remove the unused groups that were created for moves which have failed or been cancelled since a
+// wall-clock time. What cannot be done now is left to the next call.
+int reconciler_plans_drop_targets (reconciler_plans_t *self, uint64_t since_ms);
 
 // Keep the plan's message in line with what it waits for, which is empty if it does not wait.
 int reconciler_plans_report (reconciler_plans_t *self, reconciler_run_t *run, const char *reason);

@@ -15,6 +15,9 @@
 // A voter of the catalog's group that is not healthy for this long is replaced.
 #define FAILED_NS RECONCILER_MS (30000)
 
+// An earlier reconciler may not have dealt with the plans that ended this long before the term.
+enum { INHERITED_MS = 60000 };
+
 // The pause after work that has failed. It doubles each time.
 #define PAUSE_MIN_NS RECONCILER_MS (500)
 #define PAUSE_MAX_NS RECONCILER_MS (30000)
@@ -251,6 +254,7 @@ void reconciler_plans_sweep (reconciler_plans_t *self)
 {
     s_retry_t retry = {0};
     s_retry_t supply_retry = {0};
+    const uint64_t since_ms = (uint64_t) self->port->env->wall_ms (self->port->env) - INHERITED_MS;
     int rc = 0;
     while (!reconciler_is_over (rc)) {
         rc = s_supply_if_due (self, &supply_retry);
@@ -258,6 +262,7 @@ void reconciler_plans_sweep (reconciler_plans_t *self)
             rc = s_sweep_groups (self);
             s_note_result (&retry, rc == 0);
         }
+        rc = reconciler_is_over (rc) ? rc : reconciler_plans_drop_targets (self, since_ms);
         int64_t due_ns = self->lacking.count > 0 ? supply_retry.due_ns : retry.due_ns;
         rc = reconciler_is_over (rc) ? rc : s_rest (self->port, due_ns, SWEEP_PACE_NS);
     }

@@ -174,6 +174,46 @@ def test_a_part_returns_to_a_former_group_and_its_parent_follows(workspace):
     check_equal((_mounts(world), world.do("ls", "-R", "app").text), ({"app": 2}, before))
 
 
+def test_a_group_that_would_come_twice_is_refused_with_a_command_that_works(
+    workspace: lib.Workspace,
+) -> None:
+    world = Single(workspace, 2, 3)
+    world.do("put", "-p", "app.db.x.key", "kept")
+    world.do("move-subtree", "app.db", "--to", 2)
+    for path, target, mount in (("app.db.x", 1, "2 at app.db"), ("app", 4, "4 at app.db.x")):
+        ran = world.do("move-subtree", path, "--to", target, code=REFUSED)
+        _says(ran, f"group {target} would come twice", f"mounts group {mount}\n")
+        world.do(*ran.err.split("run dtctl ")[1].split())
+    check_equal(_mounts(world), {"app": 5, "app.db": 2, "app.db.x": 4})
+    check_equal(world.do("get", "app.db.x.key").lines, ["kept"])
+
+    # A move that waits in line is judged later.
+    world.do("mkdir", "app.web")
+    _hold(world, 3)
+    world.do("move-subtree", "app.web", "--to", 3, "--no-wait")
+    late = world.node.ctl_start("move-subtree", "app.db.x", "--to", "5")
+    check(any(b"queued" in line for line in late.stderr), "the move waits")
+    _hold(world, 3, False)
+    check(b"move-subtree app.db.x --to new --voters 1\n" in late.stderr.read(), "the advice")
+    check_equal(late.wait(WAIT_S), 1)
+
+
+def test_the_node_removes_the_new_group_of_a_move_that_fails_unwatched(
+    workspace: lib.Workspace,
+) -> None:
+    world = Single(workspace, 2)
+    for path in ("first", "gone", "used"):
+        world.do("mkdir", path)
+    _hold(world, 2)
+    world.do("move-subtree", "first", "--to", 2, "--no-wait")
+    for path in ("used", "gone"):
+        world.do("move-subtree", path, "--to", "new", "--no-wait")
+        world.do("rm", "-ry", path)
+    world.do("--group", 3, "put", "key", "x")
+    _hold(world, 2, False)
+    until(lambda: _groups(world) == {1, 2, 3}, "only the unused group goes", WAIT_S, 0.5)
+
+
 def test_a_target_that_cannot_take_the_subtree_is_warned_of(workspace):
     world = Single(workspace, 2)
     world.do("put", "-p", "app.key", "x" * 100)

@@ -243,7 +243,7 @@ static int s_transfer (fake_group_t *group, msgpack_cursor_t *body)
 
 static int s_subtree_status (const fake_group_t *group, dt_buffer_t *reply)
 {
-    protocol_subtree_status_t status = {0};
+    protocol_subtree_status_t status = {.is_blank = group->is_blank};
     if (group->id == 1) {
         status.departure = fake.departure;
     } else if (fake.keys_arrived > 0) {
@@ -323,7 +323,7 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
         return DT_ERR_UNKNOWN_GROUP;
     }
     if (call->operation == PROTOCOL_GROUP_REMOVE) {
-        ck_assert_msg (group->id == 0 || !s_is_member (group, call->node_id),
+        ck_assert_msg (group->id == 0 || group->is_blank || !s_is_member (group, call->node_id),
                        "a member's replica is deleted");
         cluster_ids_remove (&group->replicas, call->node_id);
         return 0;

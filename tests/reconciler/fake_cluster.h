@@ -22,6 +22,7 @@ typedef struct {
     cluster_ids_t observers;
     cluster_ids_t replicas;           // The nodes that have one.
     int64_t caught_up_ns[FAKE_NODES]; // When each replica has all entries.
+    bool is_blank;                    // It has no keys, so its members may remove it.
 } fake_group_t;
 
 typedef struct {

@@ -639,6 +639,31 @@ SCRIPT (a_subtree_plan_fails_with_the_reason_of_its_source, 2)
     ASSERT_SAYS (fake_plan (id)->message, "the path does not exist");
 }
 
+SCRIPT (only_the_unused_new_target_of_a_failed_move_is_removed, 4)
+{
+    enum { UNUSED = 2, USED, NOT_NEW };
+    fake.move_refusal = "the path does not exist";
+    for (uint32_t group = UNUSED; group <= NOT_NEW; group++) {
+        cluster_goal_t goal = s_subtree ("a");
+        cluster_plan_t plan;
+        goal.subtree.target = group;
+        fake.groups[group].is_blank = group != USED;
+        ck_assert_int_eq (fake_submit (goal, group == NOT_NEW ? 1 : ~group, false, &plan), 0);
+        ck_assert_uint_eq (fake_finish (plan.id), CLUSTER_PLAN_FAILED);
+    }
+    fake.is_down[3] = true;
+    fake_sleep (6);
+    ck_assert_uint_eq (fake.groups[UNUSED].replicas.count, 3); // It is the client's turn.
+    FAKE_AWAIT (fake.groups[UNUSED].replicas.count == 1);
+    fake.is_down[3] = false;
+    FAKE_AWAIT (fake.groups[UNUSED].replicas.count == 0);
+    fake_sleep (10);
+    fake.groups[USED].is_blank = true;
+    fake_sleep (60);
+    ck_assert_uint_eq (fake.groups[USED].replicas.count, 3);
+    ck_assert_uint_eq (fake.groups[NOT_NEW].replicas.count, 3);
+}
+
 SCRIPT (a_subtree_plan_is_cancelled_until_the_switch, 2)
 {
     uint64_t id = s_begin_move ("a");
@@ -755,6 +780,7 @@ int main (void)
     tcase_add_test (tests, continuous_balancing_makes_way_for_an_operator);
     tcase_add_test (tests, a_subtree_plan_mirrors_its_move_with_few_writes);
     tcase_add_test (tests, a_subtree_plan_fails_with_the_reason_of_its_source);
+    tcase_add_test (tests, only_the_unused_new_target_of_a_failed_move_is_removed);
     tcase_add_test (tests, a_subtree_plan_is_cancelled_until_the_switch);
     tcase_add_test (tests, a_subtree_plan_begins_one_move_however_often_the_reconciler_crashes);
     tcase_add_test (tests, a_subtree_plan_keeps_its_turn_unless_it_is_stuck);

@@ -12,7 +12,9 @@
 enum {
     PROTOCOL_SUBTREE_NOTE_BYTES_MAX = 200,
     PROTOCOL_SUBTREE_SESSIONS_MAX = 4096, // That one subtree_status may ask about.
-    PROTOCOL_LINE_MOVES_MAX = 32,         // That wait in the line of one group.
+    // The client that follows a move has this long to remove an unused new target, and to say so.
+    PROTOCOL_SUBTREE_UNUSED_MS = 10000,
+    PROTOCOL_LINE_MOVES_MAX = 32, // That wait in the line of one group.
     PROTOCOL_LINE_PATH_BYTES_MAX = 1024,
 };
 
@@ -99,6 +101,25 @@ typedef struct {
 static inline bool protocol_subtree_is_running (uint32_t phase)
 {
     return phase >= PROTOCOL_SUBTREE_COPYING && phase <= PROTOCOL_SUBTREE_SWITCHED;
+}
+
+// Whether a move's token says that the target was created for it. Plans and sources of every version
+// keep a token, so its lower half is then the complement of the group's id.
+static inline bool protocol_subtree_has_own_target (uint64_t token, uint32_t target)
+{
+    return (uint32_t) token == (uint32_t) ~target;
+}
+
+// Whether a group has a copy of a subtree that it still receives or deletes.
+static inline bool protocol_subtree_has_copy (const protocol_subtree_status_t *self)
+{
+    return self->arrival.source != 0 || self->leftover_keys != 0;
+}
+
+// Whether a group is as it was created. The request must have had a list of sessions.
+static inline bool protocol_subtree_is_unused (const protocol_subtree_status_t *self)
+{
+    return self->is_blank && self->switch_index == 0 && !protocol_subtree_has_copy (self);
 }
 
 // The work of a copy, counted in keys, for showing its progress.

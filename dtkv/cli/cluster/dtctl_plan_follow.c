@@ -144,7 +144,11 @@ int dtctl_plan_follow (admin_reconciler_t *reconciler, cluster_plan_t *plan,
         (void) admin_move_remove_target (reconciler->caller, plan);
     }
     if (cluster_plan_has_ended (plan)) {
-        return s_judge (plan, wanted);
+        const int rc = s_judge (plan, wanted);
+        if (plan->state == CLUSTER_PLAN_FAILED && plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
+            admin_move_advise (reconciler->caller, &plan->goal.subtree);
+        }
+        return rc;
     }
     if (code == DT_NOT_FOUND && plan->id == 0) {
         dtctl_complain ("the move has ended, and another one has begun since. Check the result "

@@ -157,7 +157,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
 {
     const dtkv_mount_t *mount = dtkv_mounts_node_above (&tree->mounts, path->data, path->bytes);
     if (mount && mount->path_bytes < path->bytes && !s_may_become_area (tree, mount)) {
-        return "has a mount point above the path";
+        return "has a mount point above the path; choose another group, such as a new one";
     }
     const dtkv_mount_t *above = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
     const bool needs_borders =

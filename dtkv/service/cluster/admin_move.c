@@ -492,7 +492,11 @@ static int s_check_group (admin_move_t *self, uint32_t group, protocol_subtree_c
         return 0;
     }
     const bool is_judged_later = code == DT_CHANGE_BUSY || code == DT_MOVED;
-    return is_judged_later && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
+    const int rc = is_judged_later && !self->reconciler.is_dry_run ? 0 : s_fail (self, code);
+    if (code == DT_BAD_CHANGE && check == &self->room) {
+        admin_move_advise (self->reconciler.caller, &self->plan.goal.subtree);
+    }
+    return rc;
 }
 
 static int s_check (admin_move_t *self)

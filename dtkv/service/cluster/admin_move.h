@@ -64,6 +64,10 @@ int admin_move_start (admin_move_t *self);
 // The part of that which writes `warning`. It is in admin_move_warning.c.
 void admin_move_write_warning (admin_move_t *self);
 
+// Call this after reporting a refusal or failure. If the target would come twice on the way to a key, it
+// names the command to run instead. It is in admin_move_advice.c.
+void admin_move_advise (service_caller_t *caller, const cluster_subtree_t *subtree);
+
 // Follow the mount points from a group once. Returns a code, which is DT_MOVED if they lead nowhere,
 // as they do while they are being changed.
 int admin_move_descend (admin_move_t *self, uint32_t start);
@@ -96,7 +100,8 @@ int admin_move_poll (service_caller_t *caller, cluster_plan_t *move);
 int admin_move_lock_ids (service_caller_t *caller);
 void admin_move_unlock_ids (service_caller_t *caller);
 
-// A token for a move, which tells whoever sees the move end that this group was created for it.
+// A token for a move, which tells whoever sees the move end that this group was created for it
+// (protocol_subtree_has_own_target).
 uint64_t admin_move_token_for_new (uint32_t group);
 
 // Remove the target of a move that has not taken place, if it was created for the move and nothing

@@ -35,7 +35,6 @@ void admin_move_unlock_ids (service_caller_t *caller)
     (void) dt_client_session_close (caller->client, DT_SESSION_WISHED | S_LOCK_ID, &options, NULL);
 }
 
-// Plans and sources of every version keep a token. Its lower half is the complement of the group's id.
 uint64_t admin_move_token_for_new (uint32_t group)
 {
     return admin_reconciler_token () << 32 | (uint32_t) ~group;
@@ -59,10 +58,9 @@ static bool s_is_unused (service_caller_t *caller, uint32_t group)
                                      &result) == DT_SUCCESS &&
                   protocol_subtree_status_read (
                       &status, (msgpack_slice_t){result->body.data, result->body.bytes});
-    } while (is_read && (status.arrival.source != 0 || status.leftover_keys != 0) &&
-             service_retry_wait (&retry));
+    } while (is_read && protocol_subtree_has_copy (&status) && service_retry_wait (&retry));
     dt_result_free (&result);
-    return is_read && status.is_blank && status.switch_index == 0;
+    return is_read && protocol_subtree_is_unused (&status);
 }
 
 bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *move)
@@ -70,8 +68,8 @@ bool admin_move_remove_target (service_caller_t *caller, const cluster_plan_t *m
     const uint32_t group = move->goal.subtree.target;
     const dt_call_options_t options = {.group = group, .timeout_ms = caller->timeout_ms};
     dt_group_t config;
-    if (move->goal.kind != CLUSTER_PLAN_SUBTREE || (uint32_t) move->token != (uint32_t) ~group ||
-        !s_is_unused (caller, group) ||
+    if (move->goal.kind != CLUSTER_PLAN_SUBTREE ||
+        !protocol_subtree_has_own_target (move->token, group) || !s_is_unused (caller, group) ||
         admin_read_config (caller->client, options, &config, NULL) != DT_SUCCESS) {
         return false;
     }
