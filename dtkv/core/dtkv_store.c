@@ -112,6 +112,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
     dtkv_history_dates_deinit (&self->dates);
+    dtkv_history_dates_deinit (&self->decisions);
     dtkv_access_deinit (&self->access);
     dt_buffer_deinit (self->why);
     free (self->why);

@@ -18,6 +18,7 @@
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
+#include "dtkv/core/tree/dtkv_history_moments.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/protocol_index.h"
@@ -542,7 +543,7 @@ static void s_write_tie (s_self_t *self, const s_decision_t *decision)
         const dtkv_tie_member_t member = {vote->group,
                                           part == 0 ? self->entry->index : vote->ticket,
                                           part == 0 ? s_slice (&own) : vote->changed};
-        if (member.paths.bytes > 0 && s_writes (decision, part)) {
+        if (part == 0 || (member.paths.bytes > 0 && s_writes (decision, part))) {
             dtkv_tie_add (&self->tie, member);
             count++;
         }
@@ -999,6 +1000,10 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
         dtkv_history_tie (&store->history, store->applied_index,
                           self.step.kind == DTKV_CROSS_COMMIT ? self.step.tie : self.verdict.tie);
         dtkv_history_trim (&store->history);
+    }
+    if (store->history.bytes_max > 0 && self.step.kind == DTKV_CROSS_DECIDE) {
+        dtkv_history_dates_add (&store->decisions, store->applied_index, entry->wall_ms);
+        dtkv_history_dates_limit (&store->decisions, DTKV_MOMENTS_DECISIONS_MAX);
     }
     dtkv_store_report_holds (store);
     free (self.taken);

@@ -44,6 +44,7 @@ struct dtkv_store {
     uint64_t history_start;       // The history's floor when the store had been loaded.
     uint64_t history_dated;       // The events before this position show their time,
     dtkv_history_dates_t dates;   // or have it here.
+    dtkv_history_dates_t decisions; // Of transactions across groups, which may leave no event here.
     uint64_t pace_from_ms; // cluster time since which
     uint64_t pace_bytes;   // so much was changed, in the history's measure
     uint64_t applied_index;

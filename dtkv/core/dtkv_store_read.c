@@ -218,6 +218,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .wall_ms = self->read_wall_ms,
         .dates = &self->dates,
+        .decisions = &self->decisions,
         .switches = &self->mover.switches,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,

@@ -84,6 +84,27 @@ def test_the_past_of_a_tree_whose_parts_move_is_that_of_one_group(workspace: Wor
         twins.node.stop()
 
 
+def test_the_index_of_a_write_across_groups_includes_all_its_parts(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    for key in "k", "db.host", "cache.size":
+        _put(node, f"app.{key} old")
+    _run(node, "move-subtree app.db --to 2")
+    _run(node, "move-subtree app.cache --to 3")
+    document = os.path.join(workspace.path, "app.json")
+    with open(document, "w") as file:
+        file.write('{"db": {"host": "good", "k": "old"}}')
+    # The first group has no share in the last two.
+    for line in "mv app.k app.db.k", f"apply {document} --to app", "mv app.db.k app.cache.k":
+        _put(node, f"app.cache.size {len(line)}")
+        index = _run(node, f"{line} -o json").record()["index"]
+        state = _run(node, "ls -Rv app").lines
+        check_equal(_run(node, f"diff app {index}").lines, [], line)
+        _put(node, "app.db.host bad")
+        _says(_run(node, f"revert app {index}"), "mounted subtrees go back to the time")
+        check_equal(_run(node, "ls -Rv app").lines, state, line)
+        _put(node, "app.db.host old")
+
+
 def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3")
     index = _put(node, "app.m.old 1")

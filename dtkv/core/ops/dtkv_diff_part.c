@@ -30,9 +30,10 @@ typedef enum {
 typedef struct {
     uint64_t start; // An s_start_t.
     uint64_t from;
-    uint64_t to;             // 0: the part ends at `to_ms`.
-    uint64_t from_ms, to_ms; // The ends of the whole diff; 0 if they are not known.
-    uint64_t until;          // On the way back: the index at which the path left this group.
+    uint64_t to;                          // 0: the part ends at `to_ms`.
+    uint64_t from_ms, to_ms;              // The ends of the whole diff; 0 if they are not known.
+    dtkv_anchor_t from_anchor, to_anchor; // The same ends, for transactions.
+    uint64_t until; // On the way back: the index at which the path left this group.
     uint64_t base;
     uint64_t ceiling; // If the subtree was removed during the diff: the last order before that.
     uint64_t removed; // The index of its removal in the group that has the path since; or 0.
@@ -56,6 +57,26 @@ int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
                         index);
 }
 
+dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path)
+{
+    return (dtkv_moments_t){.history = view->history,
+                            .dates = view->dates,
+                            .decisions = view->decisions,
+                            .group = view->tree->migration.group_id,
+                            .path = path,
+                            .applied_index = view->applied_index,
+                            .pacer = view->tree->pacer};
+}
+
+// The fields of a ticket, in the order of its encoding.
+#define TICKET_NUMBERS(ticket)                                                                     \
+    {                                                                                              \
+        &(ticket)->start, &(ticket)->from, &(ticket)->to, &(ticket)->from_ms, &(ticket)->to_ms,    \
+            &(ticket)->until, &(ticket)->base, &(ticket)->ceiling, &(ticket)->removed,             \
+            &(ticket)->from_anchor.group, &(ticket)->from_anchor.index,                            \
+            &(ticket)->to_anchor.group, &(ticket)->to_anchor.index                                 \
+    }
+
 static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
 {
     if (scan->ticket.bytes == 0) {
@@ -64,13 +85,11 @@ static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
         return true;
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
-    ticket->start = msgpack_cursor_uint_max (&cursor, FROM_CREATION);
-    uint64_t *const numbers[] = {&ticket->from,  &ticket->to,   &ticket->from_ms, &ticket->to_ms,
-                                 &ticket->until, &ticket->base, &ticket->ceiling, &ticket->removed};
+    uint64_t *const numbers[] = TICKET_NUMBERS (ticket);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
-    return msgpack_cursor_finished (&cursor);
+    return msgpack_cursor_finished (&cursor) && ticket->start <= FROM_CREATION;
 }
 
 static bool s_is_below (msgpack_slice_t path, msgpack_slice_t top)
@@ -89,12 +108,10 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
          !s_is_below (after, path))) {
         return;
     }
-    const uint64_t numbers[] = {ticket.start,   ticket.from,    ticket.to,
-                                ticket.from_ms, ticket.to_ms,   ticket.until,
-                                ticket.base,    ticket.ceiling, ticket.removed};
+    const uint64_t *const numbers[] = TICKET_NUMBERS (&ticket);
     dt_buffer_t encoded = {0};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        msgpack_write_uint (&encoded, numbers[i]);
+        msgpack_write_uint (&encoded, *numbers[i]);
     }
     msgpack_write_array (out, 3);
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
@@ -111,6 +128,8 @@ static s_ticket_t s_below (const s_search_t *self, s_start_t start)
     return (s_ticket_t){start,
                         .from_ms = own->from_ms,
                         .to_ms = own->to_ms,
+                        .from_anchor = own->from_anchor,
+                        .to_anchor = own->to_anchor,
                         .base = own->base,
                         .ceiling = own->ceiling,
                         .removed = own->removed};
@@ -288,9 +307,10 @@ static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, ui
     switch (ticket->start) {
     case FROM_TIME:
         // The part must include the departure, which refers forward again.
-        return s_find_by_time (
-            self, (dtkv_moment_t){ticket->from_ms, .until = ticket->until ? ticket->until - 1 : 0},
-            from);
+        return s_find_by_time (self,
+                               (dtkv_moment_t){ticket->from_ms, ticket->from_anchor,
+                                               .until = ticket->until ? ticket->until - 1 : 0},
+                               from);
     case FROM_CREATION:
         return s_find_creation (self, from);
     case FROM_ARRIVAL:
@@ -313,6 +333,7 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
     s_ticket_t *ticket = &self->ticket;
     const uint64_t indexes[] = {ticket->from, ticket->to};
     uint64_t *const times[] = {&ticket->from_ms, &ticket->to_ms};
+    dtkv_anchor_t *const anchors[] = {&ticket->from_anchor, &ticket->to_anchor};
     for (size_t i = 0; i < 2; i++) {
         if (*times[i] != 0 || (arrival && indexes[i] < arrival->frozen_index)) {
             continue;
@@ -326,6 +347,7 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
         const bool is_paused = arrival && indexes[i] < arrival->index;
         *times[i] =
             is_paused ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
+        *anchors[i] = dtkv_moments_anchor_of (&self->moments, indexes[i]);
     }
     return 0;
 }
@@ -464,7 +486,8 @@ static int s_find (s_search_t *self)
     if (part->ceiling != 0) {
         part->to = part->leaving < view->applied_index ? part->leaving : view->applied_index;
     } else if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
-        const dtkv_moment_t end = {self->ticket.to_ms, .is_end = true, .since = part->from};
+        const dtkv_moment_t end = {self->ticket.to_ms, self->ticket.to_anchor, .is_end = true,
+                                   .since = part->from};
         code = s_find_by_time (self, end, &part->to);
     }
     s_collect_unmounts (self);
@@ -487,9 +510,7 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
                          const dtkv_request_t *request)
 {
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
-    s_search_t search = {
-        self, view, request, path,
-        .moments = {view->history, view->dates, path, view->applied_index, view->tree->pacer}};
+    s_search_t search = {self, view, request, path, .moments = dtkv_view_moments (view, path)};
     *self = (dtkv_diff_part_t){0};
     if (!s_read_ticket (&search.ticket, &request->scan)) {
         return DTKV_CLIENT_REQ_ERROR;

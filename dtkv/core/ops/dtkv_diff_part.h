@@ -8,6 +8,7 @@
 #define DTKV_DIFF_PART_H
 
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_history_moments.h"
 
 typedef struct {
     uint64_t from, to; // The events after `from` and up to `to` belong to the part.
@@ -32,6 +33,9 @@ uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t 
 // Whether an event of the part changed data. The others made or removed mount points, or prepared a move.
 bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
                            const dtkv_event_t *event);
+
+// What a view has for placing the writes of a subtree in time.
+dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path);
 
 // Refuse an index that belongs to another group. Returns the code.
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index);

@@ -1,8 +1,8 @@
 // What a group tells a client that reads kept versions from several groups (ADR 0099).
 
+#include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_history_moments.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -49,8 +49,7 @@ protocol_moment_t dtkv_versions_moment (const dtkv_view_t *view, const dtkv_scop
         return kept;
     }
     const dtkv_history_t *history = view->history;
-    const dtkv_moments_t moments = {history, view->dates, dtkv_scope_top (scope),
-                                    view->applied_index, view->tree->pacer};
+    const dtkv_moments_t moments = dtkv_view_moments (view, dtkv_scope_top (scope));
     const uint64_t time_ms = dtkv_moments_time_of (&moments, index);
     const uint64_t after = dtkv_history_find (history, index);
     const bool is_write =

@@ -47,6 +47,14 @@ void dtkv_history_dates_trim (dtkv_history_dates_t *self, uint64_t floor)
     }
 }
 
+void dtkv_history_dates_limit (dtkv_history_dates_t *self, size_t count_max)
+{
+    if (s_count (self) - self->dropped > count_max) {
+        dtkv_history_dates_trim (self, s_at (self, s_count (self) - count_max - 1)->index);
+        self->is_cut = true;
+    }
+}
+
 uint64_t dtkv_history_dates_find (const dtkv_history_dates_t *self, uint64_t wall_ms)
 {
     size_t low = self->dropped;
@@ -62,7 +70,8 @@ uint64_t dtkv_history_dates_find (const dtkv_history_dates_t *self, uint64_t wal
     return low > self->dropped ? s_at (self, low - 1)->index : 0;
 }
 
-uint64_t dtkv_history_dates_time_of (const dtkv_history_dates_t *self, uint64_t index)
+// The place of the first date whose last entry is at or after an index.
+static size_t s_place (const dtkv_history_dates_t *self, uint64_t index)
 {
     size_t low = self->dropped;
     size_t high = s_count (self);
@@ -74,7 +83,20 @@ uint64_t dtkv_history_dates_time_of (const dtkv_history_dates_t *self, uint64_t 
             low = middle + 1;
         }
     }
-    return low < s_count (self) && s_at (self, low)->first <= index ? s_at (self, low)->wall_ms : 0;
+    return low;
+}
+
+uint64_t dtkv_history_dates_time_of (const dtkv_history_dates_t *self, uint64_t index)
+{
+    const size_t at = s_place (self, index);
+    return at < s_count (self) && s_at (self, at)->first <= index ? s_at (self, at)->wall_ms : 0;
+}
+
+uint64_t dtkv_history_dates_latest (const dtkv_history_dates_t *self, uint64_t index)
+{
+    const uint64_t own_ms = dtkv_history_dates_time_of (self, index);
+    const size_t at = s_place (self, index);
+    return own_ms != 0 || at == self->dropped ? own_ms : s_at (self, at - 1)->wall_ms;
 }
 
 uint64_t dtkv_history_dates_first (const dtkv_history_dates_t *self)

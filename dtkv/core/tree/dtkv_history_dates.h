@@ -7,6 +7,7 @@
 #ifndef DTKV_HISTORY_DATES_H
 #define DTKV_HISTORY_DATES_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
@@ -15,6 +16,7 @@
 typedef struct dtkv_history_dates {
     dt_buffer_t dates; // Both their indexes and their times ascend.
     size_t dropped;    // So many at the start are no longer needed.
+    bool is_cut;       // dtkv_history_dates_limit has dropped some.
 } dtkv_history_dates_t;
 
 void dtkv_history_dates_deinit (dtkv_history_dates_t *self);
@@ -24,6 +26,12 @@ void dtkv_history_dates_add (dtkv_history_dates_t *self, uint64_t index, uint64_
 
 // Drop the dates of the entries up to `floor`.
 void dtkv_history_dates_trim (dtkv_history_dates_t *self, uint64_t floor);
+
+// Drop the oldest dates until there are at most `count_max`.
+void dtkv_history_dates_limit (dtkv_history_dates_t *self, size_t count_max);
+
+// The time of the last entry up to an index that has a date, or 0.
+uint64_t dtkv_history_dates_latest (const dtkv_history_dates_t *self, uint64_t index);
 
 // The last index that is known to have been written by `wall_ms`, or 0.
 uint64_t dtkv_history_dates_find (const dtkv_history_dates_t *self, uint64_t wall_ms);

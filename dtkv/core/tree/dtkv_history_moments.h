@@ -1,7 +1,7 @@
 // dtkv_history_moments - translates between the indexes of a history and the wall clock.
 //
-// A write has the time of the node that led its group, in milliseconds. That is all that relates it to the
-// writes of other groups.
+// A write has the time of the node that led its group, in milliseconds. Only that relates it to the writes
+// of other groups, unless it is a share of a transaction: those of one home have the order of its decisions.
 
 #ifndef DTKV_HISTORY_MOMENTS_H
 #define DTKV_HISTORY_MOMENTS_H
@@ -10,19 +10,30 @@
 #include "dtkv/core/tree/dtkv_history_dates.h"
 #include "raft/machine/raft_pacer.h"
 
+enum { DTKV_MOMENTS_DECISIONS_MAX = 65536 }; // A group keeps so many of their dates.
+
 // Everything is borrowed.
 typedef struct {
     const dtkv_history_t *history;
     const dtkv_history_dates_t *dates;
+    const dtkv_history_dates_t *decisions; // Of transactions whose home is this group.
+    uint32_t group;
     msgpack_slice_t path; // The subtree whose writes matter.
     uint64_t applied_index;
     raft_pacer_t *pacer; // May be NULL.
 } dtkv_moments_t;
 
+// A point in the log of a group that decides transactions.
+typedef struct {
+    uint64_t group; // 0: there is none.
+    uint64_t index;
+} dtkv_anchor_t;
+
 // The start or the end of a period. Without a margin, the writes of the same millisecond are in the period.
 typedef struct {
     uint64_t time_ms;
-    uint64_t margin_ms; // A write that is nearer than this to the time cannot be placed.
+    dtkv_anchor_t anchor; // The transactions that were decided up to here are before the moment.
+    uint64_t margin_ms;   // A write that is nearer than this to the time cannot be placed.
     bool is_end;
     uint64_t since; // For an end: the index of the start.
     uint64_t until; // Later entries are ignored; 0: none are.
@@ -37,8 +48,12 @@ typedef enum {
 // Whether a moment is certain to come after a write with this time.
 bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms);
 
-// The time of the last write up to an index, at any path. 1 if there was none, and 0 if it is not known.
+// The time of the last write or decision up to an index, at any path. 1 if there was none, and 0 if it is
+// not known.
 uint64_t dtkv_moments_time_of (const dtkv_moments_t *self, uint64_t index);
+
+// The decision that the entry at an index carries out, or else the index itself.
+dtkv_anchor_t dtkv_moments_anchor_of (const dtkv_moments_t *self, uint64_t index);
 
 // Find an index at which the subtree was as it was at a moment.
 dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment_t moment,

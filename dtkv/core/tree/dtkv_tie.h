@@ -1,8 +1,8 @@
 // dtkv_tie - connects the entries in which several groups carry out one transaction (ADR 0093).
 //
-// The home writes the tie when it decides, and each group keeps it in its history. It is a run with one
-// member for each group that changes something. A ticket is the index of the group's hold, or for the home
-// that of the decision.
+// The home writes the tie when it decides, and each group keeps it in its history. It is a run of members:
+// first the home, and then each other group that changes something. A ticket is the index of the group's
+// hold, or for the home that of the decision.
 
 #ifndef DTKV_TIE_H
 #define DTKV_TIE_H

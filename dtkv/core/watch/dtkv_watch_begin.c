@@ -131,7 +131,7 @@ static bool s_follows_vote (const dtkv_watches_t *self, const dtkv_event_t *remo
     const msgpack_slice_t tie = dtkv_history_tie_of (&self->view.mirror.history, removal->index);
     msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
     for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
-        if (member.group != self->view.group && index > member.ticket &&
+        if (member.group != self->view.group && member.paths.bytes > 0 && index > member.ticket &&
             index - member.ticket < PROTOCOL_INDEX_DISTANCE / 16) {
             return true;
         }

@@ -151,6 +151,20 @@ static bool s_may_be_move (const document_revert_t *self)
     return may_be;
 }
 
+// Without kept versions, only the time says which writes in a mounted subtree came after the index.
+static bool s_goes_by_time (const document_revert_t *self)
+{
+    for (size_t i = 0; self->mounts && !self->is_kept && i < self->count; i++) {
+        for (dt_bytes_t at = self->changes[i].path; at.bytes > self->options.path.bytes;
+             at = document_directory (document_prefix (at))) {
+            if (document_map_get (self->mounts, at)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 bool document_revert_say_rest (const document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
@@ -171,6 +185,11 @@ bool document_revert_say_rest (const document_revert_t *self)
             "type; check them, and set them with apply%.*s%s",
             (int) self->recreated.names.bytes, (const char *) self->recreated.names.data,
             self->recreated.count > NAMES_MAX ? ", ..." : "");
+    }
+    if (s_goes_by_time (self)) {
+        caller->note (caller, "mounted subtrees go back to the time of the last write up to that "
+                              "index; if it is from a read or a watch, that may be before what "
+                              "it showed");
     }
     const bool has_types = !self->has_lost_type && !self->untyped;
     (void) s_say (self, &self->mounted, "mount points stay, although they did not exist then");
