@@ -177,7 +177,11 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.caller = hold->home != store->group_id ? &self->caller : NULL;
-    context.session = self->caller.session;
+    const dtkv_session_t *own = part.caller
+                                    ? NULL
+                                    : dtkv_session_for (&store->sessions, self->step.session_id,
+                                                        store->cluster_time_ms, store->who);
+    context.session = own ? own->id : self->caller.session;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
     int code = part.is_untried
                    ? dtkv_answer_nil (&tried, 0)

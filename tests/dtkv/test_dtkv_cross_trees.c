@@ -337,6 +337,59 @@ START_TEST (a_transaction_does_not_read_past_a_mount_point_silently)
 }
 END_TEST
 
+START_TEST (the_types_of_a_directory_stay_as_they_were_at_the_vote)
+{
+    MUST (s_two, PUT, "['b.%types' 'x']");
+    cross_world_send (s_world, 1,
+                      cross_world_call (s_world, PROTOCOL_TRANSACTION,
+                                        "[[] [[6 ['a.k' '1']] [70 ['b.%types']]]]"));
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    ck_assert_int_eq (kv_remove (s_two, "b.k", 0), DTKV_BUSY);
+}
+END_TEST
+
+// `b` is not empty, so it is left out. After _i steps, `c` gets a quota, which may leave it out too.
+START_TEST (a_batch_ends_whenever_an_earlier_item_begins_to_fail)
+{
+    cross_call_t *call = cross_world_call (s_world, PROTOCOL_BATCH_REMOVE, "[['c' 'b'] 0]");
+    cross_world_send (s_world, 1, call);
+    for (int step = 0; step < _i && s_world->count > 0; step++) {
+        cross_world_deliver (s_world, 0);
+    }
+    (void) kv_apply_text (s_three, PROTOCOL_PUT, "['@quota.c' 'keys 5' 1]");
+    cross_world_settle (s_world);
+    ck_assert (!call->is_pending);
+    s_assert_untouched ();
+}
+END_TEST
+
+START_TEST (an_owned_key_in_the_home_may_precede_a_move)
+{
+    MUST (s_one, PUT, "['a.k' '1']");
+    EXPECT (TRANSACTION, "[[] [[80 ['a.o' '1' 0 128]] [87 ['a.k' 'b.new']]]]", SUCCESS);
+    ck_assert_ptr_nonnull (s_node (s_one, "a.o"));
+    ck_assert_ptr_nonnull (s_node (s_two, "b.new"));
+}
+END_TEST
+
+START_TEST (pieces_cannot_multiply_a_request_without_limit)
+{
+    char body[256];
+    for (int i = 0; i < 100; i++) {
+        snprintf (body, sizeof body, "['a.%0200d' 2]", i);
+        MUST (s_one, MOUNT, body);
+    }
+    dt_buffer_t lists = {0};
+    dt_buffer_printf (&lists, "[[] [[6 ['c.k' '1']]");
+    for (int i = 0; i < 500; i++) {
+        dt_buffer_printf (&lists, " [72 ['a' 4]]");
+    }
+    dt_buffer_append (&lists, "]]", 3);
+    EXPECT (TRANSACTION, (const char *) lists.data, SPANS_GROUPS);
+    dt_buffer_deinit (&lists);
+}
+END_TEST
+
 START_TEST (no_client_can_send_a_piece)
 {
     static const struct {
@@ -384,6 +437,10 @@ int main (void)
     tcase_add_test (tcase, sequential_names_continue_in_a_directory_that_has_moved);
     tcase_add_test (tcase, too_large_a_move_says_so_and_changes_nothing);
     tcase_add_test (tcase, a_transaction_does_not_read_past_a_mount_point_silently);
+    tcase_add_test (tcase, the_types_of_a_directory_stay_as_they_were_at_the_vote);
+    tcase_add_loop_test (tcase, a_batch_ends_whenever_an_earlier_item_begins_to_fail, 0, 40);
+    tcase_add_test (tcase, an_owned_key_in_the_home_may_precede_a_move);
+    tcase_add_test (tcase, pieces_cannot_multiply_a_request_without_limit);
     tcase_add_loop_test (tcase, no_client_can_send_a_piece, 0, 6);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "transport/protocol/protocol_topic.h"
+#include "transport/protocol/protocol_types.h"
 
 enum { JOBS_MAX = 16 }; // A settle of more jobs claims its whole queue.
 
@@ -70,6 +71,9 @@ static void s_claim (void *context, const dtkv_place_t *place)
     } else if (place->operation == PROTOCOL_SETTLE && place->request &&
                place->request->queue.count <= JOBS_MAX) {
         s_claim_jobs (self, path, place->request->queue.offset, place->request->queue.count);
+    } else if ((writes || !place->request) && protocol_types_is_path (path->data, path->bytes)) {
+        // Removing or moving any other key of the directory can rewrite its types.
+        dtkv_claim_write (self->claims, (msgpack_slice_t){path->data, path->parent_bytes}, writes);
     } else {
         // A name that is made up depends on the whole directory.
         dtkv_claim_write (self->claims, (msgpack_slice_t){path->data, place->right_bytes}, writes);

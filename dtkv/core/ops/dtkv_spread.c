@@ -12,7 +12,10 @@
 #include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 
-enum { HEADER_BYTES = 5 };
+enum {
+    HEADER_BYTES = 5,
+    BODY_BYTES_MAX = 8 << 20, // Each operation can become a piece for every mount point.
+};
 
 typedef enum { LIVE, GONE, UNSURE } s_state_t;
 
@@ -110,7 +113,8 @@ static uint32_t s_group_of_parent (s_writer_t *self, const dtkv_path_t *path)
 // The next mount point that is still there, from position *at on; or NULL.
 static const dtkv_hop_t *s_next_live (s_writer_t *self, size_t *at, size_t end)
 {
-    while (*at < end) {
+    self->is_possible &= self->spread->body.bytes <= BODY_BYTES_MAX;
+    while (*at < end && self->spread->body.bytes <= BODY_BYTES_MAX) {
         const dtkv_hop_t *hop = &self->spread->table.hops[(*at)++];
         if (s_is_live (self, hop)) {
             return hop;
@@ -324,13 +328,17 @@ static void s_add_items (s_writer_t *self, msgpack_slice_t items, uint32_t count
 // The code of the veto for the item at an offset; 0 if it has none.
 static uint32_t s_take_veto (s_writer_t *self, uint32_t offset)
 {
-    msgpack_cursor_t next = self->vetoes;
-    if (msgpack_cursor_left (&next) == 0 || msgpack_cursor_uint (&next) != offset) {
-        return 0;
+    uint32_t found = 0;
+    for (msgpack_cursor_t next = self->vetoes; found == 0 && msgpack_cursor_left (&next) > 0;) {
+        const uint64_t vetoed = msgpack_cursor_uint (&next);
+        const uint32_t code = (uint32_t) msgpack_cursor_uint_max (&next, DTKV_RESULT_COUNT - 1);
+        if (next.rc != 0 || vetoed > offset) {
+            break;
+        }
+        self->vetoes = next;
+        found = vetoed == offset ? code : 0;
     }
-    const uint32_t code = (uint32_t) msgpack_cursor_uint_max (&next, DTKV_RESULT_COUNT - 1);
-    self->vetoes = next;
-    return code;
+    return found;
 }
 
 static void s_add_batch (s_writer_t *self, dtkv_request_t items)

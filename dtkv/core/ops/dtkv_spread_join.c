@@ -120,7 +120,17 @@ bool dtkv_spread_veto (dtkv_spread_t *self, const dtkv_split_t *split, const dtk
     if (slot == SIZE_MAX || dtkv_spread_slot (self, slot)->offset == 0) {
         return false;
     }
-    msgpack_write_uint (&self->vetoes, dtkv_spread_slot (self, slot)->offset);
+    // The offsets must ascend. The later items are judged again, because this one no longer precedes them.
+    const uint32_t offset = dtkv_spread_slot (self, slot)->offset;
+    msgpack_cursor_t next = dtkv_cursor_of (self->vetoes.data, self->vetoes.bytes);
+    size_t kept = 0;
+    while (msgpack_cursor_left (&next) > 0 && msgpack_cursor_uint (&next) < offset &&
+           next.rc == 0) {
+        (void) msgpack_cursor_uint (&next);
+        kept = self->vetoes.bytes - msgpack_cursor_left (&next);
+    }
+    self->vetoes.bytes = kept;
+    msgpack_write_uint (&self->vetoes, offset);
     msgpack_write_uint (&self->vetoes, (uint64_t) joined.code);
     return true;
 }
