@@ -16,7 +16,9 @@ void dt_buffer_init (dt_buffer_t *self)
 
 void dt_buffer_deinit (dt_buffer_t *self)
 {
-    free (self->data);
+    if (self->data) { // Many buffers are never used.
+        free (self->data);
+    }
     *self = (dt_buffer_t){0};
 }
 
@@ -29,7 +31,7 @@ void dt_buffer_grow (dt_buffer_t *self, size_t bytes)
         capacity *= 2;
     }
     if (capacity != self->capacity || !self->data) {
-        self->data = dt_realloc (self->data, capacity);
+        self->data = self->data ? dt_realloc (self->data, capacity) : dt_malloc (capacity);
         self->capacity = capacity;
     }
 }

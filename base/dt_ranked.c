@@ -20,36 +20,44 @@ typedef struct dt_ranked_node {
     dt_figures_t own;
 } s_node_t;
 
+static const s_node_t s_none; // An empty subtree.
+
 static size_t s_count (const s_node_t *node)
 {
     return node ? node->count : 0;
 }
 
-static bool s_outweighs (const s_node_t *one, const s_node_t *other)
+static bool s_is_balanced (const s_node_t *node)
 {
-    return s_count (one) + 1 > DELTA * (s_count (other) + 1);
+    const size_t left = node->before + 1, right = node->count - node->before;
+    return left <= DELTA * right && right <= DELTA * left;
+}
+
+static inline uint64_t s_join (int figure, uint64_t one, uint64_t other)
+{
+    if (figure >= DT_RANKED_SUMS) {
+        return one > other ? one : other;
+    }
+    return one + other < other ? UINT64_MAX : one + other;
 }
 
 static void s_add (dt_figures_t *self, const dt_figures_t *other)
 {
-    for (int i = 0; i < DT_RANKED_SUMS; i++) {
-        const uint64_t sum = self->of[i] + other->of[i];
-        self->of[i] = sum < other->of[i] ? UINT64_MAX : sum;
-    }
-    for (int i = DT_RANKED_SUMS; i < DT_RANKED_FIGURES; i++) {
-        self->of[i] = self->of[i] > other->of[i] ? self->of[i] : other->of[i];
+    for (int i = 0; i < DT_RANKED_FIGURES; i++) {
+        self->of[i] = s_join (i, self->of[i], other->of[i]);
     }
 }
 
 static s_node_t *s_recount (s_node_t *node)
 {
-    node->before = s_count (node->child[LEFT]);
-    node->count = node->before + 1 + s_count (node->child[RIGHT]);
-    node->total = node->own;
-    for (int side = LEFT; side <= RIGHT; side++) {
-        if (node->child[side]) {
-            s_add (&node->total, &node->child[side]->total);
-        }
+    const s_node_t *left = node->child[LEFT] ? node->child[LEFT] : &s_none;
+    const s_node_t *right = node->child[RIGHT] ? node->child[RIGHT] : &s_none;
+    node->before = left->count;
+    node->count = left->count + 1 + right->count;
+#pragma GCC unroll 8
+    for (int i = 0; i < DT_RANKED_FIGURES; i++) {
+        node->total.of[i] =
+            s_join (i, node->own.of[i], s_join (i, left->total.of[i], right->total.of[i]));
     }
     return node;
 }
@@ -63,18 +71,20 @@ static s_node_t *s_rotate (s_node_t *node, int side)
     return s_recount (child);
 }
 
-static s_node_t *s_balance (s_node_t *node)
+static s_node_t *s_rebalance (s_node_t *node)
 {
-    const int side = s_count (node->child[RIGHT]) > s_count (node->child[LEFT]);
+    const int side = s_count (node->child[RIGHT]) > node->before;
     s_node_t *heavy = node->child[side];
-    if (!heavy || !s_outweighs (heavy, node->child[!side])) {
-        return s_recount (node);
-    }
     if (heavy->child[!side] &&
         heavy->child[!side]->count + 1 >= GAMMA * (s_count (heavy->child[side]) + 1)) {
         node->child[side] = s_rotate (heavy, !side);
     }
     return s_rotate (node, side);
+}
+
+static inline s_node_t *s_balance (s_node_t *node)
+{
+    return s_is_balanced (node) ? node : s_rebalance (node);
 }
 
 // NOLINTBEGIN(misc-no-recursion)
@@ -91,33 +101,45 @@ static void s_free (s_node_t *node, void (*release) (void *item))
     }
 }
 
+// The new item has no figures, so the totals above it stay.
 static s_node_t *s_insert (s_node_t *node, size_t at, s_node_t *added)
 {
     if (!node) {
-        return s_recount (added);
+        return added;
     }
-    const int side = at > node->before;
-    node->child[side] = s_insert (node->child[side], side ? at - node->before - 1 : at, added);
+    node->count++;
+    if (at > node->before) {
+        node->child[RIGHT] = s_insert (node->child[RIGHT], at - node->before - 1, added);
+    } else {
+        node->before++;
+        node->child[LEFT] = s_insert (node->child[LEFT], at, added);
+    }
     return s_balance (node);
 }
 
-static s_node_t *s_remove (s_node_t *node, size_t at, s_node_t **removed)
+// Likewise, the totals stay unless the list has figures.
+static s_node_t *s_remove (s_node_t *node, size_t at, bool has_figures, s_node_t **removed)
 {
     if (at != node->before) {
-        const int side = at > node->before;
-        node->child[side] =
-            s_remove (node->child[side], side ? at - node->before - 1 : at, removed);
-        return s_balance (node);
+        node->count--;
+        if (at > node->before) {
+            node->child[RIGHT] =
+                s_remove (node->child[RIGHT], at - node->before - 1, has_figures, removed);
+        } else {
+            node->before--;
+            node->child[LEFT] = s_remove (node->child[LEFT], at, has_figures, removed);
+        }
+        return s_balance (has_figures ? s_recount (node) : node);
     }
     *removed = node;
     if (!node->child[RIGHT]) {
         return node->child[LEFT];
     }
     s_node_t *next;
-    s_node_t *rest = s_remove (node->child[RIGHT], 0, &next);
+    s_node_t *rest = s_remove (node->child[RIGHT], 0, has_figures, &next);
     next->child[LEFT] = node->child[LEFT];
     next->child[RIGHT] = rest;
-    return s_balance (next);
+    return s_balance (s_recount (next));
 }
 
 // Returns whether the figures have changed.
@@ -186,10 +208,9 @@ static void s_check (const s_node_t *node)
         s_node_t copy = *node;
         (void) s_recount (&copy);
         dt_assert (memcmp (&copy, node, sizeof copy) == 0);
-        for (int side = LEFT; side <= RIGHT; side++) {
-            dt_assert (!s_outweighs (node->child[side], node->child[!side]));
-            s_check (node->child[side]);
-        }
+        dt_assert (s_is_balanced (node));
+        s_check (node->child[LEFT]);
+        s_check (node->child[RIGHT]);
     }
 }
 
@@ -239,8 +260,8 @@ size_t dt_ranked_search (const dt_ranked_t *self, dt_ranked_before_fn *is_before
 void dt_ranked_insert (dt_ranked_t *self, size_t at, void *item)
 {
     dt_assert (at <= s_count (self->root));
-    s_node_t *added = dt_zalloc (1, sizeof *added);
-    added->item = item;
+    s_node_t *added = dt_malloc (sizeof *added);
+    *added = (s_node_t){.item = item, .count = 1};
     self->root = s_insert (self->root, at, added);
 }
 
@@ -248,7 +269,8 @@ void *dt_ranked_remove (dt_ranked_t *self, size_t at)
 {
     dt_assert (at < s_count (self->root));
     s_node_t *removed;
-    self->root = s_remove (self->root, at, &removed);
+    const bool has_figures = memcmp (&self->root->total, &s_none.total, sizeof s_none.total) != 0;
+    self->root = s_remove (self->root, at, has_figures, &removed);
     void *item = removed->item;
     free (removed);
     return item;
@@ -269,8 +291,7 @@ dt_figures_t dt_ranked_range (const dt_ranked_t *self, size_t from, size_t to)
 
 const dt_figures_t *dt_ranked_total (const dt_ranked_t *self)
 {
-    static const dt_figures_t none;
-    return self->root ? &self->root->total : &none;
+    return self->root ? &self->root->total : &s_none.total;
 }
 
 size_t dt_ranked_next (const dt_ranked_t *self, size_t from, dt_ranked_filter_t filter)

@@ -809,8 +809,12 @@ static void s_ask (s_self_t *self)
     self->verdict.kind = DTKV_VERDICT_FENCED;
 }
 
-static void s_touch (s_self_t *self, dtkv_hold_t *hold)
+static void s_touch (s_self_t *self)
 {
+    dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
+    if (!hold) {
+        return;
+    }
     hold->quiet_rounds = 0;
     const bool waits = hold->state == DTKV_HOLD_WAITING &&
                        !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
@@ -818,11 +822,12 @@ static void s_touch (s_self_t *self, dtkv_hold_t *hold)
     self->verdict.kind = waits ? DTKV_VERDICT_QUEUED : DTKV_VERDICT_VOTED;
 }
 
-static void s_doubt (s_self_t *self, const dtkv_hold_t *known)
+static void s_doubt (s_self_t *self)
 {
-    if (known->state == DTKV_HOLD_WAITING) {
+    const dtkv_hold_t *known = dtkv_holds_find (self->holds, self->step.id);
+    if (known && known->state == DTKV_HOLD_WAITING) {
         s_release (self);
-    } else if (known->state == DTKV_HOLD_GRANTED) {
+    } else if (known && known->state == DTKV_HOLD_GRANTED) {
         dtkv_hold_t hold = *known;
         hold.state = DTKV_HOLD_DOUBTFUL;
         dtkv_holds_put (self->holds, &hold);
@@ -853,7 +858,6 @@ static void s_describe (s_self_t *self)
 
 static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
 {
-    dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
     switch (self->step.kind) {
     case DTKV_CROSS_DESCRIBE:
         s_describe (self);
@@ -873,14 +877,10 @@ static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
         s_ask (self);
         break;
     case DTKV_CROSS_TOUCH:
-        if (hold) {
-            s_touch (self, hold);
-        }
+        s_touch (self);
         break;
     case DTKV_CROSS_DOUBT:
-        if (hold) {
-            s_doubt (self, hold);
-        }
+        s_doubt (self);
         break;
     default:
         break;
@@ -914,12 +914,13 @@ int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
 static void s_unwrap (s_self_t *self, dt_entry_t *entry)
 {
     const dtkv_cross_step_t *step = &self->step;
-    const dtkv_hold_t *hold = dtkv_holds_find (self->holds, step->id);
+    const bool ends = step->kind == DTKV_CROSS_COMMIT || step->kind == DTKV_CROSS_DECIDE ||
+                      step->kind == DTKV_CROSS_RELEASE;
+    const dtkv_hold_t *hold = ends ? dtkv_holds_find (self->holds, step->id) : NULL;
     const bool is_meant = hold && (step->ticket == 0 || hold->ticket == step->ticket ||
                                    dt_planted (DT_PLANTED_CROSS_ANY_TICKET));
     const bool commits = is_meant && step->kind == DTKV_CROSS_COMMIT;
-    if (commits ||
-        (is_meant && (step->kind == DTKV_CROSS_DECIDE || step->kind == DTKV_CROSS_RELEASE))) {
+    if (is_meant) {
         s_release (self);
     }
     uint16_t operation = (uint16_t) step->operation;

@@ -112,20 +112,22 @@ static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
 
 // --- tables ----------------------------------------------------------------------------------------
 
-static bool s_is_before (const void *item, const void *key)
+static bool s_is_not_after (const void *item, const void *key)
 {
-    return *(const uint64_t *) item < *(const uint64_t *) key;
+    return *(const uint64_t *) item <= *(const uint64_t *) key;
 }
 
+// The position behind the item with the key, or else where it belongs.
 static size_t s_position (const dt_ranked_t *list, uint64_t key)
 {
-    return dt_ranked_search (list, s_is_before, &key, NULL);
+    return dt_ranked_search (list, s_is_not_after, &key, NULL);
 }
 
 static void *s_find (const dt_ranked_t *list, uint64_t key)
 {
-    uint64_t *item = dt_ranked_at (list, s_position (list, key));
-    return item && *item == key ? item : NULL;
+    void *last;
+    (void) dt_ranked_search (list, s_is_not_after, &key, &last);
+    return last && *(uint64_t *) last == key ? last : NULL;
 }
 
 static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
@@ -176,8 +178,8 @@ static void s_free (void *argument)
 
 static void s_unlist (cross_coordinator_t *self, const s_transaction_t *transaction)
 {
-    const void *removed =
-        dt_ranked_remove (&self->transactions, s_position (&self->transactions, transaction->id));
+    const size_t end = s_position (&self->transactions, transaction->id);
+    const void *removed = dt_ranked_remove (&self->transactions, end - 1);
     dt_assert (removed == transaction);
 }
 

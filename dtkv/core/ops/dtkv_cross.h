@@ -4,8 +4,8 @@
 // it holds the part's paths, tries the part out, takes it back, and votes. One entry in the home then
 // decides, carries out the home's part and keeps the whole reply. The other groups finish afterwards.
 //
-// The operation has no row in the protocol, so no client can send it. A step is one msgpack array of the
-// fields of dtkv_cross_step_t. All steps but DECIDE are safe to repeat, and may arrive in any order.
+// The operation has no row in the protocol, so no client can send it. All steps but DECIDE are safe to
+// repeat, and may arrive in any order.
 
 #ifndef DTKV_CROSS_H
 #define DTKV_CROSS_H
@@ -96,7 +96,7 @@ typedef enum {
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 
-// The reply to a step: one msgpack array of these fields.
+// The reply to a step.
 typedef struct {
     uint64_t kind;   // A dtkv_verdict_kind_t.
     uint64_t index;  // Of the entry.

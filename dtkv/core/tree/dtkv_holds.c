@@ -14,6 +14,7 @@
 
 enum {
     ELEMENTS = 19,
+    LAST_HEADERS_BYTES_MAX = 5 * 5 + MSGPACK_HEADER_BYTES_MAX, // Of five slices and the stamp.
     FREED_MAX = 256, // The other coordinators find out when they ask again.
     CLAIM_MEMORY = DT_RANKED_ITEM_MEMORY + 32,
 };
@@ -49,23 +50,26 @@ static void s_write_bytes (dt_buffer_t *out, msgpack_slice_t bytes)
     msgpack_write_bin (out, bytes.data, (uint32_t) bytes.bytes);
 }
 
-static void s_encode (const dtkv_hold_t *hold, dt_buffer_t *out)
+// The start of the encoding. The slices and the stamp follow.
+static uint8_t *s_put_numbers (uint8_t *place, const dtkv_hold_t *hold)
 {
-    const uint64_t numbers[] = {hold->id,   hold->ticket, hold->since,       hold->began_ms,
-                                hold->key,  hold->writer, hold->tried_index, hold->state,
-                                hold->home, hold->node,   hold->round,       hold->operation};
-    msgpack_write_array (out, ELEMENTS);
+    const uint64_t numbers[] = {
+        hold->id,     hold->ticket,      hold->since, hold->began_ms, hold->key,
+        hold->writer, hold->tried_index, hold->state, hold->home,     hold->node,
+        hold->round,  hold->operation,   hold->forced};
+    place = msgpack_put_array (place, ELEMENTS);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        msgpack_write_uint (out, numbers[i]);
+        place = msgpack_put_uint (place, numbers[i]);
     }
-    msgpack_write_uint (out, hold->forced);
-    msgpack_write_bool (out, hold->is_proven);
-    s_write_bytes (out, hold->claims);
-    s_write_bytes (out, hold->body);
-    s_write_bytes (out, hold->refusals);
-    s_write_bytes (out, hold->caller);
-    s_write_bytes (out, hold->tie);
-    msgpack_write_uint (out, hold->stamp);
+    return hold->is_proven ? msgpack_put_true (place) : msgpack_put_false (place);
+}
+
+// Afterwards, the slice points to its copy.
+static uint8_t *s_put_slice (uint8_t *place, msgpack_slice_t *slice)
+{
+    place = msgpack_put_bin (place, slice->bytes);
+    slice->data = slice->bytes > 0 ? memcpy (place, slice->data, slice->bytes) : place;
+    return place + slice->bytes;
 }
 
 static dtkv_hold_t s_decode (msgpack_cursor_t *cursor, uint64_t index)
@@ -134,20 +138,28 @@ static size_t s_count_claims (msgpack_slice_t claims)
 
 static s_record_t *s_record_new (const dtkv_hold_t *hold)
 {
-    dt_buffer_t encoded = {0};
-    s_encode (hold, &encoded);
+    uint8_t numbers[ELEMENTS * MSGPACK_HEADER_BYTES_MAX];
+    const size_t numbers_bytes = (size_t) (s_put_numbers (numbers, hold) - numbers);
+    const size_t bytes_max = numbers_bytes + hold->claims.bytes + hold->body.bytes +
+                             hold->refusals.bytes + hold->caller.bytes + hold->tie.bytes +
+                             LAST_HEADERS_BYTES_MAX;
     const size_t count = s_count_claims (hold->claims);
     dt_assert (count != SIZE_MAX);
-    s_record_t *self = dt_malloc (sizeof *self + count * sizeof (s_claim_t) + encoded.bytes);
-    self->encoded = (msgpack_slice_t){memcpy (self->claims + count, encoded.data, encoded.bytes),
-                                      encoded.bytes};
-    self->digest = dt_hash64 (encoded.data, encoded.bytes, 0);
+    s_record_t *self = dt_malloc (sizeof *self + count * sizeof (s_claim_t) + bytes_max);
+    self->hold = *hold;
+    self->hold.quiet_rounds = 0;
     self->count = count;
-    dt_buffer_deinit (&encoded);
-    msgpack_cursor_t cursor = dtkv_cursor_of (self->encoded.data, self->encoded.bytes);
-    self->hold = s_decode (&cursor, UINT64_MAX);
-    dt_assert (cursor.rc == 0);
-    cursor = dtkv_cursor_of (self->hold.claims.data, self->hold.claims.bytes);
+    uint8_t *start = memcpy (self->claims + count, numbers, numbers_bytes);
+    uint8_t *place = s_put_slice (start + numbers_bytes, &self->hold.claims);
+    place = s_put_slice (place, &self->hold.body);
+    place = s_put_slice (place, &self->hold.refusals);
+    place = s_put_slice (place, &self->hold.caller);
+    place = s_put_slice (place, &self->hold.tie);
+    place = msgpack_put_uint (place, hold->stamp);
+    self->encoded = (msgpack_slice_t){start, (size_t) (place - start)};
+    dt_assert (self->encoded.bytes <= bytes_max);
+    self->digest = dt_hash64 (start, self->encoded.bytes, 0);
+    msgpack_cursor_t cursor = dtkv_cursor_of (self->hold.claims.data, self->hold.claims.bytes);
     for (s_claim_t *claim = self->claims; claim < self->claims + count; claim++) {
         (void) s_next_claim (&cursor, claim);
         claim->record = self;
@@ -157,14 +169,19 @@ static s_record_t *s_record_new (const dtkv_hold_t *hold)
 
 // --- the two lists ---------------------------------------------------------------------------------
 
-static bool s_id_is_before (const void *item, const void *id)
+static bool s_id_is_not_after (const void *item, const void *id)
 {
-    return ((const dtkv_hold_t *) item)->id < *(const uint64_t *) id;
+    return ((const dtkv_hold_t *) item)->id <= *(const uint64_t *) id;
 }
 
-static size_t s_position (const dtkv_holds_t *self, uint64_t id)
+// NULL if no record has the id. `*at` is its position either way.
+static s_record_t *s_find (const dtkv_holds_t *self, uint64_t id, size_t *at)
 {
-    return dt_ranked_search (&self->items, s_id_is_before, &id, NULL);
+    void *last;
+    *at = dt_ranked_search (&self->items, s_id_is_not_after, &id, &last);
+    const bool is_found = last && ((const dtkv_hold_t *) last)->id == id;
+    *at -= is_found;
+    return is_found ? last : NULL;
 }
 
 // A hold may claim a path twice. Its own claims are in one array, so their addresses order them alike on
@@ -265,10 +282,9 @@ static void s_count (dtkv_holds_t *self, const s_record_t *record, uint64_t sign
     }
 }
 
-static s_record_t *s_remove (dtkv_holds_t *self, uint64_t id)
+static s_record_t *s_remove (dtkv_holds_t *self, size_t at)
 {
-    s_record_t *record = dt_ranked_remove (&self->items, s_position (self, id));
-    dt_assert (record->hold.id == id);
+    s_record_t *record = dt_ranked_remove (&self->items, at);
     for (const s_claim_t *claim = record->claims; claim < record->claims + record->count; claim++) {
         const s_claim_t *removed = dt_ranked_remove (
             &self->claims, dt_ranked_search (&self->claims, s_claim_is_before, claim, NULL));
@@ -281,11 +297,11 @@ static s_record_t *s_remove (dtkv_holds_t *self, uint64_t id)
 void dtkv_holds_put (dtkv_holds_t *self, const dtkv_hold_t *hold)
 {
     s_record_t *record = s_record_new (hold);
-    const uint64_t id = hold->id;
-    if (dtkv_holds_find (self, id)) {
-        free (s_remove (self, id));
+    size_t position;
+    if (s_find (self, hold->id, &position)) {
+        free (s_remove (self, position));
     }
-    dt_ranked_insert (&self->items, s_position (self, id), record);
+    dt_ranked_insert (&self->items, position, record);
     for (s_claim_t *claim = record->claims; claim < record->claims + record->count; claim++) {
         const size_t at = dt_ranked_search (&self->claims, s_claim_is_before, claim, NULL);
         const dt_figures_t figures = s_figures (claim);
@@ -302,13 +318,16 @@ dtkv_hold_t *dtkv_holds_at (const dtkv_holds_t *self, size_t at)
 
 size_t dtkv_holds_position (const dtkv_holds_t *self, uint64_t id)
 {
-    return s_position (self, id);
+    size_t at;
+    (void) s_find (self, id, &at);
+    return at;
 }
 
 dtkv_hold_t *dtkv_holds_find (const dtkv_holds_t *self, uint64_t id)
 {
-    dtkv_hold_t *hold = dtkv_holds_at (self, s_position (self, id));
-    return hold && hold->id == id ? hold : NULL;
+    size_t at;
+    s_record_t *record = s_find (self, id, &at);
+    return record ? &record->hold : NULL;
 }
 
 void dtkv_holds_deinit (dtkv_holds_t *self)
@@ -423,7 +442,8 @@ static void s_find_freed (const dtkv_holds_t *self, const s_record_t *gone, dt_b
 
 dtkv_hold_t *dtkv_holds_take (dtkv_holds_t *self, uint64_t id, dt_buffer_t *freed)
 {
-    s_record_t *record = s_remove (self, id);
+    s_record_t *record = s_remove (self, dtkv_holds_position (self, id));
+    dt_assert (record->hold.id == id);
     if (self->waiting > 0) {
         s_find_freed (self, record, freed);
     }
@@ -434,9 +454,10 @@ dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, const dtkv_hold_t *
 {
     const uint64_t slot = hold->writer % DTKV_HOLDS_WRITERS;
     dtkv_growth_t growth = self->promised ? self->promised[slot] : (dtkv_growth_t){0};
-    const s_record_t *own = dt_ranked_at (&self->items, s_position (self, hold->id));
-    if (own && own->hold.id == hold->id && own->hold.writer == hold->writer &&
-        s_is_granted (&own->hold) && own->hold.body.bytes > 0) {
+    size_t at;
+    const s_record_t *own = s_find (self, hold->id, &at);
+    if (own && own->hold.writer == hold->writer && s_is_granted (&own->hold) &&
+        own->hold.body.bytes > 0) {
         growth.keys -= own->count;
         growth.bytes -= own->hold.body.bytes;
     }
@@ -493,7 +514,7 @@ bool dtkv_holds_read (dtkv_holds_t *self, msgpack_slice_t *encoded, uint64_t ind
     while (msgpack_cursor_left (&cursor) > 0) {
         const dtkv_hold_t hold = s_decode (&cursor, index);
         if (cursor.rc != 0 || hold.ticket == 0 || !s_has_sound_claims (self, &hold) ||
-            dtkv_holds_at (self, s_position (self, hold.id)) ||
+            dtkv_holds_at (self, dtkv_holds_position (self, hold.id)) ||
             self->memory > DTKV_HOLDS_ENCODED_MAX) {
             return false;
         }
@@ -508,7 +529,10 @@ void dtkv_holds_check (const dtkv_holds_t *self)
     size_t claims = 0;
     const s_record_t *record;
     for (size_t i = 0; (record = dt_ranked_at (&self->items, i)); i++) {
-        dt_assert (s_position (self, record->hold.id) == i);
+        dt_assert (dtkv_holds_position (self, record->hold.id) == i);
+        msgpack_cursor_t cursor = dtkv_cursor_of (record->encoded.data, record->encoded.bytes);
+        dt_assert (s_decode (&cursor, UINT64_MAX).tie.data == record->hold.tie.data);
+        dt_assert (msgpack_cursor_finished (&cursor));
         s_count (&counted, record, 1);
         claims += record->count;
     }
