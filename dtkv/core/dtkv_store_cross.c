@@ -178,6 +178,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     part.caller = hold->home != store->group_id ? &self->caller : NULL;
     context.session = self->caller.session;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
+    dtkv_recording_skip (&store->tree);
     int code = part.is_untried
                    ? dtkv_answer_nil (&tried, 0)
                    : s_run_metered (self, &context, operation, request, &undo, self->step.readings);
@@ -363,6 +364,7 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
 // --- DECIDE ----------------------------------------------------------------------------------------
 
 typedef struct {
+    const dtkv_request_t *request; // The client's.
     dtkv_spread_t spread;
     dtkv_split_t split;
     dtkv_vote_t *votes; // Owned. The first is the home's.
@@ -396,14 +398,14 @@ static bool s_divide (const s_self_t *self, s_decision_t *decision)
     dtkv_spread_t *spread = &decision->spread;
     if (step->routes.bytes == 0) {
         return dtkv_split_init (&decision->split, (uint16_t) step->operation, step->body,
-                                s_next_place, decision);
+                                decision->request, s_next_place, decision);
     }
     spread->home = self->store->group_id;
     dtkv_buffer_set (&spread->routes, step->routes.data, step->routes.bytes);
     dtkv_buffer_set (&spread->findings, step->findings.data, step->findings.bytes);
     dtkv_buffer_set (&spread->vetoes, step->vetoes.data, step->vetoes.bytes);
     return dtkv_spread_write (spread, (uint16_t) step->operation, step->body) &&
-           dtkv_split_init (&decision->split, spread->operation, s_slice (&spread->body),
+           dtkv_split_init (&decision->split, spread->operation, s_slice (&spread->body), NULL,
                             s_next_place, decision);
 }
 
@@ -721,7 +723,7 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
          !dtkv_store_confirm (self->store, step, &request))) {
         return s_postpone (self, DTKV_VERDICT_FENCED, reply);
     }
-    s_decision_t decision = {.mounts = &store->tree.mounts};
+    s_decision_t decision = {.request = &request, .mounts = &store->tree.mounts};
     if (!s_read_decision (self, &decision)) {
         code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     } else if (decision.is_misplaced || s_belongs_elsewhere (self, &decision, &request)) {

@@ -15,6 +15,7 @@ enum {
 uint64_t dtkv_store_memory (const dtkv_store_t *self)
 {
     const dtkv_tree_t *tree = &self->tree;
+    const dtkv_taps_t *taps = &self->topics.taps;
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
            dtkv_tree_nodes (tree) * NODE_MEMORY + dtkv_versions_memory (tree->versions) +
            tree->quotas.memory + tree->remotes.memory + tree->mounts.path_bytes +
@@ -22,5 +23,6 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
            tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
            self->access.memory_bytes + (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY +
            self->sessions.bytes + (uint64_t) self->sessions.count * SESSION_MEMORY +
-           self->sessions.ring_bytes + tree->holds.memory + dtkv_taps_memory (&self->topics.taps);
+           self->sessions.ring_bytes + tree->holds.memory +
+           (taps->count > 0 ? dtkv_taps_memory (taps) : taps->bytes);
 }

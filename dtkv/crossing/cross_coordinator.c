@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_by_id.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_meters.h"
 #include "dtkv/core/ops/dtkv_room.h"
@@ -53,7 +54,7 @@ typedef struct {
 } s_part_t;
 
 typedef struct {
-    uint64_t id;             // First, as in s_home_t.
+    uint64_t id;
     net_requests_t *request; // Owned.
     struct s_home *home;
     uint32_t attempts;
@@ -96,8 +97,8 @@ struct cross_coordinator {
     cross_routes_t *routes;
     uint32_t node_id;
     uint64_t next_id;
-    dt_ranked_t transactions; // Owned, by id.
-    dt_ranked_t homes;        // Owned, by group.
+    dt_by_id_t transactions; // Owned.
+    dt_by_id_t homes;        // Owned, by group.
     cross_surveys_t surveys;
     bool has_forgotten;
     dt_buffer_t body, votes; // Scratch.
@@ -112,31 +113,13 @@ static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
 
 // --- tables ----------------------------------------------------------------------------------------
 
-static bool s_is_not_after (const void *item, const void *key)
-{
-    return *(const uint64_t *) item <= *(const uint64_t *) key;
-}
-
-// The position behind the item with the key, or else where it belongs.
-static size_t s_position (const dt_ranked_t *list, uint64_t key)
-{
-    return dt_ranked_search (list, s_is_not_after, &key, NULL);
-}
-
-static void *s_find (const dt_ranked_t *list, uint64_t key)
-{
-    void *last;
-    (void) dt_ranked_search (list, s_is_not_after, &key, &last);
-    return last && *(uint64_t *) last == key ? last : NULL;
-}
-
 static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
 {
-    s_home_t *home = s_find (&self->homes, group);
+    s_home_t *home = dt_by_id_find (&self->homes, group);
     if (!home) {
         home = dt_zalloc (1, sizeof *home);
         home->group = group;
-        dt_ranked_insert (&self->homes, s_position (&self->homes, group), home);
+        dt_by_id_add (&self->homes, group, home);
     }
     return home;
 }
@@ -178,8 +161,7 @@ static void s_free (void *argument)
 
 static void s_unlist (cross_coordinator_t *self, const s_transaction_t *transaction)
 {
-    const size_t end = s_position (&self->transactions, transaction->id);
-    const void *removed = dt_ranked_remove (&self->transactions, end - 1);
+    const void *removed = dt_by_id_take (&self->transactions, transaction->id);
     dt_assert (removed == transaction);
 }
 
@@ -395,7 +377,8 @@ static bool s_has_tried_others (const s_transaction_t *transaction, size_t at)
            dtkv_split_refusal (split, transaction->votes, transaction->count) == transaction->count;
 }
 
-static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction);
+static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
+                     const dtkv_request_t *decoded);
 static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction);
 
 // Rewrite the request with what the parts have found. If that changes it, all votes are out of date.
@@ -410,7 +393,7 @@ static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
         dt_buffer_append (&spread->findings, findings->data, findings->bytes);
     }
     dtkv_split_deinit (&transaction->split);
-    transaction->gives_up = !s_split (self, transaction);
+    transaction->gives_up = !s_split (self, transaction, NULL);
     const bool has_changed = dtkv_slice_compare (s_slice (&before), s_slice (&spread->body)) != 0;
     for (size_t at = 0; at < transaction->count; at++) {
         s_part_t *part = &transaction->parts[at];
@@ -482,8 +465,10 @@ static uint8_t s_add_part (s_transaction_t *transaction, uint32_t group)
 {
     const size_t at = s_part_in (transaction, group);
     if (at == transaction->count && at < DTKV_PARTS_MAX) {
-        transaction->parts = dt_realloc (transaction->parts, (at + 1) * sizeof *transaction->parts);
-        transaction->votes = dt_realloc (transaction->votes, (at + 1) * sizeof *transaction->votes);
+        if (at % 2 == 0) { // Most transactions have two parts.
+            transaction->parts = dt_realloc (transaction->parts, (at + 2) * sizeof (s_part_t));
+            transaction->votes = dt_realloc (transaction->votes, (at + 2) * sizeof (dtkv_vote_t));
+        }
         transaction->parts[at] = (s_part_t){.group = group};
         transaction->votes[at] = (dtkv_vote_t){0};
         transaction->count++;
@@ -501,18 +486,20 @@ static uint8_t s_part_of (void *context, msgpack_slice_t path)
                                                  : cross_routes_find (routing->routes, home, path));
 }
 
-// False if the request cannot be divided.
-static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction)
+// False if the request cannot be divided. `decoded`: as for dtkv_split_init.
+static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
+                     const dtkv_request_t *decoded)
 {
     const net_request_t *request = transaction->request->items;
     const msgpack_slice_t body = {request->body, request->body_bytes};
     dtkv_spread_t *spread = &transaction->spread;
     s_routing_t routing = {self->routes, transaction};
     if (spread->routes.bytes == 0) {
-        return dtkv_split_init (&transaction->split, request->operation, body, s_part_of, &routing);
+        return dtkv_split_init (&transaction->split, request->operation, body, decoded, s_part_of,
+                                &routing);
     }
     return dtkv_spread_write (spread, request->operation, body) &&
-           dtkv_split_init (&transaction->split, spread->operation, s_slice (&spread->body),
+           dtkv_split_init (&transaction->split, spread->operation, s_slice (&spread->body), NULL,
                             s_part_of, &routing);
 }
 
@@ -524,16 +511,18 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     (void) s_add_part (transaction, (uint32_t) transaction->home->group);
     dtkv_spread_t *spread = &transaction->spread;
     spread->home = (uint32_t) transaction->home->group;
-    if (!transaction->is_read || request->operation == PROTOCOL_TRANSACTION) {
+    dtkv_request_t decoded;
+    const bool is_sound = dtkv_request_decode (&decoded, request->operation, request->body,
+                                               request->body_bytes, &DTKV_LIMITS_WIDEST) == 0;
+    if (is_sound && (!transaction->is_read || request->operation == PROTOCOL_TRANSACTION)) {
         // Only the home knows whether a topic's mount point goes too (dtkv_route_topic_removal).
         const bool unmounts =
             request->operation == PROTOCOL_TOPIC_REMOVE && transaction->is_spanning;
-        cross_routes_collect (self->routes, spread->home, request->operation, unmounts,
-                              (msgpack_slice_t){request->body, request->body_bytes},
+        cross_routes_collect (self->routes, spread->home, request->operation, unmounts, &decoded,
                               &spread->routes);
     }
-    const bool divides =
-        !transaction->only_makes_way && !transaction->is_unsupported && s_split (self, transaction);
+    const bool divides = is_sound && !transaction->only_makes_way && !transaction->is_unsupported &&
+                         s_split (self, transaction, &decoded);
     const bool is_elsewhere = divides && transaction->count == 2 && !transaction->is_spanning &&
                               !request->names_sessions &&
                               !memchr (split->places.data, 0, split->places.bytes);
@@ -560,8 +549,7 @@ static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
     transaction->phase = PREPARING;
     transaction->since = transaction->home->index;
     transaction->mounts = transaction->home->mounts;
-    dt_ranked_insert (&self->transactions, s_position (&self->transactions, transaction->id),
-                      transaction);
+    dt_by_id_add (&self->transactions, transaction->id, transaction);
     s_divide (self, transaction);
     if (!s_needs_description (transaction)) {
         s_advance (self, transaction);
@@ -845,11 +833,11 @@ static void s_on_committed (cross_coordinator_t *self, s_transaction_t *transact
 static void s_on_heard (void *argument, const cross_heard_t *heard)
 {
     cross_coordinator_t *self = argument;
-    s_home_t *home = heard->verdict ? s_find (&self->homes, heard->group) : NULL;
+    s_home_t *home = heard->verdict ? dt_by_id_find (&self->homes, heard->group) : NULL;
     if (home) {
         home->index = heard->verdict->index;
     }
-    s_transaction_t *transaction = s_find (&self->transactions, heard->id);
+    s_transaction_t *transaction = dt_by_id_find (&self->transactions, heard->id);
     if (!transaction) {
         if (heard->kind == DTKV_CROSS_PREPARE) { // The attempt has been given up meanwhile.
             s_send_short (self, heard->group,
@@ -894,7 +882,7 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
 
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id)
 {
-    s_transaction_t *transaction = s_find (&self->transactions, id);
+    s_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
     const size_t at = transaction ? s_part_in (transaction, group) : 0;
     if (!transaction || transaction->phase != PREPARING || at == transaction->count) {
         return;
@@ -932,12 +920,12 @@ static void s_tick (cross_coordinator_t *self, s_transaction_t *transaction, int
 
 void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
 {
-    for (size_t at = dt_ranked_count (&self->transactions); at-- > 0;) {
-        s_tick (self, dt_ranked_at (&self->transactions, at), now_ns);
+    for (size_t at = self->transactions.count; at-- > 0;) {
+        s_tick (self, dt_by_id_at (&self->transactions, at), now_ns);
     }
     cross_surveys_tick (&self->surveys, now_ns);
     s_home_t *home;
-    for (size_t at = 0; self->has_forgotten && (home = dt_ranked_at (&self->homes, at)); at++) {
+    for (size_t at = 0; self->has_forgotten && (home = dt_by_id_at (&self->homes, at)); at++) {
         if (home->forgotten.bytes > 0) {
             s_send_short (self, (uint32_t) home->group,
                           (dtkv_cross_step_t){.kind = DTKV_CROSS_FORGET,
@@ -950,13 +938,13 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
 
 bool cross_coordinator_has_work (const cross_coordinator_t *self)
 {
-    return self->has_forgotten || self->surveys.first || dt_ranked_count (&self->transactions) > 0;
+    return self->has_forgotten || self->surveys.first || self->transactions.count > 0;
 }
 
 bool cross_coordinator_is_writing (const cross_coordinator_t *self)
 {
     const s_transaction_t *transaction;
-    for (size_t at = 0; (transaction = dt_ranked_at (&self->transactions, at)); at++) {
+    for (size_t at = 0; (transaction = dt_by_id_at (&self->transactions, at)); at++) {
         if (!transaction->is_read && transaction->count > 1) {
             return true;
         }
@@ -967,7 +955,7 @@ bool cross_coordinator_is_writing (const cross_coordinator_t *self)
 void cross_coordinator_stop (cross_coordinator_t *self)
 {
     cross_surveys_stop (&self->surveys);
-    for (s_transaction_t *transaction; (transaction = dt_ranked_at (&self->transactions, 0));) {
+    for (s_transaction_t *transaction; (transaction = dt_by_id_at (&self->transactions, 0));) {
         const bool may_commit = transaction->phase != PREPARING && !transaction->is_read;
         s_end (self, transaction,
                &(net_answer_t){.code = may_commit ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_STOPPING,
@@ -998,8 +986,8 @@ void cross_coordinator_destroy (cross_coordinator_t **self_p)
     cross_coordinator_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        dt_ranked_deinit (&self->transactions, s_free);
-        dt_ranked_deinit (&self->homes, s_free_home);
+        dt_by_id_deinit (&self->transactions, s_free);
+        dt_by_id_deinit (&self->homes, s_free_home);
         cross_surveys_deinit (&self->surveys);
         dt_buffer_deinit (&self->body);
         dt_buffer_deinit (&self->votes);

@@ -190,23 +190,18 @@ static void s_take_place (void *context, const dtkv_place_t *place)
 }
 
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
-                           bool unmounts, msgpack_slice_t body, dt_buffer_t *routes)
+                           bool unmounts, const dtkv_request_t *request, dt_buffer_t *routes)
 {
     s_collecting_t collecting = {.routes = self, .home = home};
-    dtkv_request_t request;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) !=
-        0) {
-        return;
-    }
-    dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
+    dtkv_visit (operation, request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
     if (unmounts) {
-        const msgpack_slice_t topic = {request.path.data, request.path.bytes};
+        const msgpack_slice_t topic = {request->path.data, request->path.bytes};
         const s_route_t *route = s_find (self, home, topic);
         collecting.is_needed = route && route->path.bytes == topic.bytes;
     }
     collecting.takes_all = collecting.is_needed;
     if (collecting.takes_all) {
-        dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
+        dtkv_visit (operation, request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
     }
     for (size_t at = 0; at < collecting.taken.bytes; at += sizeof (s_route_t *)) {
         s_route_t *route;

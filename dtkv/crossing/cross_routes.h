@@ -11,6 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_ranked.h"
+#include "dtkv/core/ops/dtkv_request.h"
 #include "transport/protocol/msgpack_cursor.h"
 
 typedef struct {
@@ -35,7 +36,7 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
 // If a request has an operation that needs several groups at once, append the routes that dtkv_spread.h
 // needs for it. With `unmounts`, a topic_remove at a mount point is such an operation.
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
-                           bool unmounts, msgpack_slice_t body, dt_buffer_t *routes);
+                           bool unmounts, const dtkv_request_t *request, dt_buffer_t *routes);
 
 // Whether the paths of a request are known to be in several groups. With `counts_home`, the home is one.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,

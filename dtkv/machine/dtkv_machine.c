@@ -208,7 +208,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
     protocol_status_add_uint (map, "queue_copied_bytes", tree->topics->sums.copied_bytes);
     protocol_status_add_uint (map, "queue_missed_messages", tree->topics->sums.missed);
-    protocol_status_add_uint (map, "holds", dt_ranked_count (&tree->holds.items));
+    protocol_status_add_uint (map, "holds", tree->holds.items.count);
     protocol_status_add_uint (map, "holds_in_doubt", tree->holds.doubtful);
     protocol_status_add_uint (map, "hold_bytes", tree->holds.memory);
     protocol_status_add_uint (map, "broken_promises", dtkv_store_broken_promises (store));

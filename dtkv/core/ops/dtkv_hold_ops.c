@@ -65,7 +65,7 @@ int dtkv_transaction_list (const dtkv_view_t *view, const dtkv_request_t *reques
                             // Below feature level 11, there have been no such transactions.
                             .written_position = tree->has_shares ? holds->written_position : 0,
                             .written_ms = holds->written_ms,
-                            .count = (uint32_t) dt_ranked_count (&holds->items),
+                            .count = (uint32_t) holds->items.count,
                             .promises = holds->promises,
                             .in_doubt = holds->doubtful,
                             .items = {items.data, items.bytes},

@@ -1,7 +1,5 @@
 // increment: a value that is a number, as text.
 
-#include <stdio.h>
-
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -40,6 +38,21 @@ static bool s_parse (const uint8_t *text, size_t bytes, int64_t *number)
     return negative || !__builtin_sub_overflow (0, value, number);
 }
 
+// Write a number in decimal, so that it ends at `end`. snprintf would be a fifth of an increment's cost.
+static msgpack_slice_t s_format (int64_t number, uint8_t *end)
+{
+    uint8_t *start = end;
+    uint64_t rest = number < 0 ? 0 - (uint64_t) number : (uint64_t) number;
+    do {
+        *--start = (uint8_t) ('0' + rest % 10);
+        rest /= 10;
+    } while (rest > 0);
+    if (number < 0) {
+        *--start = '-';
+    }
+    return (msgpack_slice_t){start, (size_t) (end - start)};
+}
+
 int dtkv_increment (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
@@ -55,13 +68,12 @@ int dtkv_increment (dtkv_context_t *self, const dtkv_request_t *request)
         __builtin_add_overflow (number, request->key.delta, &number)) {
         return dtkv_reply_nil (self, DTKV_NOT_A_COUNTER);
     }
-    char text[NUMBER_BYTES_MAX + 1];
-    int bytes = snprintf (text, sizeof text, "%lld", (long long) number);
-    if ((uint32_t) bytes > self->limits->value_bytes_max) {
+    uint8_t text[NUMBER_BYTES_MAX];
+    const msgpack_slice_t value = s_format (number, text + sizeof text);
+    if (value.bytes > self->limits->value_bytes_max) {
         return dtkv_reply_nil (self, DTKV_VALUE_TOO_LONG);
     }
     size_t start = self->body->bytes;
-    msgpack_slice_t value = {(const uint8_t *) text, (size_t) bytes};
     int code = dtkv_put_value (self, path, value, request->flags & COUNTER_FLAGS);
     if (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {
         return code;

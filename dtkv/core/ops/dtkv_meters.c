@@ -184,7 +184,7 @@ bool dtkv_meters_fit (msgpack_slice_t readings)
 {
     dt_buffer_t all = {0};
     msgpack_cursor_t cursor = dtkv_cursor_of (readings.data, readings.bytes);
-    for (s_reading_t reading; s_next (&cursor, &reading);) {
+    for (s_reading_t reading; readings.bytes > 0 && s_next (&cursor, &reading);) {
         dt_buffer_append (&all, &reading, sizeof reading);
     }
     s_reading_t *items = (s_reading_t *) (void *) all.data;

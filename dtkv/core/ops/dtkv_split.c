@@ -78,10 +78,13 @@ static void s_add_operation (s_dividing_t *self, dtkv_split_operation_t operatio
 }
 
 // The request has been decoded, so this recurses only as deep as transactions may be nested.
-static void s_add_branch (s_dividing_t *self, msgpack_cursor_t cursor, uint32_t block, bool branch)
+static void s_add_branch (s_dividing_t *self, msgpack_cursor_t *cursor, uint32_t block, bool branch)
 {
-    for (uint32_t left = dtkv_transaction_choose (&cursor, branch); left > 0; left--) {
-        const dtkv_transaction_item_t item = dtkv_transaction_item (&cursor);
+    if (msgpack_cursor_left (cursor) == 0 || msgpack_cursor_take_nil (cursor)) {
+        return;
+    }
+    for (uint32_t left = msgpack_cursor_array (cursor); left > 0; left--) {
+        const dtkv_transaction_item_t item = dtkv_transaction_item (cursor);
         s_add_operation (self, (dtkv_split_operation_t){.body = item.body,
                                                         .block = block,
                                                         .branch = branch,
@@ -108,20 +111,22 @@ static void s_add_block (s_dividing_t *self, msgpack_cursor_t cursor, uint32_t p
         const msgpack_slice_t path = dtkv_compare_read (&cursor).path;
         (void) s_place (self, path.data, path.bytes);
     }
-    s_add_branch (self, cursor, at, true);
-    s_add_branch (self, cursor, at, false);
+    s_add_branch (self, &cursor, at, true);
+    s_add_branch (self, &cursor, at, false);
     block.end = (uint32_t) dtkv_split_operations (split);
     memcpy (split->blocks.data + at * sizeof block, &block, sizeof block);
 }
 
 bool dtkv_split_init (dtkv_split_t *self, uint16_t operation, msgpack_slice_t body,
-                      dtkv_part_fn *part_of, void *context)
+                      const dtkv_request_t *decoded, dtkv_part_fn *part_of, void *context)
 {
     *self = (dtkv_split_t){.is_whole = true};
     s_dividing_t dividing = {self, part_of, context};
     dtkv_request_t request;
-    if (dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) !=
-        0) {
+    if (decoded) {
+        request = *decoded;
+    } else if (dtkv_request_decode (&request, operation, body.data, body.bytes,
+                                    &DTKV_LIMITS_WIDEST) != 0) {
         return false;
     }
     if (operation == PROTOCOL_GUARDED) {

@@ -54,8 +54,9 @@ typedef struct {
 } dtkv_split_t;
 
 // Divide a request. Call dtkv_split_deinit whatever this returns. False if it cannot be divided.
+// `decoded` is the body, if the caller has decoded it with success; otherwise NULL.
 bool dtkv_split_init (dtkv_split_t *self, uint16_t operation, msgpack_slice_t body,
-                      dtkv_part_fn *part_of, void *context);
+                      const dtkv_request_t *decoded, dtkv_part_fn *part_of, void *context);
 void dtkv_split_deinit (dtkv_split_t *self);
 
 // Set the outcome from the votes of all parts. Conditions that have no answer are assumed to hold.

@@ -53,10 +53,10 @@ static void s_write_bytes (dt_buffer_t *out, msgpack_slice_t bytes)
 // The start of the encoding. The slices and the stamp follow.
 static uint8_t *s_put_numbers (uint8_t *place, const dtkv_hold_t *hold)
 {
-    const uint64_t numbers[] = {
-        hold->id,     hold->ticket,      hold->since, hold->began_ms, hold->key,
-        hold->writer, hold->tried_index, hold->state, hold->home,     hold->node,
-        hold->round,  hold->operation,   hold->forced};
+    const uint64_t numbers[] = {hold->id,    hold->ticket, hold->since,       hold->began_ms,
+                                hold->key,   hold->writer, hold->tried_index, hold->state,
+                                hold->home,  hold->node,   hold->round,       hold->operation,
+                                hold->forced};
     place = msgpack_put_array (place, ELEMENTS);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         place = msgpack_put_uint (place, numbers[i]);
@@ -169,21 +169,6 @@ static s_record_t *s_record_new (const dtkv_hold_t *hold)
 
 // --- the two lists ---------------------------------------------------------------------------------
 
-static bool s_id_is_not_after (const void *item, const void *id)
-{
-    return ((const dtkv_hold_t *) item)->id <= *(const uint64_t *) id;
-}
-
-// NULL if no record has the id. `*at` is its position either way.
-static s_record_t *s_find (const dtkv_holds_t *self, uint64_t id, size_t *at)
-{
-    void *last;
-    *at = dt_ranked_search (&self->items, s_id_is_not_after, &id, &last);
-    const bool is_found = last && ((const dtkv_hold_t *) last)->id == id;
-    *at -= is_found;
-    return is_found ? last : NULL;
-}
-
 // A hold may claim a path twice. Its own claims are in one array, so their addresses order them alike on
 // all replicas.
 static bool s_claim_is_before (const void *item, const void *key)
@@ -215,44 +200,25 @@ static dt_figures_t s_figures (const s_claim_t *claim)
     return figures;
 }
 
-typedef struct {
-    uint64_t writer, memory;
-} s_share_t;
-
-static bool s_writer_is_before (const void *share, const void *writer)
-{
-    return ((const s_share_t *) share)->writer < *(const uint64_t *) writer;
-}
-
-// NULL if the writer has none. `*at` is its position either way.
-static s_share_t *s_find_share (const dtkv_holds_t *self, uint64_t writer, size_t *at)
-{
-    *at = dt_ranked_search (&self->shares, s_writer_is_before, &writer, NULL);
-    s_share_t *share = dt_ranked_at (&self->shares, *at);
-    return share && share->writer == writer ? share : NULL;
-}
-
 // `bytes` may be negative, modulo 2^64.
 static void s_charge (dtkv_holds_t *self, uint64_t writer, uint64_t bytes)
 {
-    size_t at;
-    s_share_t *share = s_find_share (self, writer, &at);
+    uint64_t *share = dt_by_id_find (&self->shares, writer);
     if (!share) {
-        share = dt_memdup (&(s_share_t){writer, 0}, sizeof *share);
-        dt_ranked_insert (&self->shares, at, share);
+        share = dt_zalloc (1, sizeof *share);
+        dt_by_id_add (&self->shares, writer, share);
     }
     self->memory += bytes;
-    share->memory += bytes;
-    if (share->memory == 0) {
-        free (dt_ranked_remove (&self->shares, at));
+    *share += bytes;
+    if (*share == 0) {
+        free (dt_by_id_take (&self->shares, writer));
     }
 }
 
 uint64_t dtkv_holds_memory_of (const dtkv_holds_t *self, uint64_t writer)
 {
-    size_t at;
-    const s_share_t *share = s_find_share (self, writer, &at);
-    return share ? share->memory : 0;
+    const uint64_t *share = dt_by_id_find (&self->shares, writer);
+    return share ? *share : 0;
 }
 
 uint64_t dtkv_holds_share (const dtkv_holds_t *self, uint64_t writer)
@@ -282,9 +248,13 @@ static void s_count (dtkv_holds_t *self, const s_record_t *record, uint64_t sign
     }
 }
 
-static s_record_t *s_remove (dtkv_holds_t *self, size_t at)
+// NULL if there is none.
+static s_record_t *s_remove (dtkv_holds_t *self, uint64_t id)
 {
-    s_record_t *record = dt_ranked_remove (&self->items, at);
+    s_record_t *record = dt_by_id_take (&self->items, id);
+    if (!record) {
+        return NULL;
+    }
     for (const s_claim_t *claim = record->claims; claim < record->claims + record->count; claim++) {
         const s_claim_t *removed = dt_ranked_remove (
             &self->claims, dt_ranked_search (&self->claims, s_claim_is_before, claim, NULL));
@@ -297,11 +267,8 @@ static s_record_t *s_remove (dtkv_holds_t *self, size_t at)
 void dtkv_holds_put (dtkv_holds_t *self, const dtkv_hold_t *hold)
 {
     s_record_t *record = s_record_new (hold);
-    size_t position;
-    if (s_find (self, hold->id, &position)) {
-        free (s_remove (self, position));
-    }
-    dt_ranked_insert (&self->items, position, record);
+    free (s_remove (self, record->hold.id));
+    dt_by_id_add (&self->items, record->hold.id, record);
     for (s_claim_t *claim = record->claims; claim < record->claims + record->count; claim++) {
         const size_t at = dt_ranked_search (&self->claims, s_claim_is_before, claim, NULL);
         const dt_figures_t figures = s_figures (claim);
@@ -313,28 +280,24 @@ void dtkv_holds_put (dtkv_holds_t *self, const dtkv_hold_t *hold)
 
 dtkv_hold_t *dtkv_holds_at (const dtkv_holds_t *self, size_t at)
 {
-    return dt_ranked_at (&self->items, at);
+    return dt_by_id_at (&self->items, at);
 }
 
 size_t dtkv_holds_position (const dtkv_holds_t *self, uint64_t id)
 {
-    size_t at;
-    (void) s_find (self, id, &at);
-    return at;
+    return dt_by_id_position (&self->items, id);
 }
 
 dtkv_hold_t *dtkv_holds_find (const dtkv_holds_t *self, uint64_t id)
 {
-    size_t at;
-    s_record_t *record = s_find (self, id, &at);
-    return record ? &record->hold : NULL;
+    return dt_by_id_find (&self->items, id);
 }
 
 void dtkv_holds_deinit (dtkv_holds_t *self)
 {
     dt_ranked_deinit (&self->claims, NULL);
-    dt_ranked_deinit (&self->items, free);
-    dt_ranked_deinit (&self->shares, free);
+    dt_by_id_deinit (&self->items, free);
+    dt_by_id_deinit (&self->shares, free);
     free (self->promised);
     *self = (dtkv_holds_t){0};
 }
@@ -442,8 +405,8 @@ static void s_find_freed (const dtkv_holds_t *self, const s_record_t *gone, dt_b
 
 dtkv_hold_t *dtkv_holds_take (dtkv_holds_t *self, uint64_t id, dt_buffer_t *freed)
 {
-    s_record_t *record = s_remove (self, dtkv_holds_position (self, id));
-    dt_assert (record->hold.id == id);
+    s_record_t *record = s_remove (self, id);
+    dt_assert (record);
     if (self->waiting > 0) {
         s_find_freed (self, record, freed);
     }
@@ -454,8 +417,7 @@ dtkv_growth_t dtkv_holds_promised (const dtkv_holds_t *self, const dtkv_hold_t *
 {
     const uint64_t slot = hold->writer % DTKV_HOLDS_WRITERS;
     dtkv_growth_t growth = self->promised ? self->promised[slot] : (dtkv_growth_t){0};
-    size_t at;
-    const s_record_t *own = s_find (self, hold->id, &at);
+    const s_record_t *own = dt_by_id_find (&self->items, hold->id);
     if (own && own->hold.writer == hold->writer && s_is_granted (&own->hold) &&
         own->hold.body.bytes > 0) {
         growth.keys -= own->count;
@@ -479,7 +441,7 @@ void dtkv_holds_write (const dtkv_holds_t *self, dt_buffer_t *out)
     dt_buffer_t all = {0};
     msgpack_write_uint (&all, self->fence);
     const s_record_t *record;
-    for (size_t i = 0; (record = dt_ranked_at (&self->items, i)); i++) {
+    for (size_t i = 0; (record = dt_by_id_at (&self->items, i)); i++) {
         dt_buffer_append (&all, record->encoded.data, record->encoded.bytes);
     }
     s_write_bytes (out, (msgpack_slice_t){all.data, all.bytes});
@@ -528,7 +490,7 @@ void dtkv_holds_check (const dtkv_holds_t *self)
     dtkv_holds_t counted = {0};
     size_t claims = 0;
     const s_record_t *record;
-    for (size_t i = 0; (record = dt_ranked_at (&self->items, i)); i++) {
+    for (size_t i = 0; (record = dt_by_id_at (&self->items, i)); i++) {
         dt_assert (dtkv_holds_position (self, record->hold.id) == i);
         msgpack_cursor_t cursor = dtkv_cursor_of (record->encoded.data, record->encoded.bytes);
         dt_assert (s_decode (&cursor, UINT64_MAX).tie.data == record->hold.tie.data);
@@ -543,7 +505,7 @@ void dtkv_holds_check (const dtkv_holds_t *self)
     dt_assert (counted.waiting == self->waiting);
     dt_assert (counted.doubtful == self->doubtful);
     dt_assert (counted.promises == self->promises);
-    dt_assert (dt_ranked_count (&counted.shares) == dt_ranked_count (&self->shares));
+    dt_assert (counted.shares.count == self->shares.count);
     dt_ranked_check (&self->claims);
     dtkv_holds_deinit (&counted);
 }

@@ -14,6 +14,7 @@
 #ifndef DTKV_HOLDS_H
 #define DTKV_HOLDS_H
 
+#include "base/dt_by_id.h"
 #include "dtkv/core/tree/dtkv_by_path.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -66,7 +67,7 @@ typedef struct {
 
 // All zero is an empty table.
 typedef struct {
-    dt_ranked_t items;  // Owned, in the order of ids.
+    dt_by_id_t items;   // Owned.
     dt_ranked_t claims; // In the order of paths, and then of tickets.
     uint64_t fence;     // A transaction whose `since` is lower can no longer commit.
     uint64_t digest;    // Of the records.
@@ -78,7 +79,7 @@ typedef struct {
 
     uint32_t doubtful;
     uint32_t promises;         // The holds in the state GRANTED that have a write.
-    dt_ranked_t shares;        // Owned: `memory` by writer.
+    dt_by_id_t shares;         // Owned: `memory` by writer.
     uint64_t written_position; // As in protocol_holds_t. These two are not replicated.
     uint64_t written_ms;
 } dtkv_holds_t;

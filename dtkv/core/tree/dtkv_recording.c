@@ -222,6 +222,12 @@ bool dtkv_recording_admit_span (dtkv_tree_t *tree, const dtkv_order_t *children,
     return false;
 }
 
+void dtkv_recording_skip (dtkv_tree_t *tree)
+{
+    dtkv_gap_set_subtree (&tree->recording.gap, (msgpack_slice_t){0});
+    tree->recording.has_gap = tree->recording.has_overflowed = true;
+}
+
 void dtkv_recording_take_back (dtkv_tree_t *tree, uint64_t events)
 {
     dtkv_recording_t *self = &tree->recording;

@@ -32,6 +32,9 @@ bool dtkv_recording_admit_subtree (struct dtkv_tree *tree, const dtkv_node_t *no
 bool dtkv_recording_admit_span (struct dtkv_tree *tree, const dtkv_order_t *children,
                                 const dtkv_path_t *path, const dtkv_range_span_t *span);
 
+// Leave out all events until the next dtkv_recording_take_back, which must come in this entry.
+void dtkv_recording_skip (struct dtkv_tree *tree);
+
 // The changes of the entry were taken back. Drop its last `events` events, and its gap.
 void dtkv_recording_take_back (struct dtkv_tree *tree, uint64_t events);
 

@@ -6,16 +6,21 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
-typedef struct {
-    dt_buffer_t *paths; // The list stops growing once it is too long.
-    dt_buffer_t top;    // At or above all paths so far.
-} s_listing_t;
-
+// The list stops growing once it is too long.
 static void s_list (void *context, const uint8_t *path, size_t bytes)
 {
-    s_listing_t *self = context;
-    dt_buffer_t *top = &self->top;
-    if (self->paths->bytes == 0) {
+    dt_buffer_t *paths = context;
+    if (paths->bytes <= DTKV_TIE_PATHS_BYTES_MAX) {
+        msgpack_write_bin (paths, path, (uint32_t) bytes);
+    }
+}
+
+// Keep `top` at or above all paths so far.
+static void s_cover (void *context, const uint8_t *path, size_t bytes)
+{
+    dt_buffer_t *top = context;
+    if (!top->data) {
+        (void) dt_buffer_reserve (top, bytes);
         dt_buffer_append (top, path, bytes);
     }
     while (top->bytes > DTKV_TIE_PATHS_BYTES_MAX ||
@@ -23,20 +28,18 @@ static void s_list (void *context, const uint8_t *path, size_t bytes)
         const uint8_t *dot = memrchr (top->data, '.', top->bytes);
         top->bytes = dot ? (size_t) (dot - top->data) : 0;
     }
-    if (self->paths->bytes <= DTKV_TIE_PATHS_BYTES_MAX) {
-        msgpack_write_bin (self->paths, path, (uint32_t) bytes);
-    }
 }
 
 void dtkv_tie_write_paths (const dtkv_undo_t *undo, dt_buffer_t *paths)
 {
-    s_listing_t listing = {.paths = paths};
-    dtkv_undo_visit (undo, s_list, &listing);
+    dtkv_undo_visit (undo, s_list, paths);
     if (paths->bytes > DTKV_TIE_PATHS_BYTES_MAX) {
+        dt_buffer_t top = {0};
+        dtkv_undo_visit (undo, s_cover, &top);
         dt_buffer_clear (paths);
-        msgpack_write_bin (paths, listing.top.data, (uint32_t) listing.top.bytes);
+        msgpack_write_bin (paths, top.data, (uint32_t) top.bytes);
+        dt_buffer_deinit (&top);
     }
-    dt_buffer_deinit (&listing.top);
 }
 
 void dtkv_tie_add (dt_buffer_t *tie, dtkv_tie_member_t member)

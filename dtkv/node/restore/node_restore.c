@@ -130,7 +130,7 @@ static void s_drop_holds (const restore_t *self)
         dt_log_warn (self->env, s_part,
                      "the snapshot of group %" PRIu32 " has unfinished transactions across groups "
                      "(%zu). They are dropped, so the restored groups may have only a part of them",
-                     backup->group_id, dt_ranked_count (&holds->items));
+                     backup->group_id, holds->items.count);
     }
     dtkv_holds_clear (holds);
 }
