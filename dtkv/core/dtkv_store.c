@@ -107,6 +107,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     if (self->has_reported_holds) {
         self->on_holds (self->holds_argument, -1);
     }
+    dtkv_store_drop_spares (self);
     dtkv_mover_deinit (&self->mover);
     dtkv_topics_deinit (&self->topics);
     dtkv_sessions_deinit (&self->sessions);

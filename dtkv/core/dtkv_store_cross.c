@@ -22,6 +22,8 @@
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/protocol_index.h"
 
+enum { SPARES_MAX = 12, SPARE_BYTES_MAX = 256 };
+
 struct dtkv_crossing {
     dtkv_store_t *store;
     dtkv_holds_t *holds;
@@ -42,6 +44,38 @@ typedef struct dtkv_crossing s_self_t;
 static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
 {
     return (msgpack_slice_t){buffer->data, buffer->bytes};
+}
+
+// A step needs about a dozen short buffers. It takes them from those that earlier steps have given back.
+static inline dt_buffer_t s_take_spare (dtkv_store_t *store)
+{
+    dt_buffer_t spare = {0};
+    if (store->spares.bytes > 0) {
+        store->spares.bytes -= sizeof spare;
+        memcpy (&spare, store->spares.data + store->spares.bytes, sizeof spare);
+    }
+    return spare;
+}
+
+// It replaces dt_buffer_deinit.
+static void s_give_back (dtkv_store_t *store, dt_buffer_t *buffer)
+{
+    if (buffer->data && buffer->capacity <= SPARE_BYTES_MAX &&
+        store->spares.bytes < SPARES_MAX * sizeof *buffer) {
+        dt_buffer_clear (buffer);
+        dt_buffer_append (&store->spares, buffer, sizeof *buffer);
+        *buffer = (dt_buffer_t){0};
+    } else {
+        dt_buffer_deinit (buffer);
+    }
+}
+
+void dtkv_store_drop_spares (dtkv_store_t *self)
+{
+    while (self->spares.bytes > 0) {
+        free (s_take_spare (self).data);
+    }
+    dt_buffer_deinit (&self->spares);
 }
 
 // Nothing has changed, and a session does not keep the reply.
@@ -170,7 +204,8 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     static const uint8_t nil = 0xc0;
     dtkv_store_t *store = self->store;
     const uint16_t operation = (uint16_t) self->step.operation;
-    dt_buffer_t tried = {0}, caller = {0}, changed = {0};
+    dt_buffer_t tried = s_take_spare (store), caller = s_take_spare (store);
+    dt_buffer_t changed = s_take_spare (store);
     dtkv_undo_t undo = {0};
     dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
@@ -227,9 +262,9 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
             reply);
     }
     s_part_deinit (&part);
-    dt_buffer_deinit (&tried);
-    dt_buffer_deinit (&caller);
-    dt_buffer_deinit (&changed);
+    s_give_back (store, &tried);
+    s_give_back (store, &caller);
+    s_give_back (store, &changed);
     return code;
 }
 
@@ -276,7 +311,7 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
                    dt_buffer_t *reply)
 {
     const dtkv_cross_step_t *step = &self->step;
-    dt_buffer_t claims = {0};
+    dt_buffer_t claims = s_take_spare (self->store);
     const bool wants_meta =
         dtkv_claims_of ((uint16_t) step->operation, request, &self->store->limits, &claims);
     if (step->operation == PROTOCOL_LOCK_RENEW && !(step->flags & DTKV_CROSS_ONLY_HOLDS)) {
@@ -316,7 +351,7 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
     } else {
         code = s_try_as_caller (self, &hold, request, wants_meta, reply);
     }
-    dt_buffer_deinit (&claims);
+    s_give_back (self->store, &claims);
     return code;
 }
 
@@ -413,6 +448,7 @@ static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (self->step.votes.data, self->step.votes.bytes);
     dt_buffer_t votes = {0};
+    (void) dt_buffer_reserve (&votes, 2 * sizeof (dtkv_vote_t));
     dtkv_vote_t vote = {.group = self->store->group_id};
     bool is_sound = true;
     do {
@@ -536,7 +572,7 @@ static bool s_writes (const s_decision_t *decision, size_t part)
 // The home's changes are still in the undo log.
 static void s_write_tie (s_self_t *self, const s_decision_t *decision)
 {
-    dt_buffer_t own = {0};
+    dt_buffer_t own = s_take_spare (self->store);
     dtkv_tie_write_paths (&decision->undo, &own);
     size_t count = 0;
     for (size_t part = 0; part < decision->parts; part++) {
@@ -552,7 +588,7 @@ static void s_write_tie (s_self_t *self, const s_decision_t *decision)
     if (count < 2) {
         dt_buffer_clear (&self->tie);
     }
-    dt_buffer_deinit (&own);
+    s_give_back (self->store, &own);
 }
 
 // Record the decision until the other groups have written. Returns whether one of them has not tried.
@@ -723,7 +759,11 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
          !dtkv_store_confirm (self->store, step, &request))) {
         return s_postpone (self, DTKV_VERDICT_FENCED, reply);
     }
-    s_decision_t decision = {.request = &request, .mounts = &store->tree.mounts};
+    s_decision_t decision = {.request = &request,
+                             .mounts = &store->tree.mounts,
+                             .outcome = s_take_spare (self->store),
+                             .tried = s_take_spare (self->store),
+                             .reply = s_take_spare (self->store)};
     if (!s_read_decision (self, &decision)) {
         code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     } else if (decision.is_misplaced || s_belongs_elsewhere (self, &decision, &request)) {
@@ -734,9 +774,9 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
     dtkv_split_deinit (&decision.split);
     dtkv_spread_deinit (&decision.spread);
     free (decision.votes);
-    dt_buffer_deinit (&decision.outcome);
-    dt_buffer_deinit (&decision.tried);
-    dt_buffer_deinit (&decision.reply);
+    s_give_back (self->store, &decision.outcome);
+    s_give_back (self->store, &decision.tried);
+    s_give_back (self->store, &decision.reply);
     dt_buffer_deinit (&decision.readings);
     s_part_deinit (&decision.part);
     return code;
@@ -981,7 +1021,11 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     s_forget (&self);
     s_unwrap (&self, &inner);
     const uint64_t sender = store->mover.sender;
-    dt_buffer_t reply = {0};
+    dt_buffer_t reply = s_take_spare (store);
+    self.list = s_take_spare (store);
+    self.vote = s_take_spare (store);
+    self.tie = s_take_spare (store);
+    self.part = s_take_spare (store);
     store->mover.sender = self.step.client_id;
     store->crossing = &self;
     const int code = dtkv_store_apply_entry (store, &inner, &reply, outcome);
@@ -1005,13 +1049,13 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     }
     dtkv_store_report_holds (store);
     free (self.taken);
-    dt_buffer_deinit (&reply);
+    s_give_back (store, &reply);
     dt_buffer_deinit (&self.freed);
-    dt_buffer_deinit (&self.list);
-    dt_buffer_deinit (&self.vote);
+    s_give_back (store, &self.list);
+    s_give_back (store, &self.vote);
     dt_buffer_deinit (&self.findings);
-    dt_buffer_deinit (&self.tie);
-    dt_buffer_deinit (&self.part);
+    s_give_back (store, &self.tie);
+    s_give_back (store, &self.part);
     dt_buffer_deinit (&self.readings);
     dtkv_meters_deinit (&self.meters);
     return code;
@@ -1039,6 +1083,7 @@ void dtkv_store_report_holds (dtkv_store_t *self)
 dtkv_holds_t *dtkv_store_visit_holds (dtkv_store_t *self)
 {
     if (self->tree.holds.memory == 0 && self->has_reported_holds) {
+        dtkv_store_drop_spares (self);
         self->has_reported_holds = false;
         self->on_holds (self->holds_argument, -1);
     }

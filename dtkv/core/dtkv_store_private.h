@@ -62,6 +62,7 @@ struct dtkv_store {
 
     // For transactions across groups. None of this is replicated.
     struct dtkv_crossing *crossing; // The step that is being applied; or NULL.
+    dt_buffer_t spares;             // Owned: a run of empty dt_buffer_t that steps have left.
     raft_obstacle_t obstacle;
     uint64_t releases, broken_promises;
     dtkv_migrator_fn *on_holds; // As the options say.
@@ -106,6 +107,9 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
 int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
                                dtkv_outcome_t *outcome);
 int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *reply);
+
+// Free the buffers that steps keep for later steps.
+void dtkv_store_drop_spares (dtkv_store_t *self);
 
 // Call `on_holds` if there are holds that it has not been told of.
 void dtkv_store_report_holds (dtkv_store_t *self);

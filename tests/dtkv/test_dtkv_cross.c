@@ -292,6 +292,41 @@ START_TEST (requests_for_one_key_are_served_in_order)
 }
 END_TEST
 
+// The sizes of the body lie on both sides of the point where the encoding gets a longer header.
+START_TEST (a_step_is_read_as_it_was_written_and_only_as_a_whole)
+{
+    static const uint8_t body[UINT16_MAX + 1] = {1, 2, 3};
+    dt_buffer_t out = {0};
+    for (size_t bytes = sizeof body - 400; bytes <= sizeof body; bytes += 8) {
+        dtkv_cross_step_t step = {.kind = DTKV_CROSS_DECIDE,
+                                  .id = UINT64_MAX,
+                                  .decided_index = 300,
+                                  .body = {body, bytes},
+                                  .forgotten = {body + 1, 2}};
+        dtkv_cross_step_t found;
+        memset (&found, 0xff, sizeof found);
+        dt_buffer_clear (&out);
+        dtkv_cross_step_write (&step, &out);
+        ck_assert (dtkv_cross_step_read (&found, (msgpack_slice_t){out.data, out.bytes}));
+        ck_assert_mem_eq (found.body.data, body, bytes);
+        ck_assert_mem_eq (found.forgotten.data, body + 1, 2);
+        step.body.data = found.body.data;
+        step.forgotten.data = found.forgotten.data;
+        ck_assert_mem_eq (&found, &step, sizeof step);
+        ck_assert (!dtkv_cross_step_read (&found, (msgpack_slice_t){out.data, out.bytes - 1}));
+        msgpack_write_nil (&out);
+        ck_assert (!dtkv_cross_step_read (&found, (msgpack_slice_t){out.data, out.bytes}));
+    }
+    dt_buffer_deinit (&out);
+
+    uint8_t bits[] = {0x91, 0xc4, 10, 0xcf, 0, 0, 0, 0, 0, 0, 0, 1, DTKV_CROSS_TOUCH};
+    dtkv_cross_step_t step;
+    ck_assert (dtkv_cross_step_read (&step, (msgpack_slice_t){bits, sizeof bits}));
+    bits[4] = 0x80; // A field that does not exist.
+    ck_assert (!dtkv_cross_step_read (&step, (msgpack_slice_t){bits, sizeof bits}));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross");
@@ -311,6 +346,7 @@ int main (void)
     tcase_add_test (tcase, steps_that_arrive_again_after_the_commit_change_nothing);
     tcase_add_test (tcase, while_the_home_is_silent_only_the_held_paths_wait);
     tcase_add_test (tcase, requests_for_one_key_are_served_in_order);
+    tcase_add_test (tcase, a_step_is_read_as_it_was_written_and_only_as_a_whole);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

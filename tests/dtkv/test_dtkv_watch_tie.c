@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/core/dtkv_history_stream.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/dtkv/dtkv_watch_local.h"
 #include "tests/run_suite.h"
@@ -175,6 +176,22 @@ START_TEST (a_tie_is_saved_with_the_history)
 }
 END_TEST
 
+START_TEST (a_directory_stands_for_too_many_paths)
+{
+    dtkv_undo_t undo = {0};
+    dt_buffer_t paths = {0};
+    for (int i = 0; i < DTKV_TIE_PATHS_BYTES_MAX; i++) {
+        const char *path = i == 0 ? "b.d.first" : "b.d.e.other";
+        (void) dtkv_undo_add (&undo, DTKV_UNDO_CREATED, (const uint8_t *) path, strlen (path));
+    }
+    dtkv_tie_write_paths (&undo, &paths);
+    ck_assert_uint_eq (paths.bytes, 5);
+    ck_assert_mem_eq (paths.data + 2, "b.d", 3);
+    dtkv_undo_commit (&undo);
+    dt_buffer_deinit (&paths);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_watch_tie");
@@ -184,6 +201,7 @@ int main (void)
     tcase_add_test (tcase, a_part_that_comes_without_its_coordinator_has_the_tie);
     tcase_add_test (tcase, a_transaction_in_doubt_concerns_only_the_watches_of_its_paths);
     tcase_add_test (tcase, a_tie_is_saved_with_the_history);
+    tcase_add_test (tcase, a_directory_stands_for_too_many_paths);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
