@@ -23,6 +23,8 @@
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/protocol_index.h"
 
+enum { SPARES_MAX = 12, SPARE_BYTES_MAX = 256 };
+
 struct dtkv_crossing {
     dtkv_store_t *store;
     dtkv_holds_t *holds;
@@ -43,6 +45,38 @@ typedef struct dtkv_crossing s_self_t;
 static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
 {
     return (msgpack_slice_t){buffer->data, buffer->bytes};
+}
+
+// A step needs about a dozen short buffers. It takes them from those that earlier steps have given back.
+static inline dt_buffer_t s_take_spare (dtkv_store_t *store)
+{
+    dt_buffer_t spare = {0};
+    if (store->spares.bytes > 0) {
+        store->spares.bytes -= sizeof spare;
+        memcpy (&spare, store->spares.data + store->spares.bytes, sizeof spare);
+    }
+    return spare;
+}
+
+// It replaces dt_buffer_deinit.
+static void s_give_back (dtkv_store_t *store, dt_buffer_t *buffer)
+{
+    if (buffer->data && buffer->capacity <= SPARE_BYTES_MAX &&
+        store->spares.bytes < SPARES_MAX * sizeof *buffer) {
+        dt_buffer_clear (buffer);
+        dt_buffer_append (&store->spares, buffer, sizeof *buffer);
+        *buffer = (dt_buffer_t){0};
+    } else {
+        dt_buffer_deinit (buffer);
+    }
+}
+
+void dtkv_store_drop_spares (dtkv_store_t *self)
+{
+    while (self->spares.bytes > 0) {
+        free (s_take_spare (self).data);
+    }
+    dt_buffer_deinit (&self->spares);
 }
 
 // Nothing has changed, and a session does not keep the reply.
@@ -171,7 +205,8 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     static const uint8_t nil = 0xc0;
     dtkv_store_t *store = self->store;
     const uint16_t operation = (uint16_t) self->step.operation;
-    dt_buffer_t tried = {0}, caller = {0}, changed = {0};
+    dt_buffer_t tried = s_take_spare (store), caller = s_take_spare (store);
+    dt_buffer_t changed = s_take_spare (store);
     dtkv_undo_t undo = {0};
     dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
@@ -183,6 +218,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                                                         store->cluster_time_ms, store->who);
     context.session = own ? own->id : self->caller.session;
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
+    dtkv_recording_skip (&store->tree);
     int code = part.is_untried
                    ? dtkv_answer_nil (&tried, 0)
                    : s_run_metered (self, &context, operation, request, &undo, self->step.readings);
@@ -231,9 +267,9 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
             reply);
     }
     s_part_deinit (&part);
-    dt_buffer_deinit (&tried);
-    dt_buffer_deinit (&caller);
-    dt_buffer_deinit (&changed);
+    s_give_back (store, &tried);
+    s_give_back (store, &caller);
+    s_give_back (store, &changed);
     return code;
 }
 
@@ -280,7 +316,7 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
                    dt_buffer_t *reply)
 {
     const dtkv_cross_step_t *step = &self->step;
-    dt_buffer_t claims = {0};
+    dt_buffer_t claims = s_take_spare (self->store);
     const bool wants_meta =
         dtkv_claims_of ((uint16_t) step->operation, request, &self->store->limits, &claims);
     if (step->operation == PROTOCOL_LOCK_RENEW && !(step->flags & DTKV_CROSS_ONLY_HOLDS)) {
@@ -320,7 +356,7 @@ static int s_hold (s_self_t *self, const dtkv_hold_t *known, const dtkv_request_
     } else {
         code = s_try_as_caller (self, &hold, request, wants_meta, reply);
     }
-    dt_buffer_deinit (&claims);
+    s_give_back (self->store, &claims);
     return code;
 }
 
@@ -368,6 +404,7 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
 // --- DECIDE ----------------------------------------------------------------------------------------
 
 typedef struct {
+    const dtkv_request_t *request; // The client's.
     dtkv_spread_t spread;
     dtkv_split_t split;
     dtkv_vote_t *votes; // Owned. The first is the home's.
@@ -401,14 +438,14 @@ static bool s_divide (const s_self_t *self, s_decision_t *decision)
     dtkv_spread_t *spread = &decision->spread;
     if (step->routes.bytes == 0) {
         return dtkv_split_init (&decision->split, (uint16_t) step->operation, step->body,
-                                s_next_place, decision);
+                                decision->request, s_next_place, decision);
     }
     spread->home = self->store->group_id;
     dtkv_buffer_set (&spread->routes, step->routes.data, step->routes.bytes);
     dtkv_buffer_set (&spread->findings, step->findings.data, step->findings.bytes);
     dtkv_buffer_set (&spread->vetoes, step->vetoes.data, step->vetoes.bytes);
     return dtkv_spread_write (spread, (uint16_t) step->operation, step->body) &&
-           dtkv_split_init (&decision->split, spread->operation, s_slice (&spread->body),
+           dtkv_split_init (&decision->split, spread->operation, s_slice (&spread->body), NULL,
                             s_next_place, decision);
 }
 
@@ -416,6 +453,7 @@ static bool s_read_decision (const s_self_t *self, s_decision_t *decision)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (self->step.votes.data, self->step.votes.bytes);
     dt_buffer_t votes = {0};
+    (void) dt_buffer_reserve (&votes, 2 * sizeof (dtkv_vote_t));
     dtkv_vote_t vote = {.group = self->store->group_id};
     bool is_sound = true;
     do {
@@ -539,7 +577,7 @@ static bool s_writes (const s_decision_t *decision, size_t part)
 // The home's changes are still in the undo log.
 static void s_write_tie (s_self_t *self, const s_decision_t *decision)
 {
-    dt_buffer_t own = {0};
+    dt_buffer_t own = s_take_spare (self->store);
     dtkv_tie_write_paths (&decision->undo, &own);
     size_t count = 0;
     for (size_t part = 0; part < decision->parts; part++) {
@@ -555,7 +593,7 @@ static void s_write_tie (s_self_t *self, const s_decision_t *decision)
     if (count < 2) {
         dt_buffer_clear (&self->tie);
     }
-    dt_buffer_deinit (&own);
+    s_give_back (self->store, &own);
 }
 
 // Record the decision until the other groups have written. Returns whether one of them has not tried.
@@ -726,7 +764,11 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
          !dtkv_store_confirm (self->store, step, &request))) {
         return s_postpone (self, DTKV_VERDICT_FENCED, reply);
     }
-    s_decision_t decision = {.mounts = &store->tree.mounts};
+    s_decision_t decision = {.request = &request,
+                             .mounts = &store->tree.mounts,
+                             .outcome = s_take_spare (self->store),
+                             .tried = s_take_spare (self->store),
+                             .reply = s_take_spare (self->store)};
     if (!s_read_decision (self, &decision)) {
         code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     } else if (decision.is_misplaced || s_belongs_elsewhere (self, &decision, &request)) {
@@ -737,9 +779,9 @@ static int s_decide (s_self_t *self, dt_buffer_t *reply)
     dtkv_split_deinit (&decision.split);
     dtkv_spread_deinit (&decision.spread);
     free (decision.votes);
-    dt_buffer_deinit (&decision.outcome);
-    dt_buffer_deinit (&decision.tried);
-    dt_buffer_deinit (&decision.reply);
+    s_give_back (self->store, &decision.outcome);
+    s_give_back (self->store, &decision.tried);
+    s_give_back (self->store, &decision.reply);
     dt_buffer_deinit (&decision.readings);
     s_part_deinit (&decision.part);
     return code;
@@ -814,8 +856,12 @@ static void s_ask (s_self_t *self)
     self->verdict.kind = DTKV_VERDICT_FENCED;
 }
 
-static void s_touch (s_self_t *self, dtkv_hold_t *hold)
+static void s_touch (s_self_t *self)
 {
+    dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
+    if (!hold) {
+        return;
+    }
     hold->quiet_rounds = 0;
     const bool waits = hold->state == DTKV_HOLD_WAITING &&
                        !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
@@ -823,11 +869,12 @@ static void s_touch (s_self_t *self, dtkv_hold_t *hold)
     self->verdict.kind = waits ? DTKV_VERDICT_QUEUED : DTKV_VERDICT_VOTED;
 }
 
-static void s_doubt (s_self_t *self, const dtkv_hold_t *known)
+static void s_doubt (s_self_t *self)
 {
-    if (known->state == DTKV_HOLD_WAITING) {
+    const dtkv_hold_t *known = dtkv_holds_find (self->holds, self->step.id);
+    if (known && known->state == DTKV_HOLD_WAITING) {
         s_release (self);
-    } else if (known->state == DTKV_HOLD_GRANTED) {
+    } else if (known && known->state == DTKV_HOLD_GRANTED) {
         dtkv_hold_t hold = *known;
         hold.state = DTKV_HOLD_DOUBTFUL;
         dtkv_holds_put (self->holds, &hold);
@@ -858,7 +905,6 @@ static void s_describe (s_self_t *self)
 
 static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
 {
-    dtkv_hold_t *hold = dtkv_holds_find (self->holds, self->step.id);
     switch (self->step.kind) {
     case DTKV_CROSS_DESCRIBE:
         s_describe (self);
@@ -878,14 +924,10 @@ static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
         s_ask (self);
         break;
     case DTKV_CROSS_TOUCH:
-        if (hold) {
-            s_touch (self, hold);
-        }
+        s_touch (self);
         break;
     case DTKV_CROSS_DOUBT:
-        if (hold) {
-            s_doubt (self, hold);
-        }
+        s_doubt (self);
         break;
     default:
         break;
@@ -919,12 +961,13 @@ int dtkv_store_write_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
 static void s_unwrap (s_self_t *self, dt_entry_t *entry)
 {
     const dtkv_cross_step_t *step = &self->step;
-    const dtkv_hold_t *hold = dtkv_holds_find (self->holds, step->id);
+    const bool ends = step->kind == DTKV_CROSS_COMMIT || step->kind == DTKV_CROSS_DECIDE ||
+                      step->kind == DTKV_CROSS_RELEASE;
+    const dtkv_hold_t *hold = ends ? dtkv_holds_find (self->holds, step->id) : NULL;
     const bool is_meant = hold && (step->ticket == 0 || hold->ticket == step->ticket ||
                                    dt_planted (DT_PLANTED_CROSS_ANY_TICKET));
     const bool commits = is_meant && step->kind == DTKV_CROSS_COMMIT;
-    if (commits ||
-        (is_meant && (step->kind == DTKV_CROSS_DECIDE || step->kind == DTKV_CROSS_RELEASE))) {
+    if (is_meant) {
         s_release (self);
     }
     uint16_t operation = (uint16_t) step->operation;
@@ -983,7 +1026,11 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     s_forget (&self);
     s_unwrap (&self, &inner);
     const uint64_t sender = store->mover.sender;
-    dt_buffer_t reply = {0};
+    dt_buffer_t reply = s_take_spare (store);
+    self.list = s_take_spare (store);
+    self.vote = s_take_spare (store);
+    self.tie = s_take_spare (store);
+    self.part = s_take_spare (store);
     store->mover.sender = self.step.client_id;
     store->crossing = &self;
     const int code = dtkv_store_apply_entry (store, &inner, &reply, outcome);
@@ -1011,13 +1058,13 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     }
     dtkv_store_report_holds (store);
     free (self.taken);
-    dt_buffer_deinit (&reply);
+    s_give_back (store, &reply);
     dt_buffer_deinit (&self.freed);
-    dt_buffer_deinit (&self.list);
-    dt_buffer_deinit (&self.vote);
+    s_give_back (store, &self.list);
+    s_give_back (store, &self.vote);
     dt_buffer_deinit (&self.findings);
-    dt_buffer_deinit (&self.tie);
-    dt_buffer_deinit (&self.part);
+    s_give_back (store, &self.tie);
+    s_give_back (store, &self.part);
     dt_buffer_deinit (&self.readings);
     dtkv_meters_deinit (&self.meters);
     return code;
@@ -1045,6 +1092,7 @@ void dtkv_store_report_holds (dtkv_store_t *self)
 dtkv_holds_t *dtkv_store_visit_holds (dtkv_store_t *self)
 {
     if (self->tree.holds.memory == 0 && self->has_reported_holds) {
+        dtkv_store_drop_spares (self);
         self->has_reported_holds = false;
         self->on_holds (self->holds_argument, -1);
     }
