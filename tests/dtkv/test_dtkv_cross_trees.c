@@ -262,6 +262,9 @@ START_TEST (no_move_begins_in_a_directory_whose_removal_is_promised)
     cross_world_run (s_world, DTKV_CROSS_COMMIT);
     ck_assert_int_eq (kv_apply_text (s_three, PROTOCOL_SUBTREE_MOVE, "['b.n.d' 4 0 77]"),
                       DTKV_BUSY);
+    // The home has let go of the path already, so a new directory could be moved in.
+    ck_assert_int_eq (kv_read_text (s_three, PROTOCOL_SUBTREE_CHECK, "['b.n.new' 1 3 0]"),
+                      DTKV_CHANGE_BUSY);
 }
 END_TEST
 

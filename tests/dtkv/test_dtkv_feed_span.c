@@ -70,6 +70,15 @@ START_TEST (a_feed_gets_expiries_but_neither_failed_writes_nor_keys_beside_a_par
 }
 END_TEST
 
+START_TEST (one_client_cannot_take_all_places_with_requests_for_feeds)
+{
+    for (int i = 0; i < DTKV_TAPS_MAX; i++) {
+        ASK (1, TOPIC_SOURCE, BUSY, "['none%d' 's']", i);
+    }
+    ck_assert_uint_lt (feed_world_taps (&s_world, 1)->count, DTKV_TAPS_MAX / 16);
+}
+END_TEST
+
 START_TEST (a_mounted_directory_is_reported_like_any_other)
 {
     ASK (3, MKDIR, SUCCESS, "['s.new' %d]", PROTOCOL_FLAG_PARENTS);
@@ -299,6 +308,7 @@ int main (void)
                          0, 4);
     tcase_add_test (tcase, a_tap_whose_topic_is_gone_keeps_nothing_and_holds_no_move_back);
     tcase_add_test (tcase, a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload);
+    tcase_add_test (tcase, one_client_cannot_take_all_places_with_requests_for_feeds);
     tcase_add_test (tcase, a_revived_topic_gets_a_reload);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

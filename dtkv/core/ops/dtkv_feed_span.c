@@ -127,6 +127,17 @@ static void s_drop_stale_requests (const dtkv_context_t *self)
     }
 }
 
+// A request takes a place before anybody has judged it, so one principal must not get all places.
+static bool s_has_many_requests (const dtkv_context_t *self)
+{
+    const dtkv_taps_t *taps = &self->tree->topics->taps;
+    size_t count = 0;
+    for (size_t i = 0; i < taps->count; i++) {
+        count += taps->items[i]->id == 0 && taps->items[i]->writer == self->change.writer;
+    }
+    return count >= DTKV_TAPS_MAX / 32;
+}
+
 static int s_answer (dtkv_context_t *self, const dtkv_errand_t *errand)
 {
     dtkv_tap_step_t result;
@@ -172,7 +183,7 @@ int dtkv_feed_open (dtkv_context_t *self, uint16_t operation, msgpack_slice_t bo
     const dtkv_departure_t *departure = &self->tree->migration.departure;
     const bool is_switching = departure->phase == PROTOCOL_SUBTREE_SWITCHED &&
                               s_is_on_way (name, dtkv_slice_of (&departure->path));
-    if (!tap && !is_switching) {
+    if (!tap && !is_switching && !s_has_many_requests (self)) {
         tap = dtkv_tap_install (self->tree, name);
         tap->writer = self->change.writer;
         const dtkv_errand_t errand = {

@@ -209,21 +209,27 @@ static const char *s_obstacle_beside (const dtkv_tree_t *tree, const dtkv_path_t
     return obstacle;
 }
 
-// Whether a transaction has been promised a write at or above one of the enclaves.
-static bool s_is_enclave_held (const dtkv_tree_t *tree, msgpack_slice_t enclaves)
+// Whether a transaction has been promised a write at or above a path.
+static bool s_is_held (const dtkv_tree_t *tree, msgpack_slice_t path)
+{
+    dt_buffer_t child = {0};
+    dt_buffer_append (&child, path.data, path.bytes);
+    dt_buffer_printf (&child, ".@");
+    const bool is_held = dtkv_holds_against (
+        &tree->holds, (msgpack_slice_t){child.data, child.bytes}, false, DTKV_HOLD_GRANTED);
+    dt_buffer_deinit (&child);
+    return is_held;
+}
+
+// The commit of a removal can come long after the home has let others write there again.
+static bool s_may_be_removed (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                              msgpack_slice_t enclaves)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (enclaves.data, enclaves.bytes);
-    dt_buffer_t child = {0};
-    bool is_held = false;
-    while (!is_held && tree->holds.granted > 0 && msgpack_cursor_left (&cursor) > 0 &&
-           cursor.rc == 0) {
-        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-        dtkv_buffer_set (&child, path.data, path.bytes);
-        dt_buffer_printf (&child, ".@");
-        is_held = dtkv_holds_against (&tree->holds, (msgpack_slice_t){child.data, child.bytes},
-                                      false, DTKV_HOLD_GRANTED);
+    bool is_held = s_is_held (tree, (msgpack_slice_t){path->data, path->bytes});
+    while (!is_held && msgpack_cursor_left (&cursor) > 0 && cursor.rc == 0) {
+        is_held = s_is_held (tree, msgpack_cursor_bytes (&cursor));
     }
-    dt_buffer_deinit (&child);
     return is_held;
 }
 
@@ -252,7 +258,7 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
         return dtkv_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
                             groups->target, obstacle);
     }
-    if (s_is_enclave_held (tree, enclaves)) {
+    if (tree->holds.granted > 0 && s_may_be_removed (tree, path, enclaves)) {
         return dtkv_refuse (why, DTKV_CHANGE_BUSY,
                             "an unfinished transaction may remove a directory that the target, "
                             "group %" PRIu32 ", already has",
