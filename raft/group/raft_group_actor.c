@@ -23,6 +23,18 @@ uint64_t raft_group_catch_up_rate (const raft_group_t *self)
     return pace ? atomic_load_explicit (&pace->bytes_per_second, memory_order_relaxed) : 0;
 }
 
+static raft_room_t s_memory_room (const raft_group_t *self)
+{
+    return self->options.memory ? raft_memory_room (self->options.memory, self->memory_room)
+                                : RAFT_ROOM_ANY;
+}
+
+static raft_room_t s_disk_room (const raft_group_t *self)
+{
+    return self->options.reserve && disk_reserve_is_short (self->options.reserve) ? RAFT_ROOM_SMALL
+                                                                                  : RAFT_ROOM_ANY;
+}
+
 void raft_group_step (raft_group_t *self, raft_event_t *event)
 {
     event->now_ns = self->env->now_ns (self->env);
@@ -37,13 +49,8 @@ void raft_group_step (raft_group_t *self, raft_event_t *event)
                              (int64_t) event->wall_ms);
     }
     raft_group_limit_wall_time (self, event);
-    if (self->options.memory) {
-        self->memory_room = raft_memory_room (self->options.memory, self->memory_room);
-        event->memory_room = self->memory_room;
-    }
-    if (self->options.reserve && disk_reserve_is_short (self->options.reserve)) {
-        event->disk_room = RAFT_ROOM_SMALL;
-    }
+    event->memory_room = self->memory_room = s_memory_room (self);
+    event->disk_room = self->disk_room = s_disk_room (self);
     raft_core_trace_from (self->core, dt_env_log_level (self->env));
     raft_core_catch_up_at (self->core, raft_group_catch_up_rate (self));
     raft_core_step (self->core, event, &self->effects);
@@ -126,6 +133,10 @@ static bool s_is_content (void *argument, const net_request_t *request)
 // that there is room for go on their own.
 static void s_propose (raft_group_t *self, net_requests_t *requests)
 {
+    // Other groups may have filled the node since this one's last event.
+    if (self->memory_room != s_memory_room (self) || self->disk_room != s_disk_room (self)) {
+        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_TICK});
+    }
     if (!raft_group_renew_rules (self, false)) {
         raft_group_refuse_all (self, requests, DT_ERR_NOT_READY,
                                "the group's access rules are being updated; try again soon");

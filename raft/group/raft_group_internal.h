@@ -146,7 +146,7 @@ struct raft_group {
     int64_t wrong_directory_log_ns;           // A wrong directory is not logged before then.
     group_settings_t machine_settings;        // the machine was told last
     raft_node_id_t leader;                    // 0: not known
-    raft_room_t memory_room;                  // the core was told last
+    raft_room_t memory_room, disk_room;       // the core was told last
     uint32_t referred;                        // of nodes: clients are sent to one after the other
     raft_group_rules_t rules;                 // access rules on their way into the log
     bool unled;                               // the machine was told so

@@ -2,6 +2,7 @@
 
 import os
 
+import dongting_client as wire
 import lib
 from cluster import sanitized
 from lib import check, check_equal, until
@@ -44,6 +45,15 @@ def test_the_memory_of_one_voter_bounds_all(workspace: lib.Workspace) -> None:
         check_equal(
             "memory is full" in node.log(), number == 3, f"node {number} says that its own is"
         )
+
+
+def test_a_group_removes_keys_when_another_has_filled_the_memory(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2", memory_max="4MiB")
+    idle, busy = (wire.Client(node.endpoint, group, lib.WAIT_S) for group in (1, 2))
+    idle.put("k", b"")
+    names = map(str, range(100))
+    until(lambda: busy.wait(busy.send(wire.PUT, [next(names), bytes(500000)])).code, "no memory")
+    idle.remove("k")
 
 
 def test_the_memory_of_a_removed_group_returns_to_the_system(workspace: lib.Workspace) -> None:
