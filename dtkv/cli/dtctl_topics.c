@@ -1,6 +1,8 @@
 #include "dtkv/cli/dtctl_topics.h"
 
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/calls/client_list.h"
+#include "dtkv/service/tree/document_stored.h"
 #include "transport/protocol/protocol_topic.h"
 
 int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p)
@@ -123,4 +125,27 @@ dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_n
     };
     const topic_part_t part = topic_part (top, name, node);
     return (dtctl_topic_part_t){topic_part_names[part], parts[part].command, parts[part].letter};
+}
+
+int dtctl_mark_mounted_topic (dtctl_t *self, const dt_list_t *list, dt_bytes_t top,
+                              dt_list_item_t *item)
+{
+    if (!(item->node.flags & DT_NODE_MOUNT) || !client_list_is_at_mount (list)) {
+        return 0;
+    }
+    dt_buffer_t buffer = {0};
+    const dt_bytes_t path = document_whole_path (&buffer, top, item->name);
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    options.min_index = 0; // It belongs to the group of `top`.
+    dt_result_t *result;
+    dt_node_t node;
+    const int code = dt_client_get (self->client, path, &options, &result);
+    if (code == DT_SUCCESS && dt_result_node (result, &node)) {
+        item->node.flags |= node.flags & DT_NODE_TOPIC;
+    }
+    const int rc =
+        code == DT_SUCCESS || code == DT_NOT_FOUND ? 0 : dtctl_fail ("get", path, code, result);
+    dt_result_free (&result);
+    dt_buffer_deinit (&buffer);
+    return rc;
 }

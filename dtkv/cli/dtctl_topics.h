@@ -47,4 +47,9 @@ typedef struct {
 // The node's path is `top` followed by `name`. Either may be empty.
 dtctl_topic_part_t dtctl_topic_part (dt_bytes_t top, dt_bytes_t name, const dt_node_t *node);
 
+// A listing does not say what a mount point leads to. If the latest item of a listing of `top` is that of
+// a topic, add DT_NODE_TOPIC to its flags. Returns 0, or an exit code after complaining.
+int dtctl_mark_mounted_topic (dtctl_t *self, const dt_list_t *list, dt_bytes_t top,
+                              dt_list_item_t *item);
+
 #endif // DTCTL_TOPICS_H

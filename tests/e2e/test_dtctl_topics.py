@@ -341,6 +341,25 @@ def test_a_large_subtree_with_a_topic_is_not_removed_in_part(workspace: Workspac
     check_equal(node.ctl("ls", "--count-only", "a").lines, ["11001"])
 
 
+def test_listings_show_what_belongs_to_a_topic(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    node.ctl("txn", "publish a.t v", "position a.t c 0", "put a.k v")
+    check_equal([line[0] for line in node.ctl("ls", "-lR", "a").lines], ["-", "q", "c"])
+    check_equal(
+        [each["kind"] for each in node.ctl("ls", "-R", "a", "-o", "json").records()],
+        ["value", "topic", "consumer"],
+    )
+
+
+def test_export_and_tree_recognize_a_mounted_topic(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
+    node.ctl("move-subtree", "a.t", "--to", "new")
+    out = workspace.directory("out")
+    says(node.ctl("export", "a", out, code=1), "skipped t: a topic")
+    check_equal(os.listdir(out), [])
+    check("t (topic)" in node.ctl("tree").text, "tree marks the topic")
+
+
 def test_commands_for_keys_never_drop_a_topic_silently(workspace: Workspace) -> None:
     node = workspace.node()
     index = str(node.ctl("put", "k", "old", "-o", "json").record()["index"])
@@ -358,11 +377,6 @@ def test_commands_for_keys_never_drop_a_topic_silently(workspace: Workspace) -> 
         "put a.t.c 1",
     ):
         says(node.ctl(*line.split(), code=4), "topic")
-    check_equal([line[0] for line in node.ctl("ls", "-lR", "a").lines], ["-", "q", "c"])
-    check_equal(
-        [each["kind"] for each in node.ctl("ls", "-R", "a", "-o", "json").records()],
-        ["value", "topic", "consumer"],
-    )
     check("t (topic)" in node.ctl("tree").text, "tree marks the topic")
     out = workspace.directory("out")
     says(node.ctl("export", "a.t", out, code=4), "a topic")

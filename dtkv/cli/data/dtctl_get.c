@@ -480,9 +480,10 @@ static int dtctl_tree (dtctl_t *self)
     dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
     dt_list_t *list = client_list_open (self->client, path, 0, &options);
     dt_list_item_t item;
-    int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+    int code = DT_SUCCESS;
+    while (rc == 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
         if (dtctl_path_depth (item.name.data, item.name.bytes) <= depth_max) {
+            rc = dtctl_mark_mounted_topic (self, list, path, &item);
             s_drawing_add (&drawing, path, &item);
             dtctl_output_begin (self->out);
             dtctl_output_bytes (self->out, "name", item.name.data, item.name.bytes);
@@ -490,7 +491,7 @@ static int dtctl_tree (dtctl_t *self)
             dtctl_output_end (self->out);
         }
     }
-    rc = s_list_end (list, "tree", path, code);
+    rc = rc ? rc : s_list_end (list, "tree", path, code);
     dt_list_close (&list);
     if (rc == 0) {
         dtctl_output_simple_bytes (self->out, path.bytes ? path.data : ".",

@@ -410,7 +410,8 @@ static int s_run (s_export_t *self, dt_bytes_t path)
     dtctl_catch_signals ();
     signal (SIGXFSZ, SIG_IGN); // a file over the user's limit is one that is skipped
     while (!self->disk_error && !dtctl_interrupted () &&
-           (code = dt_list_next (list, &item)) == DT_SUCCESS) {
+           (code = dt_list_next (list, &item)) == DT_SUCCESS &&
+           (rc = dtctl_mark_mounted_topic (self->dtctl, list, path, &item)) == 0) {
         s_take (self, &item);
         dtctl_progress_show (&self->progress, self->written, self->bytes);
     }
@@ -430,7 +431,7 @@ static int s_run (s_export_t *self, dt_bytes_t path)
                         (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_list_done (list)) {
-        rc = dtctl_fail ("export", path, code, dt_list_result (list));
+        rc = rc ? rc : dtctl_fail ("export", path, code, dt_list_result (list));
     } else {
         s_remove_stale (self);
     }
