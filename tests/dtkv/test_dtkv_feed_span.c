@@ -7,6 +7,7 @@
 #include "tests/dtkv/feed_world.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol_usage.h"
 
 #define ASK(group, operation, code, ...)                                                           \
     ck_assert_int_eq (feed_world_ask (&s_world, group, PROTOCOL_##operation, __VA_ARGS__),         \
@@ -128,6 +129,24 @@ START_TEST (a_full_outbox_refuses_no_write_and_ends_in_a_reload)
 }
 END_TEST
 
+// Only the figures of these taps are filled in.
+START_TEST (the_feeds_of_one_principal_leave_space_for_those_of_others)
+{
+    enum { FEEDS = 10, MIB = 1024 * 1024 };
+    dtkv_tap_t feeds[FEEDS + 1] = {[FEEDS] = {.writer = 2}}, *items[FEEDS + 1];
+    dtkv_taps_t taps = {.items = items};
+    for (size_t i = 0; i <= FEEDS; i++) {
+        items[taps.count++] = &feeds[i];
+        feeds[i].bytes = dtkv_tap_bytes_max (&taps, &feeds[i]);
+        taps.bytes += feeds[i].bytes;
+        ck_assert_uint_gt (feeds[i].bytes, 0);
+    }
+    ck_assert_uint_eq (feeds[0].bytes, 32 * MIB);
+    ck_assert_uint_eq (dtkv_taps_bytes_of (&taps, 0) / MIB, 47);
+    ck_assert_uint_eq (dtkv_taps_bytes_of (&taps, 2) / MIB, 8);
+}
+END_TEST
+
 START_TEST (a_part_does_not_move_while_its_changes_cannot_reach_the_topic)
 {
     s_move ("t", 3);
@@ -187,6 +206,25 @@ static void s_allow (uint32_t group, const char *lines)
         DTKV_SUCCESS_OVERWRITE);
 }
 
+// What group_usage shows for a principal, or with "" for all.
+static uint64_t s_outbox_bytes (uint32_t group, const char *name)
+{
+    kv_fixture_t *kv = &s_world.groups[group].kv;
+    ck_assert_int_eq (kv_read_text (kv, PROTOCOL_GROUP_USAGE, "[]"), DTKV_SUCCESS);
+    msgpack_cursor_t cursor = dtkv_cursor_of (kv->reply.data, kv->reply.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        protocol_usage_t row;
+        protocol_usage_read (&cursor, &row);
+        if (row.pool == PROTOCOL_POOL_OUTBOX_BYTES &&
+            dtkv_bytes_compare (row.principal.data, row.principal.bytes, (const uint8_t *) name,
+                                strlen (name)) == 0) {
+            return row.used;
+        }
+    }
+    return 0;
+}
+
 START_TEST (a_revocation_ends_a_feed_in_whichever_group_has_it)
 {
     static const char all[] = KEY ("aa") "\nadmin t\nwatch s";
@@ -201,6 +239,8 @@ START_TEST (a_revocation_ends_a_feed_in_whichever_group_has_it)
     s_ask_as (1, ALICE);
     AWAIT (TOPIC_SOURCE, SUCCESS, "['t' 's']");
     ASK (2, PUT, SUCCESS, "['s.a.k' 'shown']");
+    ck_assert_uint_eq (s_outbox_bytes (2, "alice"), feed_world_taps (&s_world, 2)->bytes);
+    ck_assert_uint_gt (s_outbox_bytes (2, ""), 0);
     s_expect ("stop s -\nreload s -\ncreate s.a.k shown\n"); // It was from before the rules.
     s_allow (group, KEY ("aa") "\nadmin t");
     kv_group_restart (&s_world.groups[group]);
@@ -292,6 +332,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_part_that_is_given_up_with_its_keys_causes_a_reload, 0, 2);
     tcase_add_test (tcase, the_whole_source_goes_back_only_to_a_group_that_has_a_tap);
     tcase_add_test (tcase, a_full_outbox_refuses_no_write_and_ends_in_a_reload);
+    tcase_add_test (tcase, the_feeds_of_one_principal_leave_space_for_those_of_others);
     tcase_add_test (tcase, a_part_does_not_move_while_its_changes_cannot_reach_the_topic);
     tcase_add_loop_test (tcase, a_revocation_ends_a_feed_in_whichever_group_has_it, 1, 3);
     tcase_add_test (tcase, a_feed_ends_after_its_last_changes_and_a_new_one_gets_no_old_ones);

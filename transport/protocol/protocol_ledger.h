@@ -162,6 +162,11 @@ typedef enum {
     X (HOLD_BYTES, "hold-bytes", PRINCIPAL, GROUP, BYTES, 3, \
        "Unfinished transactions across groups, and writes that wait for one: the group's part of the request, and " \
        "about 100 bytes for each path.", "64 MiB.", "BUSY.") \
+    X (OUTBOX_BYTES, "outbox-bytes", PRINCIPAL, GROUP, BYTES, 3, \
+       "Changes that wait for a change feed whose topic is in another group. They count for the principal that set " \
+       "the feed's source, whoever has made them.", \
+       "64 MiB. One feed may use two thirds of what its owner's other feeds leave of the share.", \
+       "No write is refused. The feed gets a `reload` message instead of the further changes.") \
     X (VERSIONED, "versioned-subtrees", GRANTS, GROUP, COUNT, 3, \
        "Subtrees that keep versions.", "256.", "OVER_QUOTA.") \
     X (TRACKS, "tracked-paths", GRANTS, GROUP, COUNT, 3, \
@@ -245,7 +250,8 @@ typedef uint64_t protocol_charge_t;
     (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (TOPIC_MEMORY) | PROTOCOL_IN (TOPICS))
 #define PROTOCOL_CHARGE_QUEUE                                                                      \
     (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (TOPIC_MEMORY) | PROTOCOL_IN (QUEUES))
-#define PROTOCOL_CHARGE_FEED    (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_IN (FEEDS))
+#define PROTOCOL_CHARGE_FEED                                                                       \
+    (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_IN (FEEDS) | PROTOCOL_IN (OUTBOX_BYTES))
 #define PROTOCOL_CHARGE_JOB     (PROTOCOL_CHARGE_QUEUE | PROTOCOL_IN (JOBS) | PROTOCOL_IN (COPIES))
 #define PROTOCOL_CHARGE_RESTORE (PROTOCOL_CHARGE_MESSAGES | PROTOCOL_CHARGE_JOB)
 #define PROTOCOL_CHARGE_MOUNT   (PROTOCOL_CHARGE_DATA | PROTOCOL_IN (MOUNTS))

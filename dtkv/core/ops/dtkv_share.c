@@ -477,6 +477,8 @@ static void s_report_all (s_report_t *self)
               (s_share_t){sessions->bytes, limits->session_all_bytes_max});
     s_report (self, NULL, PROTOCOL_POOL_HOLD_BYTES,
               (s_share_t){self->view->tree->holds.memory, DTKV_HOLDS_BYTES_MAX});
+    s_report (self, NULL, PROTOCOL_POOL_OUTBOX_BYTES,
+              (s_share_t){self->view->tree->topics->taps.bytes, DTKV_OUTBOX_BYTES_MAX});
     s_report (self, NULL, PROTOCOL_POOL_SESSIONS,
               (s_share_t){sessions->count - sessions->shared, limits->sessions_max});
     s_report (self, NULL, PROTOCOL_POOL_LEASES,
@@ -505,6 +507,9 @@ static void s_report_principal (s_report_t *self, const dtkv_principal_t *who)
     s_report (self, who, PROTOCOL_POOL_HOLD_BYTES,
               (s_share_t){dtkv_holds_memory_of (&tree->holds, who->number),
                           dtkv_holds_share (&tree->holds, who->number)});
+    s_report (self, who, PROTOCOL_POOL_OUTBOX_BYTES,
+              (s_share_t){dtkv_taps_bytes_of (&tree->topics->taps, who->number),
+                          dtkv_taps_share (&tree->topics->taps, who->number)});
     if (dtkv_session_owners_count (&sessions->owners, DTKV_SESSION_SHARED | who->number) > 0) {
         s_report (self, who, PROTOCOL_POOL_LEASES,
                   s_share_of_leases (tree, sessions, self->payers, who));

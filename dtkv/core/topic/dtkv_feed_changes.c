@@ -373,8 +373,8 @@ static void s_flush_tap (const dtkv_tree_t *tree, dtkv_tap_t *tap, dtkv_topic_no
     const dtkv_node_t *key = dtkv_feed_key_of (tree, name);
     const bool is_direct = key && !tap->first && !dtkv_tap_awaits (tap, UINT64_MAX) &&
                            !dtkv_feed_is_frozen (tree, name.topic);
-    const uint64_t share = dtkv_left (DTKV_OUTBOX_BYTES_MAX, taps->bytes - tap->bytes) / 2;
-    tap->has_gap |= feed->is_stopped || (!is_direct && tap->bytes + feed->messages.bytes > share);
+    tap->has_gap |= feed->is_stopped || (!is_direct && tap->bytes + feed->messages.bytes >
+                                                           dtkv_tap_bytes_max (taps, tap));
     if (tap->has_gap && (feed->is_stopped || tap->first)) {
         return;
     }

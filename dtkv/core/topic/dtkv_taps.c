@@ -7,6 +7,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/topic/dtkv_message.h"
+#include "transport/protocol/protocol_ledger.h"
 
 enum { MARKER = 0xc3 };
 
@@ -73,6 +74,27 @@ bool dtkv_taps_have_work (const dtkv_taps_t *self)
         has_work = dtkv_tap_next_errand (self->items[i], 0) != NULL;
     }
     return has_work;
+}
+
+uint64_t dtkv_taps_bytes_of (const dtkv_taps_t *self, uint64_t writer)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        bytes += self->items[i]->writer == writer ? self->items[i]->bytes : 0;
+    }
+    return bytes;
+}
+
+uint64_t dtkv_taps_share (const dtkv_taps_t *self, uint64_t writer)
+{
+    return protocol_ledger_share (PROTOCOL_POOL_OUTBOX_BYTES, DTKV_OUTBOX_BYTES_MAX, self->bytes,
+                                  dtkv_taps_bytes_of (self, writer));
+}
+
+uint64_t dtkv_tap_bytes_max (const dtkv_taps_t *taps, const dtkv_tap_t *self)
+{
+    const uint64_t others = dtkv_taps_bytes_of (taps, self->writer) - self->bytes;
+    return dtkv_left (dtkv_taps_share (taps, self->writer), others) / 3 * 2;
 }
 
 uint64_t dtkv_taps_memory (const dtkv_taps_t *self)

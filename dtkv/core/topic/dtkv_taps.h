@@ -16,10 +16,9 @@
 // All but the last decide results, so they are a part of the state machine.
 enum {
     DTKV_TAPS_MAX = 400,
-    // Of all outboxes of a group. Each may use half of what the others leave.
-    DTKV_OUTBOX_BYTES_MAX = 64 * 1024 * 1024,
-    DTKV_PARCEL_BYTES = 32 * 1024, // A parcel ends with the message that exceeds this.
-    DTKV_PARCEL_MEMORY = 64,       // Beside its encoding.
+    DTKV_OUTBOX_BYTES_MAX = 64 * 1024 * 1024, // Of all outboxes of a group.
+    DTKV_PARCEL_BYTES = 32 * 1024,            // A parcel ends with the message that exceeds this.
+    DTKV_PARCEL_MEMORY = 64,                  // Beside its encoding.
     DTKV_ERRAND_PATIENCE_MS = 10000,
     DTKV_TAPS_ENCODED_MAX = 1024 * 1024 * 1024,
 };
@@ -138,6 +137,13 @@ void dtkv_taps_remove (dtkv_taps_t *self, dtkv_tap_t *tap);
 
 // Whether any parcel or errand is waiting for the leader.
 bool dtkv_taps_have_work (const dtkv_taps_t *self);
+
+// What the feeds of a principal use of the pool `outbox-bytes`, and what they may use.
+uint64_t dtkv_taps_bytes_of (const dtkv_taps_t *self, uint64_t writer);
+uint64_t dtkv_taps_share (const dtkv_taps_t *self, uint64_t writer);
+
+// The most that one outbox may hold. It leaves some of its owner's share to that owner's other feeds.
+uint64_t dtkv_tap_bytes_max (const dtkv_taps_t *taps, const dtkv_tap_t *self);
 
 uint64_t dtkv_taps_memory (const dtkv_taps_t *self);
 uint64_t dtkv_taps_digest (const dtkv_taps_t *self);
