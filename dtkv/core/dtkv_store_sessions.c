@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
@@ -123,6 +124,8 @@ bool dtkv_store_confirm (dtkv_store_t *self, const dtkv_cross_step_t *step,
     msgpack_cursor_t cursor = dtkv_cursor_of (now.data, now.bytes);
     for (dtkv_guest_t named; holds && dtkv_guest_next (&named, &cursor);) {
         dtkv_session_t *session = dtkv_sessions_find (&self->sessions, named.id, 0);
+        dt_assert (session);
+        dt_assert (!dtkv_session_is_guest (session));
         if (!session->identity) {
             self->tree.migration.is_used = true;
             dtkv_sessions_identify (&self->sessions, session, &(dtkv_identity_t){0});
@@ -154,6 +157,7 @@ static uint64_t s_guest_id (const dtkv_store_t *self, const dtkv_identity_t *ide
 static void s_open_guest (dtkv_store_t *self, const dtkv_guest_t *guest)
 {
     dtkv_sessions_t *sessions = &self->sessions;
+    dt_assert (!dtkv_sessions_find (sessions, guest->id, 0));
     self->tree.migration.is_used = true;
     // Sessions are ordered by the indexes that opened them, so each guest takes one of its own.
     if (sessions->last && sessions->last->opened == self->applied_index) {
@@ -192,6 +196,7 @@ static int s_admit_guest (dtkv_store_t *self, dtkv_caller_t *caller, dtkv_guest_
 {
     guest.id = s_guest_id (self, &guest.identity);
     dtkv_session_t *there = dtkv_sessions_find (&self->sessions, guest.id, 0);
+    dt_assert (!there || dtkv_guest_represents (there, &guest.identity));
     const int code = there ? 0 : s_judge_guest (self, &guest);
     if (code) {
         return code;
@@ -242,6 +247,7 @@ int dtkv_store_receive_caller (dtkv_store_t *self, dtkv_caller_t *caller,
 
 int dtkv_store_identify_owner (dtkv_store_t *self, const dtkv_caller_t *caller)
 {
+    dt_assert (caller->unidentified);
     self->tree.migration.is_used = true;
     dtkv_guests_want_identified (&self->mover, caller->unidentified, caller->unidentified->sender);
     return dtkv_refuse (self->why, DTKV_BUSY,
@@ -393,6 +399,7 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
     const uint64_t *ids = (const void *) found.data;
     for (size_t i = 0; code == 0 && i < found.bytes / sizeof *ids; i++) {
         dtkv_session_t *guest = dtkv_sessions_find (&self->sessions, ids[i], 0);
+        dt_assert (guest); // Ending one guest ends no other.
         const uint64_t home_opened = guest->identity->home_opened;
         if (!closes && home_opened == opened) {
             (void) s_read_as (self, step, guest->id,

@@ -1,5 +1,6 @@
 // Applies the steps of change feeds that span groups (dtkv_tap_step.h).
 
+#include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_feed_span.h"
@@ -71,7 +72,9 @@ static int s_run_request (const s_self_t *self, dt_buffer_t *body)
                    : DTKV_CLIENT_REQ_ERROR;
     if (code == 0 && (dtkv_bytes_compare (request.path.data, request.path.bytes,
                                           step->name.topic.data, step->name.topic.bytes) != 0 ||
-                      !request.topic.has_source)) {
+                      !request.topic.has_source ||
+                      dtkv_bytes_compare (request.topic.source.data, request.topic.source.bytes,
+                                          step->name.source.data, step->name.source.bytes) != 0)) {
         code = DTKV_CLIENT_REQ_ERROR;
     }
     if (code) {
@@ -81,6 +84,7 @@ static int s_run_request (const s_self_t *self, dt_buffer_t *body)
         dtkv_topics_find (self->tree->topics, request.path.data, request.path.bytes);
     if (step->code == PROTOCOL_TOPIC_FINISH && dtkv_feed_tap (self->tree, step->name.topic) &&
         s_has_source (dtkv_feed_key (self->tree, step->name.topic), step->name.source)) {
+        dt_assert (topic);
         msgpack_write_uint (body, topic->end); // The reply to an earlier step was lost.
         return DTKV_SUCCESS;
     }
@@ -158,6 +162,7 @@ static int s_deliver (s_self_t *self)
     (void) dtkv_tap_accept (tree, change, self->now, step->name, tree->migration.group_id,
                             (msgpack_slice_t){0});
     dtkv_tap_step_t reply = dtkv_tap_describe (dtkv_feed_ensure_tap (tree, topic, change->index));
+    dt_assert (reply.name.id == step->name.id);
     reply.number = dtkv_tap_accept (tree, change, self->now, step->name, step->group, step->data);
     return s_reply (self, reply);
 }
@@ -230,10 +235,13 @@ static int s_explore (s_self_t *self)
 
 static void s_rest (const s_self_t *self, dtkv_tap_t *tap)
 {
+    dt_assert (tap->id != 0);
+    dt_assert (!tap->has_ended);
     tap->group = 0;
     tap->has_gap = true;
     dtkv_tap_review (self->tree, tap);
     dtkv_tap_dequeue (self->taps, tap, UINT64_MAX);
+    dt_assert (tap->bytes == 0);
     while (tap->errand_count > 0) {
         dtkv_tap_remove_errand (tap, &tap->errands[tap->errand_count - 1]);
     }
@@ -316,6 +324,8 @@ static bool s_is_sound_result (msgpack_slice_t encoded, dtkv_tap_step_t *result)
 
 static int s_finish_request (s_self_t *self, dtkv_errand_t *errand)
 {
+    dt_assert (self->tap->errand_count == 1);
+    dt_assert (!errand->is_done);
     dtkv_tap_step_t result;
     if (self->step.data.bytes > 0 && errand->result.bytes == 0) {
         if (!s_is_sound_result (self->step.data, &result)) {

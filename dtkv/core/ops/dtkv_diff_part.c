@@ -12,6 +12,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_history_moments.h"
@@ -120,6 +121,7 @@ static s_ticket_t s_below (const s_search_t *self, s_start_t start)
 
 static void s_collect_unmounts (const s_search_t *self)
 {
+    dt_assert (self->part->unmounts.bytes == 0); // s_next_unmount relies on their order.
     const dtkv_history_t *history = self->view->history;
     for (uint64_t i = dtkv_history_find (history, self->part->from);
          i < history->next && dtkv_history_at (history, i)->index <= history->unmounted_index;
@@ -184,6 +186,7 @@ static bool s_refer_to_origin (s_search_t *self)
     if (ticket->to != 0 || ticket->until != 0 || !s_is_removal (self, end)) {
         return false;
     }
+    dt_assert (!self->origin);
     s_ticket_t earlier = *ticket;
     earlier.removed = end->index;
     earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
@@ -302,6 +305,7 @@ static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, ui
         *from = arrival->index;
         return 0;
     default:
+        dt_assert (ticket->start == FROM_INDEX);
         *from = arrival && ticket->from < arrival->index ? arrival->index : ticket->from;
         return 0;
     }
@@ -432,8 +436,13 @@ static void s_refer_mounts (const s_search_t *self)
         const dtkv_mount_t *mount = dt_ranked_at (mounts, i);
         const msgpack_slice_t path = {mount->path, mount->path_bytes};
         raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
-        if (mount->group != 0 &&
-            s_is_old (self, path, dtkv_tree_find (tree, path.data, path.bytes)->modify_index)) {
+        if (mount->group == 0) {
+            continue;
+        }
+        const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+        dt_assert (node);
+        dt_assert (dtkv_node_is_mount (node));
+        if (s_is_old (self, path, node->modify_index)) {
             s_refer (self, path, mount->group, s_below (self, FROM_TIME));
         }
     }
@@ -497,6 +506,7 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
     self->base = search.ticket.base;
     self->ceiling = search.ticket.ceiling;
     const int code = s_find (&search);
+    dt_assert ((self->referral_count == 0) == (self->referrals.bytes == 0));
     return code == 0 && self->referrals.bytes > request->bytes_max
                ? dtkv_refuse (view->why, PROTOCOL_REASON_REPLY_TOO_LARGE,
                               "there are too many mount points below this path; compare smaller "

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_escape.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_tap_step.h"
@@ -37,6 +38,7 @@ static int s_refuse (const dtkv_context_t *self, int code, msgpack_slice_t topic
 static bool s_is_done (dtkv_context_t *self, dtkv_tap_t *tap, dtkv_errand_t wanted,
                        msgpack_slice_t path)
 {
+    dt_assert (tap->id != 0); // Such a tap has only the errand of its request.
     for (size_t i = tap->errand_count; i-- > 0;) {
         if (s_is_stale (self, &tap->errands[i])) {
             dtkv_tap_remove_errand (tap, &tap->errands[i]);
@@ -129,6 +131,7 @@ static void s_drop_stale_requests (const dtkv_context_t *self)
 
 static int s_answer (dtkv_context_t *self, const dtkv_errand_t *errand)
 {
+    dt_assert (errand->is_done);
     dtkv_tap_step_t result;
     if (!dtkv_tap_step_read (&result, dtkv_slice_of (&errand->result))) {
         return dtkv_reply_nil (
@@ -148,6 +151,7 @@ int dtkv_feed_open (dtkv_context_t *self, uint16_t operation, msgpack_slice_t bo
                                    {request->topic.source.data, request->topic.source.bytes}};
     s_drop_stale_requests (self);
     dtkv_tap_t *tap = dtkv_taps_find (taps, name);
+    dt_assert (!tap || tap->errand_count == 1);
     if (tap && tap->errands->is_done) {
         const bool is_own = tap->writer == self->change.writer &&
                             dtkv_slice_compare (dtkv_slice_of (&tap->errands->request), body) == 0;
@@ -200,6 +204,7 @@ static int s_tap_separated (dtkv_context_t *self, msgpack_slice_t top)
         }
         dtkv_tap_add_part (dtkv_feed_ensure_tap (tree, topic, self->change.index),
                            dtkv_slice_of (&feed->source));
+        dt_assert (dtkv_feed_has_tap (tree, feed));
     }
     return 0;
 }
@@ -273,6 +278,7 @@ static int s_hand_over (dtkv_context_t *self, dtkv_tap_t *tap, const dtkv_handov
 
 int dtkv_feeds_hand_over (dtkv_context_t *self, const dtkv_handover_t *handover)
 {
+    dt_assert (handover->kind == DTKV_ERRAND_MOVE || handover->kind == DTKV_ERRAND_MOUNT);
     const dtkv_taps_t *taps = &self->tree->topics->taps;
     int code = s_tap_separated (self, handover->path);
     for (size_t i = 0; code != DTKV_BAD_CHANGE && i < taps->count; i++) {

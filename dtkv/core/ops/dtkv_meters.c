@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
@@ -33,6 +34,7 @@ void dtkv_meters_deinit (dtkv_meters_t *self)
 static s_meter_t *s_meters (const dtkv_meters_t *self, size_t *count)
 {
     *count = self->items.bytes / sizeof (s_meter_t);
+    dt_assert (*count <= METERS_MAX);
     return (s_meter_t *) (void *) self->items.data;
 }
 
@@ -101,6 +103,7 @@ static void s_on_place (void *context, const dtkv_place_t *place)
 void dtkv_meters_start (dtkv_meters_t *self, uint16_t operation, const dtkv_request_t *request,
                         msgpack_slice_t others)
 {
+    dt_assert (self->tree);
     dt_buffer_clear (&self->items);
     if (self->tree->quotas.spans) {
         dtkv_visit (operation, request, &DTKV_LIMITS_WIDEST, s_on_place, self);
@@ -160,6 +163,7 @@ void dtkv_meters_read (const dtkv_meters_t *self, dtkv_growth_t margin, dt_buffe
 void dtkv_meters_collect (const dtkv_split_t *split, const dtkv_vote_t *votes, size_t parts,
                           const uint8_t *outcome, size_t except, dt_buffer_t *readings)
 {
+    dt_assert (parts <= DTKV_PARTS_MAX);
     for (size_t part = 0; part < parts; part++) {
         if (part != except && votes[part].readings.bytes > 0 &&
             dtkv_split_role (split, (uint8_t) part, outcome) == DTKV_PART_WRITES) {
@@ -173,6 +177,7 @@ static bool s_fits (const s_reading_t *readings, size_t count, int unit)
 {
     uint64_t added = 0, freed = 0, left = UINT64_MAX;
     for (const s_reading_t *reading = readings; reading < readings + count; reading++) {
+        dt_assert (s_compare (reading, readings) == 0);
         added += reading->of[unit].added;
         freed += reading->of[unit].freed;
         left = reading->of[unit].added > 0 ? dtkv_least (left, reading->of[unit].left) : left;

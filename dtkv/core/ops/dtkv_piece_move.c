@@ -6,6 +6,7 @@
 // If one of them cannot be moved, the cargo is only the code that says why. The destination then fails with
 // that code, unless it has a reason that one group would have found first.
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -55,6 +56,7 @@ static bool s_is_refusal (int code)
 static int s_report_cargo (const dtkv_context_t *context, const dtkv_request_t *request,
                            const dtkv_node_t *node, uint32_t type)
 {
+    dt_assert (!context->part->is_promised);
     const dtkv_path_t *from = &request->path;
     if (dtkv_node_subtree_nodes (node) > context->removals_left) {
         return DTKV_BATCH_TOO_LARGE;
@@ -71,6 +73,8 @@ static int s_report_cargo (const dtkv_context_t *context, const dtkv_request_t *
         dtkv_walk_deinit (&walk);
     }
     if (s_is_refusal (code)) {
+        dt_assert (code > 0);
+        dt_assert (code < DTKV_RESULT_COUNT); // s_find_refusal would overlook it.
         dtkv_piece_report_number (context, &request->piece, (uint64_t) code);
     } else if (code == 0) {
         dtkv_piece_report (context, &request->piece, (msgpack_slice_t){cargo.data, cargo.bytes});
@@ -129,6 +133,7 @@ static int s_create (dtkv_context_t *context, const s_key_t *key, const dtkv_pat
 {
     dtkv_tree_t *tree = context->tree;
     if (!key->is_directory) {
+        dt_assert (tree->imported_version == 0);
         tree->imported_version = key->version;
         const int code = key->value.bytes > context->limits->value_bytes_max
                              ? DTKV_VALUE_TOO_LONG
@@ -138,9 +143,11 @@ static int s_create (dtkv_context_t *context, const s_key_t *key, const dtkv_pat
     }
     const int code = dtkv_make_directory (context, path, flags);
     if (code == 0) { // Sequential names continue where they were.
-        dtkv_tree_set_child_version (
-            tree, dtkv_node_directory (dtkv_tree_find (tree, path->data, path->bytes)), path->data,
-            path->bytes, key->version, context->change.index);
+        dtkv_node_t *made = dtkv_tree_find (tree, path->data, path->bytes);
+        dt_assert (made);
+        dt_assert (dtkv_node_is_directory (made));
+        dtkv_tree_set_child_version (tree, dtkv_node_directory (made), path->data, path->bytes,
+                                     key->version, context->change.index);
     }
     return code;
 }

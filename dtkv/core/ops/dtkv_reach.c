@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 
 typedef struct {
@@ -59,6 +60,8 @@ static size_t s_reached (const dtkv_mounts_t *mounts, msgpack_slice_t path, bool
     *end = above        ? first + 1
            : is_subtree ? dtkv_by_path_end (&mounts->items, path.data, path.bytes)
                         : first;
+    dt_assert (first <= *end);
+    dt_assert (!above || dtkv_mounts_at (mounts, first) == above);
     return first;
 }
 
@@ -129,6 +132,7 @@ bool dtkv_routes_init (dtkv_routes_t *self, msgpack_slice_t run)
         dtkv_hop_t hop = self->hops[i];
         if (!last || dtkv_slice_compare (last->path, hop.path) != 0) {
             hop.above = s_climb (last, hop.path);
+            dt_assert (!hop.above || hop.above->path.bytes < hop.path.bytes);
             self->hops[self->count++] = hop;
         }
     }
@@ -167,6 +171,7 @@ size_t dtkv_routes_within (const dtkv_routes_t *self, msgpack_slice_t path, bool
 {
     *end = s_through (self, path);
     const size_t first = *end - (*end > 0 && s_is_below (self->hops[*end - 1].path, path));
+    dt_assert (first == *end || self->hops[first].path.bytes == path.bytes);
     while (is_subtree && *end < self->count && s_is_below (self->hops[*end].path, path)) {
         ++*end;
     }
@@ -235,6 +240,7 @@ static bool s_has_mounted_child (const dtkv_tree_t *tree, msgpack_slice_t path,
         const msgpack_slice_t name =
             dtkv_child_name (path.bytes, (msgpack_slice_t){mount->path, mount->path_bytes});
         const size_t child_bytes = (size_t) (name.data + name.bytes - mount->path);
+        dt_assert (child_bytes <= mount->path_bytes);
         if (child_bytes == mount->path_bytes && dtkv_range_has (range, name.data, name.bytes)) {
             return true;
         }

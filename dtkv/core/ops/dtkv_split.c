@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_split.h"
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_caller.h"
 #include "dtkv/core/ops/dtkv_compare.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -158,6 +159,7 @@ void dtkv_split_deinit (dtkv_split_t *self)
 
 static uint32_t s_count (const dtkv_split_t *self, size_t place, uint32_t count, uint8_t part)
 {
+    dt_assert (place + count <= self->places.bytes);
     uint32_t found = 0;
     for (uint32_t i = 0; i < count; i++) {
         found += self->places.data[place + i] == part;
@@ -206,6 +208,7 @@ bool dtkv_split_applies (const dtkv_split_t *self, const dtkv_split_operation_t 
     uint32_t block = operation->block;
     bool branch = operation->branch;
     while (block > 0 && (outcome[block] != 0) == branch) {
+        dt_assert (dtkv_split_block (self, block)->parent < block);
         branch = dtkv_split_block (self, block)->branch;
         block = dtkv_split_block (self, block)->parent;
     }
@@ -216,6 +219,7 @@ bool dtkv_split_applies (const dtkv_split_t *self, const dtkv_split_operation_t 
 void dtkv_split_judge (const dtkv_split_t *self, const dtkv_vote_t *votes, size_t parts,
                        dt_buffer_t *outcome)
 {
+    dt_assert (parts <= DTKV_PARTS_MAX);
     const size_t blocks = dtkv_split_blocks (self);
     dt_buffer_clear (outcome);
     memset (dt_buffer_reserve (outcome, blocks), 1, blocks);
@@ -335,6 +339,8 @@ static void s_write_branch (const dtkv_split_t *self, uint8_t part, const uint8_
 uint16_t dtkv_split_write (const dtkv_split_t *self, uint8_t part, const uint8_t *outcome,
                            dt_buffer_t *body)
 {
+    dt_assert (self->is_whole);
+    dt_assert (part < DTKV_PARTS_MAX);
     const bool is_transaction = self->number == PROTOCOL_TRANSACTION;
     const bool is_empty =
         !is_transaction && dtkv_split_share (self, dtkv_split_operation (self, 0), part) == 0;
