@@ -111,9 +111,9 @@ static void s_print_moves (const void *argument)
             totals->joins);
     printf ("redirects %" PRIu64 "; locks and temporary keys: moved %" PRIu64
             ", taken over %" PRIu64 ", queued again %" PRIu64 "; watches: events %" PRIu64
-            ", continued %" PRIu64 ", told of a gap %" PRIu64 "\n",
+            ", continued %" PRIu64 ", told of a gap %" PRIu64 "; messages of feeds %" PRIu64 "\n",
             totals->redirects, totals->claims_moved, totals->takeovers, totals->self_waits,
-            totals->events, totals->watches_continued, totals->watches_told);
+            totals->events, totals->watches_continued, totals->watches_told, totals->fed);
     sim_cross_print (&totals->cross);
     s_print_lives (&totals->cluster);
 }

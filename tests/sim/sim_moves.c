@@ -1,5 +1,6 @@
 #include "tests/sim/sim_moves_internal.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -234,6 +235,12 @@ static void s_set_up (sim_moves_t *self)
             }
         }
     }
+    for (size_t i = 0; self->has_feeds && i < SIM_MOVES_TREES; i++) {
+        sim_moves_add_topic (self, client, &self->trees[i]);
+        s_await_call (self, client);
+        sim_moves_add_feed (self, client, &self->trees[i]);
+        s_await_call (self, client);
+    }
     sim_cross_set_up (self->cross);
 }
 
@@ -269,6 +276,19 @@ static void s_move_once_more (sim_moves_t *self)
     }
 }
 
+// A feed begins after its counter's first increment.
+static void s_read_feed (sim_moves_t *self, sim_moves_client_t *client,
+                         const sim_moves_tree_t *tree)
+{
+    sim_wait_t wait = sim_wait_begin (self->cluster, REST_WITHIN_S);
+    while (sim_is_fine (self) && 1 + tree->fed < tree->count) {
+        sim_wait_step (&wait, MS (53), "the feed of %s ends at %" PRIu64 ", but it counts %" PRIu64,
+                       tree->path, 1 + tree->fed, tree->count);
+        sim_moves_read_feed (self, client, tree);
+        s_await_call (self, client);
+    }
+}
+
 static void s_read_everything (sim_moves_t *self)
 {
     sim_moves_client_t *client = &self->clients[0];
@@ -280,6 +300,9 @@ static void s_read_everything (sim_moves_t *self)
             s_await_call (self, client);
         }
         sim_cluster_judge (self->cluster, &tree->history, tree->path);
+        if (self->has_feeds) {
+            s_read_feed (self, client, tree);
+        }
     }
 }
 
@@ -349,6 +372,7 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     options->snapshot_after_bytes *= self->large_bytes == LARGE_BYTES ? 2 : 1;
     options->segment_bytes *= dt_random_chance (swarm, 1, 3) ? 8 : 1;
     options->founding_level = cluster->seed % 6 == 5 ? DT_LEVEL_TOPICS : 0; // As after an upgrade.
+    self->has_feeds = cluster->seed % 7 == 3 && options->founding_level == 0;
     options->in_flight_max += SIM_MOVES_WATCHERS + SIM_CROSS_CLIENTS;
     options->memory_max = options->memory_max ? MEMORY_MAX : 0;
     options->sleep_after_ms = (uint32_t) dt_random_between (swarm, 50, 3000);

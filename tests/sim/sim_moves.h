@@ -23,6 +23,7 @@ typedef struct {
     uint64_t claims_moved; // Locks, places in queues, owned and temporary keys that have moved.
     uint64_t takeovers;    // Times that a client's session in another group became their owner.
     uint64_t self_waits;   // Waiters that did not get a grant that had moved, and queued again.
+    uint64_t fed;          // Messages of change feeds that were checked.
     uint64_t events;       // That watchers have checked.
     uint64_t watches_continued; // In another group, without a gap.
     uint64_t watches_told;      // That they had missed something.

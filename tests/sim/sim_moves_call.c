@@ -69,7 +69,7 @@ void sim_moves_keep_alive (sim_moves_t *self, sim_moves_client_t *client)
 
 static bool s_needs_session (const sim_moves_call_t *call)
 {
-    return call->tree && call->operation != PROTOCOL_GET;
+    return call->tree && call->operation != PROTOCOL_GET && call->operation != PROTOCOL_TOPIC_READ;
 }
 
 static void s_on_session (sim_moves_t *self, sim_moves_client_t *client,

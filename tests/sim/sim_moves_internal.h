@@ -6,6 +6,7 @@
 //     sim_moves_claim.c     what clients do with locks, owned keys and keys with a TTL
 //     sim_moves_watch.c     clients that watch a subtree
 //     sim_moves_versions.c  the kept versions of the counters
+//     sim_moves_feeds.c     the change feeds of the counters
 //     sim_moves_operator.c  the operator, who starts and cancels moves
 //     sim_moves_plans.c     the same by means of plans
 //     sim_moves_look.c      the real state of the groups, and what must hold for it
@@ -59,6 +60,7 @@ struct sim_moves_tree {
     dt_buffer_t changes; // The index (uint64_t) of each acknowledged change of register or counter.
     uint64_t versions_kept;                             // Of the counter; 0 if it keeps none.
     uint64_t versions_seen[SIM_MOVES_VERSIONS_SEEN][2]; // A count, and the digest of its change.
+    uint64_t fed; // The messages that have been read from the counter's feed.
 };
 
 typedef struct {
@@ -196,6 +198,7 @@ struct sim_moves {
     bool
         spares_groups; // The outer subtree stays in two groups, so the nested one can use the rest.
     bool uses_plans;   // The operator submits its moves as plans.
+    bool has_feeds;    // Each counter has a change feed.
     bool moves_overlap;          // The operator starts a move while others run.
     uint32_t session_ms;         // The TTL of sessions.
     uint32_t large_bytes;        // The size of the largest values.
@@ -278,6 +281,16 @@ void sim_moves_versions_look (sim_moves_t *self, sim_moves_tree_t *tree, uint32_
                               const dtkv_store_t *store);
 // Whether a store has rows that belong to no subtree that it serves.
 bool sim_moves_has_stray_versions (const dtkv_store_t *store);
+
+// sim_moves_feeds.c
+// Open the calls that create the topic for a subtree's counter, and then make it a feed.
+void sim_moves_add_topic (sim_moves_t *self, sim_moves_client_t *client,
+                          const sim_moves_tree_t *tree);
+void sim_moves_add_feed (sim_moves_t *self, sim_moves_client_t *client,
+                         const sim_moves_tree_t *tree);
+// Open a call that reads and checks the next messages of that feed.
+void sim_moves_read_feed (sim_moves_t *self, sim_moves_client_t *client,
+                          const sim_moves_tree_t *tree);
 
 // sim_moves_operator.c
 // Open a call, or none, by chance.
