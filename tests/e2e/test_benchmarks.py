@@ -153,6 +153,14 @@ def test_bench_greedy(workspace):
     check_lines(text, r"^\| [a-z ]+ \| [1-9]\d* \| \d+ ms \| [\w ]+ \| (met|missed) \|", 5)
 
 
+def test_bench_cross(workspace: lib.Workspace) -> None:
+    script = os.path.join(lib.ROOT, "tests/bench/cross_bench.py")
+    command = [script, "--build", workspace.build, "--turns", "1", "--seconds", "0.2"]
+    text = lib.run(command, env={"TMPDIR": workspace.path}, wait_s=550).text
+    check_lines(text, rf"^\| [^|]+( \| {NUMBER} (ms|/s)){{2}} \| {NUMBER} \|", 4)
+    check_lines(text, r"^On hot keys in two groups, each client finished \d+ to [1-9]")
+
+
 def test_bench_scaling(workspace):
     short = ("--groups", "6", "--keys", "300", "--seconds", "1", "--warmup", "0")
     text = output_of(workspace, "bench-scaling", *short)
