@@ -59,7 +59,7 @@ add_test (NAME clients_merged_random
 set_tests_properties (clients_merged_c clients_merged_js clients_merged_sync clients_merged_random
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
-# The cases without faults, with every directory mounted and moving.
+# The cases again, with every directory mounted and moving.
 set (sharded ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --sharded)
 add_test (NAME clients_sharded_c COMMAND ${sharded} $<TARGET_FILE:clients_runner>)
 add_test (NAME clients_sharded_js COMMAND ${deps_js} ${sharded} node ${js}/test/runner.js)

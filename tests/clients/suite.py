@@ -347,9 +347,7 @@ def main() -> int:
     arena: Arena
     if arguments.sharded:
         arena = ShardedArena(workspace)
-        chosen = [
-            case for case in chosen if not has_faults(case) and case["name"] not in ABOUT_GROUPS
-        ]
+        chosen = [case for case in chosen if case["name"] not in ABOUT_GROUPS]
     else:
         arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
     passed = failed = 0

@@ -143,28 +143,46 @@ set_tests_properties (e2e_encrypt e2e_encrypt_variants PROPERTIES LABELS e2e TIM
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
 list (FILTER scripts EXCLUDE REGEX "[.~]")
-foreach (script IN LISTS scripts ITEMS bench-greedy) # That one is tests/bench/greedy_bench.py.
+foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy) # Those two are in tests/bench.
     string (REPLACE - _ name ${script})
     add_test (NAME script_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_benchmarks.py ${CMAKE_BINARY_DIR} test_${name})
     set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
-# Configuration and queues again, with every directory mounted and moving. The functions that are left out use what
-# belongs to one group: a snapshot file, an index, a quota's own key, the kind "mount point" in a listing, or a limit
-# that lags for a moment after a move. test_versions.py is missing because most of its functions notice mount points.
-function (sharded_test name)
-    add_test (NAME sharded_${name}
-              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sharded.py test_${name}.py ${CMAKE_BINARY_DIR} ${ARGN})
+# Configuration and queues again, with every directory mounted and moving. test_versions.py is missing because most of its
+# functions notice mount points.
+function (sharded_run name script)
+    add_test (NAME sharded_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
     set_tests_properties (sharded_${name} PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 900)
+endfunction ()
+function (sharded_test name)
+    sharded_run (${name} sharded.py test_${name}.py ${CMAKE_BINARY_DIR} ${ARGN})
 endfunction ()
 foreach (name dtctl_programs dtctl_typed import_export queues_http)
     sharded_test (${name})
 endforeach ()
-sharded_test (apply --except test_a_restore_in_several_transactions_removes_typed_keys test_a_refusal_changes_nothing)
-sharded_test (http_documents --except test_the_log_shows_types_and_an_undo_loses_nothing_unasked)
-sharded_test (dtctl_topics --except test_commands_for_keys_never_drop_a_topic_silently)
-sharded_test (dtctl_queues --except test_other_commands_leave_a_queue_alone test_mistakes_are_pointed_out)
+sharded_test (apply --except
+    test_a_restore_in_several_transactions_removes_typed_keys) # A snapshot file has one group.
+sharded_test (http_documents --except
+    test_the_log_shows_types_and_an_undo_loses_nothing_unasked) # It undoes a rename across groups by its reply's index.
+sharded_test (dtctl_topics --except
+    test_export_and_tree_recognize_a_mounted_topic # It moves the topic itself.
+    test_listings_show_what_belongs_to_a_topic) # A listing shows a mount point as such.
+sharded_test (dtctl_queues --except
+    test_a_revert_and_a_restore_leave_a_queue_alone # A snapshot file, and an index that is used at another path.
+    test_a_full_disk_quota_names_the_remedy) # The groups below a new quota learn of it a moment later.
+
+# These functions of test_queues.py run with a mounted topic that stays where it is.
+set (still
+    # A move ends a waiting take. The libraries then send another one, but these two speak the protocol themselves.
+    test_a_waiting_worker_hears_of_everything_that_ends_its_wait
+    test_a_timer_survives_a_crash_and_reaches_a_waiting_worker
+    # A move waits while messages are damaged, or while there is no memory for its copy.
+    test_damaged_messages_become_dead_letters_and_stop_no_worker
+    test_an_ordered_queue_learns_the_keys_of_a_backlog_while_the_memory_is_full)
+sharded_run (queues sharded_queues.py ${CMAKE_BINARY_DIR} --except ${still})
+sharded_run (queues_still sharded_queues.py ${CMAKE_BINARY_DIR} --still ${still})
 
 # The default suite tries each feature once, through the files that take a few seconds.
 set (quick addresses

@@ -257,7 +257,8 @@ def test_a_refusal_changes_nothing(workspace: Workspace) -> None:
     says(apply(node, {"a": "1", "b": "x" * 500}, code=8), "s.b")
     holds(node, state)
     apply(node, {"s": {"a": "x" * 500, "z": ""}}, "--prune", to=".")
-    run(node, "get @quota.s")
+    shown = run(node, "quota show s").text
+    check(shown.startswith("s\t"), f"the quota has survived the pruning: {shown}")
 
 
 def test_a_directory_is_stored_as_import_stores_it(workspace: Workspace) -> None:

@@ -13,6 +13,7 @@ from test_dtctl_topics import node_with_topic, numbers, says, show
 WORK = ("work", "a.t", "--consumer", "q")
 # It prints the ids of its supervisor and of a child, and claims success when it is stopped.
 HANG = "trap 'exit 0' TERM; sleep 100 & echo $PPID $!; wait"
+UNTOUCHED = f"{'queue':18}q\tposition 1, lag 1, dead 1"
 
 
 def queue(node: Node | Cluster, action: str, *arguments: str, code: int = 0) -> Any:
@@ -286,22 +287,26 @@ def test_a_worker_needs_only_its_own_permissions(workspace: Workspace) -> None:
 
 def test_other_commands_leave_a_queue_alone(workspace: Workspace) -> None:
     node = node_with_topic(workspace, 2)
-    index = str(node.ctl("put", "a.k", "v", "-ojson").record()["index"])
     work(node, "exit 65", "-n1", code=1)
     for line in "read a.t --consumer q", "position set a.t q 0", "position rm a.t q", "rm a.t.q":
         ran = node.ctl(*line.split(), code=4)
         says(ran, "dtctl queue")
         check_equal(ran.out, b"")
     says(node.ctl("export", "a", workspace.directory("out"), code=1), "a topic")
+    check_equal(node.ctl("topic", "show", "a.t").lines[-1], UNTOUCHED)
+
+
+def test_a_revert_and_a_restore_leave_a_queue_alone(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 2)
+    index = str(node.ctl("put", "a.k", "v", "-ojson").record()["index"])
+    work(node, "exit 65", "-n1", code=1)
     says(node.ctl("revert", ".", index), "not rolled back")
     saved = os.path.join(workspace.directory("saved"), "snapshot")
     node.ctl("snapshot", "save", saved, "--keys-only")
     node.ctl("rm", "a.k")
     node.ctl("snapshot", "restore", saved, "a", "--keys-only", "-y")
     check_equal(node.ctl("ls", "-Rv", "a").lines, ["k\tv", "t.", "t.q\tqueue"])
-    check_equal(
-        node.ctl("topic", "show", "a.t").lines[-1], f"{'queue':18}q\tposition 1, lag 1, dead 1"
-    )
+    check_equal(node.ctl("topic", "show", "a.t").lines[-1], UNTOUCHED)
 
 
 def test_jobs_that_exist_only_as_copies_are_not_dropped_silently(workspace: Workspace) -> None:
@@ -435,6 +440,10 @@ def test_mistakes_are_pointed_out(workspace: Workspace) -> None:
     says(queue(node, "set", "--max-backoff=1m"), "retries wait only 1m")
     node.ctl("shell", stdin=b"".join(b"queue add a.t q%d\n" % i for i in range(99)))
     says(node.ctl("queue", "add", "a.t", "more", code=8), "this limit is fixed")
+
+
+def test_a_full_disk_quota_names_the_remedy(workspace: Workspace) -> None:
+    node = node_with_topic(workspace, 1)
     node.ctl("quota", "set", "a", "--disk", "1")
     says(node.ctl("publish", "a.t", "v", code=8), "dtctl topic trim")
 
