@@ -4,12 +4,13 @@
 import random
 import unittest
 
-from world import World
+from world import Answer, Asked, World
 
 from dongting import Moved, do
 from dongting.codes import BUSY, COMPACTED, LOCK_BY_OTHER, MOVED, UNKNOWN_GROUP
 from dongting.engine import Options
 from dongting.links import unpack
+from dongting.listing import Listing
 from dongting.lock import Lock
 from dongting.reader import Reader
 from dongting.watch import Watch
@@ -225,6 +226,25 @@ class Switch(unittest.TestCase):
         self.world.asked.clear()
         self.world.run(2)
         self.assertEqual(len(asked_for(self.world, do.UNLOCK)), 1)
+
+
+class Listings(unittest.TestCase):
+    def test_a_listing_of_names_enters_the_mount_points_of_every_page(self) -> None:
+        def answer(asked: Asked) -> Answer:
+            path, flags, *rest = asked.body
+            after = rest[2] if len(rest) > 2 and rest[2] else b""
+            if path:
+                return [0, 9, [[] if flags & do.MOUNTS_ONLY else [[b"k"]], None]]
+            names = [[name] for name in (b"a", b"b") if name > after]
+            is_cut = flags & do.MOUNTS_ONLY and not after
+            return [0, 9, [names[:1], b"a"] if is_cut else [names, None]]
+
+        world = World("a", answer=answer)
+        listing = Listing(world.engine, Options(), recursive=True, values=False)
+        paths = []
+        while world.result(listing.fill()):
+            paths.append(listing.nodes.popleft().path)
+        self.assertEqual(paths, ["a", "a.k", "b", "b.k"])
 
 
 class Recording(World):

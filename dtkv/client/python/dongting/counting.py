@@ -1,40 +1,16 @@
-"""The mount points below a path, and a count that includes their subtrees. Pure."""
+"""A count that includes the mounted subtrees. Pure."""
 
-from typing import Any, List, Optional
+from typing import Optional
 
 from . import operations as do
 from .codes import BUSY, NOT_FOUND, PARENT_NOT_DIR
 from .engine import Engine, Options
 from .errors import error_of
-from .listing import Position
+from .listing import mounts_below
 from .names import Path
-from .operations import KEYS_ONLY, LIST, MOUNTS_ONLY, RECURSIVE, Range, Request
+from .operations import LIST, Range, Request
 
 ATTEMPTS = 5
-
-
-def page_below(operation: int, body: List[Any]) -> Request[Any]:
-    """A page's items, and whether more follow. A key or a missing path has nothing below it."""
-    return Request(
-        operation,
-        body,
-        lambda reply: ([], None) if reply.code else reply.body[:2],
-        places=body[:1],
-        good=(0, NOT_FOUND, PARENT_NOT_DIR),
-        reads=True,
-    )
-
-
-async def mounts_below(engine: Engine, options: Options, path: bytes) -> List[bytes]:
-    """The mount points that the group of a path has below it."""
-    found: List[bytes] = []
-    after = None
-    while True:
-        body = [path, MOUNTS_ONLY | RECURSIVE | KEYS_ONLY, None, None, after]
-        items, after = await engine.do(page_below(LIST, body), options)
-        found += [Position(path).join(item[0]) for item in items]
-        if after is None:
-            return found
 
 
 async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted: bool) -> int:
@@ -49,9 +25,9 @@ async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted:
     )
     for _ in range(ATTEMPTS):
         total, *uncounted = await engine.do(request, options)
-        mounts = await mounts_below(engine, options, path) if uncounted else []
+        mounts, _ = await mounts_below(engine, options, path) if uncounted else ([], 0)
         if len(mounts) == sum(uncounted):
-            for mount in mounts:  # An index of one group means nothing in another.
+            for mount in mounts:
                 total += await _count_tree(engine, options.elsewhere(), mount, True)
             return int(total)
     raise error_of(BUSY, "the mount points below the path keep changing")

@@ -7,12 +7,13 @@ are dropped.
 
 from collections import deque
 from functools import partial
-from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set
+from typing import TYPE_CHECKING, Any, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from . import operations as do
 from .arguments import to_number
+from .codes import NOT_FOUND, PARENT_NOT_DIR
 from .names import Path
-from .operations import Node, Page, Range, to_path, to_value
+from .operations import Node, Page, Range, Request, to_path, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
@@ -34,6 +35,31 @@ class Position(NamedTuple):
     def behind(self, mount: bytes) -> "Position":
         """The position after a mount point and its subtree."""
         return Position(self.path, mount[len(self.join(b"")) :], mount)
+
+
+def page_below(operation: int, body: List[Any]) -> Request[Any]:
+    """A page's items, whether more follow, and its index. A key or a missing path has nothing below it."""
+    return Request(
+        operation,
+        body,
+        lambda reply: (*(([], None) if reply.code else reply.body[:2]), reply.at),
+        places=body[:1],
+        good=(0, NOT_FOUND, PARENT_NOT_DIR),
+        reads=True,
+    )
+
+
+async def mounts_below(engine: "Engine", options: "Options", path: bytes) -> Tuple[List[bytes], int]:
+    """The mount points that the group of a path has below it, and the index of their first page."""
+    found: List[bytes] = []
+    after, first_at = None, 0
+    while True:
+        body = [path, do.MOUNTS_ONLY | do.RECURSIVE | do.KEYS_ONLY, None, None, after]
+        items, after, at = await engine.do(page_below(do.LIST, body), options)
+        found += [Position(path).join(to_value(item[0])) for item in items]
+        first_at = first_at or at
+        if after is None:
+            return found, first_at
 
 
 class Listing:
@@ -115,15 +141,13 @@ class Listing:
         self.nodes.clear()
 
     def _options_for(self, path: bytes) -> "Options":
-        """An index of one group means nothing in another."""
         return self._options if path == self._top else self._options.elsewhere()
 
     async def _find_mounts(self, path: bytes) -> None:
         """Add the present mount points below a path to those that are known."""
-        request = do.raw(do.LIST, [path, do.MOUNTS_ONLY | do.RECURSIVE | do.KEYS_ONLY], reads=True)
-        reply = await self._engine.do(request, self._options_for(path))
-        self._mounts.update(Position(path).join(to_value(item[0])) for item in reply.body[0])
-        self._mounts_as_of = (path, reply.at)
+        mounts, at = await mounts_below(self._engine, self._options_for(path), path)
+        self._mounts.update(mounts)
+        self._mounts_as_of = (path, at)
 
     def _enter_departed(self, position: Position) -> bool:
         """If the subtree in which the last page ended has left, list the rest of it first."""

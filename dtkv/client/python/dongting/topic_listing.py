@@ -3,8 +3,8 @@
 from typing import Any, Dict, List
 
 from . import operations as do
-from .counting import mounts_below, page_below
 from .engine import Engine, Options
+from .listing import mounts_below, page_below
 from .operations import TOPIC_LIST, to_topic
 from .topics import ProducerInfo, Timer, Topic
 
@@ -16,10 +16,10 @@ async def list_topics(engine: Engine, options: Options, top: bytes) -> List[Topi
         path = paths.pop()
         after, more = None, True
         while more:
-            items, more = await engine.do(page_below(TOPIC_LIST, [path, None, after]), options)
+            items, more, _ = await engine.do(page_below(TOPIC_LIST, [path, None, after]), options)
             for after, topic, *_ in items:
                 found[after] = to_topic(after, topic)
-        paths += await mounts_below(engine, options, path)
+        paths += (await mounts_below(engine, options, path))[0]
         options = options.elsewhere()
     return [found[path] for path in sorted(found)]
 
