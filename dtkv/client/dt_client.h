@@ -375,7 +375,7 @@ DT_PUBLIC bool dt_list_done (const dt_list_t *self);
 // one moment, nor could they be.
 DT_PUBLIC uint32_t dt_list_parts (const dt_list_t *self);
 
-// The result of the page read last (message, index, digest), or NULL; the cursor's.
+// The result of the page read last (message, index, digest), or of its failure, or NULL; the cursor's.
 DT_PUBLIC const dt_result_t *dt_list_result (const dt_list_t *self);
 
 // Free a cursor and null the pointer. Accepts a NULL cursor.

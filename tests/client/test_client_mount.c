@@ -461,6 +461,24 @@ START_TEST (a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails)
 }
 END_TEST
 
+START_TEST (a_listing_keeps_the_result_of_the_request_that_has_failed)
+{
+    const dt_call_options_t names = {.flags = DT_RECURSIVE | DT_KEYS_ONLY};
+    const dt_call_options_t making = {.flags = DT_PARENTS}, whole = {.flags = DT_RECURSIVE};
+    dt_list_item_t item;
+    dt_list_t *list = dt_list_open (client, dt_text ("d"), 1, &names);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_NOT_FOUND); // The list of mount points fails.
+    ck_assert_ptr_nonnull (dt_list_result (list));
+    ck_assert_int_eq (dt_client_mkdir (other, dt_text ("d.a.b"), &making, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
+    ck_assert_int_eq (dt_list_result (list)->code, DT_SUCCESS);
+    ck_assert_int_eq (dt_client_remove (other, dt_text ("d"), &whole, NULL), DT_SUCCESS);
+    ck_assert_int_eq (dt_list_next (list, &item), DT_NOT_FOUND); // The second page fails.
+    ck_assert_int_eq (dt_list_result (list)->code, DT_NOT_FOUND);
+    dt_list_close (&list);
+}
+END_TEST
+
 // Write the keys of the subtree p to a group.
 static void s_fill (uint32_t group)
 {
@@ -714,6 +732,7 @@ int main (void)
     tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_finds_its_groups);
     tcase_add_test (tcase, a_subtree_is_listed_through_its_mount_points);
     tcase_add_test (tcase, a_listing_fails_at_a_mount_point_that_leads_to_a_key);
+    tcase_add_test (tcase, a_listing_keeps_the_result_of_the_request_that_has_failed);
     tcase_add_test (tcase, a_walk_enters_nested_mount_points_and_goes_on_after_one_that_fails);
     tcase_add_loop_test (
         tcase, a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages, 0, 4);

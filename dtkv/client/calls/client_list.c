@@ -28,6 +28,7 @@ struct dt_list {
     bool ranged;            // only these
     dt_buffer_t bounds;     // from, and behind it to
     dt_result_t *page;      // read last
+    dt_result_t *failure;   // Of the last attempt to read another page; or NULL.
     dt_iterator_t iterator; // in page
     uint64_t left_ms;       // of the item given last, if it is of this group
     dt_bytes_t after;       // where the next page begins; in page
@@ -122,6 +123,8 @@ static int s_fetch_mounts (dt_list_t *self)
     if (code == DT_SUCCESS) {
         self->mounts_index = mounts->page->index;
     }
+    self->failure = mounts->failure;
+    mounts->failure = NULL;
     dt_list_close (&mounts);
     return code;
 }
@@ -221,6 +224,7 @@ static int s_fetch (dt_list_t *self)
                       self->started ? self->after : dt_bytes (self->start.data, self->start.bytes)};
     dt_result_t *result;
     int code = DT_SUCCESS;
+    dt_result_free (&self->failure);
     if (!self->started && s_enters_mounts (self) && (self->options.flags & DT_KEYS_ONLY)) {
         code = s_fetch_mounts (self);
     }
@@ -243,15 +247,11 @@ static int s_fetch (dt_list_t *self)
             return code;
         }
     }
-    if (code != DT_SUCCESS && self->started) {
-        dt_result_free (&result);
+    if (code != DT_SUCCESS) {
+        self->failure = result;
         return code;
     }
     dt_result_free (&self->page);
-    if (code != DT_SUCCESS) {
-        self->page = result; // it says why
-        return code;
-    }
     self->page = result;
     self->iterator = iterator;
     self->after = after;
@@ -391,7 +391,7 @@ uint32_t dt_list_parts (const dt_list_t *self)
 
 const dt_result_t *dt_list_result (const dt_list_t *self)
 {
-    return self->below ? dt_list_result (self->below) : self->page;
+    return self->below ? dt_list_result (self->below) : self->failure ? self->failure : self->page;
 }
 
 void dt_list_close (dt_list_t **self_p)
@@ -401,6 +401,7 @@ void dt_list_close (dt_list_t **self_p)
         dt_list_close (&self->below);
         client_places_deinit (&self->mounts);
         dt_result_free (&self->page);
+        dt_result_free (&self->failure);
         dt_buffer_deinit (&self->path);
         dt_buffer_deinit (&self->start);
         dt_buffer_deinit (&self->name);
