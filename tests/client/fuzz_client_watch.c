@@ -15,7 +15,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 
 enum { WINDOW = 4096 };
 
-static void s_take (client_watch_state_t *state, int64_t now_ms)
+static void s_take (client_watch_state_t *state)
 {
     dt_watch_event_t event;
     while (client_watch_state_take (state, &event)) {
@@ -26,7 +26,9 @@ static void s_take (client_watch_state_t *state, int64_t now_ms)
         }
         dt_assert (count == event.count && !changes.malformed);
         if (event.kind == DT_WATCH_GAP) {
-            client_watch_state_restart (state, now_ms);
+            client_watch_state_deinit (state);
+            client_watch_state_init (
+                state, &(dt_watch_options_t){.window_bytes = WINDOW, .initial = true}, 1);
         }
     }
 }
@@ -66,14 +68,14 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         } else if (what == 4) {
             now_ms += data[1] * 20;
         } else {
-            s_take (&state, now_ms);
+            s_take (&state);
         }
         client_watch_state_check (&state);
         dt_assert (state.waiting_bytes < 2 * (WINDOW + 1024 * sizeof state));
         data += 3 + length;
         bytes -= 3 + length;
     }
-    s_take (&state, now_ms);
+    s_take (&state);
     client_watch_state_deinit (&state);
     return 0;
 }

@@ -417,6 +417,26 @@ static void s_take_changes (const dt_watch_event_t *event)
     }
 }
 
+static void s_connect_elsewhere (void)
+{
+    world.at = (world.at + 1) % NODES;
+    world.route++;
+    s_line_clear (&world.there);
+    s_line_clear (&world.back);
+}
+
+// A new stream takes the place of the old one.
+static void s_replace (bool initial, uint64_t after_index)
+{
+    dt_watch_options_t options = user.options;
+    options.initial = initial;
+    options.resume = !initial;
+    options.after_index = after_index;
+    client_watch_state_deinit (&user.state);
+    client_watch_state_init (&user.state, &options, world.seed);
+    s_connect_elsewhere ();
+}
+
 static void s_heard (const dt_watch_event_t *event)
 {
     switch (event->kind) {
@@ -454,10 +474,9 @@ static void s_heard (const dt_watch_event_t *event)
         aways++;
         break;
     case DT_WATCH_GAP:
-        ck_assert (!user.options.restart);
         ck_assert_uint_ge (event->index, user.last);
         ck_assert_uint_gt (event->oldest_index, event->index);
-        ck_assert (client_watch_state_restart (&user.state, world.now_ms));
+        s_replace (true, 0);
         gaps++;
         return;
     case DT_WATCH_ENDED:
@@ -469,14 +488,6 @@ static void s_heard (const dt_watch_event_t *event)
     user.last = user.in_state ? 0 : event->index > user.last ? event->index : user.last;
 }
 
-static void s_connect_elsewhere (void)
-{
-    world.at = (world.at + 1) % NODES;
-    world.route++;
-    s_line_clear (&world.there);
-    s_line_clear (&world.back);
-}
-
 // Another program goes on where this one was.
 static void s_move_on (void)
 {
@@ -484,13 +495,7 @@ static void s_move_on (void)
         return;
     }
     ck_assert_uint_ge (user.state.taken, user.last);
-    dt_watch_options_t options = user.options;
-    options.initial = false;
-    options.resume = true;
-    options.after_index = user.state.taken;
-    client_watch_state_deinit (&user.state);
-    client_watch_state_init (&user.state, &options, world.seed);
-    s_connect_elsewhere ();
+    s_replace (false, user.state.taken);
 }
 
 static void s_use (unsigned pace)
@@ -554,7 +559,6 @@ static dt_watch_options_t s_options (void)
         .latest = s_chance (4),
         .initial = s_chance (2),
         .filters = (uint32_t) dt_random_below (&world.random, filtered ? 16 : 1),
-        .restart = s_chance (2),
         .progress = s_chance (2),
         .window_bytes = 4096 + (uint32_t) dt_random_below (&world.random, 20000),
         .stale_ms = 3000,

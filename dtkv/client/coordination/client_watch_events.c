@@ -58,7 +58,6 @@ void client_watch_source_init (client_watch_source_t *source, client_watch_event
     options.initial = lane->wants_state;
     options.resume = lane->after != CLIENT_NO_INDEX;
     options.after_index = lane->after;
-    options.restart = false;
     options.progress = true;
     // While one group of a cursor is slow to answer, the others can go on.
     const bool is_quiet = lane->is_sequel || (options.resume && events->merge.parts.count > 1);

@@ -157,12 +157,8 @@ static void s_want_state (client_watch_state_t *self)
 // What it should go on with cannot be had.
 static void s_miss (client_watch_state_t *self, int code)
 {
-    if (self->options.restart) {
-        s_want_state (self);
-    } else {
-        s_enter (self, CLIENT_WATCH_GAP, code);
-        self->shown_end = false;
-    }
+    s_enter (self, CLIENT_WATCH_GAP, code);
+    self->shown_end = false;
 }
 
 // This node cannot serve the watch, others perhaps can: a history is a node's own.
@@ -264,18 +260,6 @@ void client_watch_state_ask (client_watch_state_t *self)
 {
     self->asks = true;
     self->horizon = UINT64_MAX;
-}
-
-bool client_watch_state_restart (client_watch_state_t *self, int64_t now_ms)
-{
-    if (self->phase != CLIENT_WATCH_GAP) {
-        return false;
-    }
-    s_enter (self, CLIENT_WATCH_APART, 0);
-    s_want_state (self);
-    self->due_ms = now_ms;
-    self->oldest = 0;
-    return true;
 }
 
 // --- what comes ----------------------------------------------------------------------------------

@@ -1,7 +1,7 @@
 // client_watch_state - what a watch knows of one group, does next and gives to its user: pure, time and
 // messages are given to it.
 //
-//     APART --open--> OPENING --> ADDING --> LIVE        GAP --restart--> APART
+//     APART --open--> OPENING --> ADDING --> LIVE        GAP
 //       ^                |           |        |           ^
 //       +----------------+-----------+--------+-----------+--> OVER
 //          lost, silent, cut off, refused       every node said so
@@ -43,7 +43,7 @@ typedef enum {
     CLIENT_WATCH_OPENING, // a stream was asked for
     CLIENT_WATCH_ADDING,  // it is there, the watch in it is not
     CLIENT_WATCH_LIVE,
-    CLIENT_WATCH_GAP,  // what it should go on with is gone: its user decides
+    CLIENT_WATCH_GAP,  // what it should go on with is gone: a new stream has to begin
     CLIENT_WATCH_OVER, // for good
 } client_watch_phase_t;
 
@@ -170,9 +170,6 @@ void client_watch_state_forget (client_watch_state_t *self);
 
 // The user wants to know at once how far the watch is.
 void client_watch_state_ask (client_watch_state_t *self);
-
-// From GAP on: the state, then its changes. False: it is not at a gap.
-bool client_watch_state_restart (client_watch_state_t *self, int64_t now_ms);
 
 // Nothing will come any more.
 void client_watch_state_end (client_watch_state_t *self, int code);
