@@ -248,10 +248,10 @@ int dtctl_fail_right (const char *action, dt_bytes_t path, int code, const char 
 int dtctl_fail_watch (const char *action, dt_bytes_t path, dt_watch_t *watch, int code,
                       const char *right)
 {
-    char text[DT_WATCH_MESSAGE_BYTES];
     if (code != DT_TOO_MANY_WATCHES) {
         return dtctl_fail_right (action, path, code, right);
     }
+    char text[DT_WATCH_MESSAGE_BYTES];
     const dt_result_t refused = {.code = code,
                                  .outcome = DT_OUTCOME_NOT_DONE,
                                  .message = dt_text (dt_watch_message (watch, text, sizeof text))};

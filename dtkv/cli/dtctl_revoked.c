@@ -6,6 +6,7 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_named.h"
 #include "dtkv/client/calls/client_topic.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/client/wire/client_timer_body.h"
 #include "dtkv/service/access/access_rule.h"
 #include "dtkv/service/service_retry.h"
@@ -140,8 +141,8 @@ static void s_note_timers (s_survey_t *self, dt_bytes_t path)
 static bool s_is_concerned (const s_survey_t *self, dt_bytes_t path)
 {
     size_t at = 0;
-    while (at < self->lost.count && !access_is_within (path, self->lost.items[at]) &&
-           !access_is_within (self->lost.items[at], path)) {
+    while (at < self->lost.count && !client_path_is_within (path, self->lost.items[at]) &&
+           !client_path_is_within (self->lost.items[at], path)) {
         at++;
     }
     return at < self->lost.count;

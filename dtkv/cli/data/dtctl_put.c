@@ -14,6 +14,7 @@
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/tree/document_move.h"
 
@@ -337,13 +338,6 @@ static int dtctl_increment (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-static bool s_is_below (dt_bytes_t path, dt_bytes_t directory)
-{
-    const char *name = path.data;
-    return path.bytes > directory.bytes && name[directory.bytes] == '.' &&
-           memcmp (path.data, directory.data, directory.bytes) == 0;
-}
-
 // A group does not know where it is mounted, so it would rename a directory that a mount point leads
 // to. Returns 0, or an exit code after complaining.
 static int s_check_not_mounted (dtctl_t *self, dt_bytes_t from)
@@ -378,7 +372,7 @@ static int dtctl_move (dtctl_t *self)
     if (rc == 0) {
         rc = dtctl_take_path (self, self->args.arguments[1], false, &to);
     }
-    if (rc == 0 && s_is_below (to, from)) {
+    if (rc == 0 && from.bytes > 0 && client_path_is_below (to, from)) {
         rc = dtctl_usage (self, "%s is inside %s: a directory cannot be moved into itself",
                           self->args.arguments[1], self->args.arguments[0]);
     }

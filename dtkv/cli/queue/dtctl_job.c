@@ -282,10 +282,9 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
             return DT_NOT_HELD; // The job is given up, and goes with the session.
         }
         if (dtctl_now_ms () >= remind_ms) {
-            const bool has_cause =
-                *result_p && (client_result_is_switching (*result_p) ||
-                              (code == DT_BUSY && (*result_p)->message.bytes > 0));
-            const dt_bytes_t why = has_cause ? (*result_p)->message : dt_text (dt_code_text (code));
+            const bool names_limit = code == DT_BUSY && *result_p && (*result_p)->message.bytes > 0;
+            const dt_bytes_t why =
+                names_limit ? (*result_p)->message : client_result_cause (code, *result_p);
             dtctl_complain ("work: %s is not settled yet: %.*s; still trying", self->end.name,
                             (int) why.bytes, (const char *) why.data);
             remind_ms = dtctl_now_ms () + S_REMIND_MS;

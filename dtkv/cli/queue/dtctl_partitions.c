@@ -40,9 +40,7 @@ int dtctl_partitions_await (dtctl_partitions_t *self, dtctl_t *dtctl, dt_bytes_t
         const int code = s_open (self, dtctl, path, &result);
         const bool is_over = code == 0 || dtctl_interrupted ();
         if (!is_over && dtctl_now_ms () >= remind_ms) {
-            const dt_bytes_t why = client_result_is_switching (result)
-                                       ? result->message
-                                       : dt_text (dt_code_text (code));
+            const dt_bytes_t why = client_result_cause (code, result);
             dtctl_complain ("%s %.*s: %.*s; still trying", dtctl->command->name, (int) path.bytes,
                             (const char *) path.data, (int) why.bytes, (const char *) why.data);
             remind_ms = dtctl_now_ms () + S_REMIND_MS;

@@ -60,13 +60,13 @@ static int s_fail (s_read_t *self, const char *action, int code, const dt_result
     const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
     const bool is_outage = rc == DTCTL_EXIT_UNAVAILABLE || rc == DTCTL_EXIT_UNKNOWN ||
                            client_result_is_hidden_outage (result);
-    const bool is_switching = result && client_result_is_switching (result);
-    const bool has_begun = self->position.topic_id || is_switching || self->reported_ms;
+    const bool has_begun =
+        self->position.topic_id || client_result_is_switching (result) || self->reported_ms;
     if (!self->what.follow || !has_begun || !is_outage) {
         return dtctl_fail_topic (self->dtctl, action, self->position.topic, false, code, result);
     }
     if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
-        const dt_bytes_t why = is_switching ? result->message : dt_text (dt_code_text (code));
+        const dt_bytes_t why = client_result_cause (code, result);
         dtctl_complain ("%s %s: %.*s; still trying", action, self->dtctl->args.arguments[0],
                         (int) why.bytes, (const char *) why.data);
         self->reported_ms = dtctl_now_ms ();

@@ -261,41 +261,33 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
 
 static int s_fail_gap (const dt_watch_event_t *event)
 {
+    dt_buffer_t why = {0};
     if (event->code == DT_MOVED) {
-        dtctl_complain ("cannot resume from index %" PRIu64
-                        ": the path or a subtree below it is in another group, and the changes "
-                        "since then cannot be found; give --restart to watch from the current state "
-                        "instead. To resume a watch over several groups, save what --cursor prints",
-                        event->index);
-        return DTCTL_EXIT_GAP;
-    }
-    if (event->code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain (
-            "cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64
-            ", so either the group was restored from a backup, or the index belongs to "
-            "another group or cluster; give --restart to watch from the current state instead",
-            event->index, event->oldest_index);
-        return DTCTL_EXIT_GAP;
-    }
-    if (event->code == DT_LAGGED) {
-        dtctl_complain ("cannot continue from index %" PRIu64
-                        ": too many transactions across groups overlap to show each of them whole; "
-                        "give --restart to watch from the current state instead",
-                        event->index);
-        return DTCTL_EXIT_GAP;
-    }
-    if (event->oldest_index == 0) {
-        dtctl_complain ("cannot resume from index %" PRIu64
-                        ": the nodes no longer have all changes since then (see history-bytes-max); "
-                        "give --restart to watch from the current state instead",
-                        event->index);
-        return DTCTL_EXIT_GAP;
+        dt_buffer_printf (&why, "the path or a subtree below it is in another group, and the "
+                                "changes since then cannot be found");
+    } else if (event->code == DT_CLIENT_REQ_ERROR) {
+        dt_buffer_printf (&why,
+                          "the group is only at index %" PRIu64
+                          ", so either the group was restored from a backup, or the index belongs "
+                          "to another group or cluster",
+                          event->oldest_index);
+    } else if (event->code == DT_LAGGED) {
+        dt_buffer_printf (&why, "too many transactions across groups overlap to show each of them whole");
+    } else if (event->oldest_index == 0) {
+        dt_buffer_printf (&why, "the nodes no longer have all changes since then (see history-bytes-max)");
+    } else {
+        dt_buffer_printf (&why,
+                          "the nodes only have the history after index %" PRIu64
+                          " (see history-bytes-max), or the path has changed groups since",
+                          event->oldest_index);
     }
     dtctl_complain ("cannot resume from index %" PRIu64
-                    ": the nodes only have the history after index %" PRIu64
-                    " (see history-bytes-max), or the path has changed groups since; give "
-                    "--restart to watch from the current state instead",
-                    event->index, event->oldest_index);
+                    ": %.*s; give --restart to watch from the current state instead%s",
+                    event->index, (int) why.bytes, (const char *) why.data,
+                    event->code == DT_MOVED
+                        ? ". To resume a watch over several groups, save what --cursor prints"
+                        : "");
+    dt_buffer_deinit (&why);
     return DTCTL_EXIT_GAP;
 }
 

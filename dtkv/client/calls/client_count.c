@@ -3,7 +3,6 @@
 // The node says how many of them its count lacks. If the walk then finds another number, a subtree has
 // changed groups in between, and would be counted twice or not at all. The count then begins again.
 
-#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_route.h"
@@ -18,8 +17,9 @@ typedef struct {
     uint64_t uncounted; // Mounted subtrees.
 } s_count_t;
 
-int client_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
-                      const dt_call_options_t *options, dt_result_t **result_p)
+// One request, so that a count does not include the mounted subtrees.
+static int s_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
+                        const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_list_async, path, page, options);
 }
@@ -102,12 +102,12 @@ int dt_client_list (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
     const uint32_t counts_all = DT_COUNT_ONLY | DT_RECURSIVE;
     if (!options || (options->flags & counts_all) != counts_all ||
         !client_route_crosses (self, options)) {
-        return client_list_page (self, path, page, options, result_p);
+        return s_list_page (self, path, page, options, result_p);
     }
     dt_result_t *result = NULL;
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         bool is_steady = true;
-        int code = client_list_page (self, path, page, options, &result);
+        int code = s_list_page (self, path, page, options, &result);
         code = code ? code : s_complete (self, path, *options, &result, &is_steady);
         if (is_steady) {
             return client_return_result (code, &result, result_p);

@@ -10,6 +10,7 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/client/wire/client_cursor.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { PAGE_ITEMS = 10000, PAGE_BYTES = 1024 * 1024, REFERRALS_BYTES_MAX = 4 * 1024 * 1024 };
@@ -157,9 +158,7 @@ static bool s_is_left_out (const s_diff_t *self, dt_bytes_t path)
 {
     msgpack_cursor_t cursor = s_open (s_view (&self->left_out));
     while (msgpack_cursor_left (&cursor) > 0) {
-        const dt_bytes_t top = client_cursor_bytes (&cursor);
-        if (path.bytes >= top.bytes && memcmp (path.data, top.data, top.bytes) == 0 &&
-            (path.bytes == top.bytes || ((const char *) path.data)[top.bytes] == '.')) {
+        if (client_path_is_within (path, client_cursor_bytes (&cursor))) {
             return true;
         }
     }

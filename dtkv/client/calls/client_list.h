@@ -6,10 +6,6 @@
 #include "base/dt_buffer.h"
 #include "dtkv/client/dt_client.h"
 
-// dt_client_list with one request, so that a count does not include the mounted subtrees.
-int client_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
-                      const dt_call_options_t *options, dt_result_t **result_p);
-
 // Like dt_list_open, but a mount point that leads to a key is listed as an empty directory instead of failing
 // with DT_PARENT_NOT_DIR. The caller must read the key itself, name it, or need nothing behind mount points.
 dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_items_max,

@@ -299,13 +299,6 @@ bool client_watch_read_moved (dt_bytes_t body, bool pushed, client_watch_moved_t
 
 // --- parts ---------------------------------------------------------------------------------------
 
-bool client_watch_is_within (dt_bytes_t path, dt_bytes_t top)
-{
-    return top.bytes == 0 ||
-           (path.bytes >= top.bytes && memcmp (path.data, top.data, top.bytes) == 0 &&
-            (path.bytes == top.bytes || ((const char *) path.data)[top.bytes] == '.'));
-}
-
 client_news_t client_watch_news (dt_bytes_t bytes)
 {
     client_news_t news = {0};

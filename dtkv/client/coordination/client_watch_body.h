@@ -30,9 +30,6 @@ void client_watch_write_list (dt_buffer_t *out, dt_bytes_t path);
 bool client_watch_lists_mount (dt_bytes_t body, const dt_range_t *range);
 bool client_watch_pushes_mount (dt_bytes_t items, uint32_t count, dt_bytes_t path);
 
-// Whether a path is `top` or below it.
-bool client_watch_is_within (dt_bytes_t path, dt_bytes_t top);
-
 // What a node says about parts (client_watch_cursor.h), one after the other.
 typedef struct {
     msgpack_cursor_t cursor;

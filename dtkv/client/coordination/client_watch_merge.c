@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_body.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // A part that is moving is awaited for ever.
@@ -212,7 +213,7 @@ static bool s_change (client_merge_t *self, dt_bytes_t news, const client_merge_
         const dt_bytes_t top = self->parts.items->path;
         if (part.path.bytes > top.bytes && !has_place) {
             client_parts_remove (&self->parts, part.path);
-        } else if (has_place && client_watch_is_within (part.path, top)) {
+        } else if (has_place && client_path_is_within (part.path, top)) {
             client_parts_set (&self->parts, part);
         }
     }

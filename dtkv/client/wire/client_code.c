@@ -75,6 +75,11 @@ bool client_result_is_switching (const dt_result_t *result)
            memcmp (result->message.data, s_switching, sizeof s_switching - 1) == 0;
 }
 
+dt_bytes_t client_result_cause (int code, const dt_result_t *result)
+{
+    return dt_text (client_result_is_switching (result) ? s_switching : dt_code_text (code));
+}
+
 bool client_result_is_hidden_outage (const dt_result_t *result)
 {
     return client_result_is_switching (result) ||

@@ -15,6 +15,9 @@ void client_result_set_switching (dt_result_t *result);
 // Whether the result, which may be NULL, has that mark. A call that keeps to one group never gets it.
 bool client_result_is_switching (const dt_result_t *result);
 
+// What to say about a request that will be repeated: the message with that mark, or the text of the code.
+dt_bytes_t client_result_cause (int code, const dt_result_t *result);
+
 // Whether the result, which may be NULL, is an outage although its code is not transient: the subtree
 // is switching groups, or no host of its group can be reached. Whatever outlasts outages tries again.
 bool client_result_is_hidden_outage (const dt_result_t *result);

@@ -24,8 +24,6 @@ export const key = {
   needed: () => {},
   known: () => sessionStorage.getItem(KEY) !== null,
   forget: () => sessionStorage.removeItem(KEY),
-  /** Whether the user signed in with a token. A key file in base64 never has an underscore. */
-  isToken: () => sessionStorage.getItem(KEY)?.startsWith('dtt_') ?? false,
   /** Keep a token until the tab is closed. @param {string} text as it was pasted */
   takeToken(text) {
     const token = text.trim().replace(/^Bearer\s+/i, '');

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -235,7 +236,7 @@ int access_paths_find (access_paths_t *self, service_caller_t *caller, dt_bytes_
     }
     size_t kept = 0;
     for (size_t i = 0; i < self->count; i++) {
-        if (kept > 0 && access_is_within (self->items[i], self->items[kept - 1])) {
+        if (kept > 0 && client_path_is_within (self->items[i], self->items[kept - 1])) {
             free ((void *) self->items[i].data);
         } else {
             self->items[kept++] = self->items[i];
@@ -252,11 +253,6 @@ void access_paths_deinit (access_paths_t *self)
     }
     free (self->items);
     *self = (access_paths_t){0};
-}
-
-bool access_is_within (dt_bytes_t path, dt_bytes_t top)
-{
-    return dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
 }
 
 static void s_add_writer (json_t *names, uint64_t number, dt_bytes_t name)

@@ -70,9 +70,6 @@ typedef struct {
 int access_paths_find (access_paths_t *self, service_caller_t *caller, dt_bytes_t text);
 void access_paths_deinit (access_paths_t *self);
 
-// Whether a path is at or below `top`.
-bool access_is_within (dt_bytes_t path, dt_bytes_t top);
-
 // Add a writer's name to an object, under the digits of its number, which may be NULL. The object gets
 // no string if there is no name that this client may read. Names need not be UTF-8.
 void access_find_writer (json_t *names, const char *digits, dt_client_t *client,

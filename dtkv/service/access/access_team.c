@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/cluster/admin_quotas.h"
@@ -123,7 +124,7 @@ static int s_choose_directory (s_setup_t *self)
         dt_buffer_clear (&self->found);
         dt_buffer_append (&self->found, path.data, path.bytes);
         self->is_new &=
-            given.data && (given.bytes != path.bytes || !access_is_within (given, path));
+            given.data && (given.bytes != path.bytes || !client_path_is_within (given, path));
     }
     if (rule.rc == 0 && count > 1 && !given.data) {
         rule.rc = service_refuse (self->caller, SERVICE_BAD_RANGE,
@@ -153,14 +154,14 @@ static void s_check_other (void *user, dt_bytes_t name, dt_bytes_t text)
     }
     for (dt_bytes_t rest = text, path;
          self->rc == 0 && self->is_new && s_next_directory (text, &rest, &path);) {
-        if (access_is_within (path, team->directory)) {
+        if (client_path_is_within (path, team->directory)) {
             self->rc = service_refuse (
                 self->caller, SERVICE_IN_THE_WAY,
                 "%s would get %.*s, which is the directory of the team %.*s; choose another with "
                 "--dir, or share it with dtctl access grant",
                 team->name, (int) path.bytes, (const char *) path.data, (int) name.bytes,
                 (const char *) name.data);
-        } else if (access_is_within (team->directory, path)) {
+        } else if (client_path_is_within (team->directory, path)) {
             service_warn (self->caller,
                           "warning: the directory is inside %.*s, so the team %.*s can read and "
                           "change it too, and that team's quota also counts it",
@@ -447,7 +448,7 @@ static int s_show_by_quota (s_setup_t *self)
     team->directory = dt_bytes (self->found.data, self->found.bytes);
     for (size_t i = 0; i < self->quotas.count; i++) {
         const dt_bytes_t path = self->quotas.rows[i].quota.path;
-        if (path.bytes == team->directory.bytes && access_is_within (path, team->directory)) {
+        if (path.bytes == team->directory.bytes && client_path_is_within (path, team->directory)) {
             uint32_t rights;
             s_find_home (self);
             int rc = s_rights (self->caller, dt_text (team->name), path, &rights);

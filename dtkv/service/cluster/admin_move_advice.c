@@ -2,22 +2,20 @@
 
 #include <inttypes.h>
 
-#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/cluster/admin_move.h"
 
 // Whether a mount point shows that the target is above the subtree or inside it, with a group in between.
 static bool s_repeats_target (const cluster_subtree_t *subtree, const cluster_mount_t *mount)
 {
-    const uint8_t *moved = (const uint8_t *) subtree->path;
-    const uint8_t *mounted = (const uint8_t *) mount->path;
-    if (mount->path_bytes < subtree->path_bytes) {
-        return mount->parent == subtree->target && mount->group != 0 &&
-               dtkv_path_is_below (moved, subtree->path_bytes, mounted, mount->path_bytes);
+    const dt_bytes_t moved = dt_bytes (subtree->path, subtree->path_bytes);
+    const dt_bytes_t mounted = dt_bytes (mount->path, mount->path_bytes);
+    if (client_path_is_below (moved, mounted)) {
+        return mount->parent == subtree->target && mount->group != 0;
     }
-    return mount->path_bytes > subtree->path_bytes && mount->group == subtree->target &&
-           mount->parent != subtree->source &&
-           dtkv_path_is_below (mounted, mount->path_bytes, moved, subtree->path_bytes);
+    return client_path_is_below (mounted, moved) && mount->group == subtree->target &&
+           mount->parent != subtree->source;
 }
 
 static void s_advise (service_caller_t *caller, const cluster_subtree_t *subtree,

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/cluster/admin_move.h"
 #include "dtkv/service/cluster/admin_work.h"
 #include "dtkv/service/service_retry.h"
@@ -27,8 +28,8 @@ static int s_status (admin_move_t *self, uint32_t group, protocol_subtree_status
 
 static bool s_is_above (const void *path, size_t bytes, const cluster_subtree_t *subtree)
 {
-    return bytes > 0 && bytes < subtree->path_bytes && subtree->path[bytes] == '.' &&
-           memcmp (path, subtree->path, bytes) == 0;
+    return bytes > 0 && client_path_is_below (dt_bytes (subtree->path, subtree->path_bytes),
+                                              dt_bytes (path, bytes));
 }
 
 static void s_take_waiting (cluster_plan_t *move, const protocol_waiting_t *waiting)

@@ -12,7 +12,7 @@
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_versions.h"
-#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/client/wire/client_paths.h"
 #include "dtkv/service/cluster/admin_subtree.h"
 #include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
@@ -71,11 +71,6 @@ static const s_item_t *s_at (const s_work_t *self, size_t i)
 static dt_bytes_t s_path (const s_work_t *self, const s_item_t *item)
 {
     return dt_bytes (self->paths.data + item->path_at, item->path_bytes);
-}
-
-static bool s_is_below (dt_bytes_t path, dt_bytes_t top)
-{
-    return dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);
 }
 
 // The place for the result of the next request.
@@ -143,7 +138,7 @@ static int s_add (s_work_t *self, dt_bytes_t name, const dt_node_t *node)
     }
     const s_item_t *last = s_count (self) > 0 ? s_at (self, s_count (self) - 1) : NULL;
     if (!last || (last->kind != S_LOCK && last->kind != S_TOPIC) ||
-        !s_is_below (s_path (self, &item), s_path (self, last))) {
+        !client_path_is_within (s_path (self, &item), s_path (self, last))) {
         dt_buffer_append (&self->items, &item, sizeof item);
     }
     return DT_SUCCESS;
@@ -272,9 +267,10 @@ static bool s_check_feed (void *work, dt_bytes_t path, const dt_topic_t *topic)
 {
     s_work_t *self = work;
     const dt_bytes_t top = self->repair->path;
-    if (topic->source.data && (s_is_below (path, top) ? !s_is_below (topic->source, top)
-                                                      : s_is_below (topic->source, top) ||
-                                                            s_is_below (top, topic->source))) {
+    if (topic->source.data &&
+        (client_path_is_within (path, top) ? !client_path_is_within (topic->source, top)
+                                           : client_path_is_within (topic->source, top) ||
+                                                 client_path_is_within (top, topic->source))) {
         (void) s_stop (self, path, "is a change feed that a mount point would cut from its source");
     }
     return self->why.bytes == 0;

@@ -49,7 +49,9 @@ def page_below(operation: int, body: List[Any]) -> Request[Any]:
     )
 
 
-async def mounts_below(engine: "Engine", options: "Options", path: bytes) -> Tuple[List[bytes], int]:
+async def mounts_below(
+    engine: "Engine", options: "Options", path: bytes
+) -> Tuple[List[bytes], int]:
     """The mount points that the group of a path has below it, and the index of their first page."""
     found: List[bytes] = []
     after, first_at = None, 0
