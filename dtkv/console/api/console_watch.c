@@ -166,10 +166,10 @@ static json_t *s_show_index (const char *name, uint64_t index)
     return json_pack ("{s:I}", name, (json_int_t) index);
 }
 
-// Nodes tell a watch no more than its code, unless it is over a limit.
+// A watch has only a code, unless it is over a limit or waits for a transaction in doubt.
 static json_t *s_show_error (const s_stream_t *self, int code)
 {
-    if (code == DT_TOO_MANY_WATCHES || code == DT_MOVED) {
+    if (code == DT_TOO_MANY_WATCHES || code == DT_BUSY) {
         char text[DT_WATCH_MESSAGE_BYTES];
         return console_json_error (code, 0, DT_OUTCOME_NOT_DONE,
                                    dt_text (dt_watch_message (self->watch, text, sizeof text)));
