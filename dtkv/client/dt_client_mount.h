@@ -33,11 +33,11 @@ DT_PUBLIC int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t grou
 DT_PUBLIC int dt_client_unmount (dt_client_t *self, dt_bytes_t path,
                                  const dt_call_options_t *options, dt_result_t **result_p);
 
-// Read nodes that may live in several groups, as dt_client_batch_get reads those of one; to be read
+// Read nodes that may live in several groups, with a dt_client_batch_get for each; to be read
 // with dt_result_batch. *parts (may be NULL): how many groups they come from. What comes from one
 // group is of one index there, result->index if that is all. From more than one they are not of one
-// moment, nor could they be. If options->min_index is set and a path lives outside the client's
-// own group, the reads are linearizable. The time limit is that of the whole call.
+// moment. If options->min_index is set and a path lives outside the client's own group, the reads
+// are linearizable. The time limit is that of the whole call.
 DT_PUBLIC int dt_client_gather (dt_client_t *self, const dt_bytes_t *paths, size_t count,
                                 const dt_call_options_t *options, uint32_t *parts,
                                 dt_result_t **result_p);

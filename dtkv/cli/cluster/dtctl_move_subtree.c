@@ -214,7 +214,6 @@ const dtctl_command_t dtctl_command_move_subtree = {
     "move-subtree", DTCTL_SECTION_GROUPS, "PATH", "move a subtree to another raft group while it is in use",
     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
     "group there. Values, version numbers, times to live, owned keys, locks and quotas arrive.\n"
-    "Afterwards, one request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
     "Topics arrive with their messages and queues. PATH can also be a topic, such as one partition.\n"
     "Kept versions arrive too.\n"
     "\n"

@@ -130,7 +130,7 @@ const dtctl_command_t dtctl_command_revert = {
     "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
     "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
     "history. You can undo a revert with another revert.\n"
-    "Subtrees mounted below PATH are reverted too, each atomically. The exit code is 1 if one is left out.\n"
+    "Subtrees mounted below PATH are reverted too. The exit code is 1 if one is left out.\n"
     "If newer keys may have been moved out of that one, nothing is written and the exit code is 4.\n"
     "In a subtree that keeps versions, INDEX can be any kept index, and the limit is 200000 keys.\n"
     "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
