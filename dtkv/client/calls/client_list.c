@@ -115,13 +115,15 @@ static int s_fetch_mounts (dt_list_t *self)
         dt_list_open (self->client, dt_bytes (self->path.data, self->path.bytes), 0, &options);
     dt_list_item_t item;
     int code;
+    uint64_t first_index = 0; // A move after the first page must cause another fetch.
     self->mounts.keeps_all = true;
     while ((code = dt_list_next (mounts, &item)) == DT_SUCCESS) {
+        first_index = first_index ? first_index : mounts->page->index;
         client_places_learn (&self->mounts, item.name, 1);
     }
     code = dt_list_done (mounts) ? DT_SUCCESS : code;
     if (code == DT_SUCCESS) {
-        self->mounts_index = mounts->page->index;
+        self->mounts_index = first_index ? first_index : mounts->page->index;
     }
     self->failure = mounts->failure;
     mounts->failure = NULL;

@@ -292,14 +292,15 @@ export class Store extends WithMethods {
   }
 
   /**
-   * Add the names of the mount points below a path to a set; returns the index at which they were read.
+   * Add the names of the mount points below a path to a set; returns the index of their first page.
    * @param {Path} path @param {ListOptions} options @param {Set<string>} mounts
    */
   async #mounts(path, options, mounts) {
-    for (let after; ;) {
+    for (let after, index; ;) {
       const page = await this.#page(path, { ...options, limit: undefined, mounts: true }, after);
+      index ??= page.index;
       for (const { name } of page.items) mounts.add(name);
-      if (page.next === null) return page.index;
+      if (page.next === null) return index;
       after = page.next;
     }
   }
