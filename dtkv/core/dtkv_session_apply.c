@@ -5,6 +5,7 @@
 // s_find, so who may use one is decided there. Only renewing and closing also find shared sessions.
 
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_store_closing.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
@@ -157,31 +158,6 @@ static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_
     }
 }
 
-// Closing a shared session removes its keys, so it needs the permission to write each of them.
-static int s_permit_closing (const dtkv_store_t *self, const dtkv_session_t *session)
-{
-    if (!dtkv_principal_is_shared (session->principal) || !self->access.in_force) {
-        return 0;
-    }
-    const dtkv_temporaries_t *all = &self->tree.temporaries;
-    dt_buffer_t path = {0};
-    bool may = true;
-    for (const dtkv_temporary_t *owned = dtkv_temporaries_of (all, session->id); may && owned;
-         owned = dtkv_temporaries_next (all, owned)) {
-        dt_buffer_clear (&path);
-        dtkv_node_path (owned->node, &path);
-        may =
-            dtkv_access_may (&self->access, self->who, PROTOCOL_RIGHT_WRITE, path.data, path.bytes);
-    }
-    dt_buffer_deinit (&path);
-    if (!may) { // the caller may not be allowed to know the key's name
-        dtkv_store_set_why (self,
-                            "closing a shared session needs the permission `write` on all keys "
-                            "that are attached to it");
-    }
-    return may ? 0 : DTKV_DENIED;
-}
-
 void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
 {
     if ((dtkv_migrate_is_frozen (&self->mover) &&
@@ -198,7 +174,7 @@ void dtkv_store_end_session (dtkv_store_t *self, const dt_entry_t *entry, dtkv_s
 
 static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
 {
-    int refusal = s_permit_closing (self, session);
+    int refusal = dtkv_store_permit_closing (self, session);
     if (refusal) {
         return refusal;
     }

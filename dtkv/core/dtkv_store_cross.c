@@ -9,6 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_store_closing.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/ops/dtkv_audit.h"
@@ -860,6 +861,10 @@ static int s_dispatch (s_self_t *self, dt_buffer_t *reply)
         s_describe (self);
         break;
     case DTKV_CROSS_SURVEY:
+        if (self->step.flags & DTKV_CROSS_CHECKS) {
+            return dtkv_answer_nil (
+                reply, dtkv_store_check_closing (self->store, &self->step, &self->list));
+        }
         return dtkv_store_survey (self->store, self->entry, &self->step, &self->list, reply);
     case DTKV_CROSS_PREPARE:
         return s_prepare (self, reply);
@@ -924,7 +929,10 @@ static void s_unwrap (s_self_t *self, dt_entry_t *entry)
         s_release (self);
     }
     uint16_t operation = (uint16_t) step->operation;
-    msgpack_slice_t body = step->kind == DTKV_CROSS_DECIDE ? step->body : (msgpack_slice_t){0};
+    const bool closes = step->kind == DTKV_CROSS_SURVEY && (step->flags & DTKV_CROSS_CLOSES) &&
+                        operation == PROTOCOL_SESSION_CLOSE;
+    msgpack_slice_t body =
+        step->kind == DTKV_CROSS_DECIDE || closes ? step->body : (msgpack_slice_t){0};
     entry->principal = step->principal;
     entry->proven = (step->flags & DTKV_CROSS_PROVEN) != 0;
     if (commits && self->taken) {
@@ -933,8 +941,8 @@ static void s_unwrap (s_self_t *self, dt_entry_t *entry)
         operation = (uint16_t) self->taken->operation;
         body = self->taken->body;
     }
-    if (body.bytes > 0 && dtkv_definition (operation)->write &&
-        dtkv_operation_writes (operation, body.data, body.bytes)) {
+    if (closes || (body.bytes > 0 && dtkv_definition (operation)->write &&
+                   dtkv_operation_writes (operation, body.data, body.bytes))) {
         entry->operation = operation;
         entry->payload = body.data;
         entry->payload_bytes = (uint32_t) body.bytes;
@@ -1045,6 +1053,11 @@ dtkv_holds_t *dtkv_store_visit_holds (dtkv_store_t *self)
         self->on_holds (self->holds_argument, -1);
     }
     return &self->tree.holds;
+}
+
+const dtkv_cross_step_t *dtkv_store_step (const dtkv_store_t *self)
+{
+    return self->crossing ? &self->crossing->step : NULL;
 }
 
 raft_obstacle_t dtkv_store_obstacle (const dtkv_store_t *self)

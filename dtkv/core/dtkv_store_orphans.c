@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 
 // The rules that the node heard of count only if they continue the group's own copy. Older ones
@@ -35,6 +35,17 @@ static bool s_knows_all_owners (const dtkv_access_t *rules, const dtkv_session_o
     return true;
 }
 
+// The keys of a shared session belong to their paths, and must not go with its holder.
+static bool s_may_have_keys (const dtkv_store_t *self, const dtkv_session_t *session)
+{
+    dt_buffer_t guests = {0};
+    dtkv_store_find_guests (&self->sessions, self->group_id, session->id, &guests);
+    const bool has_guests = guests.bytes > 0;
+    dt_buffer_deinit (&guests);
+    return has_guests || dtkv_store_may_have_guests (self, session) ||
+           dtkv_temporaries_of (&self->tree.temporaries, session->id);
+}
+
 uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, uint32_t count_max)
 {
     const dtkv_access_t *rules = s_newest_rules (self);
@@ -53,11 +64,9 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
         // home group of a guest knows whether the original is such a session, and the guest ends with it.
         bool had_owner = session->principal != DTKV_ACCESS_NOBODY ||
                          (session->opened > top->create_index && !dtkv_session_is_guest (session));
-        // The keys of a shared session belong to their paths, and must not go with its holder.
-        const bool is_needed = dtkv_principal_is_shared (session->principal) &&
-                               dtkv_temporaries_of (&self->tree.temporaries, session->id);
-        if (had_owner && !is_needed && session->deadline_ms > self->cluster_time_ms &&
-            !s_is_known (rules, session->principal)) {
+        if (had_owner && session->deadline_ms > self->cluster_time_ms &&
+            !s_is_known (rules, session->principal) &&
+            !(dtkv_principal_is_shared (session->principal) && s_may_have_keys (self, session))) {
             session_ids[count++] = session->id;
         }
     }

@@ -52,7 +52,8 @@ static size_t s_collect (s_named_t *self, const dtkv_store_t *store, const dtkv_
 // A switch does not look at the keys, so any session from before it may own one that has left.
 bool dtkv_store_may_have_guests (const dtkv_store_t *self, const dtkv_session_t *session)
 {
-    return session && self->agreed.has_corrections && self->tree.mounts.count > 0 &&
+    return session && self->agreed.has_corrections &&
+           (self->tree.mounts.count > 0 || self->tree.mounts.border_bytes > 0) &&
            !dtkv_session_is_guest (session) &&
            (session->identity || session->opened < self->tree.migration.switch_index);
 }
@@ -126,6 +127,10 @@ bool dtkv_store_confirm (dtkv_store_t *self, const dtkv_cross_step_t *step,
         if (!session->identity) {
             self->tree.migration.is_used = true;
             dtkv_sessions_identify (&self->sessions, session, &(dtkv_identity_t){0});
+        }
+        // A shared session has no replies to acknowledge. Its `ack` is this index (dtkv_store_closing.c).
+        if (dtkv_principal_is_shared (session->principal)) {
+            dtkv_sessions_ack (&self->sessions, session, self->applied_index, self->applied_index);
         }
     }
     dt_buffer_deinit (&now);
@@ -322,9 +327,8 @@ static void s_add_if_guest (const dtkv_session_t *session, uint64_t home, uint64
     }
 }
 
-// Append the ids of the guests of all sessions that have had an id in the home.
-static void s_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uint64_t id,
-                           dt_buffer_t *ids)
+void dtkv_store_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uint64_t id,
+                             dt_buffer_t *ids)
 {
     if (sessions->renamed == 0) {
         s_add_if_guest (dtkv_sessions_find (sessions, dtkv_guest_id ((uint32_t) home, id), 0), home,
@@ -389,7 +393,7 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
     s_list_groups (&self->tree.mounts, list);
     const int code = is_home && !closes ? s_read_as (self, step, step->session_id, reply) : 0;
     dt_buffer_t found = {0};
-    s_find_guests (&self->sessions, step->home, step->session_id, &found);
+    dtkv_store_find_guests (&self->sessions, step->home, step->session_id, &found);
     const uint64_t *ids = (const void *) found.data;
     for (size_t i = 0; code == 0 && i < found.bytes / sizeof *ids; i++) {
         dtkv_session_t *guest = dtkv_sessions_find (&self->sessions, ids[i], 0);

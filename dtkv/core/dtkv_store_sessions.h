@@ -43,6 +43,13 @@ void dtkv_store_dismiss_caller (dtkv_store_t *self, const dtkv_caller_t *caller)
 
 // --- in either -------------------------------------------------------------------------------------
 
+// Append the ids of the guests of all sessions that have had an id in the home.
+void dtkv_store_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uint64_t id,
+                             dt_buffer_t *ids);
+
+// The step that is being applied; or NULL (dtkv_store_cross.c).
+const dtkv_cross_step_t *dtkv_store_step (const dtkv_store_t *self);
+
 // Apply a SURVEY, whose `body` is a session_close, session_get or session_nodes. In other groups than the
 // home, `since` is the index of the home's SURVEY, and `ticket` is the first number of the home's list.
 //

@@ -877,8 +877,8 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
 {
     dt_assert (request->count == 1);
     if (protocol_row (request->items->operation)->paths == PROTOCOL_PATHS_NONE &&
-        cause == CROSS_SESSION) {
-        cross_surveys_add (&self->surveys, request);
+        (cause == CROSS_SESSION || request->items->operation == PROTOCOL_SESSION_CLOSE)) {
+        cross_surveys_add (&self->surveys, request, cause == CROSS_SESSION);
         return;
     }
     s_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);

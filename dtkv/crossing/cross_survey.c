@@ -1,5 +1,9 @@
-// A close has succeeded before it gets here, so a group that does not answer only delays the reply. That
-// group's leader ends the guest when it next asks the home. A read fails instead of leaving keys out.
+// Once the home has closed a session, a group that does not answer only delays the reply. That group's
+// leader ends the guest when it next asks the home. A read fails instead of leaving keys out.
+//
+// So permissions have to be checked before the home closes. The flags of the step tell how far that is:
+//
+//     CHECKS, in all groups, once or more --> CLOSES, in the home --> neither, in all groups
 
 #include "dtkv/crossing/cross_survey.h"
 
@@ -7,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
@@ -34,6 +39,13 @@ struct cross_survey {
     uint32_t awaited, ticks;
     bool is_answered;
 
+    // Of a close.
+    uint64_t index; // At which the home has closed the session, or has refused to.
+    uint64_t mounts,
+        mounts_before;  // The sum of the other groups' digests, in this round and the last.
+    uint32_t unchecked; // A group that could not check its keys; or 0.
+    bool is_denied;
+
     // Of a read.
     uint64_t session[4]; // As session_get shows it. The last number is how much it owns.
     dt_buffer_t paths;   // What `page` points into.
@@ -45,10 +57,15 @@ static bool s_closes (const cross_survey_t *self)
     return self->step.operation == PROTOCOL_SESSION_CLOSE;
 }
 
+static bool s_has_closed (const cross_survey_t *self)
+{
+    return s_closes (self) && !(self->step.flags & (DTKV_CROSS_CHECKS | DTKV_CROSS_CLOSES));
+}
+
 static void s_answer (cross_survey_t *self, net_answer_t answer)
 {
     const cross_port_t *port = self->all->port;
-    answer.index = self->step.since;
+    answer.index = s_closes (self) ? self->index : self->step.since;
     if (!self->is_answered) {
         port->answer (port->argument, self->request, &answer);
     }
@@ -57,7 +74,12 @@ static void s_answer (cross_survey_t *self, net_answer_t answer)
 
 static void s_give_up (cross_survey_t *self, int rc, const char *text)
 {
-    s_answer (self, s_closes (self) ? (net_answer_t){0} : (net_answer_t){.code = rc, .text = text});
+    if (self->step.flags & DTKV_CROSS_CLOSES) {
+        rc = DT_ERR_OUTCOME_UNKNOWN;
+        text = "the session's group has not answered, so the session may or may not be closed";
+    }
+    s_answer (self,
+              s_has_closed (self) ? (net_answer_t){0} : (net_answer_t){.code = rc, .text = text});
 }
 
 static void s_free (cross_survey_t *self)
@@ -171,6 +193,16 @@ static void s_ask (cross_survey_t *self, uint32_t group)
     port->send (port->argument, group, &self->step, s_on_heard, self);
 }
 
+static void s_begin_round (cross_survey_t *self, uint64_t flags)
+{
+    self->step.flags = (self->step.flags & DTKV_CROSS_PROVEN) | flags;
+    self->step.needs = flags & DTKV_CROSS_CLOSES ? RAFT_ROOM_REMOVALS : RAFT_ROOM_NONE;
+    self->mounts_before = self->mounts;
+    self->mounts = 0;
+    dt_buffer_clear (&self->groups);
+    s_ask (self, (uint32_t) self->step.home);
+}
+
 static void s_on_verdict (cross_survey_t *self, const cross_heard_t *heard)
 {
     const dtkv_verdict_t *verdict = heard->verdict;
@@ -179,20 +211,78 @@ static void s_on_verdict (cross_survey_t *self, const cross_heard_t *heard)
     if (heard->group == self->step.home) {
         self->step.since = verdict->index;
         self->step.ticket = opened;
+        self->step.mounts = verdict->mounts;
+    } else {
+        self->mounts += verdict->mounts;
     }
-    if (heard->reply->code != 0) {
+    if (!s_closes (self) && heard->reply->code != 0) {
         s_give_up (self, (int) heard->reply->code, NULL);
         return;
     }
-    s_take_replies (self, verdict->reply);
+    if (!s_closes (self)) {
+        s_take_replies (self, verdict->reply);
+    }
     while (list.rc == 0 && msgpack_cursor_left (&list) > 0) {
         s_ask (self, (uint32_t) msgpack_cursor_uint (&list));
     }
 }
 
-static void s_on_heard (void *argument, const cross_heard_t *heard)
+static void s_refuse_for (cross_survey_t *self, uint32_t group, const char *state)
 {
-    cross_survey_t *self = argument;
+    char text[128];
+    snprintf (text, sizeof text, "the session may own keys in group %" PRIu32 ", which %s", group,
+              state);
+    s_give_up (self, DT_ERR_BUSY, text);
+}
+
+// A move can take keys from a group that has not answered yet to one that has. It changes the mount points
+// of its source, so the checks are repeated until these stay the same. The home compares its own.
+static void s_on_checked (cross_survey_t *self, const cross_heard_t *heard)
+{
+    const cross_port_t *port = self->all->port;
+    if (heard->verdict) {
+        s_on_verdict (self, heard);
+    }
+    if (heard->verdict && heard->reply->code == -DT_ERR_DENIED) {
+        self->is_denied = true;
+    } else if (heard->verdict ? heard->reply->code != 0
+                              : heard->group == self->step.home ||
+                                    !port->is_abandoned (port->argument, heard->group)) {
+        self->unchecked = heard->group;
+    }
+    if (self->awaited > 1 || self->is_answered) {
+        return;
+    }
+    if (self->is_denied) { // The home answers, so that its audit file has the refusal.
+        s_begin_round (self, DTKV_CROSS_CLOSES | DTKV_CROSS_DENIES);
+    } else if (self->unchecked != 0) {
+        s_refuse_for (self, self->unchecked,
+                      "cannot check the permissions for them now; try again");
+    } else {
+        s_begin_round (self,
+                       self->mounts == self->mounts_before ? DTKV_CROSS_CLOSES : DTKV_CROSS_CHECKS);
+    }
+}
+
+static void s_on_closed (cross_survey_t *self, const cross_heard_t *heard)
+{
+    const protocol_reply_t *reply = heard->reply;
+    self->index = heard->verdict ? heard->verdict->index : 0;
+    if (heard->verdict && reply->code == 0) {
+        s_begin_round (self, 0);
+        return;
+    }
+    const bool is_final = heard->verdict || reply->code == -DT_ERR_OUTCOME_UNKNOWN;
+    char text[256];
+    snprintf (text, sizeof text, "%.*s", (int) reply->message.bytes,
+              reply->message.bytes > 0 ? (const char *) reply->message.data : "");
+    s_answer (self, (net_answer_t){.code = is_final ? (int) reply->code : DT_ERR_BUSY,
+                                   .reason = is_final ? reply->reason : 0,
+                                   .text = *text ? text : NULL});
+}
+
+static void s_on_surveyed (cross_survey_t *self, const cross_heard_t *heard)
+{
     const cross_port_t *port = self->all->port;
     const int rc = -(int) heard->reply->code;
     // A group with an old node or without a tree cannot tell, as before feature level 11.
@@ -202,16 +292,25 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
         s_on_verdict (self, heard);
     } else if (!s_closes (self) && !is_left_out &&
                !port->is_abandoned (port->argument, heard->group)) {
-        char text[96];
-        snprintf (text, sizeof text,
-                  "the session may own keys in group %" PRIu32 ", which is unavailable",
-                  heard->group);
-        s_give_up (self, DT_ERR_BUSY, text);
+        s_refuse_for (self, heard->group, "is unavailable");
+    }
+}
+
+static void s_on_heard (void *argument, const cross_heard_t *heard)
+{
+    cross_survey_t *self = argument;
+    if (self->step.flags & DTKV_CROSS_CHECKS) {
+        s_on_checked (self, heard);
+    } else if (self->step.flags & DTKV_CROSS_CLOSES) {
+        s_on_closed (self, heard);
+    } else {
+        s_on_surveyed (self, heard);
     }
     if (--self->awaited > 0) {
         return;
     }
     if (s_closes (self)) {
+        dt_assert (self->is_answered || s_has_closed (self));
         s_answer (self, (net_answer_t){0});
     } else {
         s_answer_read (self);
@@ -219,7 +318,7 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
     s_free (self);
 }
 
-void cross_surveys_add (cross_surveys_t *self, net_requests_t *request)
+void cross_surveys_add (cross_surveys_t *self, net_requests_t *request, bool is_done)
 {
     const net_request_t *item = request->items;
     cross_survey_t *survey = dt_malloc (sizeof *survey);
@@ -234,20 +333,21 @@ void cross_surveys_add (cross_surveys_t *self, net_requests_t *request)
                                 &DTKV_LIMITS_DEFAULT);
     survey->step = (dtkv_cross_step_t){.kind = DTKV_CROSS_SURVEY,
                                        .flags = item->proven ? DTKV_CROSS_PROVEN : 0,
-                                       .needs = RAFT_ROOM_NONE,
                                        .home = request->group_id,
                                        .principal = item->principal,
                                        .session_id = survey->decoded.session.id,
                                        .operation = item->operation,
                                        .body = {item->body, item->body_bytes}};
-    s_ask (survey, request->group_id);
+    dt_assert (is_done || s_closes (survey));
+    survey->index = is_done ? item->min_index : 0;
+    s_begin_round (survey, is_done ? 0 : DTKV_CROSS_CHECKS);
 }
 
 void cross_surveys_tick (cross_surveys_t *self, int64_t now_ns)
 {
     for (cross_survey_t *survey = self->first; survey; survey = survey->next) {
         if (now_ns + CROSS_TICK_NS >= survey->request->deadline_ns ||
-            (s_closes (survey) && ++survey->ticks >= CLOSE_TICKS)) {
+            (s_has_closed (survey) && ++survey->ticks >= CLOSE_TICKS)) {
             s_give_up (survey, DT_ERR_BUSY,
                        "a group in which the session may own keys does not answer; try again");
         }

@@ -15,8 +15,10 @@ typedef struct {
     cross_survey_t *first; // Owned: a list of those that wait for groups.
 } cross_surveys_t;
 
-// Takes a batch of one request. If it is a session_close, its group has applied it.
-void cross_surveys_add (cross_surveys_t *self, net_requests_t *request);
+// Takes a batch of one request. `is_done`: its group has carried it out, and if it is a session_close,
+// at the request's `min_index`. Otherwise it is a session_close for which the other groups have to check
+// permissions first (dtkv_store_closing.h).
+void cross_surveys_add (cross_surveys_t *self, net_requests_t *request, bool is_done);
 
 // Answer the requests that have waited long enough. As cross_coordinator_tick.
 void cross_surveys_tick (cross_surveys_t *self, int64_t now_ns);

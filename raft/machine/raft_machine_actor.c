@@ -440,6 +440,9 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         if (requests) {
             uint64_t index = ops->reply_index ? ops->reply_index (self->machine) : entry.index;
             uint32_t at = (uint32_t) (logged - apply->batch->entries);
+            if (__builtin_expect (entry.operation == PROTOCOL_SESSION_CLOSE, 0)) {
+                requests->items[at].min_index = index; // The relay may answer in the group's place.
+            }
             if (raft_machine_may_pass_on (&requests->items[at], code) &&
                 raft_machine_pass_on (self, requests, at)) {
                 continue;

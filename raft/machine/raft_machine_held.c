@@ -47,7 +47,7 @@ bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requ
         self->relay.take (self->relay.argument, requests, at, obstacle)) {
         return obstacle != RAFT_OBSTACLE_NONE;
     }
-    // The group's own answer would look final. That is right only for a session that it has closed.
+    // The group's own answer would look final. A close is either done, or refused with BUSY.
     if (requests->items[at].operation == PROTOCOL_SESSION_CLOSE) {
         return false;
     }

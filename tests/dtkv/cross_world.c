@@ -63,6 +63,7 @@ static void s_finish (cross_call_t *call, int code, const uint8_t *body, size_t 
 static void s_answer (void *argument, const net_requests_t *request, const net_answer_t *answer)
 {
     const cross_node_t *node = argument;
+    node->world->calls[request->items->id].index = answer->index;
     s_finish (&node->world->calls[request->items->id], answer->code, answer->body,
               answer->body_bytes, answer->text);
 }
@@ -202,17 +203,23 @@ static int s_try_alone (cross_world_t *self, cross_call_t *call, const net_reque
     if (request->message.type == NET_READ) {
         dt_buffer_clear (&group->reply);
         group->outcome.repeated = false;
-        return dtkv_store_read (group->store, call->operation, call->body.data, call->body.bytes,
-                                &group->reply);
+        return dtkv_store_read_for (group->store, call->key ? call->key : DTKV_ACCESS_LOCAL,
+                                    call->operation, call->body.data, call->body.bytes, 0,
+                                    &group->reply);
     }
     dtkv_buffer_set (&group->body, call->body.data, call->body.bytes);
     group->context.session_id = request->items->session_id;
     group->context.session_seq = request->items->session_seq;
-    group->context.principal = call->client_id;
+    group->context.principal = call->key ? call->key : call->client_id;
+    group->context.proven = call->key != 0;
     dtkv_store_tell_sender (group->store, call->client_id);
     const int code = kv_apply (group, call->operation);
     dtkv_store_tell_sender (group->store, 0);
+    if (call->operation == PROTOCOL_SESSION_CLOSE) {
+        request->items->min_index = group->outcome.index;
+    }
     group->context.principal = 0;
+    group->context.proven = false;
     group->context.session_id = group->context.session_seq = 0;
     return code;
 }
@@ -238,6 +245,11 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
                        .sessions_here = call->named || call->sessions_here});
     net_requests_t *request = net_batch_take (&batch);
     net_batch_deinit (&batch);
+    if (call->key) {
+        request->items->principal = call->key;
+        request->items->proven = true;
+        request->items->session_id = request->items->session_seq = 0;
+    }
     request->deadline_ns = self->now_ns + 100 * CROSS_TICK_NS;
     call->is_pending = true;
     const bool names_sessions = request->items->names_sessions;

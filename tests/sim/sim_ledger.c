@@ -132,9 +132,6 @@ static uint64_t s_hash_answer (const dt_entry_t *entry, int code, msgpack_slice_
         verdict.vote.bytes > 0) {
         return 0;
     }
-    if (step.kind == DTKV_CROSS_SURVEY) { // A session_close is answered when its guests have ended.
-        verdict.reply = (msgpack_slice_t){(const uint8_t *) "\xc0", 1};
-    }
     return s_hash (verdict.reply.data, verdict.reply.bytes, (uint64_t) code << 16 | step.operation);
 }
 

@@ -41,6 +41,11 @@ enum {
     DTKV_CROSS_STRICT = 64,          // See dtkv_meters.h.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
+
+    // For a SURVEY of session_close (dtkv_store_closing.h).
+    DTKV_CROSS_CHECKS = 1 << 13, // Only check that the principal may write the keys of the guests.
+    DTKV_CROSS_CLOSES = 1 << 14, // Apply `body`. `since`, `ticket` and `mounts` are the check's.
+    DTKV_CROSS_DENIES = 1 << 15, // With the flag before: a check has found a key that forbids it.
 };
 
 // A step leaves the fields that it does not need zero.
