@@ -47,6 +47,7 @@ typedef struct {
     int64_t warned_ns;                  // When that was last logged.
     uint64_t keys_arrived;              // Of a subtree, when the target was last asked.
     int64_t percent_ns;                 // A subtree's progress is not recorded again before then.
+    bool is_outdated;                   // See reconciler_plans_locate.
 } reconciler_run_t;
 
 // What this reconciler remembers of a group that was created for a move which did not take place.
@@ -102,7 +103,7 @@ uint32_t reconciler_goal_drains (const cluster_goal_t *goal);
 void reconciler_goal_begin (const cluster_goal_t *goal, cluster_catalog_t *draft);
 
 // Move a plan from QUEUED to RUNNING. For a running plan, mark its node as DRAINING again.
-int reconciler_plans_begin (reconciler_plans_t *self, uint64_t plan_id);
+int reconciler_plans_begin (reconciler_plans_t *self, const reconciler_run_t *run);
 
 // Have the steps of a plan undone, so that it ends as FAILED or CANCELLED with this message.
 int reconciler_plans_stop (reconciler_plans_t *self, uint64_t plan_id, bool has_failed,
@@ -116,8 +117,9 @@ int reconciler_plans_end_as (reconciler_plans_t *self, uint64_t plan_id, cluster
                              const char *cause);
 
 // The move of a queued plan, with the groups that it has after the plans that have ended meanwhile.
+// `is_outdated`: its client has also missed the plans that had just ended when it submitted this one.
 cluster_subtree_t reconciler_plans_locate (const cluster_catalog_t *catalog,
-                                           const cluster_plan_t *plan);
+                                           const cluster_plan_t *plan, bool is_outdated);
 
 // Begin a queued plan that moves a subtree, unless it has to wait for another one.
 int reconciler_plans_begin_subtree (reconciler_plans_t *self, reconciler_run_t *run);

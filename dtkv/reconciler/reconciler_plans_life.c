@@ -26,6 +26,7 @@ typedef struct {
     bool has_failed;  // For stopping a plan.
     const char *text; // A cause, or a reason for waiting.
     uint32_t state;   // For reconciler_plans_end_as.
+    bool is_outdated; // For reconciler_plans_locate.
     bool is_made;     // The edit has changed the plan's state.
 } s_edit_t;
 
@@ -92,15 +93,16 @@ static bool s_edit_begin (void *context, cluster_catalog_t *draft)
         plan->message[0] = '\0';
         reconciler_goal_begin (&plan->goal, draft);
         if (plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
-            plan->goal.subtree = reconciler_plans_locate (draft, plan);
+            plan->goal.subtree = reconciler_plans_locate (draft, plan, edit->is_outdated);
         }
     }
     return edit->is_made;
 }
 
-int reconciler_plans_begin (reconciler_plans_t *self, uint64_t plan_id)
+int reconciler_plans_begin (reconciler_plans_t *self, const reconciler_run_t *run)
 {
-    return s_change_state (self, s_edit_begin, (s_edit_t){.plan_id = plan_id});
+    return s_change_state (self, s_edit_begin,
+                           (s_edit_t){.plan_id = run->id, .is_outdated = run->is_outdated});
 }
 
 static bool s_edit_stop (void *context, cluster_catalog_t *draft)

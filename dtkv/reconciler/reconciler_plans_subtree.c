@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/reconciler/reconciler_plans_internal.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -277,13 +278,13 @@ static bool s_is_carried (const cluster_catalog_t *catalog, const cluster_subtre
 }
 
 cluster_subtree_t reconciler_plans_locate (const cluster_catalog_t *catalog,
-                                           const cluster_plan_t *plan)
+                                           const cluster_plan_t *plan, bool is_outdated)
 {
     cluster_subtree_t subtree = plan->goal.subtree;
     for (const cluster_plan_t *other = catalog->plans; other < plan; other++) {
         const cluster_subtree_t *moved = &other->goal.subtree;
         if (other->goal.kind != CLUSTER_PLAN_SUBTREE || !cluster_plan_has_ended (other) ||
-            other->ended_ms + LOOKUP_MS < plan->created_ms ||
+            other->ended_ms + (is_outdated ? LOOKUP_MS : 0) <= plan->created_ms ||
             !s_is_carried (catalog, moved, &subtree)) {
             continue;
         }
@@ -303,11 +304,43 @@ cluster_subtree_t reconciler_plans_locate (const cluster_catalog_t *catalog,
     return subtree;
 }
 
+// Ask the group that has the subtree's parent directory whether it still does. Returns -CODE_MOVED if not.
+static int s_check_group (reconciler_plans_t *plans, reconciler_run_t *run,
+                          const cluster_subtree_t *subtree)
+{
+    const uint32_t group = subtree->holder ? subtree->holder : subtree->source;
+    const char *dot = memrchr (subtree->path, '.', subtree->path_bytes);
+    dt_assert (dot); // A move of a directory above it has ended.
+    if (!cluster_catalog_group (reconciler_plans_view (plans), group)) {
+        return -CODE_MOVED;
+    }
+    s_poll_t *self = dt_zalloc (1, sizeof *self);
+    self->plans = plans;
+    self->run = run;
+    msgpack_write_array (&self->body, 4);
+    msgpack_write_bin (&self->body, subtree->path,
+                       subtree->holder ? (uint32_t) (dot - subtree->path) : subtree->path_bytes);
+    msgpack_write_uint (&self->body, group);
+    msgpack_write_uint (&self->body,
+                        group); // No group can be its own target, so this costs nothing.
+    msgpack_write_uint (&self->body, 0);
+    int rc = s_ask (self, group, PROTOCOL_SUBTREE_CHECK, "look for the subtree in");
+    if (rc != -CODE_MOVED && s_is_final (rc)) {
+        rc = 0;
+    } else if (rc != -CODE_MOVED && rc != 0) {
+        (void) s_wait (self, rc);
+    }
+    dt_buffer_deinit (&self->body);
+    dt_buffer_deinit (&self->reply);
+    free (self);
+    return rc;
+}
+
 int reconciler_plans_begin_subtree (reconciler_plans_t *plans, reconciler_run_t *run)
 {
     const cluster_catalog_t *view = reconciler_plans_view (plans);
     const cluster_plan_t *plan = cluster_catalog_plan (view, run->id);
-    const cluster_subtree_t subtree = reconciler_plans_locate (view, plan);
+    const cluster_subtree_t subtree = reconciler_plans_locate (view, plan, run->is_outdated);
     for (size_t i = 0; i < view->plans_count; i++) {
         const cluster_plan_t *other = &view->plans[i];
         if (other->goal.kind == CLUSTER_PLAN_SUBTREE && !cluster_plan_has_ended (other) &&
@@ -316,6 +349,20 @@ int reconciler_plans_begin_subtree (reconciler_plans_t *plans, reconciler_run_t 
             reconciler_format (run->waits_for, sizeof run->waits_for, "plan %" PRIu64 " runs first",
                                other->id);
             return 0;
+        }
+    }
+    // The client may have missed a move that has just ended. But the path may also have come back
+    // without a plan, if its directory was removed and created again. Only the group knows.
+    const cluster_subtree_t guess = reconciler_plans_locate (view, plan, true);
+    if (guess.source != subtree.source || guess.holder != subtree.holder) {
+        const int rc = s_check_group (plans, run, &subtree);
+        plan = cluster_catalog_plan (reconciler_plans_view (plans), run->id);
+        run->is_outdated = rc == -CODE_MOVED;
+        if (reconciler_is_over (rc) || !plan || plan->state != CLUSTER_PLAN_QUEUED) {
+            return reconciler_is_over (rc) ? rc : 0;
+        }
+        if (rc != 0) {
+            return run->is_outdated ? reconciler_plans_begin_subtree (plans, run) : 0;
         }
     }
     if (subtree.source == subtree.target) {

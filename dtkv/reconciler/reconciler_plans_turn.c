@@ -284,7 +284,7 @@ int reconciler_plans_turn (reconciler_plans_t *self, reconciler_run_t *run)
         cluster_catalog_node (view, reconciler_goal_drains (&plan->goal));
     // `member add` makes a drained node active, also while a plan is about to remove it.
     if (plan->state == CLUSTER_PLAN_QUEUED || (drained && drained->state == CLUSTER_NODE_ACTIVE)) {
-        int rc = reconciler_plans_begin (self, run->id);
+        int rc = reconciler_plans_begin (self, run);
         run->turn_ns = fiber_now_ns () + TURN_NS;
         run->waits_for[0] = '\0';
         return rc;

@@ -54,7 +54,9 @@ static const cluster_catalog_t *s_view (const reconciler_calls_t *self)
 static int s_call (reconciler_calls_t *self, reconciler_call_t call, const char *what,
                    dt_buffer_t *reply)
 {
-    bool reads = call.operation == PROTOCOL_CONFIG_GET || call.operation == PROTOCOL_SUBTREE_STATUS;
+    bool reads = call.operation == PROTOCOL_CONFIG_GET ||
+                 call.operation == PROTOCOL_SUBTREE_STATUS ||
+                 call.operation == PROTOCOL_SUBTREE_CHECK;
     call.group_id = self->group_id;
     call.deadline_ns = fiber_now_ns () + (reads ? READ_NS : CHANGE_NS);
     dt_buffer_clear (reply);

@@ -8,6 +8,7 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
@@ -341,6 +342,8 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
         return s_subtree_status (group, reply);
     case PROTOCOL_SUBTREE_MOVE:
         return s_subtree_move (&body, reply);
+    case PROTOCOL_SUBTREE_CHECK:
+        return group->has_lost_path ? -DTKV_MOVED : DT_ERR_BAD_CHANGE;
     case PROTOCOL_SUBTREE_CANCEL:
         return s_subtree_cancel (&body);
     case PROTOCOL_CONFIG_COMMIT:

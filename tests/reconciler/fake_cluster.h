@@ -23,6 +23,7 @@ typedef struct {
     cluster_ids_t replicas;           // The nodes that have one.
     int64_t caught_up_ns[FAKE_NODES]; // When each replica has all entries.
     bool is_blank;                    // It has no keys, so its members may remove it.
+    bool has_lost_path;               // It answers subtree_check with MOVED.
 } fake_group_t;
 
 typedef struct {

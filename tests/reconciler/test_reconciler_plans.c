@@ -716,6 +716,32 @@ SCRIPT (a_subtree_plan_keeps_its_turn_unless_it_is_stuck, 2)
     ck_assert_uint_eq (fake_finish (next_move), CLUSTER_PLAN_DONE);
 }
 
+// Move `a` from group 1 to group 2, and return a plan that then looks for `a.b` in group 1.
+static uint64_t s_follow_parent (bool has_left)
+{
+    const uint64_t id = s_begin_move ("a");
+    fake.departure.phase = PROTOCOL_SUBTREE_DONE;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
+    fake.groups[1].has_lost_path = has_left;
+    return fake_start (s_subtree ("a.b"));
+}
+
+SCRIPT (a_subtree_plan_follows_a_move_that_its_client_has_just_missed, 2)
+{
+    const uint64_t id = s_follow_parent (true);
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
+    ASSERT_SAYS (fake_plan (id)->message, "an earlier plan has left the subtree in that group");
+    ck_assert_uint_eq (fake.moves_begun, 1);
+}
+
+// `a` has been removed and created again, so it is back in group 1.
+SCRIPT (a_subtree_plan_does_not_follow_a_move_that_a_removal_has_undone, 2)
+{
+    const uint64_t id = s_follow_parent (false);
+    FAKE_AWAIT (fake.moves_begun == 2 || cluster_plan_has_ended (fake_plan (id)));
+    ck_assert_uint_eq (fake.moves_begun, 2);
+}
+
 START_TEST (an_edit_that_breaks_an_invariant_of_plans_aborts)
 {
     cluster_plan_t before = {.id = 1,
@@ -784,6 +810,8 @@ int main (void)
     tcase_add_test (tests, a_subtree_plan_is_cancelled_until_the_switch);
     tcase_add_test (tests, a_subtree_plan_begins_one_move_however_often_the_reconciler_crashes);
     tcase_add_test (tests, a_subtree_plan_keeps_its_turn_unless_it_is_stuck);
+    tcase_add_test (tests, a_subtree_plan_follows_a_move_that_its_client_has_just_missed);
+    tcase_add_test (tests, a_subtree_plan_does_not_follow_a_move_that_a_removal_has_undone);
     tcase_add_loop_test (tests, a_plan_and_its_cancellation_survive_a_crash_at_any_point, 0, 2);
     tcase_add_loop_test_raise_signal (tests, an_edit_that_breaks_an_invariant_of_plans_aborts,
                                       SIGABRT, 0, 6);
