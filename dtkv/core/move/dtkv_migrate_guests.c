@@ -19,8 +19,14 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 
-enum { UNIDENTIFIED_MAX = 4096 }; // Sessions that wait for the leader. Others ask again.
+enum {
+    UNIDENTIFIED_MAX = 4096, // Sessions that wait for the leader. Others ask again.
+    // FROZEN. A request looks at no further range after so many temporary keys, because the ranges in
+    // a branch that does not run are not part of its estimated work.
+    RANGED_MAX = 1000000,
+};
 
 bool dtkv_guest_is_needed (const dtkv_mover_t *self, const dtkv_session_t *session)
 {
@@ -122,6 +128,7 @@ typedef struct {
     const dtkv_session_t *session; // Of the write.
     bool needs_client_id;          // Without it, the write cannot be judged.
     bool needs_owner;              // The same for the client id of a guest.
+    uint64_t ranged;               // How many keys of ranges have been looked at.
 } s_claim_t;
 
 static bool s_is_grant_untold (const dtkv_node_t *contender)
@@ -219,21 +226,11 @@ static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *l
     return found;
 }
 
-static void s_claim (void *context, const dtkv_place_t *place)
+static void s_take_over (s_claim_t *claim, dtkv_node_t *node, uint32_t flags)
 {
-    s_claim_t *claim = context;
     dtkv_mover_t *mover = claim->mover;
-    dtkv_node_t *node = dtkv_tree_find (mover->tree, place->path.data, place->path.bytes);
-    if (node && dtkv_node_is_lock (node)) {
-        const bool contends = dtkv_operation_has (place->operation, DTKV_CONTENDS);
-        node = contends && dtkv_node_is_directory (node)
-                   ? s_own_contender (claim, dtkv_node_directory (node))
-                   : NULL;
-    }
-    const bool changes = place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK);
-    dtkv_session_t *guest = node && changes && !dtkv_hidden_has (&mover->tree->hidden, node)
-                                ? s_own_guest (claim, node, place->flags)
-                                : NULL;
+    dtkv_session_t *guest =
+        dtkv_hidden_has (&mover->tree->hidden, node) ? NULL : s_own_guest (claim, node, flags);
     if (!guest) {
         return;
     }
@@ -241,6 +238,44 @@ static void s_claim (void *context, const dtkv_place_t *place)
     s_give (mover, &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal}, node,
             claim->session);
     dtkv_guest_close_if_idle (mover, guest);
+}
+
+// A new owner changes neither the place of a key nor its mark, so the search can continue.
+static void s_take_over_range (s_claim_t *claim, const dtkv_order_t *children,
+                               const dtkv_range_t *range)
+{
+    dtkv_marks_t marks = {.order = children};
+    if (claim->ranged >= RANGED_MAX ||
+        dtkv_range_find (range, children, &marks.at, &marks.end) == 0) {
+        return;
+    }
+    for (dtkv_node_t *node; (node = dtkv_marks_next (&marks)); claim->ranged++) {
+        if (!dtkv_node_is_lock (node)) {
+            s_take_over (claim, node, 0);
+        }
+        raft_pacer_charge (claim->mover->tree->pacer, DTKV_COST_VISIT_NS);
+    }
+}
+
+static void s_claim (void *context, const dtkv_place_t *place)
+{
+    s_claim_t *claim = context;
+    dtkv_node_t *node = dtkv_tree_find (claim->mover->tree, place->path.data, place->path.bytes);
+    if (node && dtkv_node_is_lock (node)) {
+        const bool contends = dtkv_operation_has (place->operation, DTKV_CONTENDS);
+        node = contends && dtkv_node_is_directory (node)
+                   ? s_own_contender (claim, dtkv_node_directory (node))
+                   : NULL;
+    }
+    if (!node || !(place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK))) {
+        return;
+    }
+    s_take_over (claim, node, place->flags);
+    if (place->operation == PROTOCOL_RANGE_REMOVE && claim->mover->agreed->has_corrections &&
+        dtkv_node_is_directory (node)) {
+        s_take_over_range (claim, &dtkv_node_directory (node)->children,
+                           &place->request->scan.range);
+    }
 }
 
 void dtkv_guests_want_identified (dtkv_mover_t *self, const dtkv_session_t *session,
