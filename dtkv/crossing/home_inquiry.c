@@ -286,8 +286,8 @@ static void s_judge_uproot (s_case_t *self)
         // The target of a move still has a mount point there just before it switches.
         s_refuse (
             self, DT_ERR_DENIED,
-            "is mounted, so a team cannot remove it, rename it or make it temporary; empty it "
-            "instead, or ask an administrator to unmount it or move it back");
+            "is mounted, and this request would leave its mount point behind; use remove or move "
+            "without naming a group, and put any condition into a transaction");
         self->verdict->is_mounted = true;
     } else if (has_arrived && !is_home && self->there.unmounted_bytes != HOME_NONE) {
         // A move may bring a subtree here at any time, so this lasts only in a separate tree.

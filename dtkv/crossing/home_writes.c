@@ -5,6 +5,7 @@
 #include "dtkv/core/ops/dtkv_cross.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_piece.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/crossing/home_internal.h"
@@ -148,7 +149,7 @@ static void s_judge_uproot (s_judge_t *self, const dtkv_place_t *place)
     const bool is_harmless =
         dtkv_piece_role (place->operation, place->request) == DTKV_PIECE_MOUNTED ||
         (place->operation == PROTOCOL_MOVE && place->creates) ||
-        (place->operation == PROTOCOL_MKDIR_TEMP && !(place->flags & PROTOCOL_FLAG_CONVERT));
+        dtkv_reach_spares_directory (place);
     if (is_harmless || s_is_inside (path, self->rooted) || !s_is_team (self, path)) {
         return;
     }
@@ -162,6 +163,8 @@ static void s_judge_uproot (s_judge_t *self, const dtkv_place_t *place)
             DTKV_SPANS_GROUPS,
             "the topic is mounted, so a team must remove it together with its mount point; "
             "do that without naming a group"};
+    } else if (verdict.is_mounted && place->operation == PROTOCOL_MKDIR_TEMP) {
+        verdict.refusal = (raft_refusal_t){DT_ERR_DENIED, DTKV_TTL_SPANS_GROUPS};
     }
     if (verdict.lasts) {
         self->rooted = (msgpack_slice_t){path.data, verdict.subtree_bytes};

@@ -21,7 +21,7 @@ TRACK, SUBTREE_MOVE, TOPIC_BEGIN, TOPIC_REMOVE = 167, 141, 192, 133
 BATCH_REMOVE, COMPARE_AND_SET, MKDIR_TEMP, TRANSACTION, PATCH = 75, 76, 81, 89, 160
 MOVE, RECURSIVE, CONVERT = 87, 4, 512
 OVER_QUOTA, NOT_READY, BAD_CHANGE = 46, 69, 84
-NOT_FOUND, SPANS_GROUPS, NOT_TOPIC = 2, 45, 49
+NOT_FOUND, CAS_MISMATCH, SPANS_GROUPS, NOT_TOPIC = 2, 14, 45, 49
 HIDDEN = 4294960001
 
 
@@ -125,6 +125,8 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
             (TRANSACTION, [], [[REMOVE, [path, RECURSIVE]]], []),
         ):
             check_equal(code(client, *request), REFUSED, f"{request} in group {client.group}")
+    check_equal(code(client, COMPARE_AND_SET, b"t.shop.in.top", 0, None, b"x"), CAS_MISMATCH)
+    check_equal(code(client, COMPARE_AND_SET, b"t.shop.in.top", 0, b"x", None), CAS_MISMATCH)
     check_equal(code(client, PATCH, b"t.shop.in", None, None, [[3, b"top"]]), REFUSED)
     check_equal(code(client, PUT, b"t.shop.in.top.k", b"1"), 0)
     check_equal(code(client, PATCH, b"t.shop.in.top", None, None, [[3, b"k"]]), 0)

@@ -8,6 +8,7 @@
 #include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/ops/dtkv_definition.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/topic/dtkv_topic_move.h"
 #include "dtkv/core/tree/dtkv_tree_digest.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -176,7 +177,8 @@ static bool s_may_wait (const s_verdict_t *verdict, uint16_t operation)
 {
     return verdict->mover->agreed->has_corrections &&
            (operation == PROTOCOL_REMOVE || operation == PROTOCOL_BATCH_REMOVE ||
-            operation == PROTOCOL_MOVE || operation == PROTOCOL_PATCH);
+            operation == PROTOCOL_MOVE || operation == PROTOCOL_PATCH ||
+            operation == PROTOCOL_COMPARE_AND_SET);
 }
 
 static void s_judge (void *context, const dtkv_place_t *place)
@@ -189,7 +191,9 @@ static void s_judge (void *context, const dtkv_place_t *place)
     const dtkv_path_t *path = &place->path;
     const bool is_beside = (place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
                            protocol_row (place->operation)->entry == PROTOCOL_ENTRY_SEQUENTIAL;
-    if (dtkv_operation_has (place->operation, DTKV_UPROOTS) && !is_beside) {
+    const bool is_harmless = is_beside || (verdict->mover->agreed->has_corrections &&
+                                           dtkv_reach_spares_directory (place));
+    if (dtkv_operation_has (place->operation, DTKV_UPROOTS) && !is_harmless) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||
             dtkv_hidden_pins (&tree->hidden, path->data, path->bytes) ||

@@ -33,6 +33,15 @@ static bool s_lists_subtree (const dtkv_place_t *place)
     return place->is_inside && dtkv_reach_lists_subtree (place->operation, place->flags);
 }
 
+bool dtkv_reach_spares_directory (const dtkv_place_t *place)
+{
+    if (place->operation == PROTOCOL_COMPARE_AND_SET) { // A directory has no value to compare.
+        return !place->request->only_removes ||
+               place->request->cas.condition == DTKV_CONDITION_VALUE;
+    }
+    return place->operation == PROTOCOL_MKDIR_TEMP && !(place->flags & PROTOCOL_FLAG_CONVERT);
+}
+
 void dtkv_reach (const dtkv_place_t *place, dtkv_reach_fn *fn, void *context)
 {
     const uint16_t operation = place->operation;

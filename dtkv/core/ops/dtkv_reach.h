@@ -24,6 +24,15 @@ static inline bool dtkv_reach_lists_subtree (uint16_t operation, uint32_t flags)
                PROTOCOL_FLAG_RECURSIVE;
 }
 
+// Whether the arguments of a place keep an operation with the trait DTKV_UPROOTS from removing a
+// directory or making it temporary.
+bool dtkv_reach_spares_directory (const dtkv_place_t *place);
+
+#define DTKV_TTL_SPANS_GROUPS                                                                      \
+    "a directory that is mounted, or has a mount point below it, cannot get a time to live, "      \
+    "because groups expire keys separately; give its keys a time to live, or bring the mounted "   \
+    "directories back with dtctl move-subtree PATH --to parent"
+
 void dtkv_reach (const dtkv_place_t *place, dtkv_reach_fn *fn, void *context);
 
 // A mount point through which a place of this group reaches another group; or NULL.

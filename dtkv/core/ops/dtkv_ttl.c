@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -186,7 +187,7 @@ static int s_may_end (const dtkv_context_t *self, const dtkv_directory_t *direct
         return DTKV_IS_TOPIC;
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
-        return DTKV_MOUNT_POINT;
+        return dtkv_refuse (self->why, DTKV_MOUNT_POINT, DTKV_TTL_SPANS_GROUPS);
     }
     if (directory->descendants > self->limits->batch_items_max) {
         return DTKV_BATCH_TOO_LARGE;
