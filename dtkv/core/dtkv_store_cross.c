@@ -176,7 +176,8 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.caller = hold->home != store->group_id ? &self->caller : NULL;
-    context.session = self->caller.session;
+    context.session =
+        part.caller ? self->caller.session : dtkv_store_own_session (store, &self->step);
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
     int code = part.is_untried
                    ? dtkv_answer_nil (&tried, 0)
@@ -348,6 +349,7 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
     if (store->tree.migration.is_used && !(self->step.flags & DTKV_CROSS_ONLY_HOLDS)) {
         dt_entry_t write = *self->entry;
         write.operation = operation;
+        write.session_id = dtkv_store_own_session (store, &self->step);
         code = dtkv_migrate_admit (&store->mover, &write, &request);
     }
     if (code == 0) {

@@ -57,6 +57,18 @@ bool dtkv_store_may_have_guests (const dtkv_store_t *self, const dtkv_session_t 
            (session->identity || session->opened < self->tree.migration.switch_index);
 }
 
+uint64_t dtkv_store_own_session (const dtkv_store_t *self, const dtkv_cross_step_t *step)
+{
+    const dtkv_session_t *session =
+        step->home == self->group_id && step->session_id != 0
+            ? dtkv_session_for (&self->sessions, step->session_id, self->cluster_time_ms, self->who)
+            : NULL;
+    return session && !dtkv_session_is_guest (session) &&
+                   !dtkv_principal_is_shared (session->principal)
+               ? session->id
+               : 0;
+}
+
 typedef struct {
     const dtkv_store_t *store;
     bool names_session;

@@ -12,6 +12,9 @@
 // Whether other groups may have guests of a session. `session` may be NULL.
 bool dtkv_store_may_have_guests (const dtkv_store_t *self, const dtkv_session_t *session);
 
+// The session of a step, if this group is its home and the client may use it; otherwise 0.
+uint64_t dtkv_store_own_session (const dtkv_store_t *self, const dtkv_cross_step_t *step);
+
 // Whether a write whose paths all live in one other group names a session that only this group knows.
 bool dtkv_store_is_home_of (const dtkv_store_t *self, const dt_entry_t *entry,
                             const dtkv_request_t *request);

@@ -155,6 +155,40 @@ START_TEST (a_plain_write_takes_the_key_over_and_a_transaction_can_still_change_
 }
 END_TEST
 
+START_TEST (a_range_removal_takes_over_the_keys_of_its_own_client)
+{
+    const uint16_t operation = _i ? PROTOCOL_TRANSACTION : PROTOCOL_RANGE_REMOVE;
+    const char *body = _i ? "[[] [[109 ['b' nil nil]]]]" : "['b' nil nil]";
+    ck_assert_int_eq (s_do (0, PROTOCOL_TRANSACTION, OWNED_KEY), 0);
+    ck_assert_int_eq (s_do (0, PROTOCOL_TRANSACTION, "[[[0 'a']] [[80 ['b.l' '1' 0 128]]]]"), 0);
+    ck_assert_int_eq (s_do_in_two (CLIENT, operation, body), DTKV_BUSY);
+    s_identify (s_two);
+    const uint64_t own = s_world->sessions[2];
+    s_world->sessions[2] = s_open (s_two);
+    ck_assert_int_eq (s_do_in_two (STRANGER, operation, body), DTKV_BUSY);
+    s_identify (s_two);
+    ck_assert_int_eq (s_do_in_two (STRANGER, operation, body), DTKV_NOT_OWNER);
+    s_world->sessions[2] = own;
+    ck_assert_int_eq (s_do_in_two (CLIENT, operation, body), 0);
+    ck_assert_int_eq (kv_get (s_two, "b.l", 0), DTKV_NOT_FOUND);
+    ck_assert_uint_eq (s_guests (s_two), 0);
+}
+END_TEST
+
+// The home has to try its part out before the decision, because the other group needs the moved key.
+START_TEST (a_rename_between_groups_may_follow_a_write_to_an_owned_key)
+{
+    static const char *const writes[] = {
+        "[[] [[70 ['a.mine']] [87 ['a.k' 'b.k']]]]",
+        "[[] [[80 ['a.new' '1' 0 128]] [87 ['a.k' 'b.k']]]]",
+    };
+    ck_assert_int_eq (s_do (0, PROTOCOL_PUT_TEMP, "['a.mine' '1' 0 128]"), 0);
+    ck_assert_int_eq (s_do (0, PROTOCOL_PUT, "['a.k' '1']"), 0);
+    ck_assert_int_eq (s_do (0, PROTOCOL_TRANSACTION, writes[_i]), 0);
+    ck_assert_int_eq (kv_get (s_two, "b.k", 0), 0);
+}
+END_TEST
+
 START_TEST (a_transaction_changes_only_the_keys_of_its_own_client)
 {
     ck_assert_int_eq (s_do_in_two (_i ? CLIENT : STRANGER, PROTOCOL_PUT_TEMP, "['b.k' '1' 0 128]"),
@@ -366,6 +400,8 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_key_that_a_transaction_owns_elsewhere_ends_with_the_session);
     tcase_add_test (tcase, a_plain_write_takes_the_key_over_and_a_transaction_can_still_change_it);
+    tcase_add_loop_test (tcase, a_range_removal_takes_over_the_keys_of_its_own_client, 0, 2);
+    tcase_add_loop_test (tcase, a_rename_between_groups_may_follow_a_write_to_an_owned_key, 0, 2);
     tcase_add_loop_test (tcase, a_transaction_changes_only_the_keys_of_its_own_client, 0, 2);
     tcase_add_loop_test (tcase, a_session_that_has_ended_at_the_decision_leaves_nothing, 0, 2);
     tcase_add_test (tcase, a_commit_keeps_its_promise_although_the_guest_has_gone_since_the_vote);
