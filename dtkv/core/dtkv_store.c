@@ -290,7 +290,15 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         return code;
     }
     dtkv_context_t context = dtkv_store_context (self, entry, body);
+    bool needs_figures = false;
+    if (__builtin_expect (self->tree.quotas.spans, 0) && self->agreed.has_corrections &&
+        !self->has_new_figures) {
+        context.needs_figures = &needs_figures;
+    }
     code = dtkv_run_write (&context, operation, &request);
+    if (code == DTKV_OVER_QUOTA && needs_figures) {
+        self->obstacle = RAFT_OBSTACLE_FIGURES;
+    }
     if (code == DTKV_BATCH_TOO_LARGE) {
         dtkv_explain_full_reply (&context);
     }

@@ -684,10 +684,14 @@ static int s_decide_whole (s_self_t *self, dt_buffer_t *reply)
     write.payload = self->step.body.data;
     write.payload_bytes = (uint32_t) self->step.body.bytes;
     store->crossing = NULL;
+    store->has_new_figures = self->meters.is_strict;
     const int code = dtkv_store_write (store, &write, reply);
+    store->has_new_figures = false;
     store->crossing = self;
     if (store->obstacle == RAFT_OBSTACLE_HELD) {
         self->verdict.kind = DTKV_VERDICT_BLOCKED;
+    } else if (store->obstacle == RAFT_OBSTACLE_FIGURES) {
+        self->verdict.kind = DTKV_VERDICT_EXCEEDS;
     } else if (store->obstacle == RAFT_OBSTACLE_SPANS && (self->step.flags & DTKV_CROSS_GIVES_UP)) {
         store->obstacle = RAFT_OBSTACLE_NONE;
     } else if (store->obstacle == RAFT_OBSTACLE_SPANS || store->obstacle == RAFT_OBSTACLE_SESSION) {

@@ -67,6 +67,7 @@ struct dtkv_store {
     dtkv_migrator_fn *on_holds; // As the options say.
     void *holds_argument;
     bool has_reported_holds;
+    bool has_new_figures; // The coordinator has renewed them for the write that is being applied.
     bool reads_stale;
 };
 

@@ -58,7 +58,8 @@ typedef struct {
     struct s_home *home;
     uint32_t attempts;
     bool only_makes_way, is_read, is_ordered;
-    bool is_strict;       // See dtkv_meters.h. It is then ordered too.
+    bool is_strict;       // See dtkv_meters.h. If it has parts, it is then ordered too.
+    bool needs_figures;   // Its groups renew them before the next attempt.
     bool is_spanning;     // The home has said so.
     bool is_unsupported;  // A group cannot take part.
     bool has_asked_again; // After a group's refusal.
@@ -552,6 +553,23 @@ static bool s_needs_description (const s_transaction_t *transaction)
             transaction->request->items->session_id >= DTKV_SESSION_CLIENT_CHOSEN);
 }
 
+// Send the first step of an attempt, unless a group is still renewing its figures.
+static void s_start (cross_coordinator_t *self, s_transaction_t *transaction)
+{
+    for (size_t at = 0; at < transaction->count; at++) {
+        if (transaction->parts[at].state == ASKED) {
+            return;
+        }
+    }
+    if (!s_needs_description (transaction)) {
+        s_advance (self, transaction);
+        return;
+    }
+    const dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DESCRIBE);
+    transaction->parts[0].state = ASKED;
+    self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
+}
+
 static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
 {
     transaction->id = self->next_id++;
@@ -561,13 +579,16 @@ static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
     dt_ranked_insert (&self->transactions, s_position (&self->transactions, transaction->id),
                       transaction);
     s_divide (self, transaction);
-    if (!s_needs_description (transaction)) {
-        s_advance (self, transaction);
-        return;
+    transaction->is_ordered |= transaction->is_strict && !transaction->is_whole;
+    for (size_t at = 0; transaction->needs_figures && at < transaction->count; at++) {
+        s_part_t *part = &transaction->parts[at];
+        if (self->port.renew (self->port.argument, part->group, transaction->request->items,
+                              transaction->id)) {
+            part->state = ASKED;
+        }
     }
-    const dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DESCRIBE);
-    transaction->parts[0].state = ASKED;
-    self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
+    transaction->needs_figures = false;
+    s_start (self, transaction);
 }
 
 static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction)
@@ -620,7 +641,8 @@ static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
         transaction->is_strict &= transaction->is_ordered;
     } else if (kind == DTKV_VERDICT_BLOCKED || kind == DTKV_VERDICT_EXCEEDS) {
         transaction->is_ordered = true;
-        transaction->is_strict |= kind == DTKV_VERDICT_EXCEEDS;
+        transaction->needs_figures = kind == DTKV_VERDICT_EXCEEDS;
+        transaction->is_strict |= transaction->needs_figures;
     } else if (kind == DTKV_VERDICT_FENCED) {
         transaction->is_described = false; // A session may have ended.
     } else {
@@ -886,8 +908,21 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
     transaction->home = s_home (self, request->group_id);
     transaction->is_read = request->message.type == NET_READ;
     transaction->only_makes_way = cause == CROSS_MAKE_WAY;
-    transaction->is_ordered = cause != CROSS_SPANS && cause != CROSS_SESSION;
+    transaction->is_ordered = cause == CROSS_IS_HELD || cause == CROSS_MAKE_WAY;
+    transaction->is_strict = transaction->needs_figures = cause == CROSS_FIGURES;
     s_begin (self, transaction);
+}
+
+void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint64_t id)
+{
+    s_transaction_t *transaction = s_find (&self->transactions, id);
+    if (transaction) {
+        const size_t at = s_part_in (transaction, group);
+        dt_assert (at < transaction->count);
+        dt_assert (transaction->parts[at].state == ASKED);
+        transaction->parts[at].state = NEW;
+        s_start (self, transaction);
+    }
 }
 
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id)

@@ -18,6 +18,7 @@ typedef enum {
     CROSS_IS_HELD,  // It is a write that has met a hold.
     CROSS_MAKE_WAY, // It is a read that has. It only wants its turn, and gets no answer.
     CROSS_SESSION,  // A session that it names reaches into other groups.
+    CROSS_FIGURES,  // A quota has refused it by figures that may be old.
 } cross_cause_t;
 
 // The routes are borrowed. `seed` must be random, because ids are made from it.
@@ -33,6 +34,9 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request,
 
 // It is the turn of a hold that has waited.
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id);
+
+// See `renew` in cross_port_t.
+void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint64_t id);
 
 // Call this every CROSS_TICK_NS while there is work. The time is on the clock of the requests' deadlines.
 #define CROSS_TICK_NS (50 * INT64_C (1000000))

@@ -27,6 +27,9 @@ typedef struct {
     void (*answer) (void *argument, const net_requests_t *request, const net_answer_t *answer);
     // Whether an operator has given a group up, with its data.
     bool (*is_abandoned) (void *argument, uint32_t group);
+    // Have a group renew its figures about the quotas above the paths of a request. Unless this returns
+    // false, cross_coordinator_renewed follows once with the id, also if the renewal fails.
+    bool (*renew) (void *argument, uint32_t group, const net_request_t *request, uint64_t id);
 } cross_port_t;
 
 #endif // CROSS_PORT_H

@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/crossing/cross_coordinator.h"
+#include "dtkv/crossing/cross_figures.h"
 #include "dtkv/crossing/cross_links.h"
 #include "dtkv/crossing/cross_orphans.h"
 #include "dtkv/crossing/cross_pause.h"
@@ -26,6 +27,7 @@ struct cross_service {
     cross_links_t links;
     cross_coordinator_t *coordinator;
     cross_pause_t pause;
+    cross_figures_t figures;
     net_replies_t *replies; // Not sent yet; or NULL.
     bool is_searching;      // For orphans.
 
@@ -77,6 +79,16 @@ static bool s_is_abandoned (void *argument, uint32_t group)
                     : group_service_is_absent (&self->service, group));
 }
 
+static bool s_renew (void *self, uint32_t group, const net_request_t *request, uint64_t id)
+{
+    return cross_figures_renew (&((cross_service_t *) self)->figures, group, request, id);
+}
+
+static void s_on_renewed (void *self, uint32_t group, uint64_t id)
+{
+    cross_coordinator_renewed (((cross_service_t *) self)->coordinator, group, id);
+}
+
 static void s_nudge (void *self, uint32_t group, uint64_t id)
 {
     cross_coordinator_nudge (((cross_service_t *) self)->coordinator, group, id);
@@ -113,6 +125,7 @@ static bool s_take (void *self, const net_requests_t *requests, uint32_t at,
     return s_receive (self, requests, at,
                       obstacle == RAFT_OBSTACLE_HELD      ? CROSS_IS_HELD
                       : obstacle == RAFT_OBSTACLE_SESSION ? CROSS_SESSION
+                      : obstacle == RAFT_OBSTACLE_FIGURES ? CROSS_FIGURES
                                                           : CROSS_SPANS);
 }
 
@@ -310,7 +323,9 @@ cross_service_t *cross_service_new (const dt_env_t *env)
     group_service_init (&self->service, env, &options);
     self->service.serve = s_on_pause;
     self->service.request = PROTOCOL_TRANSACTION_PAUSE;
-    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned};
+    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew};
+    self->figures =
+        (cross_figures_t){.service = &self->service, .argument = self, .renewed = s_on_renewed};
     self->links = (cross_links_t){
         .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_send_replies};
     cross_routes_init (&self->routes);

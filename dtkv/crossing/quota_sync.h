@@ -9,7 +9,7 @@
 #ifndef QUOTA_SYNC_H
 #define QUOTA_SYNC_H
 
-#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/crossing/group_service.h"
 
 typedef struct quota_sync quota_sync_t;
 
@@ -24,5 +24,9 @@ void quota_sync_serve (quota_sync_t *self, cluster_actor_t *cluster, raft_node_o
 
 // The dtkv_spans_fn for all stores of the node. Any thread.
 void quota_sync_on_spans (void *self, bool spans);
+
+// Have a group renew the figures by which it judges writes at and below a path, and wait for that. After
+// a second it returns anyway. A fiber of any group service may call this, with its own `service`.
+void quota_sync_renew (const group_service_t *service, uint32_t group, msgpack_slice_t path);
 
 #endif // QUOTA_SYNC_H

@@ -111,6 +111,10 @@ void quota_hints_free (quota_hint_t *hints, size_t count)
 
 void quota_sync_answer (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
+    if (asked->group_id != 0) {
+        quota_sync_answer_renewal (argument, asked, reply);
+        return;
+    }
     quota_sync_t *self = argument;
     s_job_t job = {.node = raft_calls_node (self->service.calls)};
     if (!s_read (&job, asked)) {

@@ -5,6 +5,8 @@
 //     question   [ kind, group, path, asker ]   A dtkv_link_t of the group `asker`.
 //     answer     bin                            The records for that link.
 //                number                         The node does not lead `group`. This one does; or 0.
+//
+// If the message names a group, it asks that group to renew its figures (quota_sync_renew.c).
 
 #ifndef QUOTA_SYNC_INTERNAL_H
 #define QUOTA_SYNC_INTERNAL_H
@@ -31,6 +33,7 @@ typedef struct {
     // These are valid for one round.
     bool is_led;              // This node leads it, and has applied the entries of earlier terms.
     bool has_level;           // It has reached DT_LEVEL_REMOTE_USAGE.
+    bool is_hurried;          // A write waits for its figures.
     bool takes_turns;         // It has reached DT_LEVEL_CORRECTIONS.
     bool is_held_back;        // Its level keeps a quota from covering a mount point.
     dtkv_exchange_t exchange; // Empty unless it is led.
@@ -42,12 +45,19 @@ struct quota_sync {
     size_t hints_count;
     quota_group_t *groups; // Owned, ordered by id. Only rounds use them.
     size_t groups_count;
+    dt_buffer_t hurried;      // The ids of the groups for whose next round a write waits.
+    uint64_t begun, finished; // How many rounds.
+    fiber_condition_t *ended; // Signalled after each round. NULL unless the service runs.
+    uint32_t waiting;         // The fibers that wait for it.
 };
 
 // quota_sync_round.c
 // Ask all questions of the groups that this node leads, and record the answers. The calling fiber must
-// never be cancelled.
-void quota_sync_round (quota_sync_t *self);
+// never be cancelled. Unless the round `is_regular`, only the hurried groups take part.
+void quota_sync_round (quota_sync_t *self, bool is_regular);
+
+// quota_sync_renew.c
+raft_call_handler_fn quota_sync_answer_renewal;
 
 // quota_sync_answer.c
 raft_call_handler_fn quota_sync_answer;

@@ -33,6 +33,7 @@ typedef bool (s_step_fn) (s_round_t *round);
 
 struct s_round {
     quota_sync_t *sync;
+    bool is_regular;
     quota_hint_t *hints; // Owned.
     size_t hints_count;
     s_sent_t *sent; // Owned, ordered by node.
@@ -76,7 +77,8 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
 {
     const s_round_t *round = argument;
     quota_group_t *group = s_group (round->sync, seen->group_id);
-    if (!group->is_led || group->exchange.questions || !dtkv_machine_is (seen->machine)) {
+    if (!group->is_led || !(round->is_regular || group->is_hurried) || group->exchange.questions ||
+        !dtkv_machine_is (seen->machine)) {
         return;
     }
     const dtkv_tree_t *tree = dtkv_store_tree (dtkv_machine_store (seen->machine));
@@ -194,8 +196,8 @@ static bool s_is_due (quota_group_t *group, dtkv_exchange_change_t change)
         return false;
     }
     group->drift_ns = group->drift_ns ? group->drift_ns : now_ns;
-    return now_ns >= group->retry_ns &&
-           (change == DTKV_EXCHANGE_URGENT || now_ns - group->drift_ns >= DRIFT_NS);
+    return now_ns >= group->retry_ns && (change == DTKV_EXCHANGE_URGENT || group->is_hurried ||
+                                         now_ns - group->drift_ns >= DRIFT_NS);
 }
 
 // A write that arrives late does no harm, because the next round compares with the state again.
@@ -269,14 +271,23 @@ static void s_end_round (const quota_sync_t *self, quota_group_t *group)
         group->is_warned = true;
     }
     dtkv_exchange_deinit (&group->exchange);
-    group->is_led = group->is_held_back = false;
+    group->is_led = group->is_held_back = group->is_hurried = false;
 }
 
-void quota_sync_round (quota_sync_t *self)
+void quota_sync_round (quota_sync_t *self, bool is_regular)
 {
-    s_round_t round = {.sync = self, .hints = self->hints, .hints_count = self->hints_count};
-    self->hints = NULL;
-    self->hints_count = 0;
+    s_round_t round = {.sync = self, .is_regular = is_regular};
+    if (is_regular) {
+        round.hints = self->hints;
+        round.hints_count = self->hints_count;
+        self->hints = NULL;
+        self->hints_count = 0;
+    }
+    const uint32_t *hurried = (const void *) self->hurried.data;
+    for (size_t i = 0; i < self->hurried.bytes / sizeof *hurried; i++) {
+        s_group (self, hurried[i])->is_hurried = true;
+    }
+    dt_buffer_clear (&self->hurried);
     for (size_t i = 0; i < round.hints_count; i++) {
         quota_group_t *asker = s_group (self, round.hints[i].link.group);
         asker->route.node = round.hints[i].node;

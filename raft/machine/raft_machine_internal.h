@@ -148,10 +148,10 @@ void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests)
 // which returns true if the request has been taken over, and must not be answered.
 static inline bool raft_machine_may_pass_on (const net_request_t *request, int code)
 {
-    enum { SPANS_GROUPS = 45 };
+    enum { SPANS_GROUPS = 45, OVER_QUOTA = 46 };
     return __builtin_expect (request->names_sessions, 0) ||
            (__builtin_expect (code >= SPANS_GROUPS, 0) &&
-            (code == SPANS_GROUPS || code == -DT_ERR_BUSY));
+            (code == SPANS_GROUPS || code == OVER_QUOTA || code == -DT_ERR_BUSY));
 }
 
 bool raft_machine_pass_on (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at);

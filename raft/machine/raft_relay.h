@@ -8,7 +8,7 @@
 
 struct net_requests;
 
-// Why a machine has refused a request with BUSY or SPANS_GROUPS. Nothing has changed then.
+// Why a machine has refused a request with BUSY, SPANS_GROUPS or OVER_QUOTA. Nothing has changed then.
 typedef enum {
     RAFT_OBSTACLE_NONE,  // The refusal is the client's answer.
     RAFT_OBSTACLE_SPANS, // The request needs other groups too.
@@ -16,6 +16,7 @@ typedef enum {
     // The group has answered, with any code, but a session of the request reaches into other groups.
     // This counts only for a request with `names_sessions` (ADR 0095).
     RAFT_OBSTACLE_SESSION,
+    RAFT_OBSTACLE_FIGURES, // The refusal rests on figures about other groups, which may be old.
 } raft_obstacle_t;
 
 // All zero: there is no such service. Any thread may call the functions, and they do not wait.

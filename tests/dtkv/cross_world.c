@@ -74,10 +74,19 @@ static bool s_is_abandoned (void *argument, uint32_t group)
     return false;
 }
 
+static bool s_renew (void *argument, uint32_t group, const net_request_t *request, uint64_t id)
+{
+    (void) request;
+    cross_world_t *self = ((const cross_node_t *) argument)->world;
+    self->renewing[group] = self->renews ? id : 0;
+    return self->renews;
+}
+
 static void s_start_node (cross_world_t *self, uint32_t id)
 {
     cross_node_t *node = &self->nodes[id];
-    *node = (cross_node_t){self, id, {node, s_send, s_answer, s_is_abandoned}, .coordinator = NULL};
+    *node = (cross_node_t){
+        self, id, {node, s_send, s_answer, s_is_abandoned, s_renew}, .coordinator = NULL};
     cross_routes_init (&node->routes);
     node->coordinator = cross_coordinator_new (&node->port, &node->routes, id, ++self->lives << 32);
 }
@@ -248,7 +257,7 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
     }
     const int code = s_try_alone (self, call, request);
     const raft_obstacle_t obstacle =
-        code == DTKV_BUSY || code == DTKV_SPANS_GROUPS || names_sessions
+        code == DTKV_BUSY || code == DTKV_SPANS_GROUPS || code == DTKV_OVER_QUOTA || names_sessions
             ? dtkv_store_obstacle (group->store)
             : RAFT_OBSTACLE_NONE;
     if (obstacle == RAFT_OBSTACLE_NONE || (obstacle == RAFT_OBSTACLE_HELD && !writes)) {
@@ -261,6 +270,7 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
         cross_coordinator_add (node->coordinator, request,
                                obstacle == RAFT_OBSTACLE_SPANS     ? CROSS_SPANS
                                : obstacle == RAFT_OBSTACLE_SESSION ? CROSS_SESSION
+                               : obstacle == RAFT_OBSTACLE_FIGURES ? CROSS_FIGURES
                                : writes                            ? CROSS_IS_HELD
                                                                    : CROSS_MAKE_WAY);
     }

@@ -58,6 +58,8 @@ struct cross_world {
     uint64_t lives;
     uint64_t sequence; // The latest of a call.
     int64_t now_ns;
+    bool renews;                         // Groups renew their figures when a coordinator asks.
+    uint64_t renewing[CROSS_GROUPS + 1]; // The transaction that waits for that; or 0.
     // Told when a request takes effect, or is answered from the state. May be NULL.
     void (*on_effect) (cross_world_t *self, cross_call_t *call);
 };

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_patch.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tree.h"
@@ -180,6 +181,82 @@ START_TEST (no_group_takes_more_than_the_whole_quota)
     s_limit_keys (2);
     EXPECT (MOVE, "['b.n.k' 'b.l']", OVER_QUOTA);
     EXPECT (MOVE, "['b.k' 'b.n.l']", SUCCESS);
+}
+END_TEST
+
+// The second half of the cases frees no space, so the refusal stands.
+START_TEST (a_quota_refuses_only_after_the_figures_have_been_renewed)
+{
+    static const struct {
+        uint16_t operation;
+        const char *body;
+    } writes[] = {
+        {PROTOCOL_PUT, "['b.l' '1']"},
+        {PROTOCOL_BATCH_PUT, "[[['b.k' '3'] ['b.l' '1']]]"},
+        {PROTOCOL_TRANSACTION, "[[] [[74 [[['b.k' '3'] ['b.l' '1']]]]]]"},
+        {PROTOCOL_TRANSACTION, "[[[0 'b.n']] [[6 ['b.k' '3']] [6 ['b.l' '1']]]]"},
+    };
+    const int kind = _i % 4;
+    const bool frees = _i < 4, is_batch = kind == 1 || kind == 2;
+    s_limit_keys (3);
+    s_world->renews = true;
+    cross_call_t *call = cross_world_call (s_world, writes[kind].operation, writes[kind].body);
+    call->home = 2;
+    cross_world_send (s_world, 1, call);
+    cross_world_run (s_world, 0);
+    ck_assert (call->is_pending);
+    ck_assert_uint_eq (s_node (s_two, "b.k")->version, 1);
+    if (frees) {
+        ck_assert_int_eq (kv_apply_text (s_two, DTKV_REMOTE_SET, "[<[3 'b.n' 0 0]>]"), 0);
+    }
+    for (uint32_t group = 2; group <= 3; group++) {
+        ck_assert_uint_eq (s_world->count, 0);
+        cross_coordinator_renewed (s_world->nodes[1].coordinator, group, s_world->renewing[group]);
+        cross_world_run (s_world, 0);
+    }
+    ck_assert_int_eq (call->code, frees || is_batch ? 0 : DTKV_OVER_QUOTA);
+    ck_assert_int_eq (s_node (s_two, "b.l") != NULL, frees);
+    ck_assert_uint_eq (s_node (s_two, "b.k")->version, 1 + (is_batch || (frees && kind > 0)));
+}
+END_TEST
+
+static const char *s_sources (kv_fixture_t *group, uint32_t kind, const char *path, uint32_t count)
+{
+    dt_buffer_clear (&group->reply);
+    msgpack_write_array (&group->reply, 3 * count);
+    dtkv_exchange_sources (dtkv_store_tree (group->store), kind,
+                           (msgpack_slice_t){(const uint8_t *) path, strlen (path)}, &group->reply);
+    ck_assert (count > 0 || group->reply.bytes == 1);
+    return kv_reply (group);
+}
+
+START_TEST (a_renewal_follows_only_the_links_of_its_quota_and_never_turns_back)
+{
+    s_limit_keys (3);
+    ck_assert_str_eq (s_sources (s_two, DTKV_SOURCES_OF_WRITE, "b.k", 1), "[0 3 \"b.n\"]");
+    ck_assert_str_eq (s_sources (s_two, DTKV_LINK_USAGE, "b", 1), "[0 3 \"b.n\"]");
+    ck_assert_str_eq (s_sources (s_two, DTKV_LINK_BOUND, "b.n", 0), "[]");
+    ck_assert_str_eq (s_sources (s_three, DTKV_SOURCES_OF_WRITE, "b.n.k", 1), "[1 2 \"b.n\"]");
+    ck_assert_str_eq (s_sources (s_three, DTKV_SOURCES_OF_WRITE, "b", 1), "[1 2 \"b.n\"]");
+    ck_assert_str_eq (s_sources (s_three, DTKV_SOURCES_OF_WRITE, "c.k", 0), "[]");
+    ck_assert_str_eq (s_sources (s_three, DTKV_LINK_USAGE, "b.n", 0), "[]");
+}
+END_TEST
+
+START_TEST (a_directory_above_a_mount_point_is_told_why_it_gets_no_time_to_live)
+{
+    ck_assert_int_eq (s_do_in_two (PROTOCOL_MKDIR_TEMP, "['b' 1000 512]"), DTKV_MOUNT_POINT);
+    ck_assert_ptr_nonnull (strstr (s_world->calls[0].text, "move-subtree PATH --to parent"));
+}
+END_TEST
+
+START_TEST (a_running_move_refuses_no_compare_and_set_on_its_directory)
+{
+    MUST (s_one, SUBTREE_MOVE, "['a' 3 0 7]");
+    EXPECT (COMPARE_AND_SET, "['a' 0 nil 'x']", CAS_MISMATCH);
+    EXPECT (COMPARE_AND_SET, "['a' 0 'x' nil]", CAS_MISMATCH);
+    EXPECT (COMPARE_AND_SET, "['a' 1 1 nil]", BUSY);
+    MUST (s_one, SUBTREE_CANCEL, "[7]");
 }
 END_TEST
 
@@ -373,6 +450,10 @@ int main (void)
     tcase_add_loop_test (tcase, only_a_removal_below_the_quota_makes_space_in_it, 0, 4);
     tcase_add_test (tcase, parts_share_what_a_quota_has_left);
     tcase_add_test (tcase, no_group_takes_more_than_the_whole_quota);
+    tcase_add_loop_test (tcase, a_quota_refuses_only_after_the_figures_have_been_renewed, 0, 8);
+    tcase_add_test (tcase, a_renewal_follows_only_the_links_of_its_quota_and_never_turns_back);
+    tcase_add_test (tcase, a_directory_above_a_mount_point_is_told_why_it_gets_no_time_to_live);
+    tcase_add_test (tcase, a_running_move_refuses_no_compare_and_set_on_its_directory);
     tcase_add_loop_test (tcase, a_guard_in_any_group_fences_all_of_them, 0, 3);
     tcase_add_loop_test (tcase, a_digest_notices_any_change_in_any_group, 0, 5);
     tcase_add_test (tcase, a_mounted_group_gets_the_message_of_a_patch);

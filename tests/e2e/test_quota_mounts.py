@@ -192,6 +192,18 @@ def test_the_news_of_a_full_quota_crosses_two_mount_points(workspace: Workspace)
     _wait(node.ctl, OVER_QUOTA, "app.new")
 
 
+def test_space_that_one_group_frees_can_be_used_in_another_at_once(workspace: Workspace) -> None:
+    node = _nest(workspace)
+    node.ctl("mount", "app.y", "3")
+    node.ctl("put", "app.k", "")
+    _wait(node.ctl, OVER_QUOTA, "app.x.n.new", "app.y.new")
+    ring = ["app.k", "app.x.n.k", "app.y.k", "app.x.k", "app.y.k", "app.x.n.k", "app.k"]
+    for old, new in zip(ring, ring[1:]):
+        _wait(node.ctl, OVER_QUOTA, new)
+        node.ctl("rm", old)
+        node.ctl("put", new, "")
+
+
 def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
     world = World(workspace)
     for node, group in ((4, "6"), (5, "7")):

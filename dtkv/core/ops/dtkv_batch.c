@@ -67,8 +67,8 @@ static void s_foresee (const dtkv_context_t *self, dtkv_request_t items)
     dtkv_table_prefetch_many (&self->tree->table, hashes, FORESEEN_ITEMS);
 }
 
-// Carry out items up to the end, or up to the first failure if `stop`. Returns that failure's code
-// and sets *failed to its number.
+// Carry out items up to the end, or up to the first failure if `stop` or if it needs new figures about
+// a quota. Returns that failure's code and sets *failed to its number.
 static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn *run_item,
                   bool stop, uint32_t *failed)
 {
@@ -89,7 +89,7 @@ static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn
                            dtkv_cost_of_item (bytes_left - msgpack_cursor_left (&items.items)));
         dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
         self->body->data[place] = (uint8_t) code;
-        if (stop && s_failed (code)) {
+        if (stop ? s_failed (code) : code == DTKV_OVER_QUOTA && self->needs_figures && *self->needs_figures) {
             *failed = i;
             return code;
         }
@@ -111,13 +111,14 @@ static int s_batch (dtkv_context_t *self, const dtkv_request_t *request, s_item_
 {
     uint32_t failed = 0;
     dtkv_bound_reply (self);
-    if (!(request->flags & PROTOCOL_FLAG_ATOMIC)) {
+    const bool is_atomic = request->flags & PROTOCOL_FLAG_ATOMIC;
+    if (!is_atomic && !(self->needs_figures && request->has_values)) {
         return s_run (self, request, run_item, false, &failed);
     }
     size_t start = self->body->bytes;
     if (self->tree->undo) {
         // Inside a transaction, which takes everything back if this fails.
-        const int code = s_run (self, request, run_item, true, &failed);
+        const int code = s_run (self, request, run_item, is_atomic, &failed);
         if (code != DTKV_SUCCESS && self->part) { // The batch may be the whole part.
             self->part->failed_item = failed;
             self->body->bytes = start;
@@ -127,7 +128,7 @@ static int s_batch (dtkv_context_t *self, const dtkv_request_t *request, s_item_
     }
     dtkv_undo_t undo = {0};
     self->tree->undo = &undo;
-    int code = s_run (self, request, run_item, true, &failed);
+    int code = s_run (self, request, run_item, is_atomic, &failed);
     self->tree->undo = NULL;
     if (code == DTKV_SUCCESS) {
         dtkv_undo_commit (&undo);

@@ -38,7 +38,7 @@ enum {
     DTKV_CROSS_PUBLISHES = 8,        // This group's part may append messages.
     DTKV_CROSS_WHOLE = 16,           // DECIDE: the request is applied as if the client had sent it.
     DTKV_CROSS_GIVES_UP = 32,        // With the flag before: SPANS_GROUPS is the client's answer.
-    DTKV_CROSS_STRICT = 64,          // See dtkv_meters.h.
+    DTKV_CROSS_STRICT = 64,          // A quota's refusal is final. See dtkv_meters.h.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
 };
@@ -92,7 +92,7 @@ typedef enum {
     DTKV_VERDICT_FENCED,     // The transaction has been aborted, and may start again.
     DTKV_VERDICT_ENDED, // Nothing is to be committed. The entry's code and `reply` are the answer.
     DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
-    DTKV_VERDICT_EXCEEDS,   // The parts together exceed a quota. A strict attempt has to follow.
+    DTKV_VERDICT_EXCEEDS,   // The request seems to exceed a quota. A strict attempt has to follow.
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 

@@ -252,6 +252,66 @@ bool dtkv_exchange_answer (const dtkv_tree_t *tree, uint32_t asker, const dtkv_l
     return false;
 }
 
+typedef struct {
+    const dt_ranked_t *known;
+    msgpack_slice_t path; // A link at this path is not a source of the answer about it.
+    dt_buffer_t *links;
+    uint32_t count;
+} s_sources_t;
+
+static void s_add_source (s_sources_t *self, const dtkv_link_t *link)
+{
+    if (self->count < DTKV_SOURCES_MAX && dtkv_slice_compare (link->path, self->path) != 0) {
+        msgpack_write_uint (self->links, link->kind);
+        msgpack_write_uint (self->links, link->group);
+        msgpack_write_bin (self->links, link->path.data, (uint32_t) link->path.bytes);
+        self->count++;
+    }
+}
+
+static bool s_is_before (const void *records, const void *link)
+{
+    return dtkv_link_compare (&((const dtkv_remotes_t *) records)->items->link, link) < 0;
+}
+
+// Those at and below `top`. The bounds at `top` are not, because they come with the quotas above.
+static void s_add_sources_below (s_sources_t *self, dtkv_link_kind_t kind, msgpack_slice_t top)
+{
+    const dtkv_link_t first = {kind, kind == DTKV_LINK_BOUND ? UINT32_MAX : 0, top};
+    size_t at = dt_ranked_search (self->known, s_is_before, &first, NULL);
+    for (const dtkv_remotes_t *records;
+         self->count < DTKV_SOURCES_MAX && (records = dt_ranked_at (self->known, at)); at++) {
+        const dtkv_link_t *link = &records->items->link;
+        if (link->kind != kind ||
+            !dtkv_path_is_below (link->path.data, link->path.bytes, top.data, top.bytes)) {
+            return;
+        }
+        s_add_source (self, link);
+    }
+}
+
+void dtkv_exchange_sources (const dtkv_tree_t *tree, uint32_t kind, msgpack_slice_t path,
+                            dt_buffer_t *links)
+{
+    const bool is_write = kind == DTKV_SOURCES_OF_WRITE;
+    s_sources_t sources = {&tree->remotes.items, {path.data, is_write ? 0 : path.bytes}, links, 0};
+    msgpack_slice_t top = path;
+    const dtkv_link_t *last = NULL;
+    const dtkv_quota_t *quota =
+        kind == DTKV_LINK_USAGE ? NULL : dtkv_quotas_above (&tree->quotas, path.data, path.bytes);
+    for (; quota; quota = quota->above) {
+        top.bytes = quota->path_bytes;
+        if (quota->bound && (!last || dtkv_link_compare (last, &quota->bound->link) != 0)) {
+            last = &quota->bound->link;
+            s_add_source (&sources, last);
+        }
+    }
+    s_add_sources_below (&sources, DTKV_LINK_USAGE, top);
+    if (is_write) {
+        s_add_sources_below (&sources, DTKV_LINK_BOUND, path);
+    }
+}
+
 void dtkv_question_take (dtkv_question_t *self, msgpack_slice_t records)
 {
     bool is_sound = dtkv_remotes_read (&self->answer, records.data, records.bytes);

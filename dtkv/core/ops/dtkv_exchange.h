@@ -61,6 +61,14 @@ void dtkv_exchange_deinit (dtkv_exchange_t *self);
 bool dtkv_exchange_answer (const dtkv_tree_t *tree, uint32_t asker, const dtkv_link_t *asked,
                            dt_buffer_t *records);
 
+// Append the links whose records go into what a group says about a path, up to DTKV_SOURCES_MAX of them.
+// Each is its kind, its group and its path. `kind` is that of a neighbour's question, or
+// DTKV_SOURCES_OF_WRITE for the judgement of writes at and below the path. Following the links from group
+// to group comes to an end, because it leads up through bounds, and then only down.
+enum { DTKV_SOURCES_OF_WRITE = DTKV_LINK_BOUND + 1, DTKV_SOURCES_MAX = 64 };
+void dtkv_exchange_sources (const dtkv_tree_t *tree, uint32_t kind, msgpack_slice_t path,
+                            dt_buffer_t *links);
+
 // Take the answer to a question. One that is malformed or about another link is ignored.
 void dtkv_question_take (dtkv_question_t *self, msgpack_slice_t records);
 

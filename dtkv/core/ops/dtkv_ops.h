@@ -32,6 +32,9 @@ typedef struct {
     uint64_t removals_left; // nodes the request may still remove recursively
     uint64_t ranged_left;   // values of ranges it may still remove
     uint64_t work_ms_max;   // Of a transaction or patch (dtkv_work_limit); 0: no limit.
+    // If it is not NULL, a refusal by a quota that spans groups sets it. The write must then change
+    // nothing and end with DTKV_OVER_QUOTA, because it is repeated with new figures (ADR 0037).
+    bool *needs_figures;
     bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
     bool has_wall_timers;    // A timer that is given a time keeps it, instead of a delay (ADR 0065).
     bool has_corrections;    // As in dtkv_agreed_t.

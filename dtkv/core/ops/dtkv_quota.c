@@ -85,9 +85,17 @@ static inline uint64_t s_kept (const dtkv_context_t *self, const dtkv_quota_t *q
                     : 0;
 }
 
+static void s_note_refusal (const dtkv_context_t *self, const dtkv_quota_t *quota)
+{
+    if (self->needs_figures && quota->spans) {
+        *self->needs_figures = true;
+    }
+}
+
 static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used,
                      bool is_publish)
 {
+    s_note_refusal (self, quota);
     dt_buffer_t *why = self->why;
     int reason = is_publish ? PROTOCOL_REASON_MESSAGE_QUOTA : PROTOCOL_REASON_KEY_QUOTA;
     if (why) {
@@ -262,6 +270,7 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
         }
         if (growth.nodes > 0 &&
             dtkv_share_judge_keys (self, quota, used.keys + (uint64_t) growth.nodes)) {
+            s_note_refusal (self, quota);
             return DTKV_OVER_QUOTA;
         }
     }
