@@ -213,11 +213,8 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.caller = hold->home != store->group_id ? &self->caller : NULL;
-    const dtkv_session_t *own = part.caller
-                                    ? NULL
-                                    : dtkv_session_for (&store->sessions, self->step.session_id,
-                                                        store->cluster_time_ms, store->who);
-    context.session = own ? own->id : self->caller.session;
+    context.session =
+        part.caller ? self->caller.session : dtkv_store_own_session (store, &self->step);
     part.is_untried = operation != PROTOCOL_GUARDED && !dtkv_part_can_try (operation);
     dtkv_recording_skip (&store->tree);
     int code = part.is_untried
@@ -390,6 +387,7 @@ static int s_prepare (s_self_t *self, dt_buffer_t *reply)
     if (store->tree.migration.is_used && !(self->step.flags & DTKV_CROSS_ONLY_HOLDS)) {
         dt_entry_t write = *self->entry;
         write.operation = operation;
+        write.session_id = dtkv_store_own_session (store, &self->step);
         code = dtkv_migrate_admit (&store->mover, &write, &request);
     }
     if (code == 0) {
@@ -726,10 +724,14 @@ static int s_decide_whole (s_self_t *self, dt_buffer_t *reply)
     write.payload = self->step.body.data;
     write.payload_bytes = (uint32_t) self->step.body.bytes;
     store->crossing = NULL;
+    store->has_new_figures = self->meters.is_strict;
     const int code = dtkv_store_write (store, &write, reply);
+    store->has_new_figures = false;
     store->crossing = self;
     if (store->obstacle == RAFT_OBSTACLE_HELD) {
         self->verdict.kind = DTKV_VERDICT_BLOCKED;
+    } else if (store->obstacle == RAFT_OBSTACLE_FIGURES) {
+        self->verdict.kind = DTKV_VERDICT_EXCEEDS;
     } else if (store->obstacle == RAFT_OBSTACLE_SPANS && (self->step.flags & DTKV_CROSS_GIVES_UP)) {
         store->obstacle = RAFT_OBSTACLE_NONE;
     } else if (store->obstacle == RAFT_OBSTACLE_SPANS || store->obstacle == RAFT_OBSTACLE_SESSION) {
