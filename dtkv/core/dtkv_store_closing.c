@@ -140,7 +140,7 @@ static bool s_is_promised (const dtkv_store_t *self, const dtkv_cross_step_t *st
 {
     const dtkv_holds_t *holds = &self->tree.holds;
     bool is_promised = false;
-    for (size_t at = 0; !is_promised && at < dt_ranked_count (&holds->items); at++) {
+    for (size_t at = 0; !is_promised && at < holds->items.count; at++) {
         const dtkv_hold_t *hold = dtkv_holds_at (holds, at);
         if (hold->home == step->home) {
             dtkv_caller_t caller = {0};

@@ -905,7 +905,7 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
 
 void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint64_t id)
 {
-    s_transaction_t *transaction = s_find (&self->transactions, id);
+    s_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
     if (transaction) {
         const size_t at = s_part_in (transaction, group);
         dt_assert (at < transaction->count);
