@@ -261,8 +261,6 @@ export class Core {
     if (!this.#isStranded(call)) return false;
     this.places.forget(call.group);
     if (call.maybe && call.request.write) return false;
-    call.queue?.delete(call);
-    call.queue = undefined;
     this.#hop(call, 0);
     return true;
   }
@@ -429,7 +427,7 @@ export class Core {
         if (this.#moved(call, reply)) return;
         break;
       case codes.SPANS_GROUPS:
-        if (!call.led && this.#misled(call)) return;
+        if (!call.led && this.misled(call)) return;
         break;
       case codes.SESSION_UNKNOWN:
         if (!session) break;
@@ -468,7 +466,7 @@ export class Core {
       ++call.attempts > 2 * this.nodes.links.size
     ) {
       // No node knows the group, so it cannot say what an earlier attempt did.
-      if ((call.maybe && call.request.write) || !this.#misled(call)) this.#finish(call, reply);
+      if ((call.maybe && call.request.write) || !this.misled(call)) this.#finish(call, reply);
     } else if (leader?.up && leader !== link) {
       this.nodes.prefer(call.group, leader);
       // Two nodes that name each other are not asked in a tight loop.
@@ -490,7 +488,7 @@ export class Core {
   }
 
   /** The remembered mount points that led to the call's group may be out of date. False: none did. @param {Call} call */
-  #misled(call) {
+  misled(call) {
     const { session, group } = call.request;
     if (session || group || call.group === this.home || call.hops > HOPS_AT_ONCE) return false;
     this.places.forget(call.group);
@@ -500,6 +498,8 @@ export class Core {
 
   /** Start again in another group. @param {Call} call @param {number} group 0: where its paths are known to live */
   #hop(call, group) {
+    call.queue?.delete(call);
+    call.queue = undefined;
     call.session?.release(call);
     call.session = undefined;
     // Had a lost attempt been carried out, its session would have answered with the stored reply.

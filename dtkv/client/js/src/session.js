@@ -150,8 +150,11 @@ export class Session {
       this.#opening = undefined;
       this.core.alarms.cancel(doubt);
       if (!reply || reply.code) {
-        if (reply?.code === codes.UNKNOWN_GROUP) this.core.places.forget(this.group);
-        for (const call of this.#queue) this.core.settle(call, error, reply);
+        const isGone = reply?.code === codes.UNKNOWN_GROUP;
+        if (isGone) this.core.places.forget(this.group);
+        for (const call of [...this.#queue]) {
+          if (!isGone || !this.core.misled(call)) this.core.settle(call, error, reply);
+        }
         if (this.over) this.#closed();
         return;
       }

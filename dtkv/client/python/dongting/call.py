@@ -111,6 +111,9 @@ class Call:
                 if refusal:  # this call may have more time than the attempt to open a session had
                     reply, self.session = refusal, None
                     pause = self._pause() if is_outage(refusal) else None
+                    if pause is None and refusal.code == UNKNOWN_GROUP:
+                        self.strangers = engine.links.count()  # the session has asked them all
+                        pause = self._sent_on(refusal)
                 else:
                     pause = self._judge(reply)
                 if self._is_remembered() and (reply is None or reply.code in UNSERVED):
