@@ -168,6 +168,14 @@ static bool s_is_in_gap (const watch_stream_t *stream, const dtkv_gap_t *gap, in
     return false;
 }
 
+// The entry that has taken a watched path away may have no event at that path, but it stops the stream.
+static bool s_has_left (const dtkv_watches_t *self, const watch_stream_t *stream)
+{
+    const watch_place_t *place = stream->parts && stream->first ? stream->first->place : NULL;
+    return place && stream->parts->items->is_top && stream->parts->items->is_own &&
+           dtkv_mounts_above (&self->view.mounts, place->path, place->path_bytes);
+}
+
 void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bool has_new_mounts)
 {
     const dtkv_history_t *history = &self->view.mirror.history;
@@ -193,6 +201,9 @@ void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bo
         }
         if (has_new_mounts) {
             watch_sweep_begin (self, stream, WATCH_SWEEP_MOUNTS);
+        }
+        if (has_new_mounts && self->heard < history->next && s_has_left (self, stream)) {
+            s_wake (self, stream, self->heard, true);
         }
         if (has_lost || (block->gap && s_is_in_gap (stream, block->gap, &gap_steps))) {
             watch_lag (self, stream);
