@@ -206,6 +206,28 @@ def test_a_restore_crosses_mount_points(workspace: Workspace) -> None:
     check("group 3" in node.ctl("snapshot", "status", plain, code=9).err, "it is named")
 
 
+def test_a_restore_removes_the_mounted_directories_that_the_backup_lacks(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1,2,3")
+    node.ctl("put", "-p", "app.old", "1")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    for path in ("app.new.a.b.k", "app.held.k", "app.limited.k"):
+        node.ctl("put", "-p", path, "1")
+    node.ctl("put", "app.held.temporary", "1", "--ttl", "1h")
+    node.ctl("quota", "set", "app.limited", "--keys", "9")
+    for path, group in (("new.a", "2"), ("new.a.b", "3"), ("held", "2"), ("limited", "2")):
+        node.ctl("move-subtree", f"app.{path}", "--to", group)
+    restore = ("backup", "restore", folder, "app")
+    check_equal(node.ctl(*restore, "--keep-new", "--dry-run").lines, [])
+    gone = "held.k limited. limited.k new. new.a. new.a.b. new.a.b.k".split()
+    check_equal(sorted(node.ctl(*restore, "--dry-run").lines), [f"- app.{path}" for path in gone])
+    said = node.ctl(*restore, "--yes", code=1).err
+    check("app.limited is not in the backup, but could not be removed" in said, said)
+    check_equal(node.ctl("ls", "-R", "app").lines, ["held.", "held.temporary", "limited.", "old"])
+
+
 def test_a_restore_follows_mount_points_that_have_changed(workspace: Workspace) -> None:
     old = _sharded(workspace)
     old.ctl("--group", "4", "put", "own", "1")

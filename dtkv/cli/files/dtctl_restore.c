@@ -66,10 +66,11 @@ static void s_show_keys (s_command_t *self, const restore_part_t *part)
     static const char *const names[] = {"", "remove", "set", "create"};
     for (size_t i = 0; i < part->plan.count; i++) {
         const restore_step_t *step = &part->plan.steps[i];
-        if (step->kind != RESTORE_NOTHING) {
-            dtctl_show_change_in (self->ctl, marks[step->kind], names[step->kind],
-                                  restore_step_path (&self->restore, part, step), step->directory,
-                                  part->names_group ? part->group : 0);
+        const restore_kind_t kind = step->goes_last ? RESTORE_REMOVE : step->kind;
+        if (kind != RESTORE_NOTHING) {
+            dtctl_show_change_in (
+                self->ctl, marks[kind], names[kind], restore_step_path (&self->restore, part, step),
+                step->directory || step->is_mount, part->names_group ? part->group : 0);
         }
     }
 }

@@ -22,6 +22,7 @@
 typedef struct {
     uint32_t group;
     bool names_group; // The path alone does not say where the subtree is.
+    bool is_unsaved;  // It is a mounted directory that the backup lacks, and is to go.
     dt_buffer_t path; // Of the subtree in the cluster.
     restore_plan_t plan;
     size_t beside; // So many last steps give a single key its type. Their paths are not relative.
@@ -84,9 +85,10 @@ typedef struct {
     uint64_t topics, replaced; // How many items are topics, and how many of those exist.
     uint64_t messages;         // The sum over the items.
 
-    uint64_t left_out;  // Saved keys and topics that something in the cluster is in the way of.
-    bool is_incomplete; // A group, topic or feed's source is left out, as a note has said.
-    dt_buffer_t path;   // For restore_step_path.
+    uint64_t left_out; // Saved keys and topics that something in the cluster is in the way of.
+    bool
+        is_incomplete; // A group, topic or feed's source is left out, or a removal, as a note has said.
+    dt_buffer_t path; // For restore_step_path.
 } restore_t;
 
 // Compare the backup with the cluster, and fill `parts` and `items`. This changes nothing.

@@ -55,6 +55,12 @@ void restore_obstacles_tell (restore_t *self);
 // part has been written, or has what the item replaces.
 int restore_obstacles_check_item (restore_t *self, const restore_topic_t *item, bool is_topic);
 
+// Once all parts are planned, plan the removal of the mounted directories that the backup lacks.
+void restore_mounts_plan (restore_t *self);
+
+// Carry that out, after all parts have been written. A refusal only makes the restore incomplete.
+int restore_mounts_remove (restore_t *self);
+
 // Correct the steps of a part so that every key ends with the right type.
 int restore_types_plan (restore_t *self, restore_part_t *part, const restore_piece_t *piece);
 

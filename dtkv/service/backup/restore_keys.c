@@ -98,6 +98,8 @@ int restore_keys_add (restore_t *self, const restore_piece_t *piece, const dtkv_
     self->parts = dt_realloc (self->parts, (self->parts_count + 1) * sizeof *self->parts);
     restore_part_t *part = &self->parts[self->parts_count++];
     *part = (restore_part_t){.group = piece->group, .names_group = piece->is_separate};
+    part->is_unsaved = !piece->top && !piece->is_saved_mount && !self->keeps_new &&
+                       backup_reader_has_manifest (self->reader);
     dt_buffer_append (&part->path, piece->to.data, piece->to.bytes);
     restore_plan_init (&part->plan, top, piece->from.bytes == 0 || piece->to.bytes == 0,
                        self->keeps_new);
@@ -413,5 +415,5 @@ int restore_write_keys (restore_t *self)
     for (size_t i = 0; rc == 0 && !is_done && i < self->parts_count; i++) {
         rc = s_write_part (self, &self->parts[i]);
     }
-    return rc;
+    return rc ? rc : restore_mounts_remove (self);
 }

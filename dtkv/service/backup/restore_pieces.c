@@ -587,6 +587,7 @@ int restore_plan (restore_t *self)
     int rc = s_plan_tree (&job, first, self->root);
     rc = rc || !self->wants_all ? rc : s_plan_other_groups (&job, first);
     if (rc == 0) {
+        restore_mounts_plan (self);
         s_tell_left (&job);
         restore_obstacles_tell (self);
     }

@@ -184,6 +184,7 @@ static void s_stay (restore_plan_t *self, dt_bytes_t path, const dt_node_t *node
     restore_step_t *step = restore_plan_add (self, RESTORE_NOTHING, path.data, path.bytes);
     s_see (step, path, node);
     step->stays = true;
+    step->is_mount = node->flags & DT_NODE_MOUNT;
     step->value = dt_bytes (step->owned, step->is_types ? step->old_bytes : 0);
     s_note (&self->stays, path.data, path.bytes, &self->has_stays);
     while (self->above_count > 0) {

@@ -27,6 +27,8 @@ typedef struct {
     bool directory;    // that comes or goes
     bool replaces;     // comes in the place of what the step before removes
     bool stays;        // What is there is not compared with the backup.
+    bool is_mount;     // What stays is a mount point.
+    bool goes_last;    // It is removed after all, once the mount points below it have gone.
     bool is_types;     // It is about a `%types` key that is there.
     bool is_rewritten; // Such a key may be changed by a removal next to it, so it is written later.
     size_t path_at;    // in paths
