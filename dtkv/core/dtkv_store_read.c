@@ -44,6 +44,13 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
            (is_sharded && request->scan.index > self->applied_index + PROTOCOL_INDEX_DISTANCE / 16);
 }
 
+static int s_refuse_to_come (const dtkv_store_t *self)
+{
+    return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
+                        "the index is in the future, or belongs to another group than this path; "
+                        "use an index from a read or write at this path");
+}
+
 // Refuse a read of the past at an index that another group has given out. Returns 0 or the code.
 static int s_judge_index (const dtkv_store_t *self, uint16_t operation,
                           const dtkv_request_t *request)
@@ -119,7 +126,7 @@ static uint16_t s_skip_quiet_past (const dtkv_store_t *self, uint16_t operation,
 static bool s_answers_past (const dtkv_store_t *self, uint16_t *operation, dtkv_request_t *request,
                             dt_buffer_t *reply, int *code)
 {
-    *code = s_is_to_come (self, *operation, request) ? DTKV_CLIENT_REQ_ERROR
+    *code = s_is_to_come (self, *operation, request) ? s_refuse_to_come (self)
             : self->tree.migration.is_used           ? s_judge_index (self, *operation, request)
                                                      : 0;
     if (*code == 0 && *operation == PROTOCOL_GET_AT &&

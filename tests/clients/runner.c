@@ -140,6 +140,8 @@ static const struct {
     {"open", call_open, NULL},
     {"close", call_close, NULL},
     {"get", NULL, call_get},
+    {"get_at", NULL, call_get_at},
+    {"describe", NULL, call_describe},
     {"put", NULL, call_put},
     {"put_temp", NULL, call_put_temp},
     {"mkdir", NULL, call_mkdir},

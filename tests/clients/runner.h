@@ -94,6 +94,8 @@ bool runner_add_topic_item (dt_txn_t *txn, dt_bytes_t path, const json_t *item);
 int call_open (call_t *self);
 int call_close (call_t *self);
 int call_get (call_t *self, dt_bytes_t path);
+int call_get_at (call_t *self, dt_bytes_t path);
+int call_describe (call_t *self, dt_bytes_t path);
 int call_put (call_t *self, dt_bytes_t path);
 int call_put_temp (call_t *self, dt_bytes_t path);
 int call_mkdir (call_t *self, dt_bytes_t path);

@@ -4,6 +4,7 @@
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
+#include "dtkv/client/dt_client_past.h"
 #include "tests/clients/runner.h"
 
 enum { ITEMS_MAX = 10000 }; // of a batch
@@ -20,6 +21,35 @@ int call_get (call_t *self, dt_bytes_t path)
         runner_give (self, "session", runner_digits (node.meta.owner_session));
     }
     return runner_end (self, &result, code);
+}
+
+int call_get_at (call_t *self, dt_bytes_t path)
+{
+    dt_result_t *result;
+    dt_node_t node;
+    const uint64_t index = runner_number (runner_argument (self, "at"));
+    int code = dt_client_get_at (self->client, path, index, &self->options, &result);
+    const bool exists = !code && dt_result_node (result, &node);
+    runner_give (self, "value", exists ? runner_value (&node) : json_null ());
+    return runner_end (self, &result, code == DT_NOT_FOUND ? DT_SUCCESS : code);
+}
+
+int call_describe (call_t *self, dt_bytes_t path)
+{
+    json_t *items = json_array ();
+    self->options.flags |= DT_META;
+    dt_list_t *list = dt_list_open (self->client, path, 0, &self->options);
+    dt_list_item_t item;
+    int code;
+    while (!(code = dt_list_next (list, &item))) {
+        json_array_append_new (items, json_pack ("[o, b, I]", runner_text (item.name),
+                                                 (item.node.flags & DT_NODE_TOPIC) != 0,
+                                                 (json_int_t) item.node.meta.child_version));
+    }
+    code = dt_list_done (list) ? DT_SUCCESS : code;
+    dt_list_close (&list);
+    runner_give (self, "items", items);
+    return code;
 }
 
 int call_put (call_t *self, dt_bytes_t path)

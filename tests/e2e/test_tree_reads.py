@@ -5,6 +5,7 @@ import random
 
 import lib
 from lib import Node, Ran, Workspace, check, check_equal
+from test_backup_moves import MOUNT, _call
 from test_console import Http
 
 DIRECTORIES = ("", ".a", ".a.x", ".b")
@@ -96,8 +97,8 @@ def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
     created = ["+ app.l.", "+ app.n.", *(f"+ {key}" for key in keys)]
     expected = sorted([*created, "- app.m.old"], key=lambda line: line[2:])
     check_equal(_run(node, f"diff -k app {index}").lines, expected)
-    _says(_run(node, f"revert app {index}"), "mount points stay")
-    check_equal(_run(node, "ls -R app").lines, ["m.", "m.old", "n."])
+    _run(node, f"revert app {index}")
+    check_equal(_run(node, "ls -R app").lines, ["m.", "m.old"])
 
 
 def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
@@ -210,6 +211,22 @@ def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) ->
                 for item in console.items(f"/v1/{query}&limit={limit}".replace("?&", "?"))
             ]
             check_equal(found, expected, f"{query}, pages of {limit}")
+
+
+def test_a_listing_describes_what_a_mount_point_leads_to(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console="tcp://127.0.0.1:*")
+    _put(node, "app.d.k 1")
+    _run(node, "topic add app.t")
+    for path in ("app.d", "app.t"):
+        _run(node, f"move-subtree {path} --to 2")
+    _call(node, 1, MOUNT, ["app.unknown", 9, 0])
+    index = _run(node, "get app.d -o json").record()["modify_index"]
+    listed, page = _run(node, "ls app -o json"), Http(node).get("/v1/keys/app/").json()
+    for items, field in ((listed.records(), "modify_index"), (page["items"], "index")):
+        check_equal([item.get("topic") for item in items], [None, True, None])
+        check_equal(items[0][field], index)
+    _says(listed, "1 mount points show their own metadata")
+    check_equal(page["unanswered"], 1)
 
 
 if __name__ == "__main__":

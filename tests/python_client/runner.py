@@ -194,6 +194,17 @@ class Client:
             "session": str(node.session),
         }
 
+    async def get_at(self, call: Json) -> Json:
+        return {"value": text(await got(self.options(call).get(data(call["path"]), at=past(call))))}
+
+    async def describe(self, call: Json) -> Json:
+        listing = self.options(call).list(
+            data(call["path"]), recursive=call.get("recursive", False), meta=True
+        )
+        nodes = [node async for node in listing] if hasattr(listing, "__aiter__") else list(listing)
+        skipped = len(call["path"]) + 1
+        return {"items": [[n.path[skipped:], n.is_topic, n.child_version] for n in nodes]}
+
     async def put(self, call: Json) -> Json:
         session = int(call["session"]) if "session" in call else None
         return {

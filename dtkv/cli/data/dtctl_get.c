@@ -61,6 +61,9 @@ void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt
 {
     dtctl_output_t *out = self->out;
     dtctl_output_text (out, "kind", s_kind (top, name, node));
+    if (node->flags & DT_NODE_MOUNT && node->flags & DT_NODE_TOPIC) {
+        dtctl_output_bool (out, "topic", true);
+    }
     const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
     if (with_value && has_value) {
         dtctl_output_bytes (out, "value", node->value.data, node->value.bytes);
@@ -346,11 +349,19 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     dt_list_t *list = range->given
                           ? dt_list_range_open (self->client, path, &range->range, &options)
                           : client_list_open (self->client, path, page, &options);
+    if (flags & DT_META) {
+        client_list_describe_mounts (list);
+    }
     dt_list_item_t item;
     int code = DT_SUCCESS;
     while (limit > 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
         s_list_item (self, path, &item, dt_list_left_ms (list), longer, values);
         limit = dtctl_output_is_unread (self->out) ? 0 : limit - 1;
+    }
+    if (flags & DT_META && client_list_undescribed (list) > 0) {
+        dtctl_complain ("note: %" PRIu32 " mount points show their own metadata, because their "
+                        "groups do not answer",
+                        client_list_undescribed (list));
     }
     rc = s_is_to_come (range, code) ? s_fail_to_come (self, range)
          : limit > 0                ? s_list_end (list, "ls", path, code)

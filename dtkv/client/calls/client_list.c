@@ -19,6 +19,9 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_body.h"
 
+// A listing waits so long for a mounted group, and half as long after each failure.
+enum { DESCRIBE_MS = 2000 };
+
 struct dt_list {
     dt_client_t *client;
     dt_call_options_t options;
@@ -41,6 +44,8 @@ struct dt_list {
     dt_list_t *below;       // what is behind it; NULL: none is entered
     dt_buffer_t groups;     // read from, each once, 4 bytes
     bool passes_keys;       // It comes from client_list_open.
+    uint32_t patience_ms;   // For describing the next mount point; 0: that is not done.
+    uint32_t undescribed;   // The mount points whose groups have not answered.
     bool pauses;            // See client_list_slice.
     bool has_paused;        // It has done so after the present page.
     dt_buffer_t key_mounts; // The names of mount points that lead to a key, each after its length.
@@ -59,6 +64,7 @@ dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_ite
     }
     self->items_max = page_items_max;
     self->left_ms = DT_LEFT_UNKNOWN;
+    client_list_describe_mounts (self);
     return self;
 }
 
@@ -67,7 +73,20 @@ dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page
 {
     dt_list_t *self = dt_list_open (client, path, page_items_max, options);
     self->passes_keys = true;
+    self->patience_ms = 0;
     return self;
+}
+
+void client_list_describe_mounts (dt_list_t *self)
+{
+    const bool crosses =
+        !(self->options.flags & DT_MOUNTS_ONLY) && client_route_crosses (self->client, &self->options);
+    self->patience_ms = crosses ? DESCRIBE_MS : 0;
+}
+
+uint32_t client_list_undescribed (const dt_list_t *self)
+{
+    return self->undescribed + (self->below ? client_list_undescribed (self->below) : 0);
 }
 
 dt_list_t *dt_list_range_open (dt_client_t *client, dt_bytes_t path, const dt_range_t *range,
@@ -143,16 +162,23 @@ static bool s_is_listed (const dt_list_t *self, dt_bytes_t name)
            memcmp (name.data, self->name.data, self->mount_bytes) == 0;
 }
 
-static void s_enter (dt_list_t *self, dt_bytes_t mount)
+// The whole path of a name. The caller frees it.
+static dt_buffer_t s_join (const dt_list_t *self, dt_bytes_t name)
 {
     dt_buffer_t path = {0};
-    dt_call_options_t options = self->options;
-    client_route_leave_group (&options);
     if (self->path.bytes) {
         dt_buffer_append (&path, self->path.data, self->path.bytes);
         dt_buffer_append (&path, ".", 1);
     }
-    dt_buffer_append (&path, mount.data, mount.bytes);
+    dt_buffer_append (&path, name.data, name.bytes);
+    return path;
+}
+
+static void s_enter (dt_list_t *self, dt_bytes_t mount)
+{
+    dt_buffer_t path = s_join (self, mount);
+    dt_call_options_t options = self->options;
+    client_route_leave_group (&options);
     dt_buffer_clear (&self->name);
     dt_buffer_append (&self->name, mount.data, mount.bytes);
     dt_buffer_append (&self->name, ".", 1);
@@ -161,6 +187,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
         dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
     self->below->passes_keys = self->passes_keys;
     self->below->pauses = self->pauses;
+    self->below->patience_ms = self->patience_ms;
     dt_buffer_deinit (&path);
 }
 
@@ -300,6 +327,7 @@ static int s_next_below (dt_list_t *self, dt_list_item_t *item)
         for (size_t at = 0; (name = client_list_next_key_mount (self->below, &at)).bytes;) {
             s_note_key_mount (self, name);
         }
+        self->undescribed += self->below->undescribed;
         dt_list_close (&self->below);
     }
     return code;
@@ -312,12 +340,39 @@ static bool s_is_mount (const dt_list_t *self, const dt_list_item_t *item)
                           : client_places_find (&self->mounts, item->name) != 0;
 }
 
+// Give a mount point the flags and metadata of the directory or topic that it leads to.
+static void s_describe (dt_list_t *self, dt_list_item_t *item)
+{
+    dt_buffer_t path = s_join (self, item->name);
+    dt_call_options_t options = self->options;
+    client_route_leave_group (&options);
+    const uint32_t timeout_ms =
+        options.timeout_ms ? options.timeout_ms : self->client->options.timeout_ms;
+    options.timeout_ms = timeout_ms < self->patience_ms ? timeout_ms : self->patience_ms;
+    options.flags &= DT_META;
+    dt_result_t *result = NULL;
+    dt_node_t found;
+    const int code = dt_client_get (self->client, dt_bytes (path.data, path.bytes), &options, &result);
+    if (code == DT_SUCCESS && dt_result_node (result, &found) && found.flags & DT_NODE_DIRECTORY) {
+        item->node.flags |= found.flags;
+        item->node.meta = found.meta;
+    } else if (code != DT_SUCCESS && code != DT_NOT_FOUND && code != DT_DENIED) {
+        self->patience_ms = (self->patience_ms + 1) / 2;
+        self->undescribed++;
+    }
+    dt_result_free (&result);
+    dt_buffer_deinit (&path);
+}
+
 // The next item of the present page. False: the page has no more.
 static bool s_next_of_page (dt_list_t *self, dt_list_item_t *item)
 {
     while (self->started && client_list_item_next (&self->iterator, item, &self->left_ms)) {
         if (s_is_listed (self, item->name)) {
             continue;
+        }
+        if (item->has_node && self->patience_ms && !self->range.index && s_is_mount (self, item)) {
+            s_describe (self, item);
         }
         if (s_enters_mounts (self) && s_is_mount (self, item)) {
             s_enter (self, item->name);

@@ -19,6 +19,12 @@ dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page
 // *at is 0 at first. The names are valid until the next use of the list.
 dt_bytes_t client_list_next_key_mount (const dt_list_t *self, size_t *at);
 
+// Unlike dt_list_open, that list shows a mount point's own flags and metadata, unless this is called.
+void client_list_describe_mounts (dt_list_t *self);
+
+// How many mount points have kept their own flags and metadata, because their groups did not answer.
+uint32_t client_list_undescribed (const dt_list_t *self);
+
 enum { CLIENT_LIST_PAUSED = -1 }; // No code has this number.
 
 // Call this before the first item, to serve one slice of a long listing. The list then begins after a

@@ -149,7 +149,7 @@ json_t *console_json_key (dt_bytes_t path, bool directory)
 // As dtctl calls them.
 static const char *s_kind (dt_bytes_t path, const dt_node_t *node)
 {
-    if (node->flags & DT_NODE_TOPIC) {
+    if ((node->flags & (DT_NODE_TOPIC | DT_NODE_MOUNT)) == DT_NODE_TOPIC) {
         return topic_part_names[topic_part (path, dt_bytes (NULL, 0), node)];
     }
     bool temporary = node->flags & DT_NODE_TEMPORARY;
@@ -190,6 +190,9 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
 {
     json_t *self = console_json_key (path, console_is_directory (node));
     json_object_set_new (self, "kind", json_string (s_kind (path, node)));
+    if (node->flags & DT_NODE_MOUNT && node->flags & DT_NODE_TOPIC) {
+        json_object_set_new (self, "topic", json_true ());
+    }
     const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
     if (has_value) {
         s_add_number (self, "bytes", node->value.bytes);

@@ -33,6 +33,7 @@ typedef struct {
     dt_buffer_t path;  // Scratch space.
     dt_bytes_t *paths; // Of what has matched, if the nodes are fetched later.
     size_t found;
+    uint32_t unanswered;        // The mount points whose groups did not answer.
     size_t listed, value_bytes; // The bytes of their paths and values.
 } s_page_t;
 
@@ -145,7 +146,7 @@ static bool s_fill (console_call_t *self, s_query_t *query, s_page_t *page, dt_l
             continue;
         }
         looks++;
-        mounts += client_list_is_at_mount (list);
+        mounts += client_list_is_at_mount (list) || item.node.flags & DT_NODE_MOUNT;
         dt_buffer_append (&query->after, item.name.data, item.name.bytes);
         if ((query->match.bytes == 0 || s_matches (query->match, item.name, &page->path)) &&
             !s_add (self, query, &item, page)) {
@@ -173,11 +174,12 @@ static void s_answer (console_call_t *self, const s_query_t *query, const s_page
     console_answer_index (self, page->index);
     dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);
     console_answer_json (self, 200,
-                         json_pack ("{s:o, s:I, s:o, s:O}", "path",
+                         json_pack ("{s:o, s:I, s:o, s:O, s:o*}", "path",
                                     console_json_path (console_call_path (self), true), "index",
                                     (json_int_t) page->index, "next",
                                     next.bytes ? console_json_path (next, false) : json_null (),
-                                    "items", page->items));
+                                    "items", page->items, "unanswered",
+                                    page->unanswered ? json_integer (page->unanswered) : NULL));
 }
 
 static void s_show_page (console_call_t *self, s_query_t *query)
@@ -189,9 +191,11 @@ static void s_show_page (console_call_t *self, s_query_t *query)
                                         (searches || query->recursive ? DT_RECURSIVE : 0u));
     dt_list_t *list = client_list_open (self->client, console_call_path (self),
                                         searches ? ITEMS_MAX : (uint32_t) query->limit, &options);
+    client_list_describe_mounts (list);
     client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
     const bool is_read = s_fill (self, query, &page, list);
     page.index = client_list_index (list);
+    page.unanswered = client_list_undescribed (list);
     dt_list_close (&list);
     const bool lacks_nodes = searches && !query->names && page.found > 0;
     if (is_read && (!lacks_nodes || s_fetch_found (self, query, &page))) {

@@ -56,7 +56,7 @@ console_handler_fn console_list, console_documents_get_types;
 console_handler_fn console_ttl, console_move;
 enum { CONSOLE_RENEW, CONSOLE_SET_TTL, CONSOLE_COPY, CONSOLE_MOVE };
 
-// A page of a recursive list ends at this many mount points, because each costs a request.
+// A page of a list ends at this many mount points, because each costs a request.
 enum { CONSOLE_LISTED_MOUNTS = 256 };
 // An entry of `left_out`: a mounted subtree whose group could not be asked.
 json_t *console_json_left_out (dt_bytes_t path, uint32_t group, int code);

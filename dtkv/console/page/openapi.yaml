@@ -1180,6 +1180,7 @@ components:
           type: string
           enum: [value, directory, temporary, temporary directory, lock, mount point, topic, consumer, partition count,
             feed source, timer directory, producer directory, timer, producer]
+        topic: {type: boolean, description: The mount point leads to a topic.}
         bytes: {type: integer, format: int64}
         version: {type: integer, format: int64}
         index: {type: integer, format: int64, description: 'The log index of the last change, which is also the ETag.'}
@@ -1204,6 +1205,7 @@ components:
         next: {type: string, nullable: true, description: Null on the last page.}
         items: {type: array, items: {$ref: '#/components/schemas/Item'}}
         mounts: {type: array, items: {type: string}, description: Not sent any more. A search covers mounted subtrees.}
+        unanswered: {type: integer, description: 'So many mount points show their own metadata, because their groups do not answer.'}
         count: {type: integer, format: int64}
         types:
           type: object

@@ -30,6 +30,7 @@ import * as protocol from './protocol.js';
 import { Publisher } from './publisher.js';
 import * as queues from './queues.js';
 import { Reader } from './reader.js';
+import { BEFORE_MOVE } from './reasons.js';
 import * as timers from './timers.js';
 import * as topics from './topics.js';
 import { encode, toText } from './wire.js';
@@ -44,6 +45,7 @@ function unlessEmpty(error) {
 }
 
 const COUNT_ATTEMPTS = 5;
+const DESCRIBE_MS = 2000; // a listing waits so long for a mounted group, and half as long after each failure
 const SEMAPHORE = 2;
 const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
 const SESSIONS_HERE = 11; // an option of the protocol
@@ -72,7 +74,6 @@ const within = (name, top) => name === top || name.startsWith(`${top}.`);
 const METHODS = {
   getText: (own, path) => getAs(path, 'UTF-8', own),
   getJson: (own, path) => getAs(path, 'JSON', own),
-  getAt: (own, path, index) => op.getAt(path, index, own),
   getMany: (own, paths) => op.getMany(paths, own),
   exists: (own, path) => exists(path, own),
   stat: (own, path) => op.stat(path, own),
@@ -264,31 +265,56 @@ export class Store extends WithMethods {
     return this.#run((own) => ack(jobs, own), arguments, 1);
   }
 
-  /**
-   * The items of all pages.
-   * @param {(own: any, after?: Uint8Array) => Operation<{ items: any[], next: Uint8Array | null }>} make @param {Options} options
-   */
-  async *#items(make, options) {
-    for (let /** @type {Uint8Array | null | undefined} */ next; next !== null;) {
-      const after = next;
-      const page = await this.#run((own) => make(own, after), [options], 0);
-      yield* unlessAborted(page.items, options.signal);
-      next = page.next;
-    }
-  }
-
   /** One page of a listing, with its index. @param {Path} path @param {ListOptions & { mounts?: boolean }} options @param {Uint8Array} [after] */
   #page(path, options, after) {
     const make = (/** @type {any} */ own) => {
       const { read, ...operation } = op.list(path, own, after);
-      /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number }>['read']} */
+      /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number, listed: any[] }>['read']} */
       const withIndex = (body, code, index, encoding) => ({
         ...read(body, code, index, encoding),
         index,
+        listed: body[0],
       });
       return { ...operation, read: withIndex };
     };
     return this.#run(make, [options], 0);
+  }
+
+  /**
+   * The same, with each mount point described by the directory or topic that it leads to.
+   * @param {Path} path @param {ListOptions} options @param {{ ms: number }} patience @param {Uint8Array} [after]
+   */
+  async #describedPage(path, options, patience, after) {
+    const page = await this.#page(path, options, after);
+    if (options.at) return page;
+    const { signal, stale, timeout = this.#timeout } = elsewhere(options);
+    for (const [place, [, node]] of page.listed.entries()) {
+      if (node?.[0] !== protocol.NODE_MOUNT || toText(node[1]) === '0' || !patience.ms) continue;
+      const item = page.items[place];
+      try {
+        const limit = Math.min(timeout, patience.ms);
+        const found = await this.stat(item.path, { signal, stale, timeout: limit });
+        if (found?.directory) Object.assign(item, options.meta && found);
+        if (found?.topic) item.topic = true;
+      } catch (error) {
+        if (!(error instanceof DongtingError)) throw error;
+        if (error.number === codes.DENIED) continue;
+        patience.ms >>= 1;
+        const what = `a listing shows only the mount point ${JSON.stringify(item.path)}`;
+        this.#client.core.warn?.(`${what}: ${error.message}`);
+      }
+    }
+    return page;
+  }
+
+  /** @param {Path} path @param {ListOptions} options */
+  async *#children(path, options) {
+    const patience = { ms: DESCRIBE_MS };
+    for (let /** @type {Uint8Array | null | undefined} */ after; after !== null;) {
+      const page = await this.#describedPage(path, options, patience, after);
+      yield* unlessAborted(page.items, options.signal);
+      after = page.next;
+    }
   }
 
   /**
@@ -316,10 +342,11 @@ export class Store extends WithMethods {
   async *#subtree(path, options, start = '', entered = '') {
     /** @type {Set<string>} */ const mounts = new Set(); // one that has gone does no harm
     const listed = (/** @type {string} */ name) => entered && within(name, entered);
+    const patience = { ms: DESCRIBE_MS };
     let index = await this.#mounts(path, options, mounts);
     /** @type {Uint8Array | null | undefined} */ let after = start ? Buffer.from(start) : undefined;
     while (after !== null) {
-      const page = await this.#page(path, options, after);
+      const page = await this.#describedPage(path, options, patience, after);
       if (page.index !== index) index = await this.#mounts(path, options, mounts);
       const last = toText(after ?? '');
       const [departed] = [...mounts].filter((name) => within(last, name) && !listed(name)).sort();
@@ -360,7 +387,7 @@ export class Store extends WithMethods {
     if (left === 0) return;
     for await (const item of options.recursive
       ? this.#subtree(path, options)
-      : this.#items((own, after) => op.list(path, own, after), options)) {
+      : this.#children(path, options)) {
       yield item;
       if (--left === 0) return;
     }
@@ -404,18 +431,46 @@ export class Store extends WithMethods {
     throw new DongtingError(codes.BUSY, 'the mount points below the path keep changing');
   }
 
-  /** @type {Interface<any>['diff']} */
-  async *diff(path, from, to) {
-    const options = optionsAt(arguments, 3);
+  /**
+   * What asks for the pages of a diff.
+   * @param {Path} path @param {number} from @param {number | undefined} to @param {Options} options
+   * @returns {import('./past.js').Ask}
+   */
+  #diffing(path, from, to, options) {
     const there = elsewhere(options);
-    const pages = diffPages((part, after) =>
+    return (part, after) =>
       this.#run(
         (own) => diffPart(op.diff(path, from, to, own, after), part),
         [part.path ? there : options],
         0,
-      ),
-    );
+      );
+  }
+
+  /** @type {Interface<any>['diff']} */
+  async *diff(path, from, to) {
+    const options = optionsAt(arguments, 3);
+    const pages = diffPages(this.#diffing(path, from, to, options));
     for await (const page of pages) yield* unlessAborted(page, options.signal);
+  }
+
+  /**
+   * A group has no history of a key from before the key arrived, but a diff follows the key back.
+   * @type {Interface<any>['getAt']}
+   */
+  async getAt(path, index) {
+    try {
+      return await this.#run((own) => op.getAt(path, index, own), arguments, 2);
+    } catch (error) {
+      if (!(error instanceof DongtingError) || error.reason !== BEFORE_MOVE) throw error;
+      const options = optionsAt(arguments, 2);
+      const present = await this.stat(path, options);
+      for await (const [first] of diffPages(this.#diffing(path, index, 0, options))) {
+        if (first?.path === op.text(path)) return first.before;
+        break;
+      }
+      if (present && present.modifyIndex > index) throw error;
+      return present?.value;
+    }
   }
 
   /** @type {Interface<any>['sessionInfo']} */

@@ -183,6 +183,16 @@ const calls = {
     if (!stat) throw new DongtingError(2);
     return { value: text(stat.value), version: String(stat.version), session: String(stat.owner) };
   },
+  async get_at({ path, at, options }, store) {
+    return { value: text((await store.getAt(path, Number(at), options)) ?? null) };
+  },
+  async describe({ path, recursive, options }, store) {
+    const items = [];
+    for await (const item of store.list(path, { ...options, recursive, meta: true })) {
+      items.push([item.name, item.topic ?? false, item.childVersion]);
+    }
+    return { items };
+  },
   async put({ path, value, guard, session, options }, store) {
     const held = guard && { path: bytes(guard[0]), token: Number(guard[1]) };
     const { index } = await store.put(path, bytes(value), {

@@ -15,7 +15,7 @@ from typing import (
     TypeVar,
 )
 
-from . import codes, keep_ttl, operations
+from . import codes, keep_ttl, operations, past, reasons
 from .arguments import Duration, to_ms, to_number, to_seconds
 from .call import PASSING, Call, is_outage
 from .endpoints import to_address
@@ -227,6 +227,8 @@ class Engine:
             finally:
                 for part in parts:
                     part.cancel()
+        if request.operation == operations.GET_AT and reply.reason == reasons.BEFORE_MOVE:
+            reply = await past.get_before_move(self, options, request, reply)
         if reply.code not in request.good:
             raise operations.refusal(reply, operations.blamed(request, reply))
         return request.read(reply)

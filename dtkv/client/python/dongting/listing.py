@@ -11,11 +11,16 @@ from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set
 
 from . import operations as do
 from .arguments import to_number
+from .codes import DENIED, NOT_FOUND
+from .errors import DongtingError
+from .kernel import log
 from .names import Path
 from .operations import Node, Page, Range, to_path, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
+
+DESCRIBE_S = 2.0  # a listing waits so long for a mounted group, and half as long after each failure
 
 
 class Position(NamedTuple):
@@ -76,7 +81,8 @@ class Listing:
         self.nodes: Deque[Node] = deque()
         self._engine = engine
         self._options = options
-        self._recursive, self._values = recursive, values
+        self._recursive, self._values, self._meta = recursive, values, meta
+        self._patience = 0.0 if at else DESCRIBE_S
         self._wanted = None if limit is None else to_number("limit", limit)  # still
         self._mounts: Set[bytes] = set()  # one that has gone does no harm
         self._mounts_as_of = (b"", 0)  # none below this path is missing at this index
@@ -99,6 +105,7 @@ class Listing:
                 self._mounts_as_of = (path, got.at)  # the nodes of a first page say it themselves
             if self._recursive and self._mounts_as_of != (path, got.at):
                 await self._find_mounts(path)
+            await self._describe_mounts(position, got.nodes)
             if self._wanted == 0 or not self._left or self._left[-1] is not position:
                 continue  # another caller fetched this page meanwhile, or the listing was closed
             self._left.pop()
@@ -124,6 +131,29 @@ class Listing:
         reply = await self._engine.do(request, self._options_for(path))
         self._mounts.update(Position(path).join(to_value(item[0])) for item in reply.body[0])
         self._mounts_as_of = (path, reply.at)
+
+    async def _describe_mounts(self, position: Position, nodes: List[Node]) -> None:
+        """Give mount points the flags and metadata of the directories or topics that they lead to."""
+        for number, node in enumerate(nodes):
+            if node.is_mount and node.is_directory and not position.has_listed(to_path(node.path)):
+                nodes[number] = await self._described(node) if self._patience >= 0.001 else node
+                if self._recursive:  # the rest of the page is read again
+                    return
+
+    async def _described(self, mount: Node) -> Node:
+        options = self._options.elsewhere()
+        options = options._replace(timeout=min(options.timeout, self._patience))
+        try:
+            found = await self._engine.do(do.node(mount.path), options)
+        except DongtingError as error:
+            if error.code not in (NOT_FOUND, DENIED):
+                self._patience /= 2
+                log.warning("a listing shows only the mount point %r: %r", mount.path, error)
+            return mount
+        flags = mount.flags | found.flags
+        return (
+            (found if self._meta else mount)._replace(flags=flags) if found.is_directory else mount
+        )
 
     def _enter_departed(self, position: Position) -> bool:
         """If the subtree in which the last page ended has left, list the rest of it first."""
