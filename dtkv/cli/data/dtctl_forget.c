@@ -4,9 +4,11 @@
 
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/service/cluster/admin_index.h"
 
 static int dtctl_forget (dtctl_t *self)
 {
@@ -24,6 +26,9 @@ static int dtctl_forget (dtctl_t *self)
         return rc;
     }
     dt_call_options_t options = dtctl_write_options (self, 0);
+    dtctl_caller_t caller = dtctl_caller (self);
+    const uint32_t owner = self->group == 0 ? admin_index_find_group (&caller.base, index) : 0;
+    options.group = owner ? owner : options.group;
     dt_result_t *result;
     int code = dt_client_forget (self->client, index, &options, &result);
     if (code == DT_CLIENT_REQ_ERROR) {
@@ -52,8 +57,8 @@ static const dtctl_flag_t s_forget_flags[] = {
 
 const dtctl_command_t dtctl_command_forget = {
     "forget", DTCTL_SECTION_HISTORY, "INDEX", "discard the history up to an index (etcd: compact)",
-    "Applies to all nodes of the group. Afterwards, get --at, diff and watch fail if they ask for an\n"
-    "older state. Current keys and values are not affected.\n"
+    "Applies to all nodes of the group that gave out the index. Afterwards, get --at, diff and watch\n"
+    "fail if they ask that group for an older state. Current keys and values are not affected.\n"
     "Kept versions stay. To erase a secret, replace it and use --versions with its path. That\n"
     "erases all earlier values at and below the path, and discards the history up to now.\n"
     "\n"
