@@ -217,10 +217,8 @@
        "dtctl usage shows who uses what")                                                          \
     X (FOREIGN_INDEX, 281, COMPACTED, "the index belongs to another group", SAME, "")              \
     X (BEFORE_MOVE, 282, COMPACTED, "the subtree has changed groups since that index", SAME, NULL) \
-    X (MOUNT_HAS_SETTINGS, 283, MOUNT_POINT, "the mounted directory cannot be removed or renamed", \
-       SAME,                                                                                       \
-       "remove only its contents, or have an operator bring it back first with dtctl "             \
-       "move-subtree PATH --to parent")                                                            \
+    X (MOUNT_HAS_SETTINGS, 283, BUSY, "a mounted directory has to move back before it can go",     \
+       SAME, "try again; if it does not move, dtctl move-subtree PATH --to parent says why")       \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
        "dtctl transactions shows which group must come back, and what to do if it is lost")
 

@@ -15,6 +15,7 @@
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_meters.h"
+#include "dtkv/core/ops/dtkv_return.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/ops/dtkv_transact.h"
@@ -144,6 +145,7 @@ static void s_part_deinit (dtkv_part_t *part)
     dt_buffer_deinit (&part->answers);
     dt_buffer_deinit (&part->refusals);
     dt_buffer_deinit (&part->findings);
+    dt_buffer_deinit (&part->returning);
 }
 
 // --- PREPARE ---------------------------------------------------------------------------------------
@@ -221,6 +223,7 @@ static int s_try (s_self_t *self, dtkv_hold_t *hold, const dtkv_request_t *reque
                               (writes && wants_meta && s_names_index (&tried, self->entry->index)),
                           .answers = s_slice (&part.answers),
                           .changed = s_slice (&changed),
+                          .returning = s_slice (&part.returning),
                           .readings = s_slice (&self->readings),
                           .reply = part.is_untried ? (msgpack_slice_t){&nil, 1} : s_slice (&tried)},
             reply);
@@ -447,6 +450,7 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
     dt_buffer_clear (&decision->reply);
     dt_buffer_clear (&decision->part.answers);
     dt_buffer_clear (&decision->part.findings);
+    dt_buffer_clear (&decision->part.returning);
     dtkv_buffer_set (&decision->tried, decision->outcome.data, decision->outcome.bytes);
     const uint16_t operation =
         dtkv_split_write (&decision->split, 0, decision->tried.data, &self->part);
@@ -480,6 +484,7 @@ static bool s_run_own (s_self_t *self, s_decision_t *decision)
                           .failed_item = decision->part.failed_item,
                           .outcome = s_slice (&decision->tried),
                           .answers = s_slice (&decision->part.answers),
+                          .returning = s_slice (&decision->part.returning),
                           .readings = s_slice (&self->readings),
                           .reply = s_slice (&decision->reply)};
     dtkv_split_judge (&decision->split, decision->votes, decision->parts, &decision->outcome);
@@ -625,6 +630,12 @@ static int s_conclude (s_self_t *self, s_decision_t *decision, dt_buffer_t *repl
         s_take_back (store, &decision->undo);
         reply->bytes = start;
         return s_postpone (self, DTKV_VERDICT_EXCEEDS, reply);
+    }
+    if (dtkv_return_plan (&decision->spread, &decision->split, decision->votes, decision->parts,
+                          decision->outcome.data, self->step.id, &self->list)) {
+        s_take_back (store, &decision->undo);
+        reply->bytes = start;
+        return s_postpone (self, DTKV_VERDICT_RETURNS, reply);
     }
     s_write_tie (self, decision);
     dtkv_undo_commit (&decision->undo);

@@ -44,8 +44,9 @@ static inline int dtkv_store_route (dtkv_store_t *self, uint16_t operation,
     }
     const size_t start = reply->bytes;
     int code = dtkv_route (&self->tree, operation, request, &self->limits, reply);
-    if (code == DTKV_MOVED && operation == PROTOCOL_TOPIC_REMOVE) {
-        code = dtkv_route_topic_removal (&self->tree, self->who, &request->path, reply, start);
+    if (code == DTKV_MOVED) {
+        code = dtkv_route_topic_removal (
+            &self->tree, self->who, dtkv_route_removed_topic (operation, request), reply, start);
     }
     if (code == DTKV_SPANS_GROUPS) {
         self->obstacle = self->agreed.has_corrections ? RAFT_OBSTACLE_SPANS : RAFT_OBSTACLE_NONE;

@@ -24,6 +24,7 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_session.h"
+#include "dtkv/crossing/cross_return.h"
 #include "dtkv/crossing/cross_survey.h"
 #include "storage/log/log_entry.h"
 #include "transport/protocol/protocol_index.h"
@@ -523,12 +524,9 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
     dtkv_spread_t *spread = &transaction->spread;
     spread->home = (uint32_t) transaction->home->group;
     if (!transaction->is_read || request->operation == PROTOCOL_TRANSACTION) {
-        // Only the home knows whether a topic's mount point goes too (dtkv_route_topic_removal).
-        const bool unmounts =
-            request->operation == PROTOCOL_TOPIC_REMOVE && transaction->is_spanning;
-        cross_routes_collect (self->routes, spread->home, request->operation, unmounts,
-                              (msgpack_slice_t){request->body, request->body_bytes},
-                              &spread->routes);
+        cross_routes_collect (
+            self->routes, spread->home, request->operation, transaction->is_spanning,
+            (msgpack_slice_t){request->body, request->body_bytes}, &spread->routes);
     }
     const bool divides =
         !transaction->only_makes_way && !transaction->is_unsupported && s_split (self, transaction);
@@ -779,6 +777,10 @@ static void s_on_decided (cross_coordinator_t *self, s_transaction_t *transactio
     }
     transaction->parts[0].state = NEW; // The entry has released the home's hold.
     if (s_follow (self, transaction, heard)) {
+        return;
+    }
+    if (verdict->kind == DTKV_VERDICT_RETURNS) {
+        s_refuse (self, transaction, cross_return_start (&self->port, heard));
         return;
     }
     s_keep_text (&transaction->parts[0], heard->reply);

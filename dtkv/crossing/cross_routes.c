@@ -4,6 +4,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_reach.h"
+#include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "transport/protocol/protocol_operation.h"
@@ -189,8 +190,34 @@ static void s_take_place (void *context, const dtkv_place_t *place)
     }
 }
 
+typedef struct {
+    const cross_routes_t *routes;
+    uint32_t home;
+    uint32_t first; // The group of the first path; 0 before that.
+    bool spans;
+} s_span_t;
+
+static void s_on_place (void *context, const dtkv_place_t *place)
+{
+    s_span_t *span = context;
+    if (!span->spans) {
+        const uint32_t group = cross_routes_find (
+            span->routes, span->home, (msgpack_slice_t){place->path.data, place->home_bytes});
+        span->spans = span->first != 0 && group != span->first;
+        span->first = group;
+    }
+}
+
+static bool s_spans (const cross_routes_t *self, uint32_t home, uint16_t operation,
+                     const dtkv_request_t *request, bool counts_home)
+{
+    s_span_t span = {self, home, counts_home ? home : 0, false};
+    dtkv_visit (operation, request, &DTKV_LIMITS_WIDEST, s_on_place, &span);
+    return span.spans;
+}
+
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
-                           bool unmounts, msgpack_slice_t body, dt_buffer_t *routes)
+                           bool is_spanning, msgpack_slice_t body, dt_buffer_t *routes)
 {
     s_collecting_t collecting = {.routes = self, .home = home};
     dtkv_request_t request;
@@ -199,8 +226,10 @@ void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t o
         return;
     }
     dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_take_place, &collecting);
-    if (unmounts) {
-        const msgpack_slice_t topic = {request.path.data, request.path.bytes};
+    // Only the home knows whether a topic's mount point goes too (dtkv_route_topic_removal), unless a
+    // guard makes the request span groups anyway.
+    const msgpack_slice_t topic = dtkv_route_removed_topic (operation, &request);
+    if (topic.bytes > 0 && (is_spanning || s_spans (self, home, operation, &request, false))) {
         const s_route_t *route = s_find (self, home, topic);
         collecting.is_needed = route && route->path.bytes == topic.bytes;
     }
@@ -220,40 +249,20 @@ void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t o
     dt_buffer_deinit (&collecting.taken);
 }
 
-typedef struct {
-    const cross_routes_t *routes;
-    uint32_t home;
-    uint32_t first; // The group of the first path; 0 before that.
-    bool spans;
-} s_span_t;
-
-static void s_on_place (void *context, const dtkv_place_t *place)
-{
-    s_span_t *span = context;
-    if (!span->spans) {
-        const uint32_t group = cross_routes_find (
-            span->routes, span->home, (msgpack_slice_t){place->path.data, place->home_bytes});
-        span->spans = span->first != 0 && group != span->first;
-        span->first = group;
-    }
-}
-
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
                         msgpack_slice_t body, bool counts_home)
 {
-    s_span_t span = {self, home, counts_home ? home : 0, false};
     dtkv_request_t request;
     size_t at;
     pthread_mutex_lock (&self->lock);
     (void) s_search (self, home, (msgpack_slice_t){0}, &at);
     const s_route_t *first = dt_ranked_at (&self->items, at);
-    if (first && first->home == home &&
-        dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) ==
-            0) {
-        dtkv_visit (operation, &request, &DTKV_LIMITS_WIDEST, s_on_place, &span);
-    }
+    const bool spans = first && first->home == home &&
+                       dtkv_request_decode (&request, operation, body.data, body.bytes,
+                                            &DTKV_LIMITS_WIDEST) == 0 &&
+                       s_spans (self, home, operation, &request, counts_home);
     pthread_mutex_unlock (&self->lock);
-    return span.spans;
+    return spans;
 }
 
 void cross_routes_init (cross_routes_t *self)

@@ -33,9 +33,10 @@ bool cross_routes_learn (cross_routes_t *self, uint32_t home, msgpack_slice_t mo
 void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
 
 // If a request has an operation that needs several groups at once, append the routes that dtkv_spread.h
-// needs for it. With `unmounts`, a topic_remove at a mount point is such an operation.
+// needs for it. A topic_remove at a mount point is such an operation if the request spans groups, or
+// if the home has said so (`is_spanning`).
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
-                           bool unmounts, msgpack_slice_t body, dt_buffer_t *routes);
+                           bool is_spanning, msgpack_slice_t body, dt_buffer_t *routes);
 
 // Whether the paths of a request are known to be in several groups. With `counts_home`, the home is one.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,

@@ -297,6 +297,50 @@ static bool s_check_mounts (s_move_t *self)
     return !self->has_other_enclaves;
 }
 
+static void s_visit_compare (void *argument, dtkv_store_t *store)
+{
+    s_move_t *self = argument;
+    const dtkv_tree_t *tree = dtkv_store_tree (store);
+    self->has_other_enclaves = self->enclaves.bytes > 0 && s_has_other_enclaves (self, tree);
+}
+
+// Have the target move back the enclave that its check has named. Returns whether to check again.
+static bool s_fetch_enclave (s_move_t *self, msgpack_slice_t named)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, named.data, named.bytes);
+    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    const uint64_t token = self->attempt ^ (self->enclaves.bytes << 1); // Each has its own.
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 4);
+    msgpack_write_bin (&body, path.data, (uint32_t) path.bytes);
+    msgpack_write_uint (&body, self->job->group_id);
+    msgpack_write_uint (&body, self->job->group_id);
+    msgpack_write_uint (&body, token);
+    int code = migrator_call (self->job, &self->target, PROTOCOL_SUBTREE_MOVE, &body);
+    dt_buffer_clear (&body);
+    msgpack_write_array (&body, 0);
+    code = code ? code : migrator_call (self->job, &self->target, PROTOCOL_SUBTREE_STATUS, &body);
+    dt_buffer_deinit (&body);
+    if (code != 0) {
+        return s_may_retry (self, &self->target, code);
+    }
+    const dt_buffer_t *answer = &self->job->reply.body;
+    protocol_subtree_status_t status;
+    const protocol_departure_t *fetch = &status.departure;
+    if (protocol_subtree_status_read (&status, (msgpack_slice_t){answer->data, answer->bytes}) &&
+        fetch->token == token &&
+        (fetch->phase == PROTOCOL_SUBTREE_FAILED || fetch->phase == PROTOCOL_SUBTREE_CANCELLED)) {
+        s_fail (self, "a part that keeps versions has not moved back: %.*s",
+                fetch->note.bytes ? (int) fetch->note.bytes : NOTE_BYTES,
+                fetch->note.bytes ? (const char *) fetch->note.data : "its move was cancelled");
+        return false;
+    }
+    s_wait (self, "a part that keeps versions first moves back from group %" PRIu32,
+            self->target.id);
+    return s_is_copying (self);
+}
+
 // The enclaves are listed again for each try, because the target may be busy moving one of them.
 static bool s_ask_target (s_move_t *self)
 {
@@ -313,8 +357,20 @@ static bool s_ask_target (s_move_t *self)
         }
         const int code = migrator_call (self->job, &self->target, PROTOCOL_SUBTREE_CHECK, &body);
         dt_buffer_deinit (&body);
-        if (code == 0 || !s_may_retry (self, &self->target, code)) {
-            return code == 0;
+        const dt_buffer_t *answer = &self->job->reply.body;
+        protocol_subtree_check_t check;
+        if (code == 0 && (!protocol_subtree_check_read (
+                              &check, (msgpack_slice_t){answer->data, answer->bytes}) ||
+                          check.enclaves.bytes == 0)) {
+            return true;
+        }
+        if (code == DTKV_BAD_CHANGE && migrator_visit (self->job, s_visit_compare, self) &&
+            self->has_other_enclaves) {
+            continue; // One has come back since they were listed.
+        }
+        if (code == 0 ? !s_fetch_enclave (self, check.enclaves)
+                      : !s_may_retry (self, &self->target, code)) {
+            return false;
         }
     }
     return false;

@@ -99,9 +99,16 @@ START_TEST (a_removal_does_not_strand_a_quota_or_kept_versions)
     } else {
         MUST (s_three, VERSIONS_SET, "['b.n' 5 0]");
     }
-    EXPECT (REMOVE, "['b' 4]", MOUNT_POINT);
-    ck_assert_ptr_nonnull (
-        strstr (s_world->calls[0].text, _i ? "group 3 has kept versions" : "group 3 has a quota"));
+    const dtkv_departure_t *move = &dtkv_store_tree (s_three->store)->migration.departure;
+    EXPECT (TRANSACTION, "[[] [[70 ['b' 4]] [70 ['absent']]]]", NOT_FOUND);
+    EXPECT (MOVE, "['b' 'absent.b']", PARENT_DIR_NOT_EXISTS);
+    ck_assert_uint_eq (move->token, 0); // A request that fails anyway moves nothing.
+    EXPECT (REMOVE, "['b' 4]", BUSY);
+    ck_assert (dtkv_departure_is_copying (move));
+    ck_assert_uint_eq (move->path.bytes, strlen ("b.n"));
+    ck_assert_uint_eq (move->target, 2);
+    ck_assert_uint_eq (move->holder, 2);
+    ck_assert_uint_eq (dtkv_store_tree (s_two->store)->migration.departure.token, 0);
     s_assert_untouched ();
 }
 END_TEST

@@ -163,6 +163,11 @@ foreach (name dtctl_programs dtctl_typed import_export queues_http)
 endforeach ()
 sharded_test (apply --except test_a_restore_in_several_transactions_removes_typed_keys test_a_refusal_changes_nothing)
 sharded_test (http_documents --except test_the_log_shows_types_and_an_undo_loses_nothing_unasked)
+# These place their own mount points, need a quota without slack, or send a patch to one group over the wire.
+sharded_test (versions --except test_a_subtree_keeps_versions_in_several_groups
+              test_a_part_is_removed_and_renamed_like_any_directory test_the_index_of_a_write_across_groups_is_one_of_the_log
+              test_revert_leaves_out_what_was_unmounted_since test_revert_covers_mounted_subtrees_whose_past_is_known
+              test_versions_count_in_the_quota test_types_outlast_the_count_and_their_loss_is_reported)
 sharded_test (dtctl_topics --except test_commands_for_keys_never_drop_a_topic_silently)
 sharded_test (dtctl_queues --except test_other_commands_leave_a_queue_alone test_mistakes_are_pointed_out)
 

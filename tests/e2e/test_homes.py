@@ -145,6 +145,24 @@ def test_a_team_cannot_remove_what_a_mount_point_leads_to(workspace: Workspace) 
     check_equal(guarded.admin("mounts").lines, ["t.shop\t2"])
 
 
+def test_a_team_removes_a_mounted_topic_under_a_lock(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, groups="1,2")
+    key = guarded.add("shop")
+    guarded.admin("team", "add", "shop", "--dir", "t")
+    guarded.ask(key, "mkdir", "t.in")
+    guarded.admin("move-subtree", "t.in", "--to", "2")
+    with dongting.connect(guarded.cluster.endpoints, key=key) as store:
+        for path in "t.lock", "t.in.lock":
+            guarded.ask(key, "topic", "add", "t.jobs")
+            guarded.admin("move-subtree", "t.jobs", "--to", "2")
+            with store.lock(path) as lock:
+                removal = "topic", "rm", "-y", "t.jobs", "--guard"
+                check(guarded.ask(key, *removal, f"{path}=1", code=None).code != 0, "fenced")
+                check_equal(len(guarded.admin("mounts").lines), 2)
+                guarded.ask(key, *removal, f"{path}={lock.token}")
+            check_equal(guarded.admin("mounts").lines, ["t.in\t2"])
+
+
 def test_a_teams_requests_do_not_fail_for_a_route_that_is_out_of_date(workspace: Workspace) -> None:
     guarded = Guarded(workspace, groups="1-4")
     key = guarded.add("shop")

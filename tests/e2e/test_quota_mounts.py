@@ -295,5 +295,23 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
         world.do("quota", "show", path, code=UNAVAILABLE, timeout="2s")
 
 
+def test_a_quota_and_a_feed_outlast_their_mounted_directory(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    for line in (
+        "mount -p app.limited 2",
+        "quota set app.limited --keys 1",
+        "mount app.fed 3",
+        "mount app.out 3",
+        "topic add app.out.feed --source app.fed --max-bytes 1MiB",
+        "mv app.limited other",
+        "rm -ry app.fed",
+        "put -p app.fed.again 1",
+        "put -p app.limited.first 1",
+    ):
+        node.ctl(*line.split())
+    node.ctl("put", "app.limited.second", "1", code=8)
+    lib.until(lambda: "again" in node.ctl("read", "-l", "app.out.feed").text, "the feed continues")
+
+
 if __name__ == "__main__":
     lib.main(globals())

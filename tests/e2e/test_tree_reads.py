@@ -96,8 +96,9 @@ def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
     created = ["+ app.l.", "+ app.n.", *(f"+ {key}" for key in keys)]
     expected = sorted([*created, "- app.m.old"], key=lambda line: line[2:])
     check_equal(_run(node, f"diff -k app {index}").lines, expected)
-    _says(_run(node, f"revert app {index}"), "mount points stay")
-    check_equal(_run(node, "ls -R app").lines, ["m.", "m.old", "n."])
+    check_equal(_run(node, f"revert app {index}").err, "")
+    check_equal(_run(node, "ls -R app").lines, ["m.", "m.old"])
+    check_equal(_run(node, "mounts").lines, ["app.m\t2"])
 
 
 def test_an_index_of_another_group_is_refused(workspace: Workspace) -> None:
@@ -175,9 +176,12 @@ def test_a_divided_subtree_compares_the_entries_of_its_log(workspace: Workspace)
     check_equal(_run(node, f"diff app {second} {third}").lines, ["~ app.db.host\t1\t3"])
     history = Http(node).get("/v1/history/app/db/host").json()["items"]
     check_equal([item["value"]["text"] for item in history], ["1", "3", "1", "old"])
-    for line in "rm -r -y app", "rm -r -n app.db", "apply - --format json --prune -n --to app":
-        ran = node.ctl(*line.split(), stdin=b'{"web": 1}', code=4)
-        check("--to parent" in ran.err and "unmount" not in ran.err, ran.err)
+    for line in "rm -r -n app.db", "apply - --format json --prune -n --to app":
+        node.ctl(*line.split(), stdin=b'{"web": 1}')
+    _run(node, "rm app.db.host")
+    history = Http(node).get("/v1/history/app/db/host").json()["items"]
+    check(history[0]["removed"], history)
+    check_equal([item["value"]["text"] for item in history[1:]], ["1", "3", "1", "old"])
 
 
 def test_http_lists_cross_mount_points_at_any_page_size(workspace: Workspace) -> None:

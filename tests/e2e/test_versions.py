@@ -35,8 +35,8 @@ def _holds(node: Node, path: str, document: object) -> None:
     check_equal(json.loads(_run(node, f"export {path} --format json").text), document)
 
 
-def _keeping(workspace: Workspace) -> Node:
-    node: Node = workspace.node()
+def _keeping(workspace: Workspace, **settings: str) -> Node:
+    node: Node = workspace.node(**settings)
     _run(node, "versions v --count 20")
     return node
 
@@ -182,8 +182,9 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
         check_equal(_log(each, "s"), log)
         _run(each, f"revert s {both} --undo -m back")
         _holds(each, "s", {**start, "db": {**start["db"], "new": {"secret": "2"}}})
-        _says(_run(each, f"revert s {first} -m all"), "mount points stay")
-        _holds(each, "s", {**start, "db": {**start["db"], "new": {}}})
+        check_equal(_run(each, f"revert s {first} -m all").err, "")
+        _holds(each, "s", start)
+    _run(node, "mount s.db.new 3")
     _run(node, "forget --versions s")
     check_equal({change[3] for change in _log(node, "s")}, {None})
     _run(node, f"get s.db.new.secret --at {single}", 1)
@@ -196,6 +197,42 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
     _run(node, "group set 3 read-only=default")
     _run(node, "versions s --off --yes")
     _says(_run(node, "versions ."), "none are kept")
+
+
+def test_a_part_is_removed_and_renamed_like_any_directory(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    document = {"d": {"a": {"k": 1}, "b": {"k": 2}}}
+    for top in "one", "two":
+        _run(node, f"versions {top} --count 20")
+        _apply(node, top, json.dumps(document))
+    for path, group in ("two.d.a", 3), ("two.d", 2), ("two.d.b", 3):
+        _run(node, f"move-subtree {path} --to {group}")
+    for top in "one", "two":
+        index = _run(node, f"mv {top}.d {top}.e -o json").record()["index"]
+        _run(node, f"revert {top} {index} --undo")
+        _holds(node, top, document)
+    _run(node, "move-subtree two.d.a --to 3")
+    _says(_run(node, "move-subtree two.d --to 3"), "first move back")
+    check_equal(_run(node, "mounts").lines, ["two.d\t3"])
+    for top in "one", "two":
+        index = _put(node, f"{top}.d.a.k 3")
+        _run(node, f"rm -ry {top}.d")
+        _run(node, f"revert {top} {index}")
+    one, two = ([(row[2][3:], *row[3:]) for row in _log(node, top)] for top in ("one", "two"))
+    check_equal(two, one)
+
+
+def test_the_index_of_a_write_across_groups_is_one_of_the_log(workspace: Workspace) -> None:
+    node = _keeping(workspace, groups="1,2")
+    _put(node, "v.k 1")
+    _run(node, "move-subtree v --to 2")
+    index = _run(node, "mv v.k out -o json").record()["index"]
+    last = _put(node, "v.other 1")
+    check_equal([change[0] for change in _log(node, "v")[:2]], [last, index])
+    _run(node, f"forget {last}")
+    _run(node, f"get v --at {last - 1}", 1)
+    _run(node, f"revert v {index} --undo")
+    _holds(node, "v", {"k": "1", "other": "1"})
 
 
 def test_old_values_need_permission_and_can_be_erased(workspace: Workspace) -> None:
@@ -488,9 +525,9 @@ def test_a_partial_revert_keeps_the_kind_of_each_directory(workspace: Workspace)
         ("[a, b]", "[a]", "{p: 1}", "l.1", "was a list then"),
     ]
     for first, second, third, path, expected in cases:
-        _apply(node, "v", f"{{z: 1, l: {first}}}", "--prune")
+        before = _apply(node, "v", f"{{z: 1, l: {first}}}", "--prune")
         index = _apply(node, "v", f"{{z: 1, l: {second}}}", "--prune")
-        for line in f"v {index} --undo", f"v.{path} {index - 1}", f"v.{path} {index - 1} -m why":
+        for line in f"v {index} --undo", f"v.{path} {before}", f"v.{path} {before} -m why":
             _apply(node, "v", f"{{z: 1, l: {third}}}" if third else "z: 1", "--prune")
             if isinstance(expected, str):
                 _says(_run(node, f"revert {line}", 4), expected)
@@ -501,10 +538,10 @@ def test_a_partial_revert_keeps_the_kind_of_each_directory(workspace: Workspace)
 
 def test_a_directory_becomes_a_key_again_with_a_message(workspace: Workspace) -> None:
     node = _keeping(workspace)
-    _apply(node, "v", "{z: 1, b: x}")
-    for back, flags in (1, ""), (0, "--undo"):
+    before = _apply(node, "v", "{z: 1, b: x}")
+    for undoes in False, True:
         index = _apply(node, "v", "{z: 1, b: {c: 1}}", "--prune")
-        _run(node, f"revert v.b {index - back} {flags} -m why")
+        _run(node, f"revert v.b {index} --undo -m why" if undoes else f"revert v.b {before} -m why")
         _holds(node, "v", {"z": 1, "b": "x"})
         _says(_run(node, "log v -n 1"), "why")
 

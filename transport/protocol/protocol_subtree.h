@@ -92,8 +92,10 @@ typedef struct {
     uint64_t bytes_free;  // or UINT64_MAX if they set no limit.
     uint64_t disk_bytes;  // Like `bytes`, for the messages of topics.
     uint64_t disk_free;   // Like `bytes_free`, for those messages.
-    msgpack_slice_t enclaves; // In the source: its mount points that lead to the target, as bins.
-    uint32_t tracked;         // In the source: the tracked paths at, above or below the path.
+    // In the source: its mount points that lead to the target, as bins. In the target: one of those that
+    // keeps versions, and has to move back to the source first.
+    msgpack_slice_t enclaves;
+    uint32_t tracked; // In the source: the tracked paths at, above or below the path.
 } protocol_subtree_check_t;
 
 static inline bool protocol_subtree_is_running (uint32_t phase)

@@ -267,8 +267,8 @@ static bool s_lists_lock (dtctl_t *self, dt_bytes_t path)
     return found;
 }
 
-// For --dry-run: fail as the removal would, if the subtree has a lock, a topic, or a mount point that
-// keeps versions. Below feature level 11, any mount point is in the way.
+// For --dry-run: fail as the removal would, if the subtree has a lock or a topic. Below feature
+// level 11, a mount point is in the way too.
 static int s_check_removable (dtctl_t *self, dt_bytes_t path)
 {
     const char *start = path.data;
@@ -279,8 +279,7 @@ static int s_check_removable (dtctl_t *self, dt_bytes_t path)
         !document_node_keeps_types (&caller.base, self->group)) {
         return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
     }
-    const int rc = document_check_mounted_versions (&caller.base, path);
-    return rc ? rc : s_lists_lock (self, path) ? s_fail_lock (path) : s_check_topics (self, path);
+    return s_lists_lock (self, path) ? s_fail_lock (path) : s_check_topics (self, path);
 }
 
 static int s_remove_recursive (dtctl_t *self, dt_bytes_t path)

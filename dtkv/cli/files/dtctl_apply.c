@@ -311,9 +311,9 @@ static int s_apply (s_apply_t *self)
     rc = rc ? rc : s_check_schema (self);
     rc = rc ? rc : s_check_token (self);
     uint64_t index = self->apply.stored.index;
-    rc = rc       ? rc
-         : is_dry ? document_apply_rehearse (&self->apply)
-                  : document_apply_send (&self->apply, dt_text (s_flag (self, "message")), &index);
+    if (rc == 0 && !is_dry) {
+        rc = document_apply_send (&self->apply, dt_text (s_flag (self, "message")), &index);
+    }
     if (rc == 0) {
         s_survey (self, is_dry);
         s_report (self, index, is_dry);

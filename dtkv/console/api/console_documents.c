@@ -253,8 +253,7 @@ static void s_apply (s_put_t *self, console_call_t *call)
         return;
     }
     uint64_t index = 0;
-    if ((self->is_dry_run ? document_apply_rehearse (apply)
-                          : document_apply_send (apply, self->message, &index)) != 0) {
+    if (!self->is_dry_run && document_apply_send (apply, self->message, &index) != 0) {
         return;
     }
     console_changes_t changes = {0};

@@ -20,7 +20,9 @@ typedef struct {
     size_t bytes, charged; // Of the items now, and at most so far.
     bool is_refused;       // A charge has failed, and has answered the request.
     uint64_t limit;
-    uint64_t until;                       // index up to which it is to be read
+    uint64_t until;    // index up to which it is to be read
+    uint64_t earliest; // Of the state before the first change that was read; or 0.
+    uint32_t filters;
     bool complete;                        // there was nothing before
     char refusal[DT_WATCH_MESSAGE_BYTES]; // names the limit for which the watch was refused
 } s_history_t;
@@ -62,6 +64,7 @@ static void s_take_changes (s_history_t *self, const dt_watch_event_t *event)
     for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
         // What it was before the oldest change kept is known by that change.
         if (json_array_size (self->items) == 0 && change.has_previous) {
+            self->earliest = change.previous.meta.modify_index;
             s_add (self, console_json_node (change.path, &change.previous, true, UINT64_MAX), 0);
         }
         s_add (self,
@@ -99,7 +102,7 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
                                         .depth = DT_WATCH_NODE,
                                         .resume = true,
                                         .after_index = after,
-                                        .filters = DT_WATCH_PREVIOUS,
+                                        .filters = DT_WATCH_PREVIOUS | self->filters,
                                         .progress = true};
     int64_t deadline_ns = call->env->now_ns (call->env) + WAIT_MS * INT64_C (1000000);
     dt_watch_t *watch;
@@ -114,26 +117,40 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
 }
 
 // A watch cannot begin before the key came from another group, but a read of the past follows it back.
-// This ends at the key's creation, or where no history reaches.
-static void s_read_backwards (console_call_t *call, s_history_t *self, dt_node_t node)
+// Add the states before an index. This ends at the key's creation, or where no history reaches.
+static void s_read_backwards (console_call_t *call, s_history_t *self, uint64_t index)
 {
     const dt_call_options_t options = {.flags = DT_META};
     const dt_bytes_t path = console_call_path (call);
     const int64_t deadline_ns = call->env->now_ns (call->env) + WAIT_MS * INT64_C (1000000);
     dt_result_t *result = NULL;
-    json_array_clear (self->items);
-    self->bytes = 0;
-    for (bool more = true; more;) {
-        const uint64_t index = node.meta.modify_index;
+    dt_node_t node;
+    while (index > 0 && json_array_size (self->items) < self->limit && !self->is_refused &&
+           call->env->now_ns (call->env) < deadline_ns &&
+           dt_client_get_at (call->client, path, index - 1, &options, &result) == DT_SUCCESS &&
+           dt_result_node (result, &node) && node.meta.modify_index < index &&
+           self->bytes + node.value.bytes < BYTES_MAX) {
+        index = node.meta.modify_index;
         s_add (self, console_json_node (path, &node, true, UINT64_MAX), 0);
         dt_result_free (&result);
-        more = json_array_size (self->items) < self->limit && !self->is_refused &&
-               call->env->now_ns (call->env) < deadline_ns &&
-               dt_client_get_at (call->client, path, index - 1, &options, &result) == DT_SUCCESS &&
-               dt_result_node (result, &node) && node.meta.modify_index < index &&
-               self->bytes + node.value.bytes < BYTES_MAX;
     }
     dt_result_free (&result);
+}
+
+// Read what the key's present group has. `node` is NULL if the key does not exist.
+static int s_read_since_move (console_call_t *call, s_history_t *self, const dt_node_t *node)
+{
+    json_array_clear (self->items);
+    self->bytes = 0;
+    self->earliest = node ? node->meta.modify_index : 0;
+    if (node) {
+        s_add (self, console_json_node (console_call_path (call), node, true, UINT64_MAX), 0);
+        return DT_SUCCESS;
+    }
+    self->filters = DT_WATCH_MOVES; // Such a watch is told where it can begin in that group.
+    uint64_t oldest = 0;
+    const int code = s_read (call, self, 0, &oldest);
+    return code == DT_COMPACTED ? s_read (call, self, oldest, &oldest) : code;
 }
 
 static void s_answer (console_call_t *call, const s_history_t *self)
@@ -180,9 +197,9 @@ void console_history (console_call_t *call)
         code = there && node.meta.modify_index <= oldest ? DT_SUCCESS
                                                          : s_read (call, &self, oldest, &oldest);
     }
-    if (there && code == DT_COMPACTED) {
-        s_read_backwards (call, &self, node);
-        code = DT_SUCCESS;
+    if (code == DT_COMPACTED) {
+        code = s_read_since_move (call, &self, there ? &node : NULL);
+        s_read_backwards (call, &self, code == DT_SUCCESS ? self.earliest : 0);
     }
     if (there && dt_code_is_success (code) && json_array_size (self.items) == 0) {
         s_add (&self, console_json_node (console_call_path (call), &node, true, UINT64_MAX), 0);

@@ -115,7 +115,8 @@ static bool s_is_current (const dtkv_export_t *self, const dtkv_departure_t *dep
 void dtkv_export_begin (dtkv_mover_t *mover, uint64_t attempt)
 {
     const dtkv_departure_t *departure = &mover->tree->migration.departure;
-    if (!dtkv_departure_is_copying (departure) || departure->attempt != attempt) {
+    if (!dtkv_departure_is_copying (departure) || departure->attempt != attempt ||
+        mover->tree->hidden.top) {
         return;
     }
     dtkv_export_drop (mover);

@@ -6,6 +6,7 @@
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/move/dtkv_enclaves.h"
+#include "dtkv/core/move/dtkv_export.h"
 #include "dtkv/core/move/dtkv_migrate.h"
 #include "dtkv/core/move/dtkv_versions_move.h"
 #include "dtkv/core/topic/dtkv_tap_topic.h"
@@ -66,6 +67,13 @@ static int s_open (dtkv_stepping_t *self)
     const msgpack_slice_t enclaves =
         dtkv_subtree_may_have_borders (tree) ? step->data : (msgpack_slice_t){0};
     int code = dtkv_subtree_may_arrive (tree, &path, &step->groups, enclaves, self->context.why);
+    if (code == 0 && dtkv_subtree_versioned_enclave (tree, enclaves).bytes > 0) {
+        return DTKV_NOT_FOUND; // Versions were turned on since the check, so the source starts again.
+    }
+    if (code == 0) {
+        dtkv_export_drop (
+            self->mover); // If a fetched enclave comes late, its directory starts again.
+    }
     if (code == 0 && enclaves.bytes > 0) {
         dtkv_enclaves_surround (tree, &self->context.change, &path, enclaves);
     } else if (code == 0) {

@@ -87,6 +87,7 @@ void dtkv_vote_write (const dtkv_vote_t *self, dt_buffer_t *out)
     s_write_bytes (out, self->reply);
     s_write_bytes (out, self->changed);
     s_write_bytes (out, self->readings);
+    s_write_bytes (out, self->returning);
 }
 
 bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor)
@@ -102,5 +103,6 @@ bool dtkv_vote_read (dtkv_vote_t *self, msgpack_cursor_t *cursor)
     self->reply = msgpack_cursor_bytes (cursor);
     self->changed = msgpack_cursor_bytes (cursor);
     self->readings = msgpack_cursor_bytes (cursor);
+    self->returning = msgpack_cursor_bytes (cursor);
     return cursor->rc == 0;
 }

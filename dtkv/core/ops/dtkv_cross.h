@@ -79,8 +79,9 @@ typedef struct {
     msgpack_slice_t outcome; // For which the part was written (dtkv_split.h).
     msgpack_slice_t answers; // Whether the conditions of each transaction in the part hold.
     msgpack_slice_t reply;
-    msgpack_slice_t changed;  // The paths that the trial has changed (dtkv_tie_write_paths).
-    msgpack_slice_t readings; // See dtkv_meters.h.
+    msgpack_slice_t changed;   // The paths that the trial has changed (dtkv_tie_write_paths).
+    msgpack_slice_t readings;  // See dtkv_meters.h.
+    msgpack_slice_t returning; // A mounted directory that has to move back first (dtkv_return.h).
 } dtkv_vote_t;
 
 typedef enum {
@@ -93,6 +94,7 @@ typedef enum {
     DTKV_VERDICT_ENDED, // Nothing is to be committed. The entry's code and `reply` are the answer.
     DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
     DTKV_VERDICT_EXCEEDS,   // The parts together exceed a quota. A strict attempt has to follow.
+    DTKV_VERDICT_RETURNS,   // Nothing is done until the moves in `list` have ended (dtkv_return.h).
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 

@@ -146,10 +146,7 @@ int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
                                       .target = group,
                                       .index = self->change.index};
     code = code ? code : s_judge_feeds (self, path, node, &handover);
-    if (!code) {
-        code = dtkv_versions_judge_leaving (self->tree, path, PROTOCOL_REASON_MUST_BE_ONE_GROUP,
-                                            self->why);
-    }
+    code = code ? code : dtkv_versions_judge_mount (self->tree, path, self->why);
     if (!code && s_is_table_full (self, path)) {
         code = DTKV_BATCH_TOO_LARGE;
     }

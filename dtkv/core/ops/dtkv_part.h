@@ -12,12 +12,13 @@
 typedef struct dtkv_part {
     bool is_trial;
     bool is_promised;
-    bool is_untried;      // The trial has met a write that cannot be taken back, and left it out.
-    bool is_over_quota;   // A quota has refused an item of a batch.
-    uint64_t tried_index; // Timers are named after it; 0: after the entry.
-    dtkv_growth_t margin; // A trial counts this as used already.
-    dt_buffer_t answers;  // Owned. See dtkv_vote_t.
-    dt_buffer_t findings; // Owned. See dtkv_piece.h.
+    bool is_untried;       // The trial has met a write that cannot be taken back, and left it out.
+    bool is_over_quota;    // A quota has refused an item of a batch.
+    uint64_t tried_index;  // Timers are named after it; 0: after the entry.
+    dtkv_growth_t margin;  // A trial counts this as used already.
+    dt_buffer_t answers;   // Owned. See dtkv_vote_t.
+    dt_buffer_t findings;  // Owned. See dtkv_piece.h.
+    dt_buffer_t returning; // Owned. See dtkv_vote_t.
     msgpack_slice_t
         deferred;          // The path that only the commit will change, if the trial changes none.
     uint32_t failed_item;  // As in dtkv_vote_t.

@@ -1,13 +1,10 @@
 #include "dtkv/core/ops/dtkv_piece.h"
 
-#include <inttypes.h>
-
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
-#include "dtkv/core/ops/dtkv_feed_span.h"
+#include "dtkv/core/ops/dtkv_return.h"
 #include "dtkv/core/ops/dtkv_topic_lookup.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
-#include "dtkv/core/ops/dtkv_versions_ops.h"
 
 enum { HEADER = 0x93 }; // An array of three, where the operations themselves never have an array.
 
@@ -100,22 +97,6 @@ static void s_remove_mounts (dtkv_context_t *context, const dtkv_path_t *top)
     dt_buffer_deinit (&bytes);
 }
 
-// What this group keeps about a mounted path would no longer apply when the path has gone back.
-static int s_judge_leaving (const dtkv_context_t *context, const dtkv_path_t *path)
-{
-    const dtkv_tree_t *tree = context->tree;
-    size_t at = dtkv_by_path_before (&tree->quotas.items, path->data, path->bytes);
-    const char *kept =
-        dtkv_quotas_next_own (&tree->quotas, &at, path->data, path->bytes) ? "a quota"
-        : dtkv_feeds_need_path (tree, path)                                ? "a change feed"
-        : dtkv_versions_judge_leaving (tree, path, DTKV_MOUNT_POINT, NULL) ? "kept versions"
-                                                                           : NULL;
-    return kept ? dtkv_refuse (context->why, PROTOCOL_REASON_MOUNT_HAS_SETTINGS,
-                               "group %" PRIu32 " has %s for the directory that is mounted there",
-                               tree->migration.group_id, kept)
-                : 0;
-}
-
 // The directory is missing if a client has removed it in this group alone. Then only a client that knows
 // the mount point could write below it, and a mark sends that one back as well.
 static int s_leave_mark (dtkv_context_t *context, const dtkv_path_t *path, dtkv_directory_t *parent)
@@ -151,10 +132,10 @@ int dtkv_piece_remove (dtkv_context_t *context, dtkv_piece_role_t role, const dt
     }
     // The group that loses the mount point reports the directory itself.
     context->tree->topics->feeds.unreported = is_mount ? NULL : node;
-    int code = dtkv_remove_node (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
+    const int code = dtkv_remove_node (context, path, flags | PROTOCOL_FLAG_ABSENT_OK);
     context->tree->topics->feeds.unreported = NULL;
     if (code == 0 && !context->part->is_promised) {
-        code = s_judge_leaving (context, path);
+        dtkv_return_note (context, path);
     }
     return code ? code : s_leave_mark (context, path, parent);
 }
@@ -175,7 +156,8 @@ int dtkv_piece_remove_topic (dtkv_context_t *context, const dtkv_request_t *requ
     dt_buffer_clear (context->why);
     if (!context->part->is_promised) {
         context->part->deferred = (msgpack_slice_t){path->data, path->bytes};
-        return dtkv_reply_nil (context, s_judge_leaving (context, path));
+        dtkv_return_note (context, path);
+        return dtkv_reply_nil (context, DTKV_SUCCESS);
     }
     dtkv_directory_t *parent = dtkv_tree_find (tree, path->data, path->bytes)->parent;
     dtkv_undo_t *undo = tree->undo;

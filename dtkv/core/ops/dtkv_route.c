@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -125,18 +126,32 @@ bool dtkv_route_is_team (const dtkv_access_t *access, const dtkv_principal_t *wh
            !dtkv_access_may (access, who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
 }
 
-int dtkv_route_topic_removal (const dtkv_tree_t *tree, const dtkv_principal_t *who,
-                              const dtkv_path_t *path, dt_buffer_t *reply, size_t start)
+msgpack_slice_t dtkv_route_removed_topic (uint16_t operation, const dtkv_request_t *request)
 {
-    const msgpack_slice_t topic = {path->data, path->bytes};
-    const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, topic.data, topic.bytes);
+    if (operation == PROTOCOL_GUARDED && request->guarded.operation == PROTOCOL_TOPIC_REMOVE) {
+        const msgpack_slice_t body = request->guarded.body;
+        msgpack_cursor_t cursor = dtkv_cursor_of (body.data, body.bytes);
+        (void) msgpack_cursor_array (&cursor);
+        return msgpack_cursor_bytes (&cursor);
+    }
+    return operation == PROTOCOL_TOPIC_REMOVE
+               ? (msgpack_slice_t){request->path.data, request->path.bytes}
+               : (msgpack_slice_t){0};
+}
+
+int dtkv_route_topic_removal (const dtkv_tree_t *tree, const dtkv_principal_t *who,
+                              msgpack_slice_t topic, dt_buffer_t *reply, size_t start)
+{
+    const dtkv_mount_t *mount =
+        topic.bytes > 0 ? dtkv_mounts_above (&tree->mounts, topic.data, topic.bytes) : NULL;
     if (!tree->has_shares || !who || !mount || mount->group == 0 ||
         mount->path_bytes != topic.bytes || !dtkv_route_is_team (tree->access, who, topic)) {
         return DTKV_MOVED;
     }
     reply->bytes = start;
     msgpack_write_array (reply, 2);
-    s_reply_place (reply, &(s_place_t){{path->data, path->parent_bytes}, NULL});
+    const uint8_t *dot = memrchr (topic.data, '.', topic.bytes);
+    s_reply_place (reply, &(s_place_t){{topic.data, dot ? (size_t) (dot - topic.data) : 0}, NULL});
     s_reply_place (reply, &(s_place_t){topic, mount});
     return DTKV_SPANS_GROUPS;
 }

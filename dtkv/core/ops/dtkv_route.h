@@ -25,11 +25,14 @@ int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_
 bool dtkv_route_is_team (const dtkv_access_t *access, const dtkv_principal_t *who,
                          msgpack_slice_t path);
 
-// A team's topic_remove takes the topic's mount point along, so it spans groups. If the path is a mount
+// A team's topic_remove takes the topic's mount point along, so it spans groups. If `topic` is a mount
 // point of this group, replace the reply that begins at `start`, and return DTKV_SPANS_GROUPS. Otherwise
 // return DTKV_MOVED.
 int dtkv_route_topic_removal (const dtkv_tree_t *tree, const dtkv_principal_t *who,
-                              const dtkv_path_t *path, dt_buffer_t *reply, size_t start);
+                              msgpack_slice_t topic, dt_buffer_t *reply, size_t start);
+
+// The path of the topic that a request removes, with or without guards. It is empty for other requests.
+msgpack_slice_t dtkv_route_removed_topic (uint16_t operation, const dtkv_request_t *request);
 
 // Append the path and group of each mount point that a request goes through or reaches, unless the
 // routes have it (dtkv_routes_correct). They may be NULL. False if nothing was appended.

@@ -123,6 +123,32 @@ static bool s_holds_parts (const dtkv_tree_t *tree, const dtkv_path_t *path,
     return true;
 }
 
+msgpack_slice_t dtkv_subtree_versioned_enclave (const dtkv_tree_t *tree, msgpack_slice_t enclaves)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (enclaves.data, enclaves.bytes);
+    while (msgpack_cursor_left (&cursor) > 0 && cursor.rc == 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        dtkv_scope_t scope;
+        if (dtkv_scope_first (tree->versions, path.data, path.bytes, &scope) &&
+            scope.path_bytes >= path.bytes) {
+            return path;
+        }
+    }
+    return (msgpack_slice_t){0};
+}
+
+// Whether versions are kept at, above or below a path, other than in the enclaves in `parts`.
+static bool s_keeps_versions_beside (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                                     const dtkv_mounts_t *parts)
+{
+    dtkv_scope_t scope;
+    bool has = dtkv_scope_first (tree->versions, path->data, path->bytes, &scope);
+    while (has && dtkv_borders_above (parts, DTKV_ENCLAVE, scope.path, scope.path_bytes)) {
+        has = dtkv_scope_next (tree->versions, path->bytes, &scope);
+    }
+    return has;
+}
+
 // The node at a path, or else the lowest one above it.
 static const dtkv_node_t *s_lowest (const dtkv_tree_t *tree, dtkv_path_t path)
 {
@@ -170,7 +196,7 @@ static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
                "it first";
     }
     const bool returns = groups->holder == groups->target && dtkv_subtree_may_have_borders (tree);
-    if (dtkv_versions_overlap (tree->versions, path) && !returns) {
+    if (!returns && s_keeps_versions_beside (tree, path, parts)) {
         return "keeps versions at the path; if it has a part of the subtree, first move that back "
                "with --to parent";
     }
@@ -235,6 +261,19 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
         return s_is_busy (tree, why); // Its mount point is not final yet.
     }
+    // Two opposite moves run together if the inner one fetches an enclave for the outer one, which waits.
+    const dt_buffer_t *leaving = &departure->path;
+    const bool is_opposite = dtkv_subtree_may_have_borders (tree) &&
+                             dtkv_departure_is_copying (departure) &&
+                             departure->target == groups->source && leaving->bytes != path->bytes;
+    if (is_opposite && departure->holder == departure->target &&
+        dtkv_path_is_below (leaving->data, leaving->bytes, path->data, path->bytes)) {
+        return s_is_busy (tree, why);
+    }
+    const bool is_fetched =
+        is_opposite && groups->holder == groups->target &&
+        departure->phase == PROTOCOL_SUBTREE_COPYING &&
+        dtkv_path_is_below (path->data, path->bytes, leaving->data, leaving->bytes);
     // The nodes of a hidden subtree are not data that the group holds.
     const dt_buffer_t *hidden = &tree->hidden.path;
     if (dtkv_subtree_may_have_borders (tree) && tree->hidden.top &&
@@ -245,7 +284,7 @@ int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
     }
     // Waiting for a departure could last for ever, because that move may be waiting for this one.
     const char *obstacle = path->bytes == 0 || *path->data == '@' ? "cannot take that path"
-                           : dtkv_departure_is_copying (departure)
+                           : dtkv_departure_is_copying (departure) && !is_fetched
                                ? "is moving a subtree to another group"
                                : s_obstacle_beside (tree, path, groups, enclaves);
     if (obstacle) {
@@ -582,6 +621,11 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     if (is_source && dtkv_subtree_may_have_borders (tree)) {
         dtkv_subtree_list_enclaves (tree, (msgpack_slice_t){path->data, path->bytes}, groups.target,
                                     &enclaves);
+    }
+    const msgpack_slice_t versioned =
+        dtkv_subtree_versioned_enclave (tree, request->subtree.enclaves);
+    if (!is_source && versioned.bytes > 0) {
+        msgpack_write_bin (&enclaves, versioned.data, (uint32_t) versioned.bytes);
     }
     check.enclaves = (msgpack_slice_t){enclaves.data, enclaves.bytes};
     protocol_subtree_check_write (&check, reply);

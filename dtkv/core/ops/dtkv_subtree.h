@@ -17,6 +17,10 @@ typedef struct {
 void dtkv_subtree_list_enclaves (const dtkv_tree_t *tree, msgpack_slice_t path, uint32_t target,
                                  dt_buffer_t *run);
 
+// The first of these that keeps versions in the target; or an empty path. Two scopes cannot be joined in
+// one entry, so the source has to fetch it before the subtree can arrive (ADR 0100).
+msgpack_slice_t dtkv_subtree_versioned_enclave (const dtkv_tree_t *tree, msgpack_slice_t enclaves);
+
 // Whether a group's feature level allows borders. They came with the same level as shares.
 static inline bool dtkv_subtree_may_have_borders (const dtkv_tree_t *tree)
 {

@@ -232,10 +232,19 @@ static int s_place_stamp (s_diff_t *self, const dtkv_request_t *request)
                             index);
     }
     const bool is_old =
-        index < scope->first.index && scope->first.index - index < PROTOCOL_INDEX_DISTANCE;
+        (index < scope->first.index && scope->first.index - index < PROTOCOL_INDEX_DISTANCE) ||
+        (index < scope->oldest_index && scope->oldest_index < PROTOCOL_STAMP_LEAST);
     if (moment.kind == PROTOCOL_MOMENT_UNKNOWN && !is_old) {
         return index > view->applied_index ? s_refuse_future (view, index)
                                            : dtkv_refuse_foreign_index (view->why, index);
+    }
+    if (moment.kind != PROTOCOL_MOMENT_UNKNOWN && !is_old && moment.least == 0 &&
+        moment.most > scope->oldest_index) {
+        return dtkv_refuse (
+            view->why, PROTOCOL_REASON_FOREIGN_INDEX,
+            "it is not known which writes of other groups came before index %" PRIu64
+            "; use an index that dtctl log shows",
+            index);
     }
     self->has_write = moment.kind >= PROTOCOL_MOMENT_WRITE && moment.least > 0;
     self->index = dtkv_least (moment.least, moment.most) - (self->is_undo && self->has_write);

@@ -78,13 +78,12 @@ int dtkv_versions_judge_move (const dtkv_tree_t *tree, const dtkv_path_t *path, 
                                        DT_LEVEL_CORRECTIONS);
 }
 
-int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
-                                 dt_buffer_t *why)
+int dtkv_versions_judge_mount (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why)
 {
     dtkv_scope_t scope;
     return dtkv_scope_first (tree->versions, path->data, path->bytes, &scope)
                ? dtkv_versions_refuse (
-                     why, code, dtkv_scope_root (&scope),
+                     why, PROTOCOL_REASON_MUST_BE_ONE_GROUP, dtkv_scope_root (&scope),
                      " keeps versions, which change groups only with dtctl move-subtree; dtctl "
                      "versions --off deletes them")
                : 0;

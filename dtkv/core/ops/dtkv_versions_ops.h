@@ -45,8 +45,7 @@ int dtkv_versions_place (const dtkv_view_t *view, const dtkv_request_t *request,
 // 0, or DTKV_BAD_CHANGE if a subtree cannot take its versions with it to another group.
 int dtkv_versions_judge_move (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why);
 
-// 0, or `code` if a path cannot be mounted because versions are kept at, above or below it.
-int dtkv_versions_judge_leaving (const dtkv_tree_t *tree, const dtkv_path_t *path, int code,
-                                 dt_buffer_t *why);
+// 0, or DTKV_MOUNT_POINT if a path cannot be mounted because versions are kept at, above or below it.
+int dtkv_versions_judge_mount (const dtkv_tree_t *tree, const dtkv_path_t *path, dt_buffer_t *why);
 
 #endif // DTKV_VERSIONS_OPS_H

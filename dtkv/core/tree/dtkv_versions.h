@@ -19,8 +19,9 @@
 // digest and in snapshots, but nothing reads, counts or trims them. They may be incomplete.
 //
 // A scope may contain mount points. Each mounted group then has a scope of its own, which is a "part" of
-// the subtree. Once a scope has been divided, the "index" in its rows is a stamp (protocol_stamp.h). While
-// a directory leaves or joins a scope, its rows are "away": they lie behind a mount point, and are not read.
+// the subtree. Once a scope has been divided, or has had a write that another group decided, the "index"
+// in its rows is a stamp (protocol_stamp.h). While a directory leaves or joins a scope, its rows are
+// "away": they lie behind a mount point, and are not read.
 
 #ifndef DTKV_VERSIONS_H
 #define DTKV_VERSIONS_H

@@ -150,6 +150,11 @@ static void s_open_scope (s_settling_t *self, msgpack_slice_t path)
     const bool exists =
         dtkv_scope_first (self->tree->versions, path.data, path.bytes, &self->scope);
     dt_assert (exists);
+    // Only a stamp can stand for the index of another group, which the writer of a transaction was told.
+    if (self->stamped.index != self->change->index && !dtkv_scope_has_stamps (&self->scope)) {
+        self->scope.first = (dtkv_stamped_t){self->change->index - 1, self->change->index - 1};
+        dtkv_scope_store (self->tree->versions, &self->scope);
+    }
     const bool has_stamps = dtkv_scope_has_stamps (&self->scope);
     if (has_stamps && self->stamped.stamp == 0) {
         self->stamped.stamp = dtkv_stamps_next (self->tree->versions, self->change->wall_ms, false);
@@ -276,7 +281,7 @@ void dtkv_versions_settle (dtkv_tree_t *tree, const dtkv_change_t *change, uint6
     dtkv_versions_t *versions = tree->versions;
     const msgpack_slice_t none = {0};
     s_settling_t self = {.tree = tree, .change = change, .now_ms = now_ms, .author = author};
-    self.stamped.index = change->index;
+    self.stamped.index = versions->agreed.index ? versions->agreed.index : change->index;
     if (versions->agreed.stamp != 0 && dtkv_stamps_latest (versions) != 0) {
         s_take_agreed (&self);
     }

@@ -133,6 +133,11 @@ void admin_move_write_warning (admin_move_t *self)
                           "separates them from its leases and users, and its puts with a lease "
                           "fail until you move the subtree back.");
     }
+    if (self->room.enclaves.bytes > 0) {
+        dt_buffer_printf (warning,
+                          " The target has parts of the subtree that keep versions. They first "
+                          "move back to the source, and stay there if you cancel.");
+    }
     s_warn_of_voters (self, warning);
     s_warn_of_quota (self, warning);
     s_warn_of_messages (self, warning);

@@ -81,20 +81,6 @@ int document_apply_check (document_apply_t *self,
     return rc;
 }
 
-int document_apply_rehearse (document_apply_t *self)
-{
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && self->stored.has_mounts && i < self->changes.item_count; i++) {
-        const dt_patch_item_t *item = &self->changes.items[i];
-        if (item->action == DT_PATCH_REMOVE_TREE &&
-            document_entries_find (&self->stored.entries, item->path)->is_directory) {
-            rc = document_check_mounted_versions (
-                self->caller, document_whole_path (&self->whole, self->path, item->path));
-        }
-    }
-    return rc;
-}
-
 void document_apply_each (document_apply_t *self,
                           void (*each) (void *user, dt_bytes_t path,
                                         const document_change_t *change),

@@ -44,7 +44,4 @@ void document_apply_each (document_apply_t *self,
 // Write the changes, unless the subtree has changed since it was read. Even a patch without items is sent: it proves that the pages showed one state, and checks the guards.
 int document_apply_send (document_apply_t *self, dt_bytes_t message, uint64_t *index);
 
-// What a dry run does instead: refuse if a mounted directory that would go keeps versions.
-int document_apply_rehearse (document_apply_t *self);
-
 #endif // DOCUMENT_APPLY_H

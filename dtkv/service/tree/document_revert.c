@@ -146,7 +146,8 @@ static bool s_is_out_of_reach (document_revert_t *self, dt_bytes_t path)
     return false;
 }
 
-// A mount point must stay a directory. Only nodes up to 0.3.0 show the mount point itself.
+// A mount point goes with its directory, unless what is behind it has to stay. Only nodes up to 0.3.0 show
+// the mount point itself.
 static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
 {
     dt_buffer_t *mount = &self->mount;
@@ -158,7 +159,8 @@ static bool s_skip_mounted (document_revert_t *self, const dt_diff_item_t *item)
         s_find_mounts (self);
     }
     const bool shows_mount = (item->before.flags | item->after.flags) & DT_NODE_MOUNT;
-    if (!shows_mount && !document_map_get (self->mounts, item->path)) {
+    const bool stays = self->leaves_mounted || document_map_get (self->reach.left_out, item->path);
+    if (!shows_mount && !(stays && document_map_get (self->mounts, item->path))) {
         return false;
     }
     if (shows_mount) {

@@ -107,8 +107,7 @@ static bool s_overlap (dt_bytes_t one, dt_bytes_t other)
            dtkv_path_is_below (other.data, other.bytes, one.data, one.bytes);
 }
 
-// Find what the write to undo changed outside the path, and does not go back. False if the history of
-// the path's group cannot be read.
+// Find what the write to undo changed outside the path, and does not go back. False if there may be more.
 static bool s_find_outside (const document_revert_t *self, document_skipped_t *outside)
 {
     service_caller_t *caller = self->caller;
@@ -117,9 +116,12 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
     dt_diff_range_t range = {.from_index = self->options.index - 1,
                              .to_index = self->options.index};
     dt_result_t *result = NULL;
-    // No history has all of a write that may have been in several groups.
-    bool is_known = self->stamp == 0 &&
-                    dt_client_diff (caller->client, path, &range, &options, &result) == DT_SUCCESS;
+    // No history has all of a write that may have been in several groups. If the first group has given out
+    // its index, that one has at least its own share.
+    bool is_known =
+        (self->stamp == 0
+             ? dt_client_diff (caller->client, path, &range, &options, &result)
+             : dt_client_get (caller->client, dt_text (""), &options, &result)) == DT_SUCCESS;
     options.group = is_known ? result->group : 0;
     for (bool more = is_known; more; more = is_known && range.after.bytes > 0) {
         dt_result_t *previous = result;
@@ -136,7 +138,7 @@ static bool s_find_outside (const document_revert_t *self, document_skipped_t *o
         }
     }
     dt_result_free (&result);
-    return is_known;
+    return is_known && self->stamp == 0;
 }
 
 // Whether something comes back that is not known to have been moved to a place in the path.

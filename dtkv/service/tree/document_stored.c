@@ -8,10 +8,7 @@
 
 #include "base/dt_hash.h"
 #include "dtkv/client/calls/client_list.h"
-#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_patch.h"
-#include "dtkv/client/dt_client_versions.h"
-#include "dtkv/client/wire/client_code.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_types.h"
@@ -27,43 +24,6 @@ typedef struct {
     uint64_t child_versions; // Their sum.
     dt_buffer_t whole;       // For document_whole_path.
 } s_pass_t;
-
-// As in client_walk_filter_t: only the mount points at and below a path.
-static int s_is_inside (void *user, dt_bytes_t path)
-{
-    const dt_bytes_t *top = user;
-    return dtkv_path_is_below (path.data, path.bytes, top->data, top->bytes) ? 0 : -1;
-}
-
-int document_check_mounted_versions (service_caller_t *caller, dt_bytes_t path)
-{
-    const dt_call_options_t options = caller->options (caller, 0);
-    client_walk_t walk = client_walk (caller->client, document_directory (document_prefix (path)),
-                                      caller->options (caller, DT_KEYS_ONLY), 0);
-    walk.filter = s_is_inside;
-    walk.user = &path;
-    int rc = 0;
-    while (rc == 0 && (client_walk_next (&walk) || walk.code)) {
-        if (walk.code != DT_SUCCESS) {
-            continue;
-        }
-        dt_result_t *result = NULL;
-        dt_iterator_t items;
-        bool has_mounts;
-        if (dt_client_versions_list (caller->client, walk.path, &options, &result) == DT_SUCCESS &&
-            dt_result_versions (result, &items, &has_mounts) && items.left > 0) {
-            dt_result_t refusal = {.code = DT_MOUNT_POINT,
-                                   .outcome = DT_OUTCOME_NOT_DONE,
-                                   .message = dt_text ("its group has kept versions for it")};
-            client_result_set_reason (&refusal, DT_REASON_MOUNT_HAS_SETTINGS);
-            rc = caller->fail (caller, walk.path, DT_MOUNT_POINT, &refusal);
-        }
-        dt_result_free (&result);
-        client_walk_enter (&walk, caller->group);
-    }
-    (void) client_walk_end (&walk);
-    return rc;
-}
 
 dt_bytes_t document_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative)
 {

@@ -22,10 +22,6 @@ typedef struct {
 int document_stored_read (document_stored_t *self, service_caller_t *caller, dt_bytes_t path,
                           bool for_patch);
 
-// For a dry run: refuse as a removal of `path` would if a directory that is mounted at or below it keeps
-// versions. What the caller may not read is left to the removal itself.
-int document_check_mounted_versions (service_caller_t *caller, dt_bytes_t path);
-
 // Replace the buffer's content with a whole path, and return that. A zero follows it.
 dt_bytes_t document_whole_path (dt_buffer_t *buffer, dt_bytes_t top, dt_bytes_t relative);
 

@@ -54,7 +54,7 @@ export const OVER_SHARE = 280;
 export const FOREIGN_INDEX = 281;
 /** the subtree has changed groups since that index */
 export const BEFORE_MOVE = 282;
-/** the mounted directory cannot be removed or renamed */
+/** a mounted directory has to move back before it can go */
 export const MOUNT_HAS_SETTINGS = 283;
 /** a transaction whose group does not answer holds the path */
 export const IN_DOUBT = 290;

@@ -57,7 +57,7 @@ OVER_SHARE: Final = 280
 FOREIGN_INDEX: Final = 281
 # the subtree has changed groups since that index
 BEFORE_MOVE: Final = 282
-# the mounted directory cannot be removed or renamed
+# a mounted directory has to move back before it can go
 MOUNT_HAS_SETTINGS: Final = 283
 # a transaction whose group does not answer holds the path
 IN_DOUBT: Final = 290

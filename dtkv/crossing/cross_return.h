@@ -1,0 +1,11 @@
+// cross_return - starts the moves that a removal or a rename has to wait for (dtkv_return.h).
+
+#ifndef CROSS_RETURN_H
+#define CROSS_RETURN_H
+
+#include "dtkv/crossing/cross_port.h"
+
+// Follow the verdict RETURNS, and return the client's answer. The client's next try repeats what is lost.
+net_answer_t cross_return_start (const cross_port_t *port, const cross_heard_t *heard);
+
+#endif // CROSS_RETURN_H
