@@ -218,7 +218,7 @@ def test_a_part_is_removed_and_renamed_like_any_directory(workspace: Workspace) 
         index = _put(node, f"{top}.d.a.k 3")
         _run(node, f"rm -ry {top}.d")
         _run(node, f"revert {top} {index}")
-    one, two = ([(row[2][3:], *row[3:]) for row in _log(node, top)] for top in ("one", "two"))
+    one, two = ([(str(row[2])[3:], *row[3:]) for row in _log(node, top)] for top in ("one", "two"))
     check_equal(two, one)
 
 
