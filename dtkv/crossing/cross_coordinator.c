@@ -108,11 +108,6 @@ struct cross_coordinator {
 
 static void s_on_heard (void *argument, const cross_heard_t *heard);
 
-static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
-{
-    return (msgpack_slice_t){buffer->data, buffer->bytes};
-}
-
 // --- tables ----------------------------------------------------------------------------------------
 
 static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
@@ -245,7 +240,7 @@ static dtkv_cross_step_t s_step (const cross_coordinator_t *self,
                                .client_id = writes ? request->client_id : 0,
                                .session_id = writes ? request->session_id : 0,
                                .session_seq = writes ? request->session_seq : 0,
-                               .sessions = s_slice (&transaction->sessions),
+                               .sessions = dtkv_slice_of (&transaction->sessions),
                                .needs = RAFT_ROOM_NONE,
                                .id = transaction->id,
                                .home = transaction->home->group,
@@ -294,8 +289,8 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
         step.flags |= DTKV_CROSS_ONLY_HOLDS;
     } else {
         step.operation = s_write_part (self, transaction, at);
-        step.body = s_slice (&self->body);
-        step.routes = s_slice (&transaction->spread.routes);
+        step.body = dtkv_slice_of (&self->body);
+        step.routes = dtkv_slice_of (&transaction->spread.routes);
         step.least_index = at > 0 ? s_least_index (transaction, at) : 0;
         dtkv_buffer_set (&part->outcome, transaction->outcome.data, transaction->outcome.bytes);
         if (dtkv_split_role (&transaction->split, (uint8_t) at, transaction->outcome.data) ==
@@ -307,7 +302,7 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
         dt_buffer_clear (&self->votes);
         dtkv_meters_collect (&transaction->split, transaction->votes, transaction->count,
                              transaction->outcome.data, at, &self->votes);
-        step.readings = s_slice (&self->votes);
+        step.readings = dtkv_slice_of (&self->votes);
     }
     part->state = ASKED;
     part->is_nudged = part->is_stale = false;
@@ -341,10 +336,10 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
     if (transaction->is_whole) {
         step.flags |= DTKV_CROSS_WHOLE | (transaction->gives_up ? DTKV_CROSS_GIVES_UP : 0);
     } else {
-        step.places = s_slice (&transaction->split.places);
-        step.routes = s_slice (&transaction->spread.routes);
-        step.findings = s_slice (&transaction->spread.findings);
-        step.vetoes = s_slice (&transaction->spread.vetoes);
+        step.places = dtkv_slice_of (&transaction->split.places);
+        step.routes = dtkv_slice_of (&transaction->spread.routes);
+        step.findings = dtkv_slice_of (&transaction->spread.findings);
+        step.vetoes = dtkv_slice_of (&transaction->spread.vetoes);
         step.least_index = s_least_index (transaction, 0);
         s_write_votes (self, transaction, true);
         if (step.body.bytes + step.places.bytes + step.routes.bytes + step.findings.bytes +
@@ -353,16 +348,16 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
             step.findings.bytes = 0;
             s_write_votes (self, transaction, false);
         }
-        step.votes = s_slice (&self->votes);
+        step.votes = dtkv_slice_of (&self->votes);
     }
     if (!transaction->is_read) {
         const bool is_whole = transaction->is_whole;
         const uint16_t own = is_whole ? request->operation : s_write_part (self, transaction, 0);
-        s_set_needs (&step, own, is_whole ? step.body : s_slice (&self->body));
+        s_set_needs (&step, own, is_whole ? step.body : dtkv_slice_of (&self->body));
         step.session_ack = request->session_ack;
     }
     if (forgotten->bytes <= FORGOTTEN_BYTES_MAX) {
-        step.forgotten = s_slice (forgotten);
+        step.forgotten = dtkv_slice_of (forgotten);
         forgotten->bytes = 0;
     }
     transaction->phase = DECIDING;
@@ -396,7 +391,8 @@ static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
     }
     dtkv_split_deinit (&transaction->split);
     transaction->gives_up = !s_split (self, transaction, NULL);
-    const bool has_changed = dtkv_slice_compare (s_slice (&before), s_slice (&spread->body)) != 0;
+    const bool has_changed =
+        dtkv_slice_compare (dtkv_slice_of (&before), dtkv_slice_of (&spread->body)) != 0;
     for (size_t at = 0; at < transaction->count; at++) {
         s_part_t *part = &transaction->parts[at];
         part->is_stale |=
@@ -501,8 +497,8 @@ static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
                                 &routing);
     }
     return dtkv_spread_write (spread, request->operation, body) &&
-           dtkv_split_init (&transaction->split, spread->operation, s_slice (&spread->body), NULL,
-                            s_part_of, &routing);
+           dtkv_split_init (&transaction->split, spread->operation, dtkv_slice_of (&spread->body),
+                            NULL, s_part_of, &routing);
 }
 
 // A write that seems to belong to one group goes to the home as it is, which may answer MOVED.
@@ -719,7 +715,7 @@ static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transacti
         }
     } else if (verdict->kind == DTKV_VERDICT_VOTED &&
                s_take_vote (transaction, at, verdict->vote)) {
-        transaction->votes[at].outcome = s_slice (&part->outcome);
+        transaction->votes[at].outcome = dtkv_slice_of (&part->outcome);
         dtkv_buffer_set (&part->findings, verdict->findings.data, verdict->findings.bytes);
         part->index = verdict->index;
         part->first_index = part->first_index ? part->first_index : verdict->index;
@@ -834,7 +830,7 @@ static void s_on_committed (cross_coordinator_t *self, s_transaction_t *transact
         true_vote.reply = reply;
         dt_buffer_clear (&self->votes);
         dtkv_vote_write (&true_vote, &self->votes);
-        (void) s_take_vote (transaction, at, s_slice (&self->votes));
+        (void) s_take_vote (transaction, at, dtkv_slice_of (&self->votes));
         s_keep_text (part, heard->reply);
     }
     // Only a part that writes is committed, and others have nothing provisional to say.
@@ -966,7 +962,7 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
         if (home->forgotten.bytes > 0) {
             s_send_short (self, (uint32_t) home->group,
                           (dtkv_cross_step_t){.kind = DTKV_CROSS_FORGET,
-                                              .forgotten = s_slice (&home->forgotten)});
+                                              .forgotten = dtkv_slice_of (&home->forgotten)});
         }
         dt_buffer_deinit (&home->forgotten);
     }

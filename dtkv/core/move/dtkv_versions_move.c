@@ -12,11 +12,6 @@ enum { ID_BYTES = sizeof (uint64_t), END_OF_ROWS = 0 };
 
 static const msgpack_slice_t s_none = {0};
 
-static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
-{
-    return (msgpack_slice_t){buffer->data, buffer->bytes};
-}
-
 // The first version at or below a path after a key, or the first of all if the key is empty.
 static const dtkv_row_t *s_version_after (const dtkv_versions_t *versions, msgpack_slice_t top,
                                           msgpack_slice_t key)
@@ -49,7 +44,7 @@ static msgpack_slice_t s_changed_key (dtkv_versions_export_t *self, const dtkv_s
 {
     dtkv_buffer_set (&self->key, (const uint8_t *) &scope->id, ID_BYTES);
     dt_buffer_append (&self->key, key.data, key.bytes);
-    return s_slice (&self->key);
+    return dtkv_slice_of (&self->key);
 }
 
 static bool s_is_part (const dtkv_versions_export_t *self, const dtkv_scope_t *scope)
@@ -62,7 +57,7 @@ static msgpack_slice_t s_version_for (dtkv_versions_export_t *self, const dtkv_s
                                       msgpack_slice_t key, dt_buffer_t *buffer)
 {
     const dtkv_rows_t *rows = &self->versions->rows;
-    const msgpack_slice_t top = s_slice (self->top);
+    const msgpack_slice_t top = dtkv_slice_of (self->top);
     if (key.data[0] == 'V') {
         const msgpack_slice_t first = dtkv_version_key (buffer, top, 0);
         return key.bytes > top.bytes + 2 && memcmp (key.data, first.data, top.bytes + 2) == 0
@@ -86,7 +81,7 @@ static void s_note_row (dtkv_versions_export_t *self, const dtkv_scope_t *scope,
     const dtkv_row_t *noted = dtkv_rows_get (&self->changed, s_changed_key (self, scope, key));
     if (!noted) {
         const uint64_t may_be_sent = dtkv_rows_get (&self->versions->rows, key) != NULL;
-        dtkv_rows_put (&self->changed, s_slice (&self->key),
+        dtkv_rows_put (&self->changed, dtkv_slice_of (&self->key),
                        (dtkv_row_value_t){&may_be_sent, 1, {0}});
     } else if (removes && !dtkv_row_word (noted, 0)) {
         dtkv_rows_remove (&self->changed, noted);
@@ -102,7 +97,7 @@ static void s_observe (void *context, const dtkv_scope_t *scope, msgpack_slice_t
         return;
     }
     if (!dtkv_rows_get (&self->changed, s_changed_key (self, scope, s_none))) {
-        dtkv_rows_put (&self->changed, s_slice (&self->key),
+        dtkv_rows_put (&self->changed, dtkv_slice_of (&self->key),
                        (dtkv_row_value_t){.data = dtkv_scope_top (scope)});
     }
     if (key.bytes == 0) {
@@ -185,7 +180,7 @@ static void s_write_scope (dtkv_versions_export_t *self, msgpack_slice_t path, d
     const dtkv_row_t *cursor =
         dtkv_rows_get (&self->versions->rows, dtkv_cursor_key (&self->key, scope));
     msgpack_write_uint (out, DTKV_RECORD_ROW);
-    s_write_bin (out, is_part ? s_slice (self->top) : path);
+    s_write_bin (out, is_part ? dtkv_slice_of (self->top) : path);
     msgpack_write_uint (out, scope->count);
     msgpack_write_uint (out, scope->keep_ms);
     msgpack_write_uint (out, scope->oldest_index);
@@ -231,9 +226,10 @@ static void s_send (dtkv_versions_export_t *self, const dtkv_scope_t *scope, msg
 // The next row of the first pass.
 static const dtkv_row_t *s_next_row (const dtkv_versions_export_t *self, const dtkv_scope_t *scope)
 {
-    const msgpack_slice_t passed = s_slice (&self->passed);
-    return s_is_part (self, scope) ? s_version_after (self->versions, s_slice (self->top), passed)
-                                   : s_row_after (self->versions, scope, passed);
+    const msgpack_slice_t passed = dtkv_slice_of (&self->passed);
+    return s_is_part (self, scope)
+               ? s_version_after (self->versions, dtkv_slice_of (self->top), passed)
+               : s_row_after (self->versions, scope, passed);
 }
 
 static bool s_is_recent (const dtkv_versions_export_t *self, const dtkv_row_t *row)
@@ -245,7 +241,7 @@ static bool s_is_recent (const dtkv_versions_export_t *self, const dtkv_row_t *r
 static void s_scan (dtkv_versions_export_t *self, size_t bytes_max, dt_buffer_t *out)
 {
     dtkv_scope_t scope;
-    s_write_scope (self, s_slice (&self->scope), &scope, out);
+    s_write_scope (self, dtkv_slice_of (&self->scope), &scope, out);
     const dtkv_row_t *row = s_next_row (self, &scope);
     for (bool has_room = true; row && has_room; has_room = out->bytes < bytes_max) {
         const msgpack_slice_t key = dtkv_row_key (row);
@@ -459,7 +455,7 @@ static void s_take_scope (dtkv_versions_t *versions, const dtkv_scope_t *sent,
     dtkv_rows_remove (&versions->rows,
                       dtkv_rows_get (&versions->rows, dtkv_cursor_key (&key, scope)));
     if (trimming.bytes > 0 && scope->count > 0) {
-        dtkv_rows_put (&versions->rows, s_slice (&key), (dtkv_row_value_t){.data = trimming});
+        dtkv_rows_put (&versions->rows, dtkv_slice_of (&key), (dtkv_row_value_t){.data = trimming});
     }
     dt_buffer_deinit (&key);
 }
@@ -498,7 +494,7 @@ int dtkv_versions_move_take (dtkv_stepping_t *stepping, msgpack_slice_t *rest)
 static void s_purge_part (dtkv_versions_t *versions, dtkv_scope_t *scope, uint64_t *budget)
 {
     enum { ROWS_OF_VERSION = 3 };
-    const msgpack_slice_t top = s_slice (&versions->tree->hidden.path);
+    const msgpack_slice_t top = dtkv_slice_of (&versions->tree->hidden.path);
     dt_buffer_t path = {0};
     for (const dtkv_row_t *row; *budget > 0 && (row = s_version_after (versions, top, s_none));) {
         dtkv_versions_drop (versions, scope, dtkv_versions_row_path (row, &path),

@@ -47,11 +47,6 @@ typedef struct {
     dt_buffer_t scratch;
 } s_writer_t;
 
-static msgpack_slice_t s_slice (const dt_buffer_t *buffer)
-{
-    return (msgpack_slice_t){buffer->data, buffer->bytes};
-}
-
 static msgpack_slice_t s_path (const dtkv_path_t *path)
 {
     return (msgpack_slice_t){path->data, path->bytes};
@@ -258,9 +253,9 @@ static void s_add_topic_removal (s_writer_t *self, const dtkv_request_t *request
     dt_buffer_clear (&self->scratch);
     msgpack_write_uint (&self->scratch, request->topic.id);
     s_write_remove (self, (dtkv_piece_t){.role = DTKV_PIECE_OUTER}, path, 0, false);
-    s_write_remove (self,
-                    (dtkv_piece_t){.role = DTKV_PIECE_MOUNTED, .cargo = s_slice (&self->scratch)},
-                    path, 0, true);
+    s_write_remove (
+        self, (dtkv_piece_t){.role = DTKV_PIECE_MOUNTED, .cargo = dtkv_slice_of (&self->scratch)},
+        path, 0, true);
     s_cut (self, &request->path);
 }
 
@@ -294,8 +289,9 @@ static void s_add_move (s_writer_t *self, const dtkv_request_t *request)
         const msgpack_slice_t cargo = dtkv_spread_found (self->spread, slot);
         dt_buffer_append (&self->scratch, cargo.data, cargo.bytes);
     }
-    s_write_move (self, request, from,
-                  (dtkv_piece_t){.role = DTKV_PIECE_ARRIVAL, .cargo = s_slice (&self->scratch)});
+    s_write_move (
+        self, request, from,
+        (dtkv_piece_t){.role = DTKV_PIECE_ARRIVAL, .cargo = dtkv_slice_of (&self->scratch)});
 }
 
 // --- batches ---------------------------------------------------------------------------------------
@@ -483,7 +479,7 @@ static void s_add_patch (s_writer_t *self, const dtkv_request_t *request)
     dtkv_request_t items = *request;
     for (self->slot.item = 0; self->slot.item < request->item_count; self->slot.item++) {
         const dtkv_patch_item_t item = dtkv_patch_next (&items, &self->scratch);
-        s_add_item (&patching, &item, s_slice (&self->scratch));
+        s_add_item (&patching, &item, dtkv_slice_of (&self->scratch));
     }
     s_close_patch (&patching);
     free (patching.is_told);
@@ -524,7 +520,7 @@ static void s_add_list (s_writer_t *self, const dtkv_request_t *request)
         dt_buffer_append (&self->scratch, ".", top.bytes > 0);
         dt_buffer_append (&self->scratch, request->after.data, request->after.bytes);
     }
-    const msgpack_slice_t after = s_slice (&self->scratch);
+    const msgpack_slice_t after = dtkv_slice_of (&self->scratch);
     s_write_list (self, request, top, after);
     size_t end, at = dtkv_routes_within (&self->spread->table, top, true, &end);
     for (const dtkv_hop_t *hop; (hop = s_next_live (self, &at, end));) {
@@ -706,10 +702,10 @@ static void s_clear_result (dtkv_spread_t *self)
 bool dtkv_spread_write (dtkv_spread_t *self, uint16_t operation, msgpack_slice_t body)
 {
     s_clear_result (self);
-    if (!dtkv_routes_init (&self->table, s_slice (&self->routes))) {
+    if (!dtkv_routes_init (&self->table, dtkv_slice_of (&self->routes))) {
         return false;
     }
-    dtkv_spread_note (self, s_slice (&self->findings));
+    dtkv_spread_note (self, dtkv_slice_of (&self->findings));
     s_writer_t writer = {.spread = self,
                          .request = body.data,
                          .message = dtkv_patch_message (operation, body.data, body.bytes),

@@ -105,11 +105,6 @@ typedef struct {
     msgpack_slice_t source;
 } dtkv_feed_name_t;
 
-static inline msgpack_slice_t dtkv_slice_of (const dt_buffer_t *buffer)
-{
-    return (msgpack_slice_t){buffer->data, buffer->bytes};
-}
-
 static inline bool dtkv_slice_is_below (msgpack_slice_t path, msgpack_slice_t top)
 {
     return dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes);

@@ -85,4 +85,9 @@ static inline int dtkv_answer_nil (dt_buffer_t *reply, int code)
 int dtkv_refuse (dt_buffer_t *why, int code, const char *format, ...)
     __attribute__ ((format (printf, 3, 4)));
 
+static inline msgpack_slice_t dtkv_slice_of (const dt_buffer_t *buffer)
+{
+    return (msgpack_slice_t){buffer->data, buffer->bytes};
+}
+
 #endif // DTKV_HELPERS_H
