@@ -55,13 +55,14 @@ void kv_model_swap (kv_model_t *a, kv_model_t *b)
     kv_model_t c = *a;
     *a = *b;
     *b = c;
+    a->needs_figures |= c.needs_figures; // It outlasts a rollback.
 }
 
 int kv_model_batch (kv_model_t *self, bool values, const kv_model_request_t *request,
                     dt_buffer_t *body)
 {
     bool atomic = request->flags & PROTOCOL_FLAG_ATOMIC;
-    kv_model_t *before = atomic ? kv_model_copy (self) : NULL;
+    kv_model_t *before = atomic || self->quota_count > 0 ? kv_model_copy (self) : NULL;
     uint32_t count = request->items->count;
     size_t start = body->bytes;
     int failure = 0;
@@ -78,7 +79,7 @@ int kv_model_batch (kv_model_t *self, bool values, const kv_model_request_t *req
         msgpack_write_uint (body, (uint64_t) code);
         dt_buffer_append (body, previous.data, previous.bytes);
         dt_buffer_deinit (&previous);
-        if (atomic && code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {
+        if ((atomic || self->needs_figures) && code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) {
             failure = code;
             body->bytes = start;
             msgpack_write_array (body, count);

@@ -62,6 +62,7 @@ struct kv_model {
     bool creates_temporary;    // what put and mkdir create is, and
     uint64_t owner, ttl_ms;    // lives so long; 0: for ever
     bool attaches;             // and is attached to that owner
+    bool needs_figures;        // A quota that spans groups has refused the present write.
     bool transaction;          // in one
     size_t transaction_before; // bytes of its reply before the operation's
     size_t reply_before;       // bytes of the reply that come before an item's node
@@ -196,8 +197,9 @@ bool kv_model_may_stand (const kv_model_t *self, msgpack_slice_t path, msgpack_s
 // quota_list.
 int kv_model_read_quotas (const kv_model_t *self, const kv_model_request_t *request,
                           dt_buffer_t *reply);
-// Is there a quota of which more is used afterwards than before, and more than it allows?
-bool kv_model_over_quota (const kv_model_t *before, const kv_model_t *after);
+// Is there a quota of which more is used afterwards than before, and more than it allows? The
+// lowest one whose path is shorter than `above_bytes` refuses, and may set `needs_figures`.
+bool kv_model_over_quota (kv_model_t *before, const kv_model_t *after, size_t above_bytes);
 
 // Of kv_model_batch.c.
 int kv_model_cas (kv_model_t *self, const kv_model_request_t *request, dt_buffer_t *body);

@@ -81,8 +81,22 @@ static void s_use (const kv_model_t *self, const dt_buffer_t *path, uint64_t *ke
     }
 }
 
-bool kv_model_over_quota (const kv_model_t *before, const kv_model_t *after)
+static bool s_spans (const kv_model_t *self, const kv_model_quota_t *quota)
 {
+    for (const kv_model_node_t *node = self->nodes; node < self->nodes + self->count; node++) {
+        if (node->mount && node->value[0] != '0' &&
+            (kv_model_below (node, quota->path.data, quota->path.bytes) ||
+             node == kv_model_find (self, quota->path.data, quota->path.bytes))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool kv_model_over_quota (kv_model_t *before, const kv_model_t *after, size_t above_bytes)
+{
+    const kv_model_quota_t *lowest = NULL;
+    bool is_over = false;
     for (size_t i = 0; i < before->quota_count; i++) {
         const kv_model_quota_t *quota = &before->quotas[i];
         uint64_t keys_before, keys, bytes_before, bytes;
@@ -90,10 +104,15 @@ bool kv_model_over_quota (const kv_model_t *before, const kv_model_t *after)
         s_use (after, &quota->path, &keys, &bytes);
         if ((keys > keys_before && keys > quota->limits.keys_max) ||
             (bytes > bytes_before && bytes > quota->limits.bytes_max)) {
-            return true;
+            is_over = true;
+            if (quota->path.bytes < above_bytes &&
+                (!lowest || quota->path.bytes > lowest->path.bytes)) {
+                lowest = quota;
+            }
         }
     }
-    return false;
+    before->needs_figures |= before->agreed.has_corrections && lowest && s_spans (before, lowest);
+    return is_over;
 }
 
 static void s_write_max (uint64_t most, dt_buffer_t *reply)

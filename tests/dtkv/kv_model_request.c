@@ -94,7 +94,8 @@ int kv_model_write_one (kv_model_t *self, uint16_t operation, const kv_model_req
         dt_buffer_t ignored = {0};
         silent.flags &= ~(uint64_t) PROTOCOL_FLAG_PREVIOUS;
         (void) s_do (tried, operation, &silent, &ignored);
-        bool over = kv_model_over_quota (self, tried);
+        bool over = kv_model_over_quota (self, tried,
+                                         operation == PROTOCOL_MOVE ? request->to.bytes : SIZE_MAX);
         dt_buffer_deinit (&ignored);
         kv_model_destroy (&tried);
         if (over) {
@@ -149,6 +150,7 @@ int kv_model_write_body (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t 
     kv_object_t object;
     kv_model_request_t request;
     int code = DTKV_CLIENT_REQ_ERROR;
+    self->needs_figures = false;
     if (kv_object_parse (&object, entry->payload, entry->payload_bytes,
                          MSGPACK_REQUEST_DEPTH_MAX - 1)) {
         code = kv_model_decode (self, entry->operation, &object, &request);

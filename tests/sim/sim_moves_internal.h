@@ -190,8 +190,9 @@ struct sim_moves {
     uint32_t sessions_count;
     sim_moves_move_t moves[SIM_MOVES_TOKENS_MAX + 1]; // By token.
     uint32_t moves_count;
-    uint32_t plans_count; // That the operator has submitted.
-    uint32_t switches;    // Moves that have really switched.
+    uint32_t plans_count;                        // That the operator has submitted.
+    uint32_t switches;                           // Moves that have really switched,
+    uint64_t switched[4 * SIM_MOVES_TOKENS_MAX]; // and their tokens.
 
     bool is_busy;   // Clients and the operator begin calls by themselves.
     bool is_ending; // Clients let their sessions expire.

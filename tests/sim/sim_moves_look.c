@@ -133,17 +133,17 @@ static void s_look_at_move (sim_moves_t *self, uint32_t id, const dtkv_store_t *
         group->phase == PROTOCOL_SUBTREE_SWITCHED || group->phase == PROTOCOL_SUBTREE_DONE;
     if (has_switched && group->switched_token != group->token) {
         group->switched_token = group->token;
-        self->switches++;
+        dt_assert (self->switches < sizeof self->switched / sizeof *self->switched);
+        self->switched[self->switches++] = group->token;
     }
     group->leaving = NULL;
     if (protocol_subtree_is_running (group->phase)) {
         group->leaving = s_find_tree (self, departure->path);
         sim_moves_tempt (self, sim_moves_chance (self, 2) ? id : departure->target);
     }
-    if (self->uses_plans) {
+    if (self->uses_plans || group->token > self->moves_count) { // A node may start a move too.
         return;
     }
-    dt_assert (group->token <= self->moves_count);
     sim_moves_move_t *move = &self->moves[group->token];
     move->has_switched = move->has_switched || has_switched;
     if (move->has_switched && move->is_cancelled) {

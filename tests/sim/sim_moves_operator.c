@@ -105,9 +105,11 @@ static void s_on_cancelled (sim_moves_t *self, sim_moves_client_t *client,
 
 static void s_cancel (sim_moves_t *self, uint32_t group)
 {
-    uint32_t token = (uint32_t) self->groups[group].token;
-    sim_moves_call_t call = {
-        .operation = PROTOCOL_SUBTREE_CANCEL, .group = group, .done = s_on_cancelled, .key = token};
+    const uint64_t token = self->groups[group].token;
+    sim_moves_call_t call = {.operation = PROTOCOL_SUBTREE_CANCEL,
+                             .group = group,
+                             .done = s_on_cancelled,
+                             .key = token <= self->moves_count ? (uint32_t) token : 0};
     msgpack_write_uint (sim_moves_call (self, &self->clients[SIM_MOVES_OPERATOR], call, 1), token);
 }
 

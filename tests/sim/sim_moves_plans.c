@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/reconciler/reconciler_plans.h"
 #include "tests/sim/sim_moves_internal.h"
 #include "transport/protocol/protocol_catalog.h"
 
@@ -97,6 +98,22 @@ void sim_moves_restart_failed (sim_moves_t *self)
     }
 }
 
+// A part that keeps versions may also move back without a plan, so that its directory can join it.
+static uint32_t s_planned_switches (const sim_moves_t *self, const cluster_catalog_t *view)
+{
+    bool has_versions = false;
+    for (size_t i = 0; i < sizeof self->trees / sizeof *self->trees; i++) {
+        has_versions |= self->trees[i].versions_kept > 0;
+    }
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < self->switches; i++) {
+        for (size_t k = 0; k < view->plans_count; k++) {
+            count += reconciler_plans_move_token (&view->plans[k]) == self->switched[i];
+        }
+    }
+    return has_versions ? count : self->switches;
+}
+
 bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     const cluster_catalog_t *view = s_view (self);
@@ -113,9 +130,9 @@ bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES])
         done += plan->goal.kind == CLUSTER_PLAN_SUBTREE && plan->state == CLUSTER_PLAN_DONE &&
                 !plan->message[0];
     }
-    if (done != self->switches) {
+    if (done != s_planned_switches (self, view)) {
         return sim_lacks (why, "subtrees have moved %u times, and %u plans are done",
-                          self->switches, done);
+                          s_planned_switches (self, view), done);
     }
     return true;
 }

@@ -9,7 +9,7 @@
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "tests/sim/sim_moves_internal.h"
 
-enum { SCOPE_ROW_BYTES = 1 + 6 * 8 }; // Without the path.
+enum { CLOCK_ROW_BYTES = 1 + 8 };
 
 static void s_on_set (sim_moves_t *self, sim_moves_client_t *client, const protocol_reply_t *reply)
 {
@@ -47,10 +47,12 @@ static bool s_is_increment (sim_moves_tree_t *tree, msgpack_cursor_t *cursor, ui
         msgpack_cursor_skip (&fields, 0);
     }
     const msgpack_slice_t value = msgpack_cursor_bytes (&fields);
+    msgpack_cursor_skip (&fields, 0); // A stamp may follow, once another group has decided a write.
     if (fields.rc != 0 || s_number (value) != count) {
         return false;
     }
-    const uint64_t digest = dt_hash64 (change.data, change.bytes, 0);
+    const uint64_t digest =
+        dt_hash64 (change.data + 1, (size_t) (fields.place - change.data) - 1, 0);
     uint64_t *seen = tree->versions_seen[count % SIM_MOVES_VERSIONS_SEEN];
     if (seen[0] != count) {
         seen[0] = count;
@@ -92,14 +94,18 @@ bool sim_moves_has_stray_versions (const dtkv_store_t *store)
 {
     const dtkv_versions_t *versions = dtkv_store_tree (store)->versions;
     uint64_t bytes = 0;
+    bool has_stamps = false;
     dtkv_scope_t scope;
     for (bool has = dtkv_scope_first (versions, NULL, 0, &scope); has;
          has = dtkv_scope_next (versions, 0, &scope)) {
-        bytes += SCOPE_ROW_BYTES + scope.path_bytes + scope.bytes;
+        const uint64_t words =
+            dtkv_scope_has_stamps (&scope) ? DTKV_SCOPE_WORDS : DTKV_SCOPE_PLAIN_WORDS;
+        has_stamps |= dtkv_scope_has_stamps (&scope);
+        bytes += 1 + scope.path_bytes + 8 * words + scope.bytes;
         for (const dtkv_row_t *skip = NULL;
              (skip = dtkv_scope_next_skip (versions, &scope, skip));) {
             bytes += skip->name_bytes + skip->value_bytes;
         }
     }
-    return versions && versions->rows.bytes != bytes;
+    return versions && versions->rows.bytes != bytes + (has_stamps ? CLOCK_ROW_BYTES : 0);
 }
