@@ -5,16 +5,11 @@ from __future__ import annotations
 
 import os
 import re
-import sys
 from pathlib import Path
 from typing import Any
 
 import lib
 from lib import check, check_equal
-
-sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
-
-import dongting  # noqa: E402  after the path
 
 DENIED = 5
 
@@ -410,35 +405,6 @@ def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
     check_equal(guarded.ask(alice, *unused, "get", "x", code=None).code, DENIED)
     check_equal(guarded.ask(alice, *unused, "put", "x", "1", code=None).code, DENIED)
     check_equal(guarded.admin(*unused, "get", "x", code=None).code, 3)
-
-
-def test_closing_a_shared_session_needs_write_on_its_keys_in_other_groups(
-    workspace: lib.Workspace,
-) -> None:
-    guarded = Guarded(workspace, groups="1,2,3")
-    guarded.admin("mount", "m", "2")
-    keys = {"alice": guarded.add("alice", "all m"), "bob": guarded.add("bob", "all bob")}
-    endpoints, open_as, lease = guarded.cluster.endpoints, 114, 2**63 + 1
-
-    def close(name: str, group: int, code: int) -> None:
-        words = ("--key", keys[name], "--group", str(group), "session", "close")
-        guarded.admin(*words, str(lease + group), code=code)
-
-    for group in (1, 2):
-        with dongting.connect(endpoints, key=keys["alice"], group=group, timeout=60) as alice:
-            alice.run(dongting.do.raw(open_as, [lease + group, 600000, True]))
-            alice.put(f"m.k{group}", "up", session=lease + group)
-    close("bob", 1, DENIED)
-    guarded.admin("move-subtree", "m", "--to", "3")
-    guarded.admin("access", "grant", "bob", "write", "m.k2")
-    close("bob", 1, DENIED)
-    guarded.admin("access", "revoke", "bob", "write", "m.k2")
-    guarded.admin("access", "grant", "bob", "write", "m.k1")
-    close("bob", 2, DENIED)
-    check_equal(guarded.admin("ls", "-k", "m").lines, ["k1", "k2"])
-    close("bob", 1, 0)
-    check_equal(guarded.admin("ls", "-k", "m").lines, ["k2"])
-    close("alice", 2, 0)
 
 
 def test_who_administers_a_subtree_mounts_there_in_a_new_group(workspace: lib.Workspace) -> None:

@@ -13,6 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client/python")]
 
 import lib  # noqa: E402
+from test_access import DENIED, Guarded  # noqa: E402
 
 import dongting  # noqa: E402
 from dongting import If, Range, aio, do  # noqa: E402
@@ -394,6 +395,35 @@ print("parent", lock.held, store.get("here"), flush=True)
         ],
     )
     lib.check_equal(node.ctl("ls").text, "", "what is left")
+
+
+def test_closing_a_shared_session_needs_write_on_its_keys_in_other_groups(
+    workspace: lib.Workspace,
+) -> None:
+    guarded = Guarded(workspace, groups="1,2,3")
+    guarded.admin("mount", "m", "2")
+    keys = {"alice": guarded.add("alice", "all m"), "bob": guarded.add("bob", "all bob")}
+    endpoints, open_as, lease = guarded.cluster.endpoints, 114, 2**63 + 1
+
+    def close(name: str, group: int, code: int) -> None:
+        words = ("--key", keys[name], "--group", str(group), "session", "close")
+        guarded.admin(*words, str(lease + group), code=code)
+
+    for group in (1, 2):
+        with dongting.connect(endpoints, key=keys["alice"], group=group, timeout=60) as alice:
+            alice.run(do.raw(open_as, [lease + group, 600000, True]))
+            alice.put(f"m.k{group}", "up", session=lease + group)
+    close("bob", 1, DENIED)
+    guarded.admin("move-subtree", "m", "--to", "3")
+    guarded.admin("access", "grant", "bob", "write", "m.k2")
+    close("bob", 1, DENIED)
+    guarded.admin("access", "revoke", "bob", "write", "m.k2")
+    guarded.admin("access", "grant", "bob", "write", "m.k1")
+    close("bob", 2, DENIED)
+    lib.check_equal(guarded.admin("ls", "-k", "m").lines, ["k1", "k2"])
+    close("bob", 1, 0)
+    lib.check_equal(guarded.admin("ls", "-k", "m").lines, ["k2"])
+    close("alice", 2, 0)
 
 
 def test_encrypted_nodes_take_a_key_and_say_what_is_wrong_without(workspace: lib.Workspace) -> None:
