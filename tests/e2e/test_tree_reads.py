@@ -106,6 +106,19 @@ def test_the_index_of_a_write_across_groups_includes_all_its_parts(workspace: Wo
         _put(node, "app.db.host old")
 
 
+def test_an_index_stays_exact_when_a_directory_follows_its_child(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    _put(node, "app.db.pool.size 1")
+    index = _put(node, "app.db.pool.size 2")
+    _run(node, "move-subtree app.db.pool --to 3")
+    _run(node, "move-subtree app.db --to 2")
+    check_equal(_run(node, f"diff app {index}").lines, [])
+    _put(node, "app.db.pool.size 3")
+    check_equal(_run(node, f"diff app {index} {index}").lines, [])
+    _run(node, f"revert app {index}")
+    check_equal(_run(node, "get app.db.pool.size").lines, ["2"])
+
+
 def test_a_diff_has_pages_and_follows_a_mount(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3")
     index = _put(node, "app.m.old 1")
@@ -172,6 +185,9 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
         _says(_run(node, f"ls {top}.db.pool --at {index}", 1), "changed groups")
         check_equal(
             _run(node, f"diff {top}.db.host {index} {gone}").lines, [f"- {top}.db.host\tmid"]
+        )
+        check_equal(
+            _run(node, f"diff {top}.db.host {inner} {gone}").lines, [f"- {top}.db.host\tmid"]
         )
         check_equal(_run(node, f"diff {top}.db {early}").lines, [f"~ {top}.db.host\tfirst\tnew"])
         _run(node, f"move-subtree {top}.db --to 2")

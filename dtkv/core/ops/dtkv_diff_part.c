@@ -202,11 +202,14 @@ static bool s_refer_to_origin (s_search_t *self)
     const s_ticket_t *ticket = &self->ticket;
     const dtkv_event_t *end =
         dtkv_history_next_unmount (self->view->history, self->path, ticket->from);
-    if (ticket->to != 0 || ticket->until != 0 || !s_is_removal (self, end)) {
+    if (ticket->until != 0 || !s_is_removal (self, end) ||
+        (ticket->to != 0 && ticket->to < end->index)) {
         return false;
     }
     dt_assert (!self->origin);
     s_ticket_t earlier = *ticket;
+    earlier.to = 0;
+    earlier.to_ms = NOW;
     earlier.removed = end->index;
     earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
     s_refer (self, self->path, dtkv_event_unmounted_group (end), earlier);
@@ -344,9 +347,10 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
         }
         const bool is_ahead = ticket->ceiling != 0 && indexes[i] > self->view->applied_index;
         if (is_ahead || dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
-            return s_refer_to_origin (self)
-                       ? 0
-                       : dtkv_refuse_foreign_index (self->view->why, indexes[i]);
+            if (i == 0 && s_refer_to_origin (self)) {
+                continue;
+            }
+            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
         }
         const bool is_paused = arrival && indexes[i] < arrival->index;
         *times[i] =

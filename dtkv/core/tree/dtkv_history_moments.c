@@ -147,6 +147,10 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
     const uint64_t lowest =
         moment.is_end ? moment.since + 1 : dtkv_history_complete_after (history);
     uint64_t found = moment.until ? moment.until : self->applied_index;
+    if (moment.anchor.group == self->group) { // The referrals have led back to the index's group.
+        *index = dtkv_most (dtkv_least (found, moment.anchor.index), moment.since);
+        return DTKV_MOMENT_FOUND;
+    }
     uint64_t position = dtkv_history_find (history, found);
     bool is_reached = moment.is_end;
     bool is_uncertain = false;
