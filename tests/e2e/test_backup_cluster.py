@@ -223,9 +223,9 @@ def test_a_restore_removes_the_mounted_directories_that_the_backup_lacks(
     check_equal(node.ctl(*restore, "--keep-new", "--dry-run").lines, [])
     gone = "held.k limited. limited.k new. new.a. new.a.b. new.a.b.k".split()
     check_equal(sorted(node.ctl(*restore, "--dry-run").lines), [f"- app.{path}" for path in gone])
-    said = node.ctl(*restore, "--yes", code=1).err
-    check("app.limited is not in the backup, but could not be removed" in said, said)
-    check_equal(node.ctl("ls", "-R", "app").lines, ["held.", "held.temporary", "limited.", "old"])
+    node.ctl(*restore, "--yes")
+    check_equal(node.ctl("ls", "-R", "app").lines, ["held.", "held.temporary", "old"])
+    check_equal(node.ctl("mounts").lines, ["app.held\t2"])
 
 
 def test_a_restore_follows_mount_points_that_have_changed(workspace: Workspace) -> None:
