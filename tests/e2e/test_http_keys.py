@@ -33,6 +33,21 @@ def test_keep_ttl_with_if_match_does_not_bring_back_an_expired_key(workspace: Wo
     api(404, "GET keys/k")
 
 
+def test_listings_give_a_mounted_directory_no_value(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console=PORT)
+    node.ctl("mount", "-p", "app.db", "2")
+    api = Api(node)
+    listed = api(200, "POST transaction", {"then": [{"do": "list", "path": "app"}]})
+    for (entry,) in (
+        api(200, "GET keys/app/?values")["items"],
+        api(200, "GET keys/app/?values&recursive")["items"],
+        listed["results"][0]["items"],
+        node.ctl("ls", "-lv", "-o", "json", "app").records(),
+    ):
+        fields = [entry.get(name) for name in ("kind", "group", "value", "bytes")]
+        check_equal(fields, ["mount point", 2, None, None])
+
+
 def test_a_temporary_key_is_renewed_and_expires(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", console=PORT)
     node.ctl("mount", "far", "2")

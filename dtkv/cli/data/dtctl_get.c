@@ -14,6 +14,7 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/calls/client_list.h"
+#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/service/access/access_rule.h"
 
@@ -61,16 +62,12 @@ void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt
 {
     dtctl_output_t *out = self->out;
     dtctl_output_text (out, "kind", s_kind (top, name, node));
-    if (node->flags & DT_NODE_MOUNT && node->flags & DT_NODE_TOPIC) {
-        dtctl_output_bool (out, "topic", true);
-    }
-    const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
-    if (with_value && has_value) {
+    if (with_value && node->has_value) {
         dtctl_output_bytes (out, "value", node->value.data, node->value.bytes);
     } else if (with_value) {
         dtctl_output_null (out, "value");
     }
-    if (has_value) {
+    if (node->has_value) {
         dtctl_output_number (out, "bytes", node->value.bytes);
     } else {
         dtctl_output_null (out, "bytes");
@@ -105,7 +102,7 @@ static void s_simple_meta (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const
                          : node->flags & DT_NODE_TOPIC     ? dtctl_topic_part (top, name, node).letter
                          : node->flags & DT_NODE_DIRECTORY ? 'd'
                                                            : '-',
-                         node->flags & DT_NODE_TEMPORARY ? 't' : '-', (uint64_t) node->value.bytes,
+                         node->flags & DT_NODE_TEMPORARY ? 't' : '-', node->has_value ? (uint64_t) node->value.bytes : 0,
                          node->meta.version, node->meta.modify_index, (int) text.bytes,
                          (char *) text.data);
     dt_buffer_deinit (&text);
@@ -233,6 +230,13 @@ static void s_list_item (dtctl_t *self, dt_bytes_t top, const dt_list_item_t *it
         dtctl_record_node (self, top, item->name, &item->node, values);
         if (item->node.has_meta) {
             dtctl_output_duration (self->out, "left", left_ms);
+        }
+    }
+    uint32_t group; // These fields come last, because the other rows of a table lack them.
+    if (item->has_node && dt_node_group (&item->node, &group)) {
+        dtctl_output_number (self->out, "group", group);
+        if (item->node.flags & DT_NODE_TOPIC) {
+            dtctl_output_bool (self->out, "topic", true);
         }
     }
     dtctl_output_end (self->out);

@@ -7,6 +7,7 @@
 #include "base/dt_escape.h"
 #include "base/dt_text.h"
 #include "dtkv/client/dt_client.h"
+#include "dtkv/client/dt_client_mount.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/service/topic/topic_rules.h"
 #include "dtkv/service/tree/document_types.h"
@@ -193,14 +194,17 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
     if (node->flags & DT_NODE_MOUNT && node->flags & DT_NODE_TOPIC) {
         json_object_set_new (self, "topic", json_true ());
     }
-    const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
-    if (has_value) {
+    uint32_t group;
+    if (dt_node_group (node, &group)) {
+        s_add_number (self, "group", group);
+    }
+    if (node->has_value) {
         s_add_number (self, "bytes", node->value.bytes);
     }
     if (node->has_meta) {
         s_add_meta (self, node, left_ms);
     }
-    if (with_value && has_value) {
+    if (with_value && node->has_value) {
         json_object_set_new (self, "value", console_json_bytes (node->value));
     }
     return self;

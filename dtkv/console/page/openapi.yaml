@@ -1181,6 +1181,7 @@ components:
           enum: [value, directory, temporary, temporary directory, lock, mount point, topic, consumer, partition count,
             feed source, timer directory, producer directory, timer, producer]
         topic: {type: boolean, description: The mount point leads to a topic.}
+        group: {type: integer, format: int64, description: 'The group that a mount point leads to. A listing gives a mounted directory no `value` or `bytes`.'}
         bytes: {type: integer, format: int64}
         version: {type: integer, format: int64}
         index: {type: integer, format: int64, description: 'The log index of the last change, which is also the ETag.'}
