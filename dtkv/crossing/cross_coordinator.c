@@ -62,6 +62,7 @@ typedef struct {
     bool only_makes_way, is_read, is_ordered;
     bool is_strict;       // See dtkv_meters.h. If it has parts, it is then ordered too.
     bool needs_figures;   // Its groups renew them before the next attempt.
+    bool has_exceeded;    // Its parts have seemed to exceed a quota before.
     bool is_spanning;     // The home has said so.
     bool is_unsupported;  // A group cannot take part.
     bool has_asked_again; // After a group's refusal.
@@ -623,10 +624,14 @@ static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
         // Only the home's decision can say that the request belongs elsewhere.
         transaction->is_ordered &= heard->group != transaction->home->group;
         transaction->is_strict &= transaction->is_ordered;
-    } else if (kind == DTKV_VERDICT_BLOCKED || kind == DTKV_VERDICT_EXCEEDS) {
+    } else if (kind == DTKV_VERDICT_BLOCKED) {
         transaction->is_ordered = true;
-        transaction->needs_figures = kind == DTKV_VERDICT_EXCEEDS;
-        transaction->is_strict |= transaction->needs_figures;
+    } else if (kind == DTKV_VERDICT_EXCEEDS) {
+        // Strict parts do not count what the others free, so the sum must first fail with new figures.
+        transaction->is_ordered = true;
+        transaction->is_strict = transaction->is_whole || transaction->has_exceeded;
+        transaction->needs_figures = transaction->is_whole || !transaction->has_exceeded;
+        transaction->has_exceeded |= !transaction->is_whole;
     } else if (kind == DTKV_VERDICT_FENCED) {
         transaction->is_described = false; // A session may have ended.
     } else {

@@ -227,6 +227,34 @@ START_TEST (a_quota_refuses_only_after_the_figures_have_been_renewed)
 }
 END_TEST
 
+// Group 2 still counts two keys that group 3 has removed. The write needs that space, and also the key that
+// it removes there itself. In the second case, it needs one more.
+START_TEST (new_figures_count_together_with_what_the_transaction_frees)
+{
+    static const char *const writes[] = {
+        "[[] [[70 ['b.n.k']] [6 ['b.l' '1']] [6 ['b.m' '1']]]]",
+        "[[] [[70 ['b.n.k']] [6 ['b.l' '1']] [6 ['b.m' '1']] [6 ['b.n.l' '1']]]]",
+    };
+    s_limit_keys (4);
+    ck_assert_int_eq (kv_apply_text (s_two, DTKV_REMOTE_SET, "[<[3 'b.n' 3 6]>]"), 0);
+    s_world->renews = true;
+    cross_call_t *call = cross_world_call (s_world, PROTOCOL_TRANSACTION, writes[_i]);
+    call->home = 2;
+    cross_world_send (s_world, 1, call);
+    cross_world_run (s_world, 0);
+    ck_assert (call->is_pending);
+    ck_assert_int_eq (kv_apply_text (s_two, DTKV_REMOTE_SET, "[<[3 'b.n' 1 2]>]"), 0);
+    for (uint32_t group = 2; group <= 3; group++) {
+        cross_coordinator_renewed (s_world->nodes[1].coordinator, group, s_world->renewing[group]);
+    }
+    cross_world_run (s_world, 0);
+    ck_assert (!call->is_pending);
+    ck_assert_int_eq (call->code, _i ? DTKV_OVER_QUOTA : 0);
+    ck_assert_int_eq (s_node (s_two, "b.m") != NULL, !_i);
+    ck_assert_int_eq (s_node (s_three, "b.n.k") != NULL, _i);
+}
+END_TEST
+
 static const char *s_sources (kv_fixture_t *group, uint32_t kind, const char *path, uint32_t count)
 {
     dt_buffer_clear (&group->reply);
@@ -514,6 +542,7 @@ int main (void)
     tcase_add_test (tcase, parts_share_what_a_quota_has_left);
     tcase_add_test (tcase, no_group_takes_more_than_the_whole_quota);
     tcase_add_loop_test (tcase, a_quota_refuses_only_after_the_figures_have_been_renewed, 0, 8);
+    tcase_add_loop_test (tcase, new_figures_count_together_with_what_the_transaction_frees, 0, 2);
     tcase_add_test (tcase, a_renewal_follows_only_the_links_of_its_quota_and_never_turns_back);
     tcase_add_test (tcase, a_directory_above_a_mount_point_is_told_why_it_gets_no_time_to_live);
     tcase_add_test (tcase, a_running_move_refuses_no_compare_and_set_on_its_directory);

@@ -98,7 +98,7 @@ typedef enum {
     DTKV_VERDICT_FENCED,     // The transaction has been aborted, and may start again.
     DTKV_VERDICT_ENDED, // Nothing is to be committed. The entry's code and `reply` are the answer.
     DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
-    DTKV_VERDICT_EXCEEDS,   // The request seems to exceed a quota. A strict attempt has to follow.
+    DTKV_VERDICT_EXCEEDS,   // The request seems to exceed a quota. Another attempt has to follow.
     DTKV_VERDICT_RETURNS,   // Nothing is done until the moves in `list` have ended (dtkv_return.h).
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;

@@ -3,8 +3,9 @@
 // A group cannot judge such a quota alone, because another part may free space or take it. So a part first
 // only has to fit the limit together with what its own group holds. Its vote has a *reading* for each quota:
 // by how much the usage changes, and how much was left. The home adds the readings up. If they exceed a
-// quota, the groups renew their figures, and the transaction starts again as a *strict* one. Its parts then
-// run one after the other, and each counts what the others add, so that the refusal names an operation.
+// quota, the groups renew their figures, and the transaction starts again. If they still do, it starts once
+// more as a *strict* one. Its parts then run one after the other, and each counts what the others add, so
+// that the refusal names an operation.
 //
 // FROZEN: all of this decides the results of entries from level 11 on.
 
