@@ -76,7 +76,8 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "take_over": "",
         "temporary": "",
         "usage": "",
-        "versions": "logged_reverted|not_lower",
+        # The last two expect a revert to leave out mounted subtrees, which it now covers.
+        "versions": "logged_reverted|not_lower|names_what_it_leaves_out|changed_its_group",
         "wire": "",
     },
 }
