@@ -283,9 +283,13 @@ def test_a_watch_outlives_the_mounted_directory_that_it_is_on(workspace: lib.Wor
         node.ctl("put", "-p", "app.m.k", "again")
         followers[0].resume()
         for follower in followers:
-            follower.take(2 if follower is followers[0] else 3)
-            lib.check_equal(sorted(follower.taken[-2]), [["remove", path] for path in paths])
-            lib.check_equal([change[1] for change in follower.taken[-1]], paths)
+            follower.take(1 if follower is followers[0] else 2)
+            # The put may have come between the parts of the removal, and is then in the same write.
+            removal, put = follower.taken[-1][:3], follower.taken[-1][3:]
+            if not put:
+                follower.take(1)
+            lib.check_equal(sorted(removal), [["remove", path] for path in paths])
+            lib.check_equal([change[1] for change in put or follower.taken[-1]], paths)
         node.ctl("watch", "app", "--from", str(index), "-n", "1", code=12)
 
 

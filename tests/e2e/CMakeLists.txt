@@ -1,7 +1,7 @@
 # End-to-end tests: real processes, each with its own temporary directory and ports.
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 
-foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore room service settings shell sleep slow stalled_disk start_stop
+foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes topics_http queues_http publishing_http
               apply founders backup_cluster backup_replace
               dtctl_programs front_ends
@@ -32,7 +32,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               unloadable
               recovery
               spread
-              cross cross_operator tree_reads
+              cross cross_operator tree_reads room
               wall_clock
               turns topics queues versions
               wire topics_faults topics_large backup_publishing

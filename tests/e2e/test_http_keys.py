@@ -42,7 +42,6 @@ def test_listings_give_a_mounted_directory_no_value(workspace: Workspace) -> Non
         api(200, "GET keys/app/?values")["items"],
         api(200, "GET keys/app/?values&recursive")["items"],
         listed["results"][0]["items"],
-        node.ctl("ls", "-lv", "-o", "json", "app").records(),
     ):
         fields = [entry.get(name) for name in ("kind", "group", "value", "bytes")]
         check_equal(fields, ["mount point", 2, None, None])

@@ -67,6 +67,11 @@ def _check_holds(node: Node, told: dict[str, list[Any]]) -> None:
         topic = f"settings of {group}"
         names = {row["setting"] for row in told[topic]}
         found[topic] = [row for row in found[topic] if row["setting"] in names]
+        # A listing has the metadata of the directory that a mount point leads to, and not its own.
+        for row in told[f"keys of {group}"]:
+            if row["kind"] == "mount point":
+                for name in set(row) - {"path", "kind", "value", "bytes"}:
+                    del row[name]
     if not gateway.is_built(node.build):
         del told["etcd's keys"]
     _check_covers(found, told, node.name)

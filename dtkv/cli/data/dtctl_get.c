@@ -62,12 +62,13 @@ void dtctl_record_node (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const dt
 {
     dtctl_output_t *out = self->out;
     dtctl_output_text (out, "kind", s_kind (top, name, node));
-    if (with_value && node->has_value) {
+    const bool has_value = node->has_value || node->flags & DT_NODE_MOUNT; // That is its group.
+    if (with_value && has_value) {
         dtctl_output_bytes (out, "value", node->value.data, node->value.bytes);
     } else if (with_value) {
         dtctl_output_null (out, "value");
     }
-    if (node->has_value) {
+    if (has_value) {
         dtctl_output_number (out, "bytes", node->value.bytes);
     } else {
         dtctl_output_null (out, "bytes");
@@ -102,7 +103,7 @@ static void s_simple_meta (dtctl_t *self, dt_bytes_t top, dt_bytes_t name, const
                          : node->flags & DT_NODE_TOPIC     ? dtctl_topic_part (top, name, node).letter
                          : node->flags & DT_NODE_DIRECTORY ? 'd'
                                                            : '-',
-                         node->flags & DT_NODE_TEMPORARY ? 't' : '-', node->has_value ? (uint64_t) node->value.bytes : 0,
+                         node->flags & DT_NODE_TEMPORARY ? 't' : '-', (uint64_t) node->value.bytes,
                          node->meta.version, node->meta.modify_index, (int) text.bytes,
                          (char *) text.data);
     dt_buffer_deinit (&text);
