@@ -150,8 +150,7 @@ foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy) # Those two are
     set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
-# Configuration and queues again, with every directory mounted and moving. test_versions.py is missing because most of its
-# functions notice mount points.
+# Configuration and queues again, with every directory mounted and moving.
 function (sharded_run name script)
     add_test (NAME sharded_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
     set_tests_properties (sharded_${name} PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 900)
@@ -163,14 +162,18 @@ foreach (name dtctl_programs dtctl_typed import_export queues_http)
     sharded_test (${name})
 endforeach ()
 sharded_test (apply --except
+    test_a_document_covers_mount_points # It places its own.
     test_a_restore_in_several_transactions_removes_typed_keys) # A snapshot file has one group.
-sharded_test (http_documents)
+sharded_test (http_documents --except
+    test_mount_points_are_read_and_written # It places its own.
+    test_the_log_shows_types_and_an_undo_loses_nothing_unasked) # An undo cannot find the other end of a rename across groups.
 # These place their own mount points, need a quota without slack, or send a patch to one group over the wire.
 sharded_test (versions --except test_a_subtree_keeps_versions_in_several_groups
               test_a_part_is_removed_and_renamed_like_any_directory test_the_index_of_a_write_across_groups_is_one_of_the_log
               test_revert_leaves_out_what_was_unmounted_since test_revert_covers_mounted_subtrees_whose_past_is_known
               test_versions_count_in_the_quota test_types_outlast_the_count_and_their_loss_is_reported)
 sharded_test (dtctl_topics --except
+    test_topics_behind_mount_points # It places its own.
     test_export_and_tree_recognize_a_mounted_topic # It moves the topic itself.
     test_listings_show_what_belongs_to_a_topic) # A listing shows a mount point as such.
 sharded_test (dtctl_queues --except

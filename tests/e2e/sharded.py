@@ -92,15 +92,23 @@ def main() -> None:
     if is_still := "--still" in sys.argv:
         sys.argv.remove("--still")
 
-    def shard_before(
-        ctl: Callable[..., lib.Ran], *flags: str, **settings: str
-    ) -> Callable[..., lib.Ran]:
+    starting = threading.Lock()  # A test may run its first commands in several threads.
+
+    def start(workspace: lib.Workspace) -> Sharder:
+        """It knows all nodes, because the test may kill any of them."""
+        endpoints = ",".join(node.endpoint for node in workspace.nodes)
+        dtctl = [workspace.program("dtctl"), "--endpoint", endpoints, "--timeout", PATIENCE]
+        return Sharder(
+            lambda *words, **options: lib.run([*dtctl, *words], **options), is_still=is_still
+        )
+
+    def shard_before(ctl: Callable[..., lib.Ran]) -> Callable[..., lib.Ran]:
         def run(self: Any, *arguments: Any, **options: Any) -> lib.Ran:
             nodes = self.workspace.nodes
             if all(node.alive() for node in nodes) and "cluster_key_file" not in self.settings:
-                if self.workspace not in sharders:
-                    patient = functools.partial(ctl, self, *flags, **settings)
-                    sharders[self.workspace] = Sharder(patient, is_still=is_still)
+                with starting:
+                    if self.workspace not in sharders:
+                        sharders[self.workspace] = start(self.workspace)
                 sharders[self.workspace].mount_all()
             return ctl(self, *arguments, **options)
 
@@ -112,8 +120,8 @@ def main() -> None:
             moves.append(sharder.moves)
         then(self, failed)
 
-    lib.Node.ctl = shard_before(lib.Node.ctl, "--timeout", PATIENCE)
-    lib.Cluster.ctl = shard_before(lib.Cluster.ctl, timeout=PATIENCE)
+    lib.Node.ctl = shard_before(lib.Node.ctl)
+    lib.Cluster.ctl = shard_before(lib.Cluster.ctl)
     lib.Workspace.close = close
     file = os.path.join(os.path.dirname(os.path.realpath(__file__)), sys.argv.pop(1))
     try:
