@@ -177,6 +177,9 @@ sharded_test (dtctl_topics --except
     test_export_and_tree_recognize_a_mounted_topic # It moves the topic itself.
     test_listings_show_what_belongs_to_a_topic) # A listing shows a mount point as such.
 sharded_test (dtctl_queues --except
+    # These three stop or remove the group in which they have put the topic.
+    test_workers_and_followers_outlast_the_hosts_of_a_group test_an_unknown_group_ends_workers_and_followers
+    test_workers_outlast_a_read_only_group
     test_a_revert_and_a_restore_leave_a_queue_alone # A snapshot file, and an index that is used at another path.
     test_a_full_disk_quota_names_the_remedy) # The groups below a new quota learn of it a moment later.
 
