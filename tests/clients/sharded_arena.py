@@ -1,7 +1,7 @@
 """An arena in which every directory of a case is a mount point, and keeps moving between groups."""
 
 import functools
-from typing import Optional
+from typing import Any, Optional
 
 import lib
 from arena import Arena
@@ -30,6 +30,10 @@ PASSING = {"cut", "change leader", "kill leader"}
 class ShardedArena(Arena):
     sharder: Optional[Sharder] = None
     is_reachable = True
+
+    def __init__(self, workspace: lib.Workspace, **settings: Any) -> None:
+        # The groups share this memory, and a case needs as much history as one group has by default.
+        super().__init__(workspace, history_bytes_total="256MiB", **settings)
 
     def make_home(self, home: str) -> None:
         super().make_home(home)
