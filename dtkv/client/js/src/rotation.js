@@ -100,7 +100,7 @@ export class Rotation {
   /** Wait for no partition of this one's group until it has answered. @param {Source} silent */
   #passOver(silent) {
     const { core } = this.#client;
-    // The cache of routes forgets a group that is down, so the group that answered last stands in.
+    // The cache of routes drops a group that is down, so use the group that answered last.
     const groupOf = (/** @type {Source} */ source) =>
       core.places.locate([source.path]) || source.answeringGroup;
     for (const source of this.#sources) source.silent ||= groupOf(source) === groupOf(silent);

@@ -55,7 +55,7 @@ class Source:
 
     @property
     def group(self) -> int:
-        """The cache of routes forgets a group that is down, so the group that answered last stands in."""
+        """The cache of routes drops a group that is down, so use the group that answered last."""
         return self._engine.places.route([self.path]) or self._answering_group
 
     def current(self) -> Optional[Take]:
