@@ -13,7 +13,7 @@ static fake_server_t *fake;
 static dt_client_t *client;
 static dt_worker_t *worker;
 static const dt_job_t *jobs;
-static uint64_t notices[DT_NOTICE_UNSETTLED + 1];
+static uint64_t notices[DT_NOTICE_DAMAGED + 1];
 static const dt_queue_name_t queue = {{"t", 1}, {"q", 1}};
 
 static void s_notice (void *user, const dt_notice_t *notice)
@@ -282,6 +282,24 @@ START_TEST (a_message_that_came_with_its_take_is_not_read_and_a_refused_take_fai
 }
 END_TEST
 
+START_TEST (a_next_job_that_cannot_be_given_back_is_reported)
+{
+    const char *take = "\x98\x01\x07\x01\xce\x01\x01\x01\x01\x09\x03\x02"
+                       "\x95\x07\x01\x06\x05\x91\x92\x01\x91\xc0";
+    ck_assert_int_eq (dt_client_take_end (client, &queue, 7, NULL, NULL),
+                      0); // The fixture's answer.
+    s_answer (DT_OPERATION_TAKE, 0, take, false);
+    dt_worker_take_ahead (worker);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    s_answer (DT_OPERATION_SETTLE, DT_DENIED, "\xc0", false);
+    s_answer (DT_OPERATION_TAKE, 0, take, false);
+    s_answer (DT_OPERATION_TAKE_END, _i ? DT_DENIED : 0, _i ? "\xc0" : "\x01", false);
+    ck_assert_int_eq (dt_job_ack (jobs, NULL, NULL), DT_DENIED);
+    ck_assert_uint_eq (notices[DT_NOTICE_UNSETTLED], _i);
+    s_answer (DT_OPERATION_SETTLE, 0, "\x01", false);
+}
+END_TEST
+
 START_TEST (a_take_whose_reply_is_lost_keeps_its_number_past_its_timeout)
 {
     ck_assert_int_eq (dt_worker_close (&worker), 0);
@@ -343,6 +361,7 @@ int main (void)
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
     tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
+    tcase_add_loop_test (faked, a_next_job_that_cannot_be_given_back_is_reported, 0, 2);
     tcase_add_test (faked, a_take_whose_reply_is_lost_keeps_its_number_past_its_timeout);
     tcase_add_loop_test (faked, a_job_that_could_not_be_failed_is_not_released, 0, 2);
     tcase_add_loop_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure, 0, 2);

@@ -1,13 +1,4 @@
-// A worker has at most one take, and one page of that take's jobs:
-//
-//     jobs:  0 ...... first ...... next ...... count
-//              done     the caller's   not started
-//
-// take_end releases whatever the token still holds. So it is sent only when the caller's jobs are
-// known to be settled. Otherwise the take is left to its lease, which counts as a failed attempt.
-//
-// In a partitioned topic, each take comes from a search, and the worker turns to its partition. Queues in
-// order of priority are treated as partitions.
+// Opens and closes a worker, and takes its jobs. client_worker_settle.c settles them.
 
 #include <inttypes.h>
 #include <poll.h>
@@ -20,10 +11,8 @@
 #include "dtkv/client/calls/client_partitioned.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_topic.h"
-#include "dtkv/client/calls/client_txn.h"
 #include "dtkv/client/calls/client_work.h"
-#include "dtkv/client/connection/client_fork.h"
-#include "dtkv/client/coordination/client_job_search.h"
+#include "dtkv/client/coordination/client_worker_private.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/request/client_word.h"
@@ -35,56 +24,6 @@ enum {
     FULL_RETRY_MS = 1000, // Each refusal is an entry in the log.
     REMIND_MS = 60000,
     OUTCOME_MS_MAX = 300000, // How long a worker asks for the outcome of one take.
-    SHORT_JOB_PART = 100,    // Of the lease.
-};
-
-typedef struct {
-    client_hold_t hold; // While the worker has no take, hold.token is 0.
-    bool is_waiting;    // It has not had any jobs yet.
-    bool has_more;      // A page remains to be read, from `offset` on.
-    bool has_backlog;   // It got its jobs at once, and the queue had more unfinished messages.
-    dt_result_t *page;  // Owned: the first page, if it came with the take and is still unread.
-    uint64_t offset;
-    uint64_t open; // Its unsettled jobs, with those whose messages retention has deleted.
-    size_t first;  // This and the next two are as in the diagram above.
-    size_t next;
-    size_t count;
-} s_take_t;
-
-// What the application has been told about one partition.
-typedef struct {
-    uint64_t missed;
-    dt_blocked_t blocked;
-    int64_t remind_ms; // When a failure is worth another notice.
-} s_reported_t;
-
-struct dt_worker {
-    dt_client_t *client;
-    dt_buffer_t path;
-    uint32_t partitions; // 0 for an ordinary topic.
-    bool is_by_priority;
-    dt_bytes_t *topics; // The paths of a partitioned topic; otherwise NULL.
-    dt_queue_name_t
-        *queues; // This array and the next have an element for each partition, or just one.
-    s_reported_t *reported;
-    uint32_t partition;    // The current one. It changes only while there is no take.
-    dt_queue_name_t queue; // Of that partition. It points into `topics` and `path`.
-    dt_worker_options_t how;
-    dt_call_options_t options;
-    const char *invalid; // NULL, or why the worker cannot be used.
-    client_job_lease_t *lease;
-    client_job_search_t *search; // NULL for an ordinary topic.
-    atomic_bool is_stopped;
-    bool takes_ahead;
-
-    s_take_t take;
-    uint32_t wait_ms;    // Of the last take. 0 if a job has come since.
-    dt_result_t *reply;  // To the last request of dt_worker_next.
-    dt_result_t *page;   // The jobs point into it,
-    dt_buffer_t headers; // and into this array of dt_header_t.
-    dt_job_t *jobs;      // This array and the next one have how.batch elements.
-    bool *is_settled;
-    int end_code; // Of the take_end with which the worker last gave up, for dt_worker_close.
 };
 
 // Copy the names into self->path, one after the other. False if one is invalid.
@@ -189,204 +128,13 @@ s_notify (dt_worker_t *self, dt_notice_kind_t kind, uint64_t number, const char 
     dt_buffer_deinit (&name);
 }
 
-// Settling ---------------------------------------------------------------------------------------
-
-static int s_begin (const dt_worker_t *self, dt_result_t **result_p)
+int client_worker_begin (const dt_worker_t *self, dt_result_t **result_p)
 {
     if (result_p) {
         *result_p = NULL;
     }
     return self->invalid ? client_refuse (DT_INVALID, self->invalid)
                          : client_may_wait (self->client);
-}
-
-static void s_mark_settled (dt_worker_t *self, size_t place)
-{
-    if (!self->is_settled[place] && --self->take.open == 0) {
-        client_job_lease_hold (self->lease, (client_hold_t){0});
-    }
-    self->is_settled[place] = true;
-}
-
-// Different partitions can hand out the same token.
-static bool s_is_of_take (const dt_job_t *job)
-{
-    const dt_worker_t *self = job->worker;
-    return job->token == self->take.hold.token && job->topic.data == self->queue.topic.data;
-}
-
-static const dt_queue_name_t *s_queue_of (const dt_job_t *job)
-{
-    const dt_worker_t *self = job->worker;
-    for (uint32_t i = 0; job->topic.data != self->queue.topic.data && i < self->partitions; i++) {
-        if (self->queues[i].topic.data == job->topic.data) {
-            return &self->queues[i];
-        }
-    }
-    return &self->queue;
-}
-
-// Whether the next take is to go with the acknowledgement of so many of the caller's unsettled jobs.
-// Guards may be in another group, and hold the acknowledgement up for longer than the new lease. A long
-// job has nothing to gain, and an outage that began during it could lose the reply to the take.
-static bool s_takes_ahead (dt_worker_t *self, uint64_t count, const dt_call_options_t *options)
-{
-    const client_hold_t *hold = &self->take.hold;
-    return self->takes_ahead &&
-           client_now_ms () - hold->since_ms < hold->lease_ms / SHORT_JOB_PART &&
-           self->take.has_backlog && self->take.open == count && options->guard_count == 0 &&
-           !atomic_load (&self->is_stopped);
-}
-
-static int s_ack_and_take (dt_worker_t *self, const dt_settle_t *settle, const dt_txn_t *txn,
-                           const dt_call_options_t *options, dt_result_t **result_p);
-
-static int s_settle (const dt_job_t *job, dt_settle_t settle, const dt_call_options_t *options,
-                     dt_result_t **result_p)
-{
-    dt_worker_t *self = job->worker;
-    settle.token = job->token;
-    settle.offset = job->message.offset;
-    dt_result_t *own = NULL;
-    result_p = result_p ? result_p : &own;
-    options = options ? options : &self->options;
-    int code = settle.action == DT_SETTLE_ACK && s_takes_ahead (self, 1, options) &&
-                       client_may_wait (self->client) == 0 && dt_job_held (job)
-                   ? s_ack_and_take (self, &settle, NULL, options, result_p)
-                   : dt_client_settle (self->client, s_queue_of (job), &settle, options, result_p);
-    code = client_outage_as_timeout (code, *result_p);
-    dt_result_free (&own);
-    // The caller may have copied the job, so its address says nothing.
-    const uint64_t place = settle.offset - self->jobs[0].message.offset;
-    if ((code == DT_SUCCESS || client_code_is_gone (code)) && s_is_of_take (job) &&
-        place < self->take.next) {
-        s_mark_settled (self, place);
-    }
-    if (client_code_is_gone (code)) {
-        (void) client_job_lease_extend (self->lease, NULL); // Are the other jobs lost too?
-    }
-    return code;
-}
-
-int dt_job_ack (const dt_job_t *job, const dt_call_options_t *options, dt_result_t **result_p)
-{
-    return s_settle (job, (dt_settle_t){.action = DT_SETTLE_ACK}, options, result_p);
-}
-
-int dt_job_fail (const dt_job_t *job, uint64_t delay_ms, dt_bytes_t reason, dt_result_t **result_p)
-{
-    const dt_settle_t settle = {.action = DT_SETTLE_FAIL, .delay_ms = delay_ms, .reason = reason};
-    return s_settle (job, settle, NULL, result_p);
-}
-
-int dt_job_reject (const dt_job_t *job, dt_bytes_t reason, dt_result_t **result_p)
-{
-    const dt_settle_t settle = {.action = DT_SETTLE_REJECT, .reason = reason};
-    return s_settle (job, settle, NULL, result_p);
-}
-
-int dt_job_release (const dt_job_t *job, uint64_t delay_ms, dt_result_t **result_p)
-{
-    const dt_settle_t settle = {.action = DT_SETTLE_RELEASE, .delay_ms = delay_ms};
-    return s_settle (job, settle, NULL, result_p);
-}
-
-// Acknowledge each run of the caller's unsettled jobs. Returns the number of jobs.
-static uint64_t s_add_acks (const dt_worker_t *self, dt_txn_t *txn)
-{
-    uint64_t count = 0;
-    for (size_t i = self->take.first; i < self->take.next; i++) {
-        dt_settle_t run = {.token = self->jobs[i].token, .offset = self->jobs[i].message.offset};
-        for (; i < self->take.next && !self->is_settled[i]; i++) {
-            run.count++;
-        }
-        if (run.count > 0) {
-            dt_txn_settle (txn, &self->queue, &run);
-            count += run.count;
-        }
-    }
-    return count;
-}
-
-// `effects` is the caller's transaction, or NULL.
-static int s_commit (dt_worker_t *self, const dt_txn_t *effects, const dt_call_options_t *options,
-                     dt_result_t **result_p)
-{
-    dt_result_t *own = NULL;
-    result_p = result_p ? result_p : &own;
-    options = options ? options : &self->options;
-    dt_txn_t *txn = effects ? client_txn_reopen (effects) : dt_txn_new ();
-    const uint64_t count = s_add_acks (self, txn);
-    int code = count == 0 ? DT_NOT_HELD
-               : !effects && s_takes_ahead (self, count, options)
-                   ? s_ack_and_take (self, NULL, txn, options, result_p)
-                   : dt_client_transaction (self->client, txn, options, result_p);
-    code = client_outage_as_timeout (code, *result_p);
-    bool has_held = false;
-    dt_iterator_t results;
-    if (code == DT_SUCCESS && dt_result_txn (*result_p, &has_held, &results) && has_held) {
-        for (size_t i = self->take.first; i < self->take.next; i++) {
-            s_mark_settled (self, i);
-        }
-    } else if (*result_p && client_code_is_gone (code)) {
-        // One of the caller's own operations may have caused that code.
-        (void) client_job_lease_extend (self->lease, NULL);
-    }
-    dt_result_free (&own);
-    dt_txn_destroy (&txn);
-    return code;
-}
-
-int dt_worker_ack (dt_worker_t *self, const dt_call_options_t *options, dt_result_t **result_p)
-{
-    const int rc = s_begin (self, result_p);
-    return rc ? rc : s_commit (self, NULL, options, result_p);
-}
-
-int dt_worker_commit (dt_worker_t *self, const dt_txn_t *txn, const dt_call_options_t *options,
-                      dt_result_t **result_p)
-{
-    const int rc = s_begin (self, result_p);
-    if (rc || !txn) {
-        return rc ? rc : client_refuse (DT_INVALID, CLIENT_NO_BYTES);
-    }
-    return s_commit (self, txn, options, result_p);
-}
-
-static bool s_is_unsettled (const dt_job_t *job)
-{
-    const dt_worker_t *self = job->worker;
-    const uint64_t place = job->message.offset - self->jobs[0].message.offset;
-    return s_is_of_take (job) && place < self->take.next && !self->is_settled[place];
-}
-
-static void s_restart_timeout (dt_worker_t *self)
-{
-    client_job_lease_limit (self->lease, self->how.job_timeout_ms,
-                            self->jobs[0].message.offset + self->take.first,
-                            self->take.next - self->take.first);
-}
-
-int dt_job_extend (const dt_job_t *job, dt_result_t **result_p)
-{
-    dt_worker_t *self = job->worker;
-    const int rc = s_begin (self, result_p);
-    if (rc || !s_is_unsettled (job)) {
-        return rc ? rc : DT_NOT_HELD;
-    }
-    s_restart_timeout (self);
-    return client_job_lease_state (self->lease).is_lost
-               ? DT_NOT_HELD
-               : client_job_lease_extend (self->lease, result_p);
-}
-
-bool dt_job_held (const dt_job_t *job)
-{
-    if (client_is_inherited (job->worker->client->process) || !s_is_unsettled (job)) {
-        return false;
-    }
-    const client_hold_state_t state = client_job_lease_state (job->worker->lease);
-    return !state.is_lost && !state.is_overdue;
 }
 
 // Taking -----------------------------------------------------------------------------------------
@@ -416,13 +164,13 @@ static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
 static void s_forget_take (dt_worker_t *self)
 {
     dt_result_free (&self->take.page);
-    self->take = (s_take_t){0};
+    self->take = (client_worker_take_t){0};
     client_job_lease_hold (self->lease, self->take.hold);
 }
 
 static int s_end_take (dt_worker_t *self)
 {
-    const s_take_t take = self->take;
+    const client_worker_take_t take = self->take;
     const bool is_needed = (take.is_waiting || take.open > 0) && take.first == take.next &&
                            !client_job_lease_state (self->lease).is_lost;
     s_forget_take (self);
@@ -442,7 +190,7 @@ static int s_end_take (dt_worker_t *self)
 
 static void s_report (dt_worker_t *self, const dt_taken_t *taken)
 {
-    s_reported_t *reported = &self->reported[self->partition];
+    client_worker_reported_t *reported = &self->reported[self->partition];
     if (taken->missed > reported->missed) {
         s_notify (self, DT_NOTICE_MISSED, taken->missed,
                   "messages were deleted before they were finished: %" PRIu64 " in all",
@@ -473,11 +221,12 @@ static bool s_adopt (dt_worker_t *self, dt_result_t **reply_p, client_hold_t hol
     hold.lease_ms = (uint32_t) taken->lease_ms;
     s_forget_take (self);
     if (taken->token) {
-        self->take = (s_take_t){.hold = hold,
-                                .is_waiting = taken->count == 0,
-                                .has_more = true,
-                                .has_backlog = taken->count > 0 && taken->unfinished > taken->count,
-                                .open = taken->count};
+        self->take = (client_worker_take_t){.hold = hold,
+                                            .is_waiting = taken->count == 0,
+                                            .has_more = true,
+                                            .has_backlog = taken->count > 0 &&
+                                                           taken->unfinished > taken->count,
+                                            .open = taken->count};
     }
     if (taken->count > 0) {
         client_job_lease_hold (self->lease, hold);
@@ -492,7 +241,7 @@ static bool s_adopt (dt_worker_t *self, dt_result_t **reply_p, client_hold_t hol
 
 static void s_remind (dt_worker_t *self, int code)
 {
-    s_reported_t *reported = &self->reported[self->partition];
+    client_worker_reported_t *reported = &self->reported[self->partition];
     if (client_now_ms () >= reported->remind_ms) {
         enum { WHY_BYTES = 130 }; // The notice must keep its last words.
         const bool is_vague =
@@ -554,11 +303,8 @@ static int s_take (dt_worker_t *self)
     return taken.token ? DT_SUCCESS : DT_MALFORMED;
 }
 
-// Send an acknowledgement, which is either `settle` or `txn`, in one frame with the next take. That take
-// does not wait, because nobody would extend the lease of jobs that came later. If it fails,
-// dt_worker_next asks again. Returns the code of the acknowledgement.
-static int s_ack_and_take (dt_worker_t *self, const dt_settle_t *settle, const dt_txn_t *txn,
-                           const dt_call_options_t *options, dt_result_t **result_p)
+int client_worker_ack_and_take (dt_worker_t *self, const dt_settle_t *settle, const dt_txn_t *txn,
+                                const dt_call_options_t *options, dt_result_t **result_p)
 {
     dt_client_t *client = self->client;
     const client_hold_t hold = {.since_ms = client_now_ms (), .losses = client_losses (client)};
@@ -618,10 +364,10 @@ static int s_search (dt_worker_t *self)
         s_remind (self, event.failure->code);
         return DT_SUCCESS;
     case CLIENT_SEARCH_FOUND:
-        self->take = (s_take_t){.hold = event.hold,
-                                .is_waiting = event.taken.count == 0,
-                                .has_more = true,
-                                .open = event.taken.count};
+        self->take = (client_worker_take_t){.hold = event.hold,
+                                            .is_waiting = event.taken.count == 0,
+                                            .has_more = true,
+                                            .open = event.taken.count};
         client_job_lease_hold (self->lease, event.hold);
         // If the job crashes the process, other partitions' jobs must not lose an attempt.
         client_job_search_end (self->search);
@@ -633,7 +379,7 @@ static int s_search (dt_worker_t *self)
 
 static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attempt)
 {
-    s_take_t *take = &self->take;
+    client_worker_take_t *take = &self->take;
     dt_result_free (&self->page);
     self->page = self->reply;
     self->reply = NULL;
@@ -657,7 +403,7 @@ static int s_keep_page (dt_worker_t *self, dt_topic_page_t *page, uint64_t attem
 
 static int s_read (dt_worker_t *self)
 {
-    s_take_t *take = &self->take;
+    client_worker_take_t *take = &self->take;
     const dt_take_read_t read = {take->hold.token, take->offset,
                                  client_take_read_wait_ms (self->wait_ms)};
     const int64_t asked_ms = client_now_ms ();
@@ -696,7 +442,7 @@ static int s_read (dt_worker_t *self)
 
 static int s_drop_lost_take (dt_worker_t *self)
 {
-    const s_take_t *take = &self->take;
+    const client_worker_take_t *take = &self->take;
     if (take->next < take->count) {
         s_notify (self, DT_NOTICE_UNSETTLED, take->count - take->next,
                   "jobs were lost before they started, which can cost an attempt: %zu from offset "
@@ -709,7 +455,7 @@ static int s_drop_lost_take (dt_worker_t *self)
 // Do the next thing that is needed to get a job, and set *is_ready once one can be given.
 static int s_step (dt_worker_t *self, bool *is_ready)
 {
-    const s_take_t *take = &self->take;
+    const client_worker_take_t *take = &self->take;
     if (take->first < take->next) {
         return s_fail_unsettled (self, &self->reply);
     }
@@ -743,7 +489,7 @@ static void s_pause (dt_worker_t *self, int code, int pause_ms)
 bool dt_worker_retry (dt_worker_t *self, int code)
 {
     const bool is_full = code == DT_TOPIC_FULL || code == DT_OVER_QUOTA;
-    if (!(is_full || client_worker_retries (code)) || s_begin (self, NULL) != 0 ||
+    if (!(is_full || client_worker_retries (code)) || client_worker_begin (self, NULL) != 0 ||
         self->take.first == self->take.next) {
         return false;
     }
@@ -788,7 +534,7 @@ static int s_wait_for_job (dt_worker_t *self)
 
 static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
 {
-    int code = s_begin (self, NULL);
+    int code = client_worker_begin (self, NULL);
     if (code) {
         return code;
     }
@@ -816,7 +562,7 @@ static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
     self->end_code = DT_SUCCESS;
     self->take.next = gives_all ? self->take.count : self->take.first + 1;
     *jobs = &self->jobs[self->take.first];
-    s_restart_timeout (self);
+    client_worker_restart_timeout (self);
     return DT_SUCCESS;
 }
 

@@ -1,0 +1,83 @@
+// client_worker_private - the state of a dt_worker_t.
+//
+// A worker has at most one take, and one page of that take's jobs:
+//
+//     jobs:  0 ...... first ...... next ...... count
+//              done     the caller's   not started
+//
+// take_end releases whatever the token still holds. So it is sent only when the caller's jobs are
+// known to be settled. Otherwise the take is left to its lease, which counts as a failed attempt.
+//
+// In a partitioned topic, each take comes from a search, and the worker turns to its partition. Queues in
+// order of priority are treated as partitions.
+
+#ifndef CLIENT_WORKER_PRIVATE_H
+#define CLIENT_WORKER_PRIVATE_H
+
+#include <stdatomic.h>
+
+#include "base/dt_buffer.h"
+#include "dtkv/client/coordination/client_job_search.h"
+
+typedef struct {
+    client_hold_t hold; // While the worker has no take, hold.token is 0.
+    bool is_waiting;    // It has not had any jobs yet.
+    bool has_more;      // A page remains to be read, from `offset` on.
+    bool has_backlog;   // It got its jobs at once, and the queue had more unfinished messages.
+    dt_result_t *page;  // Owned: the first page, if it came with the take and is still unread.
+    uint64_t offset;
+    uint64_t open; // Its unsettled jobs, with those whose messages retention has deleted.
+    size_t first;  // This and the next two are as in the diagram above.
+    size_t next;
+    size_t count;
+} client_worker_take_t;
+
+// What the application has been told about one partition.
+typedef struct {
+    uint64_t missed;
+    dt_blocked_t blocked;
+    int64_t remind_ms; // When a failure is worth another notice.
+} client_worker_reported_t;
+
+struct dt_worker {
+    dt_client_t *client;
+    dt_buffer_t path;
+    uint32_t partitions; // 0 for an ordinary topic.
+    bool is_by_priority;
+    dt_bytes_t *topics; // The paths of a partitioned topic; otherwise NULL.
+    dt_queue_name_t
+        *queues; // This array and the next have an element for each partition, or just one.
+    client_worker_reported_t *reported;
+    uint32_t partition;    // The current one. It changes only while there is no take.
+    dt_queue_name_t queue; // Of that partition. It points into `topics` and `path`.
+    dt_worker_options_t how;
+    dt_call_options_t options;
+    const char *invalid; // NULL, or why the worker cannot be used.
+    client_job_lease_t *lease;
+    client_job_search_t *search; // NULL for an ordinary topic.
+    atomic_bool is_stopped;
+    bool takes_ahead;
+
+    client_worker_take_t take;
+    uint32_t wait_ms;    // Of the last take. 0 if a job has come since.
+    dt_result_t *reply;  // To the last request of dt_worker_next.
+    dt_result_t *page;   // The jobs point into it,
+    dt_buffer_t headers; // and into this array of dt_header_t.
+    dt_job_t *jobs;      // This array and the next one have how.batch elements.
+    bool *is_settled;
+    int end_code; // Of the take_end with which the worker last gave up, for dt_worker_close.
+};
+
+// Begin a call that waits. It clears *result_p, and returns 0 or the code of a refusal.
+int client_worker_begin (const dt_worker_t *self, dt_result_t **result_p);
+
+// Start the job timeout of the caller's jobs again.
+void client_worker_restart_timeout (dt_worker_t *self);
+
+// Send an acknowledgement, which is either `settle` or `txn`, in one frame with the next take. That take
+// does not wait, because nobody would extend the lease of jobs that came later. If it fails,
+// dt_worker_next asks again. Returns the code of the acknowledgement.
+int client_worker_ack_and_take (dt_worker_t *self, const dt_settle_t *settle, const dt_txn_t *txn,
+                                const dt_call_options_t *options, dt_result_t **result_p);
+
+#endif
