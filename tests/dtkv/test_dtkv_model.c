@@ -30,6 +30,7 @@ static unsigned s_run (const s_options_t *options)
     dtkv_store_t *store = dtkv_store_new (&store_options);
     if (options->seed % 3 != 0) { // Even the smallest removal takes the path of a large one.
         ((dtkv_tree_t *) dtkv_store_tree (store))->large_removal = 1;
+        ((dtkv_tree_t *) dtkv_store_tree (store))->deferred_removal = 3;
     }
     kv_program_t program;
     kv_program_init (&program, options->seed, model);

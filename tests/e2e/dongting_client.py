@@ -276,9 +276,10 @@ class ReqClient(Operations):
             self._socket.send(pack_request(number, operation, body, self.group, timeout_ms, None))
         except zmq.Again:
             raise NoAnswer("not connected") from None
-        if not self._socket.poll(timeout_ms + 1000):
+        replies = self._socket.poll(timeout_ms + 1000) and _receive(self._socket)
+        if not replies:
             raise NoAnswer(f"no answer to request {number}")
-        (reply,) = unpack_replies(self._socket.recv())
+        (reply,) = replies
         if reply.id != number:
             raise ValueError(f"asked {number}, answered {reply.id}")
         return reply
