@@ -53,6 +53,7 @@ class Bench:
         tail = [self.node.endpoint, json.dumps(options), self.kind, *later]
         if self.kind == "dtctl":
             names = {"concurrency": "parallel", "timeout": "job-timeout", "grace": "grace"}
+            names["patience"] = "timeout"
             flags = [f"--{names[name]}={value}" for name, value in options.items() if name != "ttl"]
             flags += [f"--then={topic}.q" for topic in later]
             command = [self.node.workspace.program("dtctl"), "-e", self.node.endpoint, "work"]
@@ -185,6 +186,29 @@ def test_a_shutdown_finishes_jobs_within_its_grace_and_releases_the_rest(
         check_equal(bench.counts("acknowledged", "failures", "ready"), [1, 0, 1], bench.kind)
 
     for_each(workspace.node(), ALL, try_out)
+
+
+def test_a_shutdown_outlasts_an_outage_within_its_grace(workspace: Workspace) -> None:
+    """The acknowledgement has gone out together with the take of the next job."""
+
+    def try_out(kind: str) -> None:
+        node, gate = workspace.node(kind), workspace.file(f"{kind}.gate")
+        bench, log = Bench(node, kind), pathlib.Path(f"{workspace.path}/{kind}-{kind}.log")
+        bench.publish(f"echo; while [ -e {gate} ]; do sleep 0.05; done # no ack", HANG)
+        with bench.worker(grace=3600, ttl=3600, patience=2) as worker:
+            worker.stdout.readline()
+            node.pause()
+            os.remove(gate)
+            until(lambda: "still trying" in log.read_text(), f"{kind} reports the outage")
+            worker.terminate()
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                worker.wait(6)  # Three timeouts.
+            node.resume()
+            worker.wait(lib.WAIT_S)
+            check_equal(bench.counts("acknowledged", "held", "failures"), [1, 0, 0], kind)
+
+    with ThreadPoolExecutor(len(ALL)) as pool:
+        list(pool.map(try_out, ALL))
 
 
 def test_a_worker_tells_the_leader_of_its_new_connection(workspace: Workspace) -> None:

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """A worker for tests/e2e/test_workers.py: `worker.py sync|asyncio ENDPOINT OPTIONS TOPIC...`. A message is a shell
-command. One that begins with "block " blocks the event loop, and any other one ignores cancellation."""
+command. One that begins with "block " blocks the event loop, and any other one ignores cancellation. One that ends
+with "no ack" leaves the acknowledgement to `run`."""
 
 import asyncio
 import contextlib
@@ -17,7 +18,9 @@ from dongting import aio, do  # noqa: E402
 kind, endpoint, options = sys.argv[1], sys.argv[2], json.loads(sys.argv[3])
 queues = [(topic, "q") for topic in sys.argv[4:]]
 terms = {"job_timeout": options.pop("timeout", None)}
-ttl = options.pop("ttl", 1)
+settings = {"session_ttl": options.pop("ttl", 1)}
+if "patience" in options:
+    settings["timeout"] = options.pop("patience")
 
 
 def run(job: dongting.Job | aio.Job) -> None:
@@ -27,9 +30,10 @@ def run(job: dongting.Job | aio.Job) -> None:
 def main() -> None:
     def handle(job: dongting.Job) -> None:
         run(job)
-        store.transaction([], [do.ack(job)])
+        if not job.value.endswith(b"no ack"):
+            store.transaction([], [do.ack(job)])
 
-    with dongting.connect(endpoint, session_ttl=ttl) as store:
+    with dongting.connect(endpoint, **settings) as store:
         store.work_by_priority(queues, **terms).run(handle, **options)
 
 
@@ -43,9 +47,10 @@ async def main_of_asyncio() -> None:
                 with contextlib.suppress(asyncio.CancelledError):
                     await asyncio.wait([done])
             done.result()
-        await store.transaction([], [do.ack(job)])
+        if not job.value.endswith(b"no ack"):
+            await store.transaction([], [do.ack(job)])
 
-    async with aio.connect(endpoint, session_ttl=ttl) as store:
+    async with aio.connect(endpoint, **settings) as store:
         await store.work_by_priority(queues, **terms).run(handle, **options)
     os._exit(0)  # asyncio would wait for the handlers that ignore cancellation
 

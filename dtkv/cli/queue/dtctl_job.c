@@ -313,6 +313,9 @@ static int s_send (const s_job_t *self, dt_result_t **result_p)
     const dt_call_options_t *options = &self->options->ack_options;
     char text[DT_REASON_BYTES_MAX + 1];
     const dt_bytes_t reason = dtctl_job_errors_explain (&self->errors, self->end.reason, text);
+    if (atomic_load (&self->options->is_stopping)) {
+        dt_worker_stop (self->job->worker); // Otherwise it would take the next job.
+    }
     switch (self->action) {
     case DT_SETTLE_ACK:
         return self->txn ? dt_worker_commit (self->job->worker, self->txn, options, result_p)

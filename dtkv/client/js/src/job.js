@@ -135,7 +135,7 @@ export class Job {
     return runs.map((run) => Job.#settling(run, 'ack', {}));
   }
 
-  /** Its worker has not been stopped. @param {Job} job */
+  /** Its worker runs, or is within its grace period. @param {Job} job */
   static isWanted(job) {
     return job.#take.working();
   }

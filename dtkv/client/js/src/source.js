@@ -46,7 +46,7 @@ export class Source {
 
   /**
    * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
-   * @param {() => boolean} working its worker has not been stopped
+   * @param {() => boolean} working its worker runs, or is within its grace period
    */
   constructor(place, path, options, working) {
     this.path = path;

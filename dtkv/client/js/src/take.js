@@ -89,7 +89,7 @@ export class Take {
   /**
    * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
    * @param {{ wait: number, queueId: number, isAhead?: boolean }} request
-   * @param {() => boolean} working its worker has not been stopped
+   * @param {() => boolean} working its worker runs, or is within its grace period
    */
   constructor(place, path, options, { wait, queueId, isAhead }, working) {
     this.working = () => working() && !(options.partitioned && this.#ending);

@@ -40,13 +40,17 @@ export class Worker extends ClosingIterator {
   /** @type {Worker[]} */ #helpers = []; // they run the concurrent jobs
   #neighbours = 0; // the other handlers of `run`
   #busy = false; // a caller waits
+  /** @type {AbortSignal | undefined} */ #late; // the grace period of `run` is over
   #stopped = new AbortController();
 
   /** @param {Workplace} place @param {string[]} paths of its queues @param {WorkOptions & { timeout: number, byPriority?: boolean }} options */
   constructor(place, paths, options) {
     super();
     const { signal } = this.#stopped;
-    const working = () => !signal.aborted && !options.signal?.aborted && !place.closing;
+    const working = () =>
+      !(signal.aborted && (this.#late?.aborted ?? true)) &&
+      !options.signal?.aborted &&
+      !place.closing;
     this.#place = place;
     this.#options = options;
     const terms = { ...options, partitioned: paths.length > 1 };
@@ -92,8 +96,11 @@ export class Worker extends ClosingIterator {
     const paths = this.#sources.map(({ path }) => path);
     const helper = () => new Worker(this.#place, paths, this.#options);
     this.#helpers = Array.from({ length: Number(concurrency) - 1 }, helper);
-    for (const worker of [this, ...this.#helpers]) worker.#neighbours = this.#helpers.length;
     const late = new AbortController();
+    for (const worker of [this, ...this.#helpers]) {
+      worker.#neighbours = this.#helpers.length;
+      worker.#late = grace === undefined ? undefined : late.signal;
+    }
     const shift = { handler, late: late.signal, signalled: false, options };
     /** @type {NodeJS.Timeout | undefined} */ let timer;
     /** @type {NodeJS.Timeout | undefined} */ let limit;
@@ -116,6 +123,7 @@ export class Worker extends ClosingIterator {
         throw error;
       });
     const results = await Promise.allSettled([this, ...this.#helpers].map(serve));
+    late.abort();
     clearTimeout(timer);
     clearTimeout(limit);
     forget();
@@ -198,7 +206,8 @@ export class Worker extends ClosingIterator {
     }
     if (Job.isExplicit(job) || Job.isInterrupted(job)) return;
     const acked = job.ack();
-    if (!job.signal.aborted) this.#sources[0].takeAhead(); // otherwise the loop may have gone on
+    // After the loss of a job, the loop may have gone on.
+    if (!job.signal.aborted && !this.#stopped.signal.aborted) this.#sources[0].takeAhead();
     await acked.catch((error) => {
       // Another handler may have blocked the loop until the session ended.
       if (error.number !== codes.OUTCOME_UNKNOWN) throw error;

@@ -47,6 +47,8 @@ class Pool:
         self._options = options
         self._owner = owner
         self._workers = [owner.copy() for _ in range(count)]
+        for worker in self._workers:
+            worker.has_grace = True
         self._running: Dict[Outcome, Delivery] = {}
 
     async def run(self, launch: Launch) -> None:
@@ -68,6 +70,7 @@ class Pool:
     def give_up(self) -> None:
         """Stop at once. The running jobs are released, and lose no attempt."""
         for worker in self._workers:
+            worker.has_grace = False
             worker.stop()
         for outcome, job in self._running.items():
             if not outcome.known:

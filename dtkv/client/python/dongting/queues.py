@@ -80,7 +80,7 @@ class Claim:
     path: bytes  # of the queue
     token: int
     offset: int
-    working: Callable[[], bool] = field(compare=False)  # its worker has not been stopped
+    working: Callable[[], bool] = field(compare=False)  # its worker still outlasts outages
     settled: bool = False  # by the application
     lost: bool = False  # in any other way
     explicit: bool = False  # a request to settle it was made, so it gets no implicit ack

@@ -32,6 +32,7 @@ class Terms(NamedTuple):
     job_timeout: Optional[float]
     drain: bool
     working: Callable[[], bool]  # it has not been stopped
+    persists: Callable[[], bool]  # it is working, or within its grace period
     partitioned: bool = False  # it has several queues
 
 
@@ -118,6 +119,7 @@ class Source:
             body,
             terms.job_timeout,
             terms.working,
+            terms.persists,
             terms.partitioned,
             is_ahead,
         )

@@ -55,6 +55,7 @@ class Take:
         body: List[Any],
         job_timeout: Optional[float],
         working: Callable[[], bool],
+        persists: Callable[[], bool],
         partitioned: bool,
         is_ahead: bool = False,
     ) -> None:
@@ -66,6 +67,7 @@ class Take:
         self.timeout_at = FOREVER  # of the started jobs
         self.options = options
         self._worker_runs = working
+        self._worker_persists = persists
         self._partitioned = partitioned
         self._engine = engine
         self._kernel = kernel = engine.kernel
@@ -80,14 +82,14 @@ class Take:
         self._timer: Promise[bool] = Promise(kernel)  # True: the job timeout has passed
         self.ending: Promise[str] = Promise(kernel)  # the reason for unsettled jobs
         if is_ahead:  # It outlasts an outage with its ack, or nobody would learn of its job.
-            options = options._replace(persists=working)
+            options = options._replace(persists=persists)
         self._call = Call(engine, raw(do.TAKE, body), options, engine.group, 0)
         self.asked = kernel.spawn(self._ask())
         self.ended = kernel.background(self._finish())
         engine.takes.add(self)
 
     def _working(self) -> bool:
-        return self._worker_runs() and not (self._partitioned and self.ending.known)
+        return self._worker_persists() and not (self._partitioned and self.ending.known)
 
     def is_over(self) -> bool:
         session = self._call.session

@@ -42,6 +42,7 @@ class Worker:
         drain: bool = False,
     ) -> None:
         self.stopped = False
+        self.has_grace = False  # its jobs outlast an outage even after it is stopped
         self.stopping: Promise[None] = Promise(engine.kernel)
         self._engine = engine
         self._terms = Terms(
@@ -51,6 +52,7 @@ class Worker:
             None if job_timeout is None else to_ms(job_timeout, "job_timeout") / 1000,
             to_flag("drain", drain),
             self._is_working,
+            self._persists,
         )
         self._rest_until = 0.0  # no job starts before this time
         self._take: Optional[Take] = None  # that of the jobs that were handed out last
@@ -59,7 +61,9 @@ class Worker:
 
     def serve(self, queues: List[bytes], by_priority: bool = False) -> None:
         """Choose the queues, before the first `next`."""
-        terms = self._terms._replace(partitioned=len(queues) > 1, working=self._is_working)
+        terms = self._terms._replace(
+            partitioned=len(queues) > 1, working=self._is_working, persists=self._persists
+        )
         self._by_priority = by_priority
         self.sources = [Source(self._engine, terms, queue) for queue in queues]
         self._supply: Union[Source, Rotation] = (
@@ -137,6 +141,9 @@ class Worker:
 
     def _is_working(self) -> bool:
         return not self.stopped and not self._engine.closing
+
+    def _persists(self) -> bool:
+        return (self.has_grace or not self.stopped) and not self._engine.closing
 
     def _end_take(self, reason: str = UNSETTLED) -> None:
         self._supply.end_take(reason)

@@ -1,13 +1,18 @@
 // A worker for tests/e2e/test_workers.py: `node worker.js ENDPOINT OPTIONS TOPIC...`. A message is a shell command.
 // One that begins with "block " blocks the event loop, and any other one ignores its job's signal. "later " delays it.
+// One that ends with "no ack" leaves the acknowledgement to `run`.
 
 import { execSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
 import { connect, op } from '../../src/index.js';
 
-const { concurrency, timeout, grace, ttl = 1 } = JSON.parse(process.argv[3]);
-const store = await connect(process.argv[2], { encoding: 'utf8', ttl: ttl * 1000 });
+const { concurrency, timeout, grace, patience, ttl = 1 } = JSON.parse(process.argv[3]);
+const store = await connect(process.argv[2], {
+  encoding: 'utf8',
+  ttl: ttl * 1000,
+  timeout: patience && patience * 1000,
+});
 const queues = process.argv.slice(4).map((topic) => /** @type {const} */ ([topic, 'q']));
 
 await store.workByPriority(queues, { jobTimeout: timeout && timeout * 1000 }).run(
@@ -20,7 +25,7 @@ await store.workByPriority(queues, { jobTimeout: timeout && timeout * 1000 }).ru
       const [code, signal] = await once(spawn(command, { shell: true, stdio: 'inherit' }), 'exit');
       if (code !== 0) throw new Error(`the command has ended with ${signal ?? code}`);
     }
-    await store.transaction({ then: [op.ack(job)] });
+    if (!command.endsWith('no ack')) await store.transaction({ then: [op.ack(job)] });
   },
   { concurrency, grace: grace && grace * 1000 },
 );
