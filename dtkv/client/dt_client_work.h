@@ -149,6 +149,10 @@ DT_PUBLIC bool dt_job_held (const dt_job_t *job);
 // Jobs that it has given stay held. Any thread may call this, and so may a signal handler.
 DT_PUBLIC void dt_worker_stop (dt_worker_t *self);
 
+// The same, but unsettled jobs are released instead of failed. Until dt_worker_stop is called, a
+// worker of one queue also outlasts an outage to give back the jobs that it has taken.
+DT_PUBLIC void dt_worker_stop_gracefully (dt_worker_t *self);
+
 // Fail the jobs that were given and are unsettled, release those that were not given, free the
 // worker and null the pointer. Accepts NULL. After a code other than 0, jobs may stay held until
 // their lease ends. Where blocking is not allowed, it fails and leaves the worker open.

@@ -320,6 +320,24 @@ START_TEST (a_take_whose_reply_is_lost_keeps_its_number_past_its_timeout)
 }
 END_TEST
 
+START_TEST (a_graceful_stop_releases_jobs_through_an_outage_until_the_final_stop)
+{
+    ck_assert_int_eq (dt_client_take_end (client, &queue, 7, NULL, NULL), 0);
+    s_answer (DT_OPERATION_TAKE, 0, long_take, false);
+    s_answer (DT_OPERATION_TAKE_END, DT_READ_ONLY, "\xc0", false);
+    s_answer (DT_OPERATION_TAKE_END, 0, "\x02", false);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    dt_worker_stop_gracefully (worker);
+    if (_i) {
+        dt_worker_stop (worker);
+    }
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+    ck_assert_int_eq (dt_worker_close (&worker), _i ? DT_READ_ONLY : 0);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_TAKE_END), _i ? 2 : 3);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_SETTLE), 0);
+}
+END_TEST
+
 START_TEST (a_job_that_could_not_be_failed_is_not_released)
 {
     s_answer (DT_OPERATION_TAKE, 0, long_take, false);
@@ -362,6 +380,8 @@ int main (void)
     tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
     tcase_add_loop_test (faked, a_next_job_that_cannot_be_given_back_is_reported, 0, 2);
+    tcase_add_loop_test (
+        faked, a_graceful_stop_releases_jobs_through_an_outage_until_the_final_stop, 0, 2);
     tcase_add_test (faked, a_take_whose_reply_is_lost_keeps_its_number_past_its_timeout);
     tcase_add_loop_test (faked, a_job_that_could_not_be_failed_is_not_released, 0, 2);
     tcase_add_loop_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure, 0, 2);

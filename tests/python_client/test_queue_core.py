@@ -243,6 +243,41 @@ class Workers(unittest.TestCase):
         self.assertEqual(self.run_one_job(0.1, outage=25)[-1], [do.TAKE_END])
         self.assertEqual(len({take.number for take in self.sent(do.TAKE)[1:]}), 1)
 
+    def stop_in_an_outage(self, operation: int, grace: float, batch: int = 2) -> Any:
+        """From the first job on, the node does not answer that operation. Returns the task of `run`."""
+        self.answers[do.TAKE] = [0, 9, [5, TOKEN, batch, 3600000, 0, 0, batch]]
+        self.answers[do.TAKE_READ] = [0, 9, [TOKEN, 1, batch, 0, [[1000, [b"a"]]] * batch]]
+        worker = self.worker(batch=batch)
+
+        def launch(job: Any, outcome: Any) -> Any:
+            self.answers[operation] = None
+            self.world.engine.kernel.at(self.world.now + (batch - 1), outcome, None)
+            return lambda: None
+
+        pool = Pool(self.world.engine, Options(), worker, 1, grace)
+        running = self.world.start(pool.run(launch))
+        self.world.run(0.5)
+        worker.stop()
+        return running
+
+    def test_unstarted_jobs_are_released_after_an_outage_within_the_grace(self) -> None:
+        for operation, batch in (do.TAKE_END, 2), (do.TAKE, 1):
+            self.setUp()
+            running = self.stop_in_an_outage(operation, 100, batch)
+            self.world.run(50)
+            self.assertFalse(running.known)
+            self.answers.update({do.TAKE: TAKEN, do.TAKE_END: [0, 9, 1]})
+            self.world.asked.clear()
+            self.world.run(10)
+            self.assertTrue(running.known and self.sent(do.TAKE_END))
+
+    def test_a_finished_job_is_not_failed_when_its_worker_gives_up(self) -> None:
+        running = self.stop_in_an_outage(do.SETTLE, 3)
+        self.world.run(3 + Options().timeout + 0.1)
+        self.assertTrue(running.known)
+        self.world.run(60)
+        self.assertEqual({asked.body[2] for asked in self.sent(do.SETTLE)}, {do.ACK})
+
     def test_the_ack_of_a_long_job_goes_alone(self) -> None:
         self.assertEqual(self.run_one_job(0.5), [[do.TAKE], [do.SETTLE]])
 

@@ -313,9 +313,6 @@ static int s_send (const s_job_t *self, dt_result_t **result_p)
     const dt_call_options_t *options = &self->options->ack_options;
     char text[DT_REASON_BYTES_MAX + 1];
     const dt_bytes_t reason = dtctl_job_errors_explain (&self->errors, self->end.reason, text);
-    if (atomic_load (&self->options->is_stopping)) {
-        dt_worker_stop (self->job->worker); // Otherwise it would take the next job.
-    }
     switch (self->action) {
     case DT_SETTLE_ACK:
         return self->txn ? dt_worker_commit (self->job->worker, self->txn, options, result_p)
@@ -330,7 +327,7 @@ static int s_send (const s_job_t *self, dt_result_t **result_p)
 }
 
 // Send until a node answers. Repeating is safe, because a job can be settled only once.
-static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
+static int s_insist (s_job_t *self, dt_result_t **result_p, bool *is_uncertain)
 {
     for (uint64_t remind_ms = 0;; service_sleep (S_RETRY_MS)) {
         dt_result_free (result_p);
@@ -342,7 +339,10 @@ static int s_insist (const s_job_t *self, dt_result_t **result_p, bool *is_uncer
             return code;
         }
         if (atomic_load (&self->options->is_aborting) || atomic_load (&self->options->is_late)) {
-            return DT_NOT_HELD; // The job is given up, and goes with the session.
+            if (!*self->end.reason) {
+                s_decide (self, self->action, "the cluster was unavailable until dtctl stopped");
+            }
+            return DT_NOT_HELD; // The worker tries to release the job.
         }
         if (dtctl_now_ms () >= remind_ms) {
             const bool names_limit = code == DT_BUSY && *result_p && (*result_p)->message.bytes > 0;
@@ -403,7 +403,7 @@ static int s_insist_on_space (s_job_t *self, dt_result_t **result_p, bool *is_un
         pause_ms *= pause_ms < S_SPACE_RETRY_MS_MAX ? 2 : 1;
         code = s_insist (self, result_p, is_uncertain);
     }
-    if (self->action == DT_SETTLE_ACK) {
+    if (self->action == DT_SETTLE_ACK && remind_ms > 0) { // It has waited for space.
         *self->end.reason = 0;
     }
     return code;

@@ -38,7 +38,6 @@ typedef struct {
     // Each queue's counter when the drain began, or 0 if it could not be read.
     uint64_t missed[DT_PARTITIONS_MAX];
     dt_worker_t *workers[S_THREADS_MAX];
-    atomic_bool has_job[S_THREADS_MAX];
     _Atomic (uint64_t) started_threads;
     _Atomic (uint64_t) ended_threads;
     _Atomic (uint64_t) claimed; // A thread claims a part of `count` before it asks for a job.
@@ -56,17 +55,11 @@ static void s_on_signal (int number)
     atomic_store (&s_signal, number);
 }
 
-// A worker with a job may be waiting for the take that went with its acknowledgement. A stop would give
-// that up and cost the next job an attempt, so within the grace period its own thread stops it.
-static void s_stop (s_work_t *self)
+static void s_stop (s_work_t *self, void (*stop) (dt_worker_t *))
 {
     atomic_store (&self->options.is_stopping, true);
-    const bool gives_up =
-        atomic_load (&self->options.is_late) || atomic_load (&self->options.is_aborting);
     for (size_t i = 0; i < self->threads; i++) {
-        if (gives_up || !atomic_load (&self->has_job[i])) {
-            dt_worker_stop (self->workers[i]);
-        }
+        stop (self->workers[i]);
     }
 }
 
@@ -139,8 +132,7 @@ static bool s_take_slot (s_work_t *self)
 static void *s_thread (void *user)
 {
     s_work_t *self = user;
-    const uint64_t number = atomic_fetch_add (&self->started_threads, 1);
-    dt_worker_t *worker = self->workers[number];
+    dt_worker_t *worker = self->workers[atomic_fetch_add (&self->started_threads, 1)];
     if (self->count == UINT64_MAX) { // Otherwise this job may be the last.
         dt_worker_take_ahead (worker);
     }
@@ -148,10 +140,8 @@ static void *s_thread (void *user)
     while (goes_on && atomic_fetch_add (&self->claimed, 1) < self->count) {
         const dt_job_t *job;
         const int code = dt_worker_next (worker, &job);
-        atomic_store (&self->has_job[number], code == DT_SUCCESS);
         const dtctl_job_end_t end =
             code ? (dtctl_job_end_t){0} : dtctl_job_run (&self->options, job);
-        atomic_store (&self->has_job[number], false);
         pthread_mutex_lock (&self->lock);
         if (code == DT_SUCCESS) {
             s_report (self, job, &end);
@@ -159,8 +149,8 @@ static void *s_thread (void *user)
             const dt_queue_name_t queue = dt_worker_queue (worker);
             self->exit_code = dtctl_queue_fail ("work", &queue, code, dt_worker_failure (worker));
         }
-        if (self->exit_code || atomic_load (&self->options.is_stopping)) {
-            s_stop (self);
+        if (self->exit_code) {
+            s_stop (self, dt_worker_stop);
         }
         pthread_mutex_unlock (&self->lock);
         goes_on = code == DT_SUCCESS && (!end.has_left_slot || s_take_slot (self));
@@ -183,15 +173,15 @@ static bool s_wait (s_work_t *self, size_t threads)
         dtctl_note_signal (number);
         if (number && signalled_ms == 0) {
             signalled_ms = dtctl_now_ms ();
-            s_stop (self);
+            s_stop (self, dt_worker_stop_gracefully);
             dtctl_complain ("work: finishing the running jobs; a second signal stops them");
         } else if (number && dtctl_now_ms () - signalled_ms >= DTCTL_AGAIN_MS) {
             atomic_store (&self->options.is_aborting, true);
-            s_stop (self);
+            s_stop (self, dt_worker_stop);
         }
         if (signalled_ms && dtctl_now_ms () - signalled_ms >= self->grace_ms) {
             atomic_store (&self->options.is_late, true);
-            s_stop (self);
+            s_stop (self, dt_worker_stop);
         }
     }
     return signalled_ms != 0;
@@ -217,7 +207,7 @@ static int s_run_threads (s_work_t *self)
     }
     if (count < self->threads) {
         dtctl_complain ("work: cannot start enough threads; lower --parallel");
-        s_stop (self);
+        s_stop (self, dt_worker_stop);
     }
     const bool was_signalled = s_wait (self, count);
     for (size_t i = 0; i < count; i++) {
@@ -473,8 +463,14 @@ static int dtctl_work (dtctl_t *dtctl)
                                                             self.queue_count, &how, &options);
     }
     rc = s_run_threads (&self);
+    bool may_hold = false;
     for (size_t i = 0; i < self.threads; i++) {
-        (void) dt_worker_close (&self.workers[i]); // Whatever it still holds goes with the session.
+        may_hold |= dt_worker_close (&self.workers[i]) != 0;
+    }
+    if (may_hold && rc == DTCTL_EXIT_SIGNAL) {
+        dtctl_complain (
+            "work: the cluster has not confirmed the stop, so any jobs that this worker "
+            "holds may lose an attempt");
     }
     pthread_mutex_destroy (&self.lock);
     rc = rc ? rc : s_verdict (&self);

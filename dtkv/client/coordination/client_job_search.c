@@ -315,6 +315,10 @@ int client_job_search_destroy (client_job_search_t **self_p)
     client_thread_join (&self->thread);
     for (uint32_t i = 0; i < self->config.count; i++) {
         dt_assert (self->partitions[i].state == S_IDLE);
+        const dt_result_t *failure = self->partitions[i].failure;
+        if (!self->end_code && failure && failure->code == DT_OUTCOME_UNKNOWN) {
+            self->end_code = failure->code; // That take may have been given jobs.
+        }
         dt_result_free (&self->partitions[i].failure);
     }
     const int code = self->end_code;

@@ -142,6 +142,9 @@ int client_worker_begin (const dt_worker_t *self, dt_result_t **result_p)
 // One request for each job, because the caller may have settled some of them with dt_txn_settle.
 static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
 {
+    if (atomic_load (&self->is_graceful)) {
+        self->take.first = self->take.next; // They are released with the others.
+    }
     uint64_t failed = 0;
     int code = DT_SUCCESS;
     while (code == DT_SUCCESS && self->take.first < self->take.next) {
@@ -168,6 +171,42 @@ static void s_forget_take (dt_worker_t *self)
     client_job_lease_hold (self->lease, self->take.hold);
 }
 
+static void s_remind (dt_worker_t *self, int code)
+{
+    client_worker_reported_t *reported = &self->reported[self->partition];
+    if (client_now_ms () >= reported->remind_ms) {
+        enum { WHY_BYTES = 130 }; // The notice must keep its last words.
+        const bool is_vague =
+            code == DT_TIMEOUT || code == DT_BUSY; // The message may name a limit.
+        const dt_bytes_t why = is_vague && self->reply ? self->reply->message : dt_text ("");
+        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s%s%.*s%s; still trying",
+                  dt_code_text (code), why.bytes ? " (" : "",
+                  (int) (why.bytes < WHY_BYTES ? why.bytes : WHY_BYTES),
+                  why.bytes ? (const char *) why.data : "", why.bytes ? ")" : "");
+        reported->remind_ms = client_now_ms () + REMIND_MS;
+    }
+}
+
+static void s_pause (dt_worker_t *self, int code, int pause_ms)
+{
+    s_remind (self, code);
+    (void) poll (NULL, 0, pause_ms);
+}
+
+static bool s_is_in_grace (dt_worker_t *self)
+{
+    return atomic_load (&self->is_graceful) && !atomic_load (&self->gives_up);
+}
+
+static int s_send_end (dt_worker_t *self, uint64_t token)
+{
+    dt_result_t *result = NULL;
+    int code = dt_client_take_end (self->client, &self->queue, token, &self->options, &result);
+    code = client_outage_as_timeout (code, result);
+    dt_result_free (&result);
+    return client_code_is_gone (code) ? DT_SUCCESS : code;
+}
+
 static int s_end_take (dt_worker_t *self)
 {
     const client_worker_take_t take = self->take;
@@ -179,13 +218,12 @@ static int s_end_take (dt_worker_t *self)
         client_job_search_end (self->search);
         return DT_SUCCESS;
     }
-    dt_result_t *result = NULL;
-    int code = is_needed ? dt_client_take_end (self->client, &self->queue, take.hold.token,
-                                               &self->options, &result)
-                         : DT_SUCCESS;
-    code = client_outage_as_timeout (code, result);
-    dt_result_free (&result);
-    return client_code_is_gone (code) ? DT_SUCCESS : code;
+    int code = is_needed ? s_send_end (self, take.hold.token) : DT_SUCCESS;
+    while (code && take.open > 0 && client_worker_retries (code) && s_is_in_grace (self)) {
+        s_pause (self, code, RETRY_MS);
+        code = s_send_end (self, take.hold.token);
+    }
+    return code;
 }
 
 static void s_report (dt_worker_t *self, const dt_taken_t *taken)
@@ -217,6 +255,7 @@ static bool s_adopt (dt_worker_t *self, dt_result_t **reply_p, client_hold_t hol
         return false;
     }
     self->how.queue_id = taken->queue_id;
+    self->is_busy = taken->count > 0;
     hold.token = taken->token;
     hold.lease_ms = (uint32_t) taken->lease_ms;
     s_forget_take (self);
@@ -237,22 +276,6 @@ static bool s_adopt (dt_worker_t *self, dt_result_t **reply_p, client_hold_t hol
     }
     s_report (self, taken);
     return true;
-}
-
-static void s_remind (dt_worker_t *self, int code)
-{
-    client_worker_reported_t *reported = &self->reported[self->partition];
-    if (client_now_ms () >= reported->remind_ms) {
-        enum { WHY_BYTES = 130 }; // The notice must keep its last words.
-        const bool is_vague =
-            code == DT_TIMEOUT || code == DT_BUSY; // The message may name a limit.
-        const dt_bytes_t why = is_vague && self->reply ? self->reply->message : dt_text ("");
-        s_notify (self, DT_NOTICE_RETRYING, (uint64_t) code, "%s%s%.*s%s; still trying",
-                  dt_code_text (code), why.bytes ? " (" : "",
-                  (int) (why.bytes < WHY_BYTES ? why.bytes : WHY_BYTES),
-                  why.bytes ? (const char *) why.data : "", why.bytes ? ")" : "");
-        reported->remind_ms = client_now_ms () + REMIND_MS;
-    }
 }
 
 // Send a take, and end the batch of `acking` unless that is NULL. Jobs lose an attempt if nobody learns
@@ -277,7 +300,8 @@ static int s_ask_for_jobs (dt_worker_t *self, uint32_t wait_ms, client_waiter_t 
             s_remind (self, DT_OUTCOME_UNKNOWN);
         }
         is_late = client_now_ms () - asked_ms > timeout_ms;
-        gives_up = atomic_load (&self->is_stopped) || client_now_ms () - asked_ms > OUTCOME_MS_MAX;
+        gives_up = atomic_load (self->is_busy ? &self->gives_up : &self->is_stopped) ||
+                   client_now_ms () - asked_ms > OUTCOME_MS_MAX;
     }
     const int outcome = client_waiter_wait (&taking, code);
     if (outcome == DT_OUTCOME_UNKNOWN && gives_up) {
@@ -480,12 +504,6 @@ static int s_step (dt_worker_t *self, bool *is_ready)
     return code == DT_NOT_HELD ? s_drop_lost_take (self) : code;
 }
 
-static void s_pause (dt_worker_t *self, int code, int pause_ms)
-{
-    s_remind (self, code);
-    (void) poll (NULL, 0, pause_ms);
-}
-
 bool dt_worker_retry (dt_worker_t *self, int code)
 {
     const bool is_full = code == DT_TOPIC_FULL || code == DT_OVER_QUOTA;
@@ -559,6 +577,7 @@ static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
         return code;
     }
     self->wait_ms = 0;
+    self->is_busy = true;
     self->end_code = DT_SUCCESS;
     self->take.next = gives_all ? self->take.count : self->take.first + 1;
     *jobs = &self->jobs[self->take.first];
@@ -593,8 +612,15 @@ dt_queue_name_t dt_worker_queue (const dt_worker_t *self)
     return self->queue;
 }
 
+void dt_worker_stop_gracefully (dt_worker_t *self)
+{
+    atomic_store (&self->is_graceful, true);
+    atomic_store (&self->is_stopped, true);
+}
+
 void dt_worker_stop (dt_worker_t *self)
 {
+    atomic_store (&self->gives_up, true);
     atomic_store (&self->is_stopped, true);
 }
 

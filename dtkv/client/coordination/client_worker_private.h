@@ -55,7 +55,10 @@ struct dt_worker {
     const char *invalid; // NULL, or why the worker cannot be used.
     client_job_lease_t *lease;
     client_job_search_t *search; // NULL for an ordinary topic.
-    atomic_bool is_stopped;
+    atomic_bool is_stopped;      // By either of the next two.
+    atomic_bool is_graceful;     // dt_worker_stop_gracefully was called.
+    atomic_bool gives_up;        // dt_worker_stop was called.
+    bool is_busy;                // It has not found its queue empty since its last job.
     bool takes_ahead;
 
     client_worker_take_t take;

@@ -39,6 +39,7 @@ export class Job {
   #explicit = false;
   #noRoom = '';
   #interrupted = false;
+  #succeeded = false;
   #lost = new AbortController();
 
   /** @param {Take} take @param {Run} run @param {Message<any>} message @param {number} attempt */
@@ -170,6 +171,16 @@ export class Job {
   /** @param {Job} job */
   static isInterrupted(job) {
     return job.#interrupted;
+  }
+
+  /** `run` acknowledges it, so its take neither fails nor releases it. @param {Job} job */
+  static succeed(job) {
+    job.#succeeded = true;
+  }
+
+  /** @param {Job} job */
+  static hasSucceeded(job) {
+    return job.#succeeded;
   }
 
   /** @param {Job} job @param {string} why */

@@ -45,7 +45,7 @@ export class Source {
   /** @type {Take | undefined} */ #ahead; // its successor, if that was asked for early
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean }} options
    * @param {() => boolean} working its worker runs, or is within its grace period
    */
   constructor(place, path, options, working) {
@@ -79,7 +79,7 @@ export class Source {
 
   /** @param {number} wait in ms */
   #newTake(wait, isAhead = false) {
-    const request = { wait, queueId: this.#queueId, isAhead };
+    const request = { wait, queueId: this.#queueId, isAhead, followsJobs: this.hadJobs };
     return new Take(this.#place, this.path, this.#options, request, this.#working);
   }
 

@@ -87,11 +87,11 @@ export class Take {
   /** @type {Promise<void> | undefined} */ #ending;
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean }} options
-   * @param {{ wait: number, queueId: number, isAhead?: boolean }} request
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean }} options
+   * @param {{ wait: number, queueId: number, isAhead: boolean, followsJobs: boolean }} request
    * @param {() => boolean} working its worker runs, or is within its grace period
    */
-  constructor(place, path, options, { wait, queueId, isAhead }, working) {
+  constructor(place, path, options, { wait, queueId, isAhead, followsJobs }, working) {
     this.working = () => working() && !(options.partitioned && this.#ending);
     this.path = path;
     this.#workerRuns = working;
@@ -101,7 +101,8 @@ export class Take {
     this.#renewed = place.client.now;
     this.#losses = place.client.core.nodes.losses;
     // An early take outlasts an outage with its ack, or nobody would learn of its job.
-    const persists = isAhead ? working : undefined;
+    // An idle worker that stops need not wait for the cluster.
+    const persists = isAhead ? working : () => followsJobs && options.inGrace();
     this.asked = this.#ask([options.batch ?? 1, wait, options.lease, queueId, READ_FROM], persists);
     place.takes.add(this);
   }
@@ -307,6 +308,10 @@ export class Take {
 
   /** Returns what to say about the job. @param {Job} job @param {string} reason */
   async #giveBack(job, reason) {
+    if (Job.hasSucceeded(job) && !Job.noRoom(job)) {
+      await this.#request(protocol.SETTLE, [this.token, ACTIONS.ack, job.offset]);
+      return 'was acknowledged late';
+    }
     if (Job.isInterrupted(job)) {
       Job.lose(job, INTERRUPTED);
       await this.#request(protocol.SETTLE, [this.token, ACTIONS.release, job.offset]);
@@ -336,8 +341,11 @@ export class Take {
     await this.failUnsettled(reason);
     const hasMore = this.unstarted.length || this.#unread > 0 || !this.#readAll;
     if (this.token && this.#releases && hasMore) {
-      const released = await this.#request(protocol.TAKE_END, [this.token]).catch((error) => {
-        if (isGone(error)) return;
+      const hasJobs = this.#unread > 0 || this.#offset > 0;
+      const persists = () => hasJobs && this.#options.inGrace();
+      const ending = this.#request(protocol.TAKE_END, [this.token], { persists });
+      const released = await ending.catch((error) => {
+        if (!hasJobs || isGone(error)) return;
         warn(this.#client, this.path, `unstarted jobs may lose an attempt: ${error.message}`);
       });
       if (released === 0 && this.unstarted.length) {

@@ -22,6 +22,8 @@ import { TIMED_OUT, warn } from './take.js';
 
 const RELEASE_MS = 3000; // without a grace period, an outage delays a signal no longer
 const SIGNAL_MS = 1000; // a signal to a whole service may reach the worker so much later than its child
+const UNANSWERED =
+  'the worker stops without an answer from the cluster, so any jobs that it holds may lose an attempt';
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Its job would be acknowledged although no code has run. @param {any} value a handler or its result */
@@ -53,7 +55,8 @@ export class Worker extends ClosingIterator {
       !place.closing;
     this.#place = place;
     this.#options = options;
-    const terms = { ...options, partitioned: paths.length > 1 };
+    const inGrace = () => signal.aborted && working();
+    const terms = { ...options, partitioned: paths.length > 1, inGrace };
     this.#sources = paths.map((path) => new Source(place, path, terms, working));
     this.#supply = terms.partitioned
       ? new Rotation(place.client, this.#sources, signal, options.byPriority)
@@ -109,11 +112,15 @@ export class Worker extends ClosingIterator {
       if (delay !== undefined) timer ??= setTimeout(() => late.abort(), Number(delay));
     };
     const forget = onAbort(this.#stopped.signal, () => stop(grace));
+    const leaveUnanswered = () => {
+      warn(this.#place.client, paths[0], UNANSWERED);
+      void turn().then(leave);
+    };
     const leave = onShutdown({
       notice: () => (shift.signalled = true),
       stop: () => {
         stop(grace ?? 0);
-        if (grace === undefined) limit ??= setTimeout(() => leave(), RELEASE_MS);
+        if (grace === undefined) limit ??= setTimeout(leaveUnanswered, RELEASE_MS);
       },
       giveUp: () => late.abort(),
     });
@@ -127,6 +134,7 @@ export class Worker extends ClosingIterator {
     clearTimeout(timer);
     clearTimeout(limit);
     forget();
+    if (shift.signalled) await turn(); // warnings are printed before the signal ends the process
     leave();
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }
@@ -146,6 +154,7 @@ export class Worker extends ClosingIterator {
       const take = /** @type {Take} */ (this.#take);
       const handled = this.#handle(job, take, shift).catch((error) => {
         if (![...PASSING, ...NO_ROOM, codes.NOT_HELD].includes(error.number)) throw error;
+        if (shift.late.aborted && Job.hasSucceeded(job)) return; // its take tries once more
         const verb = error.number === codes.OUTCOME_UNKNOWN ? 'may not have been' : 'could not be';
         this.#warn(take, `job ${job.offset} ${verb} settled: ${error.message}`);
       });
@@ -161,7 +170,7 @@ export class Worker extends ClosingIterator {
         await handled;
         continue;
       }
-      if (shift.late.aborted) {
+      if (shift.late.aborted && !Job.hasSucceeded(job)) {
         Job.interrupt(job);
         if (shift.options.grace === undefined) {
           this.#warn(take, `a signal interrupts job ${job.offset}; pass grace to let it finish`);
@@ -205,6 +214,7 @@ export class Worker extends ClosingIterator {
       else if (!job.settled) await job.fail({ reason });
     }
     if (Job.isExplicit(job) || Job.isInterrupted(job)) return;
+    Job.succeed(job);
     const acked = job.ack();
     // After the loss of a job, the loop may have gone on.
     if (!job.signal.aborted && !this.#stopped.signal.aborted) this.#sources[0].takeAhead();

@@ -252,7 +252,7 @@ class Engine:
         for take, _ in takes:
             take.end()
         for take, deadline in takes:
-            await self.kernel.wait(take.ended, deadline)
+            await self.kernel.wait(take.ended, min(deadline, take.deadline))
         for publisher in self.publishers.copy():
             await publisher.drain()
         self.closed = True

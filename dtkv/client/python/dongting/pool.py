@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from typing import Callable, Dict, Optional
+from typing import Callable, Dict, List, Optional
 
 from . import operations as do
 from .arguments import Duration, to_number, to_seconds
@@ -11,13 +11,14 @@ from .call import PASSING
 from .codes import NOT_HELD, READ_ONLY, SESSION_UNKNOWN
 from .engine import Engine, Options
 from .errors import DongtingError, OutcomeUnknown
-from .kernel import FOREVER, Promise, log
+from .kernel import FOREVER, Promise, Task, log
 from .queues import NO_ROOM
 from .take import TIMED_OUT, Delivery
 from .worker import Worker
 
 GRACE_S = 25.0  # Kubernetes kills a process 30 s after SIGTERM
 CONCURRENCY_MAX = 10000
+UNANSWERED = "a worker stops without an answer from the cluster, so its jobs may lose an attempt"
 SURVIVED = (*PASSING, NOT_HELD, READ_ONLY, SESSION_UNKNOWN)
 
 Outcome = Promise[Optional[BaseException]]  # what a handler has raised
@@ -50,6 +51,7 @@ class Pool:
         for worker in self._workers:
             worker.has_grace = True
         self._running: Dict[Outcome, Delivery] = {}
+        self._over: Promise[None] = Promise(engine.kernel)  # `run` waits no longer
 
     async def run(self, launch: Launch) -> None:
         """Returns when the queue is drained or the owner is stopped, and all jobs are settled."""
@@ -58,20 +60,29 @@ class Pool:
         slots = [kernel.spawn(self._serve(worker, launch)) for worker in self._workers]
         timer = kernel.spawn(self._stop_in_time())
         try:
+            kernel.spawn(self._join(slots))
+            await kernel.wait(self._over, FOREVER)
+            if not all(slot.known for slot in slots):
+                log.warning(UNANSWERED)
             for slot in slots:
-                await kernel.wait(slot, FOREVER)
-            for slot in slots:
-                slot.result()
+                if slot.known:
+                    slot.result()
         finally:
             timer.cancel()
             owner.stop()
             self.give_up()
 
+    async def _join(self, slots: List[Task[None]]) -> None:
+        for slot in slots:
+            await self._kernel.wait(slot, FOREVER)
+        self._over.resolve(None)
+
     def give_up(self) -> None:
-        """Stop at once. The running jobs are released, and lose no attempt."""
+        """Stop within one timeout. The running jobs are released, and lose no attempt."""
+        deadline = self._kernel.now + self._options.timeout
+        self._kernel.at(deadline, self._over, None)
         for worker in self._workers:
-            worker.has_grace = False
-            worker.stop()
+            worker.end_grace(deadline)
         for outcome, job in self._running.items():
             if not outcome.known:
                 job.claim.interrupted = True
@@ -97,7 +108,7 @@ class Pool:
             self._owner.stop()
             raise
         finally:
-            await worker.close(self._options.timeout)
+            await worker.close(FOREVER)
 
     async def _handle(self, job: Delivery, launch: Launch) -> Optional[BaseException]:
         """Wait for the handler until the job timeout. If the job is lost, the handler is only asked to end."""
@@ -131,6 +142,7 @@ class Pool:
         # Whatever stops the worker may also have stopped what the handler needs.
         claim.interrupted = error is not None and self._owner.stopped
         acks = error is None and not claim.explicit
+        claim.succeeded = acks and not self._options.guards  # the take would not check them
         if acks and not self._owner.stopped:
             worker.take_ahead()
         try:

@@ -86,6 +86,7 @@ class Claim:
     explicit: bool = False  # a request to settle it was made, so it gets no implicit ack
     no_room: str = ""  # the error, if the store had no room for the job's results
     interrupted: bool = False  # by the shutdown of its worker, so the attempt does not count
+    succeeded: bool = False  # `run` acknowledges it, so it is neither failed nor released
 
     def note(self, error: Optional[BaseException]) -> None:
         """Record how the latest work on the job has ended."""

@@ -122,6 +122,7 @@ class Source:
             terms.persists,
             terms.partitioned,
             is_ahead,
+            self.had_jobs,
         )
         self.takes.add(take)
         take.ended.then(lambda: self.takes.discard(take))

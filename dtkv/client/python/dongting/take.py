@@ -57,7 +57,8 @@ class Take:
         working: Callable[[], bool],
         persists: Callable[[], bool],
         partitioned: bool,
-        is_ahead: bool = False,
+        is_ahead: bool,
+        follows_jobs: bool,
     ) -> None:
         self.unstarted: Deque[Delivery] = deque()  # read, but not handed to the application
         self.holding = False  # it has been given jobs
@@ -65,6 +66,7 @@ class Take:
         self.read_all = False
         self.rest_until = 0.0  # its worker starts no job before this time
         self.timeout_at = FOREVER  # of the started jobs
+        self.deadline = FOREVER  # a store that closes waits for it no longer
         self.options = options
         self._worker_runs = working
         self._worker_persists = persists
@@ -83,6 +85,8 @@ class Take:
         self.ending: Promise[str] = Promise(kernel)  # the reason for unsettled jobs
         if is_ahead:  # It outlasts an outage with its ack, or nobody would learn of its job.
             options = options._replace(persists=persists)
+        elif follows_jobs:  # An idle worker need not wait for the cluster.
+            options = options._replace(persists=self._is_in_grace)
         self._call = Call(engine, raw(do.TAKE, body), options, engine.group, 0)
         self.asked = kernel.spawn(self._ask())
         self.ended = kernel.background(self._finish())
@@ -90,6 +94,9 @@ class Take:
 
     def _working(self) -> bool:
         return self._worker_persists() and not (self._partitioned and self.ending.known)
+
+    def _is_in_grace(self) -> bool:
+        return self._worker_persists() and not self._worker_runs()
 
     def is_over(self) -> bool:
         session = self._call.session
@@ -213,6 +220,8 @@ class Take:
             self.rest_until = self._kernel.now + REST_S
             how: List[Any] = [do.RELEASE, claim.offset, 1, NO_ROOM_DELAY_MS]
             fate = f"will be retried without using an attempt: {claim.no_room}"
+        elif claim.succeeded:
+            how, fate = [do.ACK, claim.offset, 1], "was acknowledged late"
         elif claim.interrupted:
             how, fate = [do.RELEASE, claim.offset, 1], "was released, because its worker stops"
         else:
@@ -303,10 +312,9 @@ class Take:
         await self.fail_unsettled(await self.ending)
         has_more = self.unstarted or self._unread > 0 or not self.read_all
         if self._token and self._releases and has_more:
-            reply = await self._engine.ask(
-                raw(do.TAKE_END, [self._path, self._token]), self.options
-            )
-            if reply.code not in (SUCCESS, *GONE):
+            options = self.options._replace(persists=self._is_in_grace if self.holding else None)
+            reply = await self._engine.ask(raw(do.TAKE_END, [self._path, self._token]), options)
+            if self.holding and reply.code not in (SUCCESS, *GONE):
                 log.warning("unstarted jobs may lose an attempt: %r", do.refusal(reply, self._path))
             elif reply.body == 0 and self.unstarted:
                 jobs = name_jobs([job.claim.offset for job in self.unstarted])

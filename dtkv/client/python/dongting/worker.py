@@ -128,6 +128,13 @@ class Worker:
         if self._search:
             self._search.cancel()
 
+    def end_grace(self, deadline: float) -> None:
+        """Stop, and have nobody wait for the worker's requests after that time."""
+        self.has_grace = False
+        self.stop()
+        for take in self._supply.takes:
+            take.deadline = min(take.deadline, deadline)
+
     def abandon(self, reason: str = UNSETTLED) -> None:
         """Close the worker without waiting."""
         self.stop()

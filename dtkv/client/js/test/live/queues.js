@@ -179,9 +179,10 @@ test('a wait that is aborted or closed costs no attempt', async () => {
   assert.deepEqual(getEventListeners(signal, 'abort'), []);
 });
 
+const set = (/** @type {string} */ setting) =>
+  execFileSync(process.argv[3], ['-e', process.argv[2], '-t1m', 'group', 'set', '5', setting]);
+
 test('takes, extensions and commits outlast a read-only group', async () => {
-  const set = (/** @type {string} */ setting) =>
-    execFileSync(process.argv[3], ['-e', process.argv[2], '-t1m', 'group', 'set', '5', setting]);
   await fill('five.t', 3);
   const take = () => next(store.work('five.t', 'q'));
   const [one, two] = [await take(), await take()];
@@ -192,6 +193,14 @@ test('takes, extensions and commits outlast a read-only group', async () => {
   set('read-only=no');
   await store.ack([one, (await calls)[2]]);
   assert.equal((await store.queueGet('five.t', 'q')).acknowledged, 3);
+});
+
+test('a stopped worker does not fail a job whose acknowledgement met an outage', async (t) => {
+  await fill('five.done', 1);
+  t.mock.method(process, 'emitWarning', () => set('read-only=no'));
+  const worker = store.work('five.done', 'q');
+  await worker.run(() => [set('read-only=yes'), worker.stop()]);
+  assert.equal((await store.queueGet('five.done', 'q')).acknowledged, 1);
 });
 
 // These tests are the last, because the clock jumps back after them.
