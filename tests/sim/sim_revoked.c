@@ -9,8 +9,7 @@ enum { GRACE_MS = 60000 };
 typedef struct {
     const dtkv_store_t *store;
     const dtkv_tree_t *tree;
-    bool has_new_rules;
-    bool has_lost; // They take something away.
+    bool has_lost; // The entry has taken a permission away.
 } s_scene_t;
 
 // A stopped feed and the end of its topic, or the number of a topic's timers that must not fire.
@@ -72,10 +71,11 @@ static uint64_t s_forbidden_timers (const s_scene_t *self, const dtkv_topic_t *t
     return count;
 }
 
-// The local administrator may still use a session from before the rules, which has no principal.
+// The local administrator may still use a session from before the rules, which has no principal. What it
+// takes or renews there stays until the rules take something away (ADR 0086).
 static bool s_is_judged (const s_scene_t *self, uint64_t principal)
 {
-    return principal != DTKV_ACCESS_NOBODY || self->has_new_rules;
+    return principal != DTKV_ACCESS_NOBODY || self->has_lost;
 }
 
 static bool s_may_work (const s_scene_t *self, uint64_t holder, const dtkv_node_t *queue)
@@ -83,8 +83,7 @@ static bool s_may_work (const s_scene_t *self, uint64_t holder, const dtkv_node_
     const dtkv_session_t *session =
         dtkv_sessions_find (dtkv_store_session_table (self->store), holder, 0);
     const uint64_t principal = session ? session->principal : holder % DTKV_HOLDER_PRINCIPAL;
-    // The local administrator's jobs in such a session stay until the rules take something away.
-    return holder == 0 || (principal == DTKV_ACCESS_NOBODY && !self->has_lost) ||
+    return holder == 0 || !s_is_judged (self, principal) ||
            (s_may (self, principal, PROTOCOL_TAKE, queue) &&
             s_may (self, principal, PROTOCOL_TOPIC_READ, &queue->parent->node));
 }
@@ -187,11 +186,9 @@ const char *sim_revoked_see_entry (sim_revoked_t *self, const dtkv_store_t *stor
 {
     const dtkv_tree_t *tree = dtkv_store_tree (store);
     const dtkv_access_t *rules = dtkv_store_own_access (store);
-    const s_scene_t scene = {store, tree, tree->access_changes != self->rule_changes,
-                             is_applied && dtkv_access_has_lost (&self->rules, rules)};
+    const s_scene_t scene = {store, tree, is_applied && dtkv_access_has_lost (&self->rules, rules)};
     if (!is_applied) {
         dt_buffer_clear (&self->watched);
-        self->rule_changes = tree->access_changes;
         dtkv_access_deinit (&self->rules);
         dtkv_access_copy (&self->rules, rules);
     }

@@ -9,9 +9,8 @@
 
 // Start with all zero, and free `watched` and `rules` in the end.
 typedef struct {
-    dt_buffer_t watched;   // The feeds and timers that lacked a permission before the entry.
-    uint64_t rule_changes; // Of the store, before the entry.
-    dtkv_access_t rules;   // The same.
+    dt_buffer_t watched; // The feeds and timers that lacked a permission before the entry.
+    dtkv_access_t rules; // Of the store, before the entry.
 } sim_revoked_t;
 
 // Call this before and after an entry. Returns what is wrong, or NULL.

@@ -600,6 +600,7 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
     sim_tenant_init (&self->tenant, self->seed, rented, self->check);
     watchers.check = self->check;
     watchers.first_number = WATCHERS_NUMBER;
+    watchers.mounts = clients.mounts;
     self->watchers = sim_watchers_new (&watchers);
     self->config = raft_config_sole (NODE_ID);
     self->options = (sim_node_options_t){
