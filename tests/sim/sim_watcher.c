@@ -355,7 +355,9 @@ static void s_on_added_one (sim_watchers_t *self, s_watcher_t *watcher, s_watch_
                             uint64_t code, uint64_t index)
 {
     // A watch that does not merge groups is also told when it would miss a mounted subtree.
-    const bool may_miss = watch->after < index || (self->options.mounts && watch->after == index);
+    // If it allows a stale answer, that may come from a node which has not reached its index.
+    const bool may_miss = watch->after < index ||
+                          (self->options.mounts && (watch->after == index || watcher->stale));
     if (code == DTKV_SUCCESS) {
         watch->added = true;
         self->counters.watches++;
@@ -365,9 +367,9 @@ static void s_on_added_one (sim_watchers_t *self, s_watcher_t *watcher, s_watch_
         watch->wanted.initial = true; // begin anew
         self->counters.lagged++;
     } else {
-        sim_check_fail (self->options.check, "watch_add of '%s' after %llu gives code %llu",
+        sim_check_fail (self->options.check, "watch_add of '%s' after %llu gives code %llu at index %llu",
                         watch->wanted.path, (unsigned long long) watch->after,
-                        (unsigned long long) code);
+                        (unsigned long long) code, (unsigned long long) index);
     }
 }
 
