@@ -230,16 +230,17 @@ static dtkv_step_t s_step_for_others (const s_move_t *self, uint32_t kind)
 }
 
 // A step is proposed unchecked, so each group must first show with a read that it stores a tree.
-static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation,
-                   const dt_buffer_t *body)
+// The move fails if the group has been removed.
+static bool s_ask_status (s_move_t *self, group_route_t *route)
 {
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 0);
     int code;
-    while ((code = migrator_call (self->job, route, operation, body)) != 0) {
-        if (!s_may_retry (self, route, code)) {
-            return false;
-        }
-    }
-    return true;
+    do {
+        code = migrator_call (self->job, route, PROTOCOL_SUBTREE_STATUS, &body);
+    } while (code != 0 && s_may_retry (self, route, code));
+    dt_buffer_deinit (&body);
+    return code == 0;
 }
 
 static void s_visit_limits (void *argument, dtkv_store_t *store)
@@ -376,20 +377,40 @@ static bool s_ask_target (s_move_t *self)
     return false;
 }
 
+// A client that follows the mount points during a switch takes that move's source for the holder. The
+// real holder must lead here before the subtree moves on, or the two moves could reach it out of order.
+static bool s_await_holder (s_move_t *self)
+{
+    const dt_buffer_t *answer = &self->job->reply.body;
+    const dt_buffer_t *path = &self->seen.path;
+    group_route_t holder = {.id = self->seen.holder};
+    while (s_ask_status (self, &holder)) {
+        protocol_subtree_status_t status;
+        const protocol_departure_t *earlier = &status.departure;
+        if (!protocol_subtree_status_read (&status,
+                                           (msgpack_slice_t){answer->data, answer->bytes}) ||
+            earlier->phase != PROTOCOL_SUBTREE_SWITCHED || earlier->holder == 0 ||
+            dtkv_bytes_compare (earlier->path.data, earlier->path.bytes, path->data, path->bytes) !=
+                0) {
+            return true;
+        }
+        s_wait (self, "its move from group %" PRIu32 " has not ended yet", holder.id);
+        if (!s_is_copying (self)) {
+            break;
+        }
+    }
+    return false;
+}
+
 static bool s_check_groups (s_move_t *self)
 {
     const dt_buffer_t *answer = &self->job->reply.body;
-    group_route_t holder = {.id = self->seen.holder};
     protocol_subtree_check_t own;
     protocol_subtree_check_t target;
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, 0);
-    bool is_fit = holder.id == 0 || s_ask (self, &holder, PROTOCOL_SUBTREE_STATUS, &body);
-    is_fit =
-        is_fit && s_ask_target (self) &&
+    const bool is_fit =
+        (self->seen.holder == 0 || s_await_holder (self)) && s_ask_target (self) &&
         protocol_subtree_check_read (&target, (msgpack_slice_t){answer->data, answer->bytes}) &&
         migrator_visit (self->job, s_visit_limits, &own);
-    dt_buffer_deinit (&body);
     const char *lower = is_fit ? protocol_subtree_lower_limit (&own, &target) : NULL;
     if (lower) {
         s_fail (self, "the setting %s is lower in group %" PRIu32 " than in group %" PRIu32, lower,
@@ -540,23 +561,13 @@ static bool s_send_page (s_move_t *self)
     return true;
 }
 
-// The move fails if the target has been removed.
-static bool s_has_target (s_move_t *self)
-{
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, 0);
-    const bool has_answered = s_ask (self, &self->target, PROTOCOL_SUBTREE_STATUS, &body);
-    dt_buffer_deinit (&body);
-    return has_answered;
-}
-
 // Change feeds refuse both of these steps with DTKV_BUSY until they are ready (dtkv_feed_span.h).
 static bool s_freeze (s_move_t *self)
 {
     int code;
     while ((code = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE})) == DTKV_BUSY) {
         s_wait (self, "%.190s", s_reason (self, code));
-        if (!s_is_copying (self) || !s_has_target (self)) {
+        if (!s_is_copying (self) || !s_ask_status (self, &self->target)) {
             return false;
         }
     }
@@ -731,11 +742,13 @@ static int s_repoint (s_move_t *self, group_route_t *holder)
             return code != 0 && migrator_is_abandoned (self->job, holder->id) ? DTKV_NOT_FOUND
                                                                               : code;
         }
-        // The directory with the mount point has moved on meanwhile.
+        // The directory with the mount point has moved on, or the client has named an earlier source.
         msgpack_cursor_t cursor;
         msgpack_cursor_init (&cursor, self->job->reply.body.data, self->job->reply.body.bytes);
         msgpack_cursor_array (&cursor);
-        msgpack_cursor_bytes (&cursor);
+        if (msgpack_cursor_bytes (&cursor).bytes == step.path.bytes && hops > 0) {
+            return DTKV_NOT_FOUND; // Nothing leads to the source.
+        }
         *holder = (group_route_t){.id = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX)};
         const cluster_actor_t *cluster = self->job->migrator->service.cluster;
         if (holder->id == 0 && cluster) {

@@ -435,6 +435,10 @@ START_TEST (a_mount_point_is_repointed_only_from_the_source_and_while_no_move_us
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['a.m' 8]"), DTKV_SUCCESS);
     s_assert_ignored (s_source, STEP (REPOINT, .path = path, .groups = {.source = 7, .target = 9}),
                       DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['left' 0]"), DTKV_SUCCESS);
+    dtkv_step_t at_earlier_source = repoint;
+    at_earlier_source.path = (msgpack_slice_t){(const uint8_t *) "left", 4};
+    s_assert_ignored (s_source, at_earlier_source, DTKV_MOVED);
     kv_move_begin (&s_move);
     kv_move_freeze (&s_move);
     s_assert_ignored (s_source, repoint, DTKV_BUSY);

@@ -238,6 +238,9 @@ int dtkv_step_repoint (dtkv_stepping_t *self)
     if (is_in_use || is_frozen) {
         return DTKV_BUSY;
     }
+    if (mount && mount->group == 0) { // This group only forwarded clients during an earlier move.
+        return dtkv_reply_moved (self->context.body, mount);
+    }
     if (!mount || mount != dtkv_mounts_node_above (&tree->mounts, path.data, path.bytes) ||
         mount->group != groups->source || groups->target == tree->migration.group_id) {
         return DTKV_NOT_FOUND;
