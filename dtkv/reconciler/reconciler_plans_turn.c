@@ -103,13 +103,30 @@ static void s_ask_planner (const reconciler_plans_t *self, reconciler_run_t *run
     run->steps_max = steps_max > run->steps_max ? steps_max : run->steps_max;
 }
 
+// The planner leaves a member alone that another plan is still adding, although that step may be undone.
+static bool s_has_settled (const cluster_catalog_t *view, const cluster_goal_t *goal,
+                           reconciler_run_t *run)
+{
+    for (size_t i = 0; i < view->groups_count; i++) {
+        const cluster_group_t *group = &view->groups[i];
+        if ((group->is_changing || group->voters.count < goal->replicas) &&
+            (goal->node == 0 || cluster_group_has (group, goal->node)) &&
+            reconciler_plans_holder (view, group->id) != 0) {
+            reconciler_format (run->waits_for, sizeof run->waits_for,
+                               "another plan is changing the members of group %u", group->id);
+            return false;
+        }
+    }
+    return true;
+}
+
 // Whether the goal is reached, given that the planner has no more steps. If not, say what is missing.
 static bool s_is_reached (const cluster_catalog_t *view, const cluster_goal_t *goal,
                           reconciler_run_t *run)
 {
     const uint32_t node_id = reconciler_goal_drains (goal);
     if (node_id == 0) {
-        return true;
+        return s_has_settled (view, goal, run);
     }
     for (size_t i = 0; i < view->groups_count && !dt_planted (DT_PLANTED_DONE_WITH_GROUP_LEFT);
          i++) {
