@@ -583,7 +583,9 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
                            &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal});
     }
     // A CONFIG entry may raise the feature level, and a NOOP entry is the first one after a restore.
-    bool reviews = entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP;
+    bool reviews = entry->type == DT_ENTRY_CONFIG || entry->type == DT_ENTRY_NOOP ||
+                   self->tree.needs_review;
+    self->tree.needs_review = false;
     const bool changes_rules = self->access.built_from != self->tree.access_changes;
     if (__builtin_expect ((self->topics.open.bytes | self->topics.feeds.index) != 0, 0)) {
         const dtkv_topic_now_t now = {entry->wall_ms, self->cluster_time_ms};

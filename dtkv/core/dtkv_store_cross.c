@@ -15,6 +15,21 @@
 
 // --- the steps after the decision, and those for recovery --------------------------------------------
 
+// Whether the rules no longer allow a part for which the group has voted.
+static bool s_is_revoked (const dtkv_crossing_t *self, uint16_t operation,
+                          const dtkv_request_t *request)
+{
+    const dtkv_store_t *store = self->store;
+    if (!store->access.in_force) {
+        return false;
+    }
+    const dtkv_permit_t permit = dtkv_store_permit (store, &store->access, store->who);
+    const bool is_revoked =
+        store->who->number != self->taken->writer || dtkv_permit (&permit, operation, request) != 0;
+    dtkv_store_forget_why (store);
+    return is_revoked;
+}
+
 // Limits that have been lowered since the trial do not apply.
 static int s_commit (dtkv_crossing_t *self, dt_buffer_t *reply)
 {
@@ -44,6 +59,7 @@ static int s_commit (dtkv_crossing_t *self, dt_buffer_t *reply)
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body.data, body.bytes, &limits);
     if (code == 0) {
+        store->tree.needs_review = s_is_revoked (self, operation, &request);
         dtkv_store_resume_caller (store, &self->caller, hold, operation, &request);
         context.session = self->caller.session;
     }

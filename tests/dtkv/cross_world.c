@@ -257,7 +257,8 @@ void cross_world_send (cross_world_t *self, uint32_t node_id, cross_call_t *call
     if (call->key) {
         request->items->principal = call->key;
         request->items->proven = true;
-        request->items->session_id = request->items->session_seq = 0;
+        request->items->session_id = call->named;
+        request->items->session_seq = 0;
     }
     request->deadline_ns = self->now_ns + 100 * CROSS_TICK_NS;
     call->is_pending = true;

@@ -21,7 +21,7 @@ typedef struct {
     uint64_t client_id; // 0: each call has its own.
     uint64_t named;     // The session under which it is sent without a number; or 0.
     bool sessions_here; // It has that option. So has every call with `named`.
-    uint64_t key;       // That its connection has proved; or 0. With one, it has no session.
+    uint64_t key;       // That its connection has proved; or 0. With one, only `named` counts.
     bool is_pending;
     uint64_t index; // Of the latest answer that a coordinator has given.
     int code;       // Of the latest answer, without its sign.

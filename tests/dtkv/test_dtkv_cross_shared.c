@@ -221,6 +221,25 @@ START_TEST (a_late_close_leaves_a_new_session_with_the_same_id_open)
 }
 END_TEST
 
+START_TEST (an_owned_key_whose_permission_is_revoked_after_the_vote_expires)
+{
+    ck_assert_int_eq (s_apply_as (1, ALICE, PROTOCOL_SESSION_OPEN, "[3600000]"), 0);
+    cross_call_t *call = cross_world_call (s_world, PROTOCOL_TRANSACTION,
+                                           "[[] [[6 ['a.k' 'v' 1]] [80 ['b.k' 'v' 0 129]]]]");
+    call->key = ALICE;
+    call->named = s_groups[1].outcome.index;
+    cross_world_send (s_world, 1, call);
+    cross_world_run (s_world, DTKV_CROSS_COMMIT);
+    if (_i) {
+        s_set_rule ("alice", KEY ("aa") "\nall a");
+    }
+    ck_assert_int_eq (s_finish (call), 0);
+    ck_assert (s_has (2, "b.k"));
+    kv_clock (&s_groups[2], s_groups[2].context.cluster_time_ms + 1000);
+    ck_assert_int_eq (s_has (2, "b.k"), !_i);
+}
+END_TEST
+
 START_TEST (a_key_that_has_moved_is_protected_and_hidden)
 {
     s_attach ("a.k");
@@ -336,6 +355,8 @@ int main (void)
     tcase_add_test (tcase, a_key_that_is_decided_but_not_written_yet_stops_the_close);
     tcase_add_test (tcase, a_late_close_leaves_a_new_session_with_the_same_id_open);
     tcase_add_test (tcase, a_key_that_has_moved_is_protected_and_hidden);
+    tcase_add_loop_test (tcase, an_owned_key_whose_permission_is_revoked_after_the_vote_expires, 0,
+                         2);
     tcase_add_test (tcase, the_first_group_is_asked_for_a_subtree_that_has_left_the_home);
     tcase_add_test (tcase, the_checks_are_repeated_if_a_mount_point_changes_meanwhile);
     tcase_add_test (tcase, a_principal_sees_only_the_keys_that_it_may_list_in_every_group);

@@ -234,6 +234,17 @@ static uint64_t s_outbox_bytes (uint32_t group, const char *name)
     return 0;
 }
 
+START_TEST (a_feed_that_is_revoked_while_it_is_set_up_begins_stopped)
+{
+    s_allow (1, KEY ("aa") "\nadmin t\nwatch s");
+    s_ask_as (1, ALICE);
+    ASK (1, TOPIC_SOURCE, BUSY, "['t' 's']");
+    s_allow (1, KEY ("aa") "\nadmin t");
+    feed_world_settle (&s_world);
+    ck_assert (dtkv_store_tree (s_world.groups[1].kv.store)->topics->feeds.items->is_stopped);
+}
+END_TEST
+
 START_TEST (a_revocation_ends_a_feed_in_whichever_group_has_it)
 {
     static const char all[] = KEY ("aa") "\nadmin t\nwatch s";
@@ -343,6 +354,7 @@ int main (void)
     tcase_add_test (tcase, a_full_outbox_refuses_no_write_and_ends_in_a_reload);
     tcase_add_test (tcase, the_feeds_of_one_principal_leave_space_for_those_of_others);
     tcase_add_test (tcase, a_part_does_not_move_while_its_changes_cannot_reach_the_topic);
+    tcase_add_test (tcase, a_feed_that_is_revoked_while_it_is_set_up_begins_stopped);
     tcase_add_loop_test (tcase, a_revocation_ends_a_feed_in_whichever_group_has_it, 1, 3);
     tcase_add_test (tcase, a_feed_ends_after_its_last_changes_and_a_new_one_gets_no_old_ones);
     tcase_add_loop_test (tcase, a_restore_adds_a_reload_only_if_its_groups_are_at_different_moments,

@@ -126,6 +126,7 @@ static int s_open (s_self_t *self)
     dtkv_tap_step_t reply = {0};
     if (code == 0) {
         reply = dtkv_tap_describe (dtkv_feed_ensure_tap (tree, topic, index));
+        tree->needs_review = dtkv_feed_lacks (tree->access, dtkv_feed_key (tree, topic)) != 0;
         s_note_for_backups (self);
     }
     reply.code = (uint32_t) code;

@@ -62,6 +62,7 @@ typedef struct dtkv_tree {
     dtkv_mounts_t mounts;           // which nodes are mount points
     dtkv_quotas_t quotas;           // how much may stand where; as it was before this entry
     dtkv_links_t remotes;           // what other groups use of quotas
+    bool needs_review;              // The entry does what was permitted earlier, but is not now.
     uint64_t access_changes;        // of nodes at and below @access (dtkv_access.h)
     dt_buffer_t access_paths;       // Where, as bins, since the store last emptied it,
     bool has_new_access;            // or that @access itself has changed.
