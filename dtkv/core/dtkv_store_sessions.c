@@ -37,10 +37,11 @@ static int s_compare_ids (const void *a, const void *b)
 }
 
 // Add the sessions to which a request may give something, and sort them all. Returns how many there are.
-static size_t s_collect (s_named_t *self, const dtkv_store_t *store, const dtkv_cross_step_t *step,
+// This group's limits must not hide an operation that another group will accept.
+static size_t s_collect (s_named_t *self, const dtkv_cross_step_t *step,
                          const dtkv_request_t *request)
 {
-    dtkv_visit ((uint16_t) step->operation, request, &store->limits, s_on_place, self);
+    dtkv_visit ((uint16_t) step->operation, request, &DTKV_LIMITS_WIDEST, s_on_place, self);
     const size_t count = self->ids.bytes / sizeof (uint64_t);
     if (count > 1) {
         qsort (self->ids.data, count, sizeof (uint64_t), s_compare_ids);
@@ -95,7 +96,7 @@ bool dtkv_store_is_home_of (const dtkv_store_t *self, const dt_entry_t *entry,
                             const dtkv_request_t *request)
 {
     s_homing_t homing = {self, entry->session_id != 0 && entry->session_seq == 0, false};
-    dtkv_visit (entry->operation, request, &self->limits, s_on_far_place, &homing);
+    dtkv_visit (entry->operation, request, &DTKV_LIMITS_WIDEST, s_on_far_place, &homing);
     return self->agreed.has_corrections && homing.names_session && !homing.is_lost;
 }
 
@@ -104,7 +105,7 @@ void dtkv_store_describe (const dtkv_store_t *self, const dtkv_cross_step_t *ste
 {
     s_named_t named = {.own = step->session_id};
     s_add_id (&named, step->session_id >= DTKV_SESSION_CLIENT_CHOSEN ? step->session_id : 0);
-    const size_t count = s_collect (&named, self, step, request);
+    const size_t count = s_collect (&named, step, request);
     const uint64_t *ids = (const void *) named.ids.data;
     for (size_t i = 0; i < count; i++) {
         const dtkv_session_t *session =
@@ -245,7 +246,7 @@ int dtkv_store_receive_caller (dtkv_store_t *self, dtkv_caller_t *caller,
                                            .home_group = (uint32_t) step->home}};
     s_begin_search (self, caller, step->principal, step->flags & DTKV_CROSS_PROVEN);
     s_named_t named = {.own = step->session_id};
-    const size_t count = step->sessions.bytes > 0 ? s_collect (&named, self, step, request) : 0;
+    const size_t count = step->sessions.bytes > 0 ? s_collect (&named, step, request) : 0;
     msgpack_cursor_t cursor = dtkv_cursor_of (step->sessions.data, step->sessions.bytes);
     int code = 0;
     for (dtkv_guest_t guest; code == 0 && dtkv_guest_next (&guest, &cursor);) {

@@ -381,6 +381,22 @@ START_TEST (a_job_comes_back_when_the_named_session_that_took_it_is_closed)
 }
 END_TEST
 
+START_TEST (a_key_that_exceeds_only_the_limits_of_the_home_gets_its_guest)
+{
+    const uint64_t id = s_open (s_one);
+    dtkv_agreed_t agreed = *dtkv_store_mover (s_one->store)->agreed;
+    agreed.value_bytes_max = 8;
+    dtkv_store_agree (s_one->store, &agreed);
+    ck_assert_int_eq (
+        s_do (id, PROTOCOL_TRANSACTION,
+              "[[] [[6 ['a.k' '1']] [6 ['b.j' '1']] [80 ['b.k' '123456789' 0 128]]]]"),
+        0);
+    cross_world_reload (s_world, 2);
+    ck_assert_int_eq (s_close (id), 0);
+    ck_assert_int_eq (kv_get (s_two, "b.k", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
 START_TEST (guests_count_towards_the_sessions_of_their_group)
 {
     dtkv_limits_t *limits = (dtkv_limits_t *) dtkv_store_limits (s_two->store);
@@ -415,6 +431,7 @@ int main (void)
     tcase_add_test (tcase, a_lock_is_found_under_a_guest_that_has_another_id);
     tcase_add_test (tcase, a_job_comes_back_when_the_named_session_that_took_it_is_closed);
     tcase_add_test (tcase, guests_count_towards_the_sessions_of_their_group);
+    tcase_add_test (tcase, a_key_that_exceeds_only_the_limits_of_the_home_gets_its_guest);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
