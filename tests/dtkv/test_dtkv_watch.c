@@ -195,12 +195,24 @@ END_TEST
 START_TEST (an_idle_stream_is_told_every_second_and_ends_when_not_heard)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x01\xa0");
     ck_assert_str_eq (s_pushes (1900), "");
     ck_assert_str_eq (s_pushes (2000), "7:0:5/0");
     ck_assert_str_eq (s_pushes (2500), "");
     ck_assert_str_eq (s_pushes (30999), "7:0:5/0");
     ck_assert_str_eq (s_pushes (32000), "7:-71:0/0");
     ck_assert_uint_eq (dtkv_watches_streams (s_watches->watches), 0);
+}
+END_TEST
+
+START_TEST (a_stream_is_told_no_index_before_its_first_watch)
+{
+    ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
+    ck_assert_str_eq (s_pushes (2000), "");
+    dtkv_watches_set_led (s_watches->watches, false);
+    ck_assert_str_eq (s_pushes (3000), "");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x01\xa0");
+    ck_assert_str_eq (s_pushes (4000), "7:0:7/0");
 }
 END_TEST
 
@@ -226,6 +238,7 @@ END_TEST
 START_TEST (an_idle_stream_is_told_that_the_node_hears_no_leader)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x01\xa0");
     dtkv_watches_set_led (s_watches->watches, false);
     ck_assert_str_eq (s_pushes (2000), "7:0:7/0");
     dtkv_watches_set_led (s_watches->watches, true);
@@ -357,6 +370,7 @@ int main (void)
     tcase_add_test (facts, streams_and_watches_are_limited);
     tcase_add_test (facts, a_stream_belongs_to_its_connection);
     tcase_add_test (facts, a_stream_ends_when_its_client_says_so);
+    tcase_add_test (facts, a_stream_is_told_no_index_before_its_first_watch);
     tcase_add_test (facts, who_asks_for_what_is_gone_is_told_where_the_history_begins);
     tcase_add_test (facts, what_is_forgotten_reaches_who_watches_already_and_nobody_else);
     tcase_add_test (facts, an_entry_comes_in_one_push);

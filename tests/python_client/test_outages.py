@@ -264,6 +264,24 @@ class Tunnels(unittest.TestCase):
             world.do(do.get("x"))
 
 
+class ResumedWatches(unittest.TestCase):
+    def test_progress_before_the_watch_is_added_skips_nothing(self):
+        opened = [0, 10, [0, 3, 10000]]
+        world = World("a", answer=lambda asked: opened if asked.operation == do.WATCH_OPEN else None)
+        watch = Watch(world.engine, "app", after=3)
+        world.run(0.1)
+        stream, add = world.asked
+        world.tell(stream, 0, 10, [5, 1, [], 10])
+        world.tell(stream, 0, 10, [7, 2, [], 10])
+        world.tell(add, 0, 10, [[1, 0, 0, 1, []]])
+        world.tell(stream, 0, 4, [1, 3, [[1, 4, 2, b"app.a"]], 10])
+        world.run(0.1)
+        world.engine.links.lost(stream.node, "gone")
+        world.run(1)
+        self.assertEqual([change.at for change in watch.changes], [4])
+        self.assertEqual(world.asked[-1].body[1][0][2][3], 4)
+
+
 class LimitedWatches(unittest.TestCase):
     REFUSAL = [41, 0, None, {3: "the limit `watch-bytes`"}]
 

@@ -343,6 +343,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_
         watch_destroy (&self->registry, &watch);
         return code;
     }
+    stream->has_had_watch = true;
     if (start->until) {
         watch_stop_at_switch (self, watch, start->until);
     }
@@ -547,7 +548,9 @@ static void s_tick (dtkv_watches_t *self, watch_stream_t *stream)
         s_end_stream (self, stream, DT_ERR_TIMEOUT);
         return;
     }
-    if (!stream->ready.next && self->now_ms >= stream->pushed_ms + DTKV_WATCH_PROGRESS_MS &&
+    // Released clients take the index of an empty stream for that of the watch that they are adding.
+    if (stream->has_had_watch && !stream->ready.next &&
+        self->now_ms >= stream->pushed_ms + DTKV_WATCH_PROGRESS_MS &&
         watch_has_credit (stream) && watch_serve (self, stream) && !stream->paging) {
         watch_send_progress (self, stream);
     }

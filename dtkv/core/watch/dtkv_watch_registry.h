@@ -131,6 +131,7 @@ struct watch_stream {
     bool mid_entry;             // Its last push ended within an entry.
     bool is_broken;             // The rest of that entry is lost, so the stream has to end.
     bool asked;                 // the client wants to know how far it is
+    bool has_had_watch;         // A watch was accepted, and may have ended since.
     bool awaits_page;           // It is in the queue for initial state, or in the query.
     watch_stream_t *tick_prev;  // all streams, by tick_ms
     watch_stream_t *tick_next;  //

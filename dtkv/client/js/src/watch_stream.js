@@ -76,6 +76,7 @@ export class Stream {
   #mute = 0; // beats since the last push
   /** @type {Call | undefined} */ #stream = undefined;
   #id = 0; // of the stream
+  #isAdded = false; // the node has accepted the watch on this stream
   #seq = 0;
   #acked = 0;
   #cut = 0; // pushes in a row that say that the node hears no leader
@@ -158,6 +159,7 @@ export class Stream {
       this.#isRemembered = this.#group !== this.core.home;
     }
     this.#id = this.#seq = this.#acked = this.#cut = this.#mute = 0;
+    this.#isAdded = false;
     this.#held = [];
     this.#old = oldLink && new OldNode(this.#watch, this.lane, this.#after);
     /** @type {Call} */
@@ -280,6 +282,7 @@ export class Stream {
       // The store has not come so far: it was restored, or that is another one's index.
       this.#watch.miss('future');
     } else {
+      this.#isAdded = true;
       // Another lane may wait to hear how far this one is.
       if (this.#old) {
         this.#ask(protocol.WATCH_ADD, [this.#id, []], /** @type {Link} */ (stream.link), () => {});
@@ -411,6 +414,11 @@ export class Stream {
     this.#cut = kind === protocol.CUT_OFF ? this.#cut + 1 : 0;
     if (exact(seq) !== ++this.#seq || this.#cut === 3) {
       this.#leave(stream); // a push was lost, or the node is cut off from the others
+      return;
+    }
+    if (!this.#isAdded) {
+      // The index of an empty stream says nothing about the watch. Any other push shows a lost reply.
+      if (kind !== protocol.PROGRESS && kind !== protocol.CUT_OFF) this.#leave(stream);
       return;
     }
     if (kind === protocol.ENDED) {

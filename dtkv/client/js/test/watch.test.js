@@ -100,6 +100,23 @@ test('it goes on at another node, behind what came', () => {
   assert.deepEqual(served.taken(), ['put app.a 11', 'put app.b 16']);
 });
 
+for (const kind of [5, 7]) {
+  for (const isAccepted of [false, true]) {
+    test(`a push of kind ${kind} before the watch is ${isAccepted ? 'added' : 'refused'} skips nothing`, () => {
+      const served = new Served({ after: 3 });
+      const { add } = served.open();
+      served.push(kind, [], 10);
+      if (isAccepted) {
+        served.world.answer(add, 0, { index: 10, body: [[1, 0, 0, add.group, []]] });
+        served.push(1, [put('app.a', 4)], 4);
+        served.world.core.nodes.disconnected(served.stream.link, 'gone');
+      } else served.world.answer(add, codes.NOT_READY);
+      served.world.pass(50);
+      assert.equal(served.serve()[3], isAccepted ? 4 : 3);
+    });
+  }
+}
+
 test('an index that the store never reached is told, and the state follows', () => {
   const served = new Served({ after: 1000 });
   served.serve();

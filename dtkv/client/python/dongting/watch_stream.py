@@ -9,7 +9,7 @@ accepts it.
 """
 
 from collections import deque
-from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Union
+from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Tuple, Union
 
 from . import codes, operations as do
 from .errors import error_of
@@ -86,6 +86,12 @@ class Inbox:
     def put(self, reply: Optional[Reply]) -> None:
         self.replies.append(reply)
         self._news.resolve(None)
+
+    def drop_pushes(self) -> int:
+        """Discard the pushes that have come, but not the end of the stream. Returns their number."""
+        count = len(self.replies)
+        self.replies = deque(reply for reply in self.replies if reply is None or reply.code)
+        return count - len(self.replies)
 
     async def next(self, wait_s: float = FOREVER) -> Optional[Reply]:
         if not self.replies:
@@ -256,7 +262,7 @@ class Stream:
             link.has_watched = True
             options = self._options()
             watches = old.watches() if old else [[1, self._path, options, *self._watch.ends]]
-            added = await links.ask(link, do.WATCH_ADD, [stream, watches], self.group, OPEN_S)
+            added, seq = await self._add(link, inbox, [stream, watches])
             if added is None or added.code:
                 return added and added._replace(body=None)
             self._is_remembered = False
@@ -292,7 +298,7 @@ class Stream:
             if self._reached is None and not self._wants_state and not is_loading:
                 self._reached = added.at
             self._arriving, self._origin, self._hops = False, self.group, 0
-            self._stream, self.is_lost = [link, stream, 0, 0], False
+            self._stream, self.is_lost = [link, stream, seq, 0], False
             group, news = more[1:3] or (self.group if old else 0, [])
             if not is_loading:
                 self._watch.opened(self.lane, group, added.at, news, self._wants_state)
@@ -306,6 +312,21 @@ class Stream:
                 links.post(link, do.WATCH_REMOVE, [stream, None], self.group, ANSWER_S)
             elif opened is None and link.state == READY:
                 self._remove_once_open(link, number, inbox)
+
+    async def _add(self, link: Link, inbox: Inbox, body: List[Any]) -> Tuple[Optional[Reply], int]:
+        """Add the watch. Returns the reply, and the number of pushes that came before it.
+
+        Those pushes are dropped: their index is that of an empty stream, and says nothing about the watch.
+        """
+        kernel = self._engine.kernel
+        added: Promise[Tuple[Optional[Reply], int]] = Promise(kernel)
+        number = self._engine.links.post(link, do.WATCH_ADD, body, self.group, OPEN_S)
+        link.streams[number] = lambda reply: added.resolve((reply, inbox.drop_pushes()))
+        kernel.at(kernel.now + OPEN_S, added, (None, 0))
+        try:
+            return await added
+        finally:
+            link.streams.pop(number, None)
 
     def _remove_once_open(self, link: Link, number: int, inbox: Inbox) -> None:
         """Nobody waits any more for the stream that was asked for. It can be removed only when its id has arrived."""
