@@ -500,6 +500,45 @@ START_TEST (silent_leader_that_still_leads_is_waited_for)
 }
 END_TEST
 
+START_TEST (slow_snapshot_at_a_follower_is_waited_for)
+{
+    server = fake_server_new (1);
+    other = fake_server_new (2);
+    s_say_leader (2);
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_CODE, .held = true, .times = 2});
+    dt_client_options_t options = fixture_options (server, other);
+    client = fixture_open (&options);
+    dt_call_options_t patient = {.timeout_ms = 600000};
+    fixture_results_t *results = fixture_results_new ();
+    dt_client_snapshot_take_async (client, &patient, fixture_result, results);
+    // The write behind it is given up, because another node leads.
+    ck_assert_int_eq (s_put (&patient, NULL), DT_OUTCOME_UNKNOWN);
+    fake_server_release (server);
+    fixture_results_wait (results, 1);
+    ck_assert_uint_eq (fixture_results_with (results, DT_SUCCESS), 1);
+    s_end ();
+    fixture_results_destroy (&results);
+}
+END_TEST
+
+START_TEST (read_that_is_slow_everywhere_gets_twice_the_time_at_each_node)
+{
+    server = fake_server_new (1);
+    other = fake_server_new (2);
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_IGNORE, .times = 10000});
+    fake_server_rule (other, (fake_rule_t){.action = FAKE_IGNORE, .times = 10000});
+    dt_client_options_t options = fixture_options (server, other);
+    options.attempt_timeout_ms = 20;
+    client = fixture_open (&options);
+    dt_call_options_t limit = {.timeout_ms = 20 + 40 + 80 + 160 + 320};
+    ck_assert_int_eq (dt_client_get (client, dt_text ("x"), &limit, NULL), DT_TIMEOUT);
+    ck_assert_uint_le (fake_server_count (server, DT_OPERATION_GET) +
+                           fake_server_count (other, DT_OPERATION_GET),
+                       5);
+    s_end ();
+}
+END_TEST
+
 static void s_nonsense (fake_action_t action)
 {
     s_begin (false);
@@ -663,6 +702,8 @@ int main (void)
                             write_that_could_not_leave_is_never_sent_later,
                             write_expired_in_a_shared_frame_is_not_carried_out,
                             requests_move_to_the_node_that_is_left,
+                            slow_snapshot_at_a_follower_is_waited_for,
+                            read_that_is_slow_everywhere_gets_twice_the_time_at_each_node,
                             silent_node_makes_reads_go_elsewhere,
                             silence_of_a_node_that_leads_no_more_ends_a_plain_write,
                             silent_leader_that_still_leads_is_waited_for,

@@ -69,7 +69,7 @@ class Writes(unittest.TestCase):
                 with self.assertRaises(dongting.OutcomeUnknown):
                     world.do(request)
                 self.assertEqual(
-                    [(asked.operation, asked.options) for asked in world.asked],
+                    [(a.operation, a.options) for a in world.asked if a.operation != do.PING],
                     [(request.operation, {})],
                 )
 
@@ -303,6 +303,23 @@ class Nodes(unittest.TestCase):
         )
         world.do(do.put("x", "1"))
         self.assertLess(world.now, 103)
+
+    def test_a_slow_read_succeeds_and_keeps_its_connection(self) -> None:
+        def answer(asked: Asked) -> Answer:
+            if asked.operation == do.PING:
+                return [0, 0, None]
+            world.engine.kernel.sleep(3).then(lambda: world.tell(asked, 0, 7, [0, b"1"]))
+            return None
+
+        world = World("a", "b", answer=answer)
+        self.assertEqual(world.do(do.get("x")), b"1")
+        self.assertEqual(world.engine.links.losses, 0)
+
+    def test_a_node_that_does_not_answer_a_ping_loses_its_connection(self) -> None:
+        world = World("a", answer=lambda asked: None)
+        world.start(world.engine.do(do.get("x")))
+        world.run(3)
+        self.assertEqual(world.engine.links.losses, 1)
 
     def test_a_node_that_does_not_speak_the_protocol_is_left(self) -> None:
         world = World("a")

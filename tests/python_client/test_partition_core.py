@@ -26,7 +26,7 @@ FULL = [codes.TOPIC_FULL, 9, None]
 def scripted(*answers: Answer) -> World:
     """A node that gives these answers in turn, and then none."""
     script = iter(answers)
-    return World("a", answer=lambda _: next(script, None))
+    return World("a", answer=lambda asked: None if asked.operation == do.PING else next(script, None))
 
 
 class Producers(unittest.TestCase):
@@ -40,7 +40,7 @@ class Producers(unittest.TestCase):
     def test_a_batch_is_retried_in_a_new_session(self) -> None:
         self.open(None, SESSION_LOST, DUPLICATE)
         self.assertEqual((self.publish(), self.producer.sequence), (17, 6))
-        sent = self.world.asked[1:]
+        sent = [each for each in self.world.asked[1:] if each.operation != do.PING]
         self.assertEqual([each.body[2] for each in sent], [[b"n", 3, 5, 6, b"d"]] * 3)
         self.assertEqual([each.options[2] for each in sent], [1, 1, 2])
 

@@ -26,6 +26,7 @@
 enum {
     EXPLANATION_BYTES = 1024,
     ANSWER_MS = 100,
+    SILENCES_MAX = 20,  // By then even the shortest attempt outlasts the longest timeout.
     OVERTIME_MS = 2000, // Each attempt at a write whose outcome is needed gets at least this long.
     PAUSED_MS = 500,    // A timer that is this late shows that the process has not been running.
 };
@@ -243,9 +244,9 @@ void client_resend (dt_client_t *self, uint32_t number)
     client_side_mark (&self->own, lane);
     self->counters.retries++;
     int64_t due_ms = slot->deadline_ms;
-    if ((slot->flags & SLOT_SAFE) &&
-        self->loop->now_ms + self->options.attempt_timeout_ms < due_ms) {
-        due_ms = self->loop->now_ms + self->options.attempt_timeout_ms;
+    const int64_t patience_ms = (int64_t) self->options.attempt_timeout_ms << slot->silences;
+    if ((slot->flags & SLOT_SAFE) && self->loop->now_ms + patience_ms < due_ms) {
+        due_ms = self->loop->now_ms + patience_ms;
     }
     s_set_due (self, number, due_ms);
 }
@@ -353,7 +354,7 @@ static int64_t s_busy_ms (dt_client_t *self, client_slot_t *slot, const dt_resul
         return client_backoff_ms (self, slot);
     }
     int64_t pause_ms = client_places_pause_ms (slot->freezes);
-    slot->freezes += slot->freezes < UINT16_MAX;
+    slot->freezes += slot->freezes < UINT8_MAX;
     slot->attempts = 0;
     return pause_ms;
 }
@@ -516,6 +517,12 @@ static void s_expire (dt_client_t *self, uint32_t number)
     client_complete (self, number, &result);
 }
 
+static bool s_is_renewal (const client_slot_t *slot)
+{
+    return slot->operation == PROTOCOL_SESSION_KEEPALIVE || slot->operation == PROTOCOL_LOCK_RENEW ||
+           slot->operation == PROTOCOL_TAKE_EXTEND;
+}
+
 // A node that is connected but silent: ask another one, where that is safe.
 static void s_end_silence (dt_client_t *self, uint32_t number)
 {
@@ -526,9 +533,13 @@ static void s_end_silence (dt_client_t *self, uint32_t number)
         return;
     }
     if (!(slot->flags & SLOT_SAFE)) {
-        int64_t due_ms = client_doubt (self, frame);
+        int64_t due_ms = client_doubt_applies (slot) ? client_doubt (self, frame) : CLIENT_NEVER;
         s_set_due (self, number, due_ms < slot->deadline_ms ? due_ms : slot->deadline_ms);
         return;
+    }
+    // A read starts over at each node, so a slow one must get more time. A write's reply is stored.
+    if (!(slot->flags & SLOT_WRITE) && !s_is_renewal (slot) && slot->silences < SILENCES_MAX) {
+        slot->silences++;
     }
     client_link_leave (self, &frame->key, frame->link);
     client_lost (self, number);

@@ -4,7 +4,7 @@
 // partitioned does not, and another node soon takes over. So the client asks another node who
 // leads. If the leader has changed, no reply will come, and the caller learns at once that the
 // outcome is unknown. If the leader is the same, the write is only slow, and the client keeps
-// waiting.
+// waiting. It also keeps waiting for what any replica does by itself, such as a snapshot.
 
 #include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/dt_client_group.h"
@@ -12,11 +12,18 @@
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum {
     ASK_AGAIN_MS = 300, // while the old leader is still the one that is known
     ASK_TIMEOUT_MS = 1000,
 };
+
+bool client_doubt_applies (const client_slot_t *slot)
+{
+    return slot->operation != PROTOCOL_SNAPSHOT_TAKE &&
+           slot->operation != PROTOCOL_SNAPSHOT_BEGIN && slot->operation != PROTOCOL_REPLICA_REVIVE;
+}
 
 static void s_give_up (dt_client_t *self, const client_doubt_t *doubt)
 {
@@ -25,7 +32,7 @@ static void s_give_up (dt_client_t *self, const client_doubt_t *doubt)
         const client_frame_t *frame = atomic_load_explicit (&slot->frame, memory_order_acquire);
         if (frame && client_frame_state (frame) == FRAME_SENT && frame->link == doubt->link &&
             frame->link_epoch == doubt->link_epoch && frame->key.group == doubt->group &&
-            !frame->key.home && !(slot->flags & SLOT_WAITING)) {
+            !frame->key.home && !(slot->flags & SLOT_WAITING) && client_doubt_applies (slot)) {
             client_link_leave (self, &frame->key, frame->link);
             client_lost (self, number);
         }

@@ -65,9 +65,10 @@ typedef struct {
     uint32_t generation; // never 0
     union {
         uint32_t next_free;   // in a list of free slots
-        struct {              // in flight; both stop at UINT16_MAX
+        struct {              // in flight; none of them wraps around
             uint16_t hops;    // how often it was sent on to another group
-            uint16_t freezes; // how often the present group's store has answered BUSY
+            uint8_t freezes;  // how often the present group's store has answered BUSY
+            uint8_t silences; // how often a read has left a silent node
         };
     };
     uint32_t group; // that the next attempt goes to

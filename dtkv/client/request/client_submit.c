@@ -597,7 +597,7 @@ void client_request_end (client_request_t *self, const client_call_t *call, uint
     slot->timeout_offset = self->timeout_offset;
     slot->attempts = 0;
     slot->strangers = 0;
-    slot->hops = slot->freezes = 0;
+    slot->hops = slot->freezes = slot->silences = 0;
     int64_t due_ms = s_first_due (self);
     atomic_store_explicit (&client->due_ms[self->slot], due_ms, memory_order_relaxed);
     client_lane_commit (self->lane, slot->bytes);

@@ -238,6 +238,18 @@ test('a node that does not even answer a ping is left', () => {
   assert.equal(outcome.code, 0);
 });
 
+test('a slow node that answers pings is waited for', () => {
+  const world = begun([A, B]);
+  const { outcome } = world.submit({ write: false });
+  const [slow] = world.asked(A);
+  for (let ms = 0; ms < 9000; ms += 100) {
+    world.pass(100);
+    for (const ping of world.asked(A)) if (ping.operation === 1) world.answer(ping, 0);
+  }
+  world.answer(slow, 0);
+  assert.deepEqual([outcome.code, world.closed], [0, []]);
+});
+
 test('a node that needs long for a large message is given more time', () => {
   const world = begun([A]);
   /** How long it may be silent. */

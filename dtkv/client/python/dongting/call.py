@@ -37,6 +37,7 @@ from .links import Link
 from .operations import (
     COMMAND,
     LOCK_RENEW,
+    SESSION_KEEPALIVE,
     TAKE_EXTEND,
     Reply,
     Request,
@@ -97,6 +98,7 @@ class Call:
         self.fields: Optional[Dict[int, Any]] = None  # protocol options, instead of a read's own
         self.refusal = ""  # the message of the last reply that led to a retry
         self.failures = 0
+        self.patience = ATTEMPT_S  # of the next attempt
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
         self.freezes = 0  # how often the store of the present group has answered BUSY
@@ -226,7 +228,7 @@ class Call:
             return Reply.own(DENIED if refused else TIMEOUT, text, engine.links.reason(self.group))
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
-        patience = ATTEMPT_S + self.options.wait
+        patience = self.patience + self.options.wait
         self.in_flight = True
         reply = await engine.links.ask(
             link,
@@ -241,8 +243,8 @@ class Call:
         self.in_flight = False
         if reply is None:
             engine.links.leave(self.group, link)
-            if link.heard <= sent and engine.kernel.now - sent >= patience:
-                engine.links.closed_by(link, "silent")
+            if engine.kernel.now >= sent + patience:
+                self._note_silence(link, sent)
             if not self.request.numbered:
                 return Reply.own(OUTCOME_UNKNOWN, "no answer from the node")
         elif self.session and reply.code in (BUSY, SESSION_WINDOW_FULL):
@@ -250,6 +252,13 @@ class Call:
         elif self.session and reply.body and self.request.operation != COMMAND:
             self.session.note_kept(engine.links.size_of(reply.body))
         return reply
+
+    def _note_silence(self, link: Link, since: float) -> None:
+        """A read starts over at each node, so a slow one must get more time. A write's reply is stored."""
+        if self.request.reads and self.request.operation != SESSION_KEEPALIVE:
+            self.patience *= 2
+        if link.heard <= since:
+            self.engine.kernel.background(self.engine.links.probe(link))
 
     async def _wait_for_number(self, session: Session) -> int:
         is_doubtful = self._is_remembered() and not session.is_open()

@@ -16,12 +16,13 @@ import msgpack
 
 from .codes import DENIED, PROTOCOL_VERSION, SESSION_UNKNOWN, TOO_BIG
 from .kernel import Kernel, Promise, backoff
-from .operations import CONFIG_GET, HELLO, Reply, to_text
+from .operations import CONFIG_GET, HELLO, PING, Reply, to_text
 from .reasons import CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE
 
 IDLE, OPENING, GREETING, READY = range(4)
 OPEN_S = 5.0  # for a connection, and again for its greeting
 PATIENCE_S = 1.0  # for those of a leader, before others are asked whether it still leads
+PROBE_S = 0.5  # for the answer to a ping, after a request has got none
 LEARN_S = 60.0  # after that a node is asked again who belongs to the group
 LOOK_AGAIN_S = 0.05  # while no node is ready
 PAUSE_S = (0.05, 2.0)  # after a failure, doubled each time up to the second
@@ -310,6 +311,15 @@ class Links:
                 is_wanted = old.given or old.address in members or old in leaders
                 if old.state == IDLE and not is_wanted:
                     del self._links[old.address]
+
+    async def probe(self, link: Link) -> None:
+        """Close a silent connection, unless its node answers a ping and so is only slow."""
+        if link.state != READY:
+            return
+        before = link.attempt, link.heard
+        await self.ask(link, PING, None, 0, PROBE_S)
+        if (link.attempt, link.heard) == before:
+            self.closed_by(link, "silent")
 
     def closed_by(self, link: Link, why: str, refused: bool = False, reason: int = 0) -> None:
         """A connection has ended, or is to be."""
