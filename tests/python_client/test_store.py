@@ -364,6 +364,33 @@ def test_a_failure_inside_leaves_nobody_waiting(workspace: lib.Workspace) -> Non
     logging.disable(logging.NOTSET)
 
 
+def test_no_result_of_a_committed_transaction_raises(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint) as store:
+        store.topic_add("topic")
+        store.put_many({"key": "text", "full.key": "text", "deep.er.key": "1"})
+        store.mkdir("empty")
+        makers = [do.get, do.node, do.exists, do.page, do.count, do.holder, do.topic_get, do.mkdir]
+        makers += [
+            lambda path: do.get_many([path]),
+            lambda path: do.timer_cancel(path, "none"),
+            lambda path: do.mkdir(path + ".temporary", ttl=60),
+            lambda path: do.swap(path + ".new", "1"),
+            lambda path: do.put_next(path + ".next", "1"),
+            lambda path: do.remove_range(path + ".none", dongting.Range(), missing_ok=True),
+            lambda path: do.remove_many([path], atomic=False),
+        ]
+        commits = 0
+        for make in makers:
+            for path in f"none{commits}", "key", "key.below", "full", "deep", "empty", "topic":
+                for request in make(path), do.transaction([], [make(path)]):
+                    try:
+                        store.transaction([], [do.increment("commits"), request])
+                        commits += 1
+                    except dongting.DongtingError:
+                        lib.check_equal(int(store.get("commits")), commits, path)
+        lib.check_equal(store.transaction([], [do.node("none")]).results, [None])
+
+
 def test_what_a_program_owns_goes_when_it_ends(workspace: lib.Workspace) -> None:
     node = workspace.node()
     program = f"""

@@ -467,7 +467,7 @@ def get(path: Path, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
 
 
 def node(path: Path) -> Request[Node]:
-    """Return a key or directory with its metadata. Raises NotFound if it does not exist."""
+    """Return a key or directory with its metadata. A missing one raises NotFound, or gives None in a transaction."""
     key = to_path(path)
     return Request(
         GET, [key, META], lambda reply: to_node(key, reply.body), places=[key], reads=True
@@ -595,9 +595,12 @@ def holder(path: Path) -> Request[Optional[bytes]]:
     """Return the value that the holder of a lock has set, such as a leader's name, or None if the lock is free."""
     key = to_path(path)
 
-    def read(reply: Reply) -> Optional[bytes]:
+    def read(reply: Reply) -> Any:
         for _, contender in reply.body[0] if reply.code == 0 else ():
-            state, _, _, _, _, value = msgpack.unpackb(contender[1])[:6]
+            try:
+                state, _, _, _, _, value = msgpack.unpackb(contender[1])[:6]
+            except (TypeError, ValueError, LookupError):
+                return _value_of_item(key, errors.NotLockNode.code, None, reply.applied)
             return to_value(value) if state == 1 else None
         return None
 
@@ -1406,6 +1409,13 @@ def _item(request: Request[Any]) -> List[Any]:
     return [request.operation, msgpack.packb(request.body) if nested else request.body]
 
 
+def _result_of(request: Request[Any], reply: Reply) -> Any:
+    """A missing key does not fail a transaction, even if it would fail the request on its own."""
+    if reply.code == NOT_FOUND and NOT_FOUND not in request.good:
+        return None
+    return request.read(reply)
+
+
 def transaction(
     conditions: Iterable[If], then: Iterable[Request[Any]], otherwise: Iterable[Request[Any]] = ()
 ) -> Request[Outcome]:
@@ -1423,7 +1433,7 @@ def transaction(
         body = msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
         succeeded, items = body[:2]
         results = [
-            request.read(Reply(code, reply.at, result, {}, reply.applied or not reads))
+            _result_of(request, Reply(code, reply.at, result, {}, reply.applied or not reads))
             for request, (code, result) in zip(then if succeeded else otherwise, items)
         ]
         return Outcome(succeeded, results)
