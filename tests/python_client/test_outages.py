@@ -267,7 +267,9 @@ class Tunnels(unittest.TestCase):
 class ResumedWatches(unittest.TestCase):
     def test_progress_before_the_watch_is_added_skips_nothing(self):
         opened = [0, 10, [0, 3, 10000]]
-        world = World("a", answer=lambda asked: opened if asked.operation == do.WATCH_OPEN else None)
+        world = World(
+            "a", answer=lambda asked: opened if asked.operation == do.WATCH_OPEN else None
+        )
         watch = Watch(world.engine, "app", after=3)
         world.run(0.1)
         stream, add = world.asked

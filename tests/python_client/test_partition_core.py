@@ -26,7 +26,9 @@ FULL = [codes.TOPIC_FULL, 9, None]
 def scripted(*answers: Answer) -> World:
     """A node that gives these answers in turn, and then none."""
     script = iter(answers)
-    return World("a", answer=lambda asked: None if asked.operation == do.PING else next(script, None))
+    return World(
+        "a", answer=lambda asked: None if asked.operation == do.PING else next(script, None)
+    )
 
 
 class Producers(unittest.TestCase):

@@ -196,7 +196,7 @@ struct dt_client {
     pthread_mutex_t lock;
     pthread_cond_t room; // slots, bytes or session numbers became free, or the state changed
     client_side_t shared;
-    uint32_t waiters; // blocked on `room`
+    uint32_t waiters;  // blocked on `room`
     uint32_t renewers; // Those of them that renew something. They get the next slots.
     bool closing;
     bool hello_seen;
@@ -221,9 +221,9 @@ struct dt_client {
     _Atomic (uint64_t) tracked_id; // Every request asks about this path (client_track.h); or 0.
     _Atomic (bool) names_sessions; // the program has opened, renewed or used a session by id
     _Atomic (bool) has_sessions_elsewhere; // It has opened one in a group other than its own.
-    _Atomic (bool) has_mounts;     // some are remembered
-    _Atomic (uint32_t) read_at;    // of dt_client_read_at
-    _Atomic (uint32_t) pinned; // client_pin
+    _Atomic (bool) has_mounts;             // some are remembered
+    _Atomic (uint32_t) read_at;            // of dt_client_read_at
+    _Atomic (uint32_t) pinned;             // client_pin
 
     // Of the client's own group, and of those that subtrees live in: a list that only grows.
     client_session_t session;
