@@ -201,6 +201,10 @@
        "a key keeps the deadline that it had by the source's clock")                               \
     X (SUBTREE_WATCH_SKIPS, "subtree-watch-skips",                                                 \
        "a watch continues in the target at the present index")                                     \
+    X (WATCH_SETTLES_EARLY, "watch-settles-early",                                                 \
+       "a watch with parts is told that no prepared transaction is to come")                       \
+    X (WATCH_DEPARTURE_SKIPS, "watch-departure-skips",                                             \
+       "a part that has moved continues too late in its new group")                                \
     X (SUBTREE_CANCELLED_LATE, "subtree-cancelled-late",                                           \
        "a move that has switched is reported as cancelled")                                        \
     X (SUBTREE_SENDER_BELIEVED, "subtree-sender-believed",                                         \

@@ -60,8 +60,9 @@ dt_library (dt_sim_cross
 # Subtrees that move between groups while clients use them.
 dt_library (dt_sim_moves
     SOURCES sim_moves.c sim_moves_call.c sim_moves_claim.c sim_moves_client.c sim_moves_feeds.c sim_moves_look.c
-            sim_moves_operator.c sim_moves_plans.c sim_moves_versions.c sim_moves_watch.c
-    LINK dt_sim_cross dt_sim_ledger)
+            sim_moves_merged.c sim_moves_operator.c sim_moves_plans.c sim_moves_streams.c sim_moves_versions.c
+            sim_moves_watch.c
+    LINK dt_sim_cross dt_sim_ledger dt_client)
 
 # Topics and their message files.
 dt_library (dt_sim_topic_disk SOURCES sim_topic_disk.c LINK dt_sim)
@@ -176,6 +177,7 @@ sim_preset (moves SAMPLE 3 MANY 20 LONG 300 LONG_OPTIONS --cover
             subtree-sender-believed subtree-not-resumed subtree-copy-kept subtree-holder-forgotten subtree-guest-stays
             cross-reads-unclaimed cross-grants-twice cross-writes-pass cross-decision-unrecorded cross-holds-unsaved
             cross-switch-ignores feed-parcel-repeated feed-overtaken)
+sim_preset (watches SAMPLE 2 MANY 8 LONG 300 PLANTED watch-settles-early watch-departure-skips)
 sim_preset (topics SAMPLE 4 MANY 16 LONG 300
     PLANTED topic-abort-publishes topic-snapshot-early topic-directory-unsynced topic-removed-early topic-not-fetched
             topic-block-unverified)

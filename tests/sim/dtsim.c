@@ -119,6 +119,14 @@ static void s_print_moves (const void *argument)
     s_print_lives (&totals->cluster);
 }
 
+static void s_print_watches (const void *argument)
+{
+    const sim_moves_totals_t *totals = argument;
+    s_print_moves (totals);
+    printf ("merged watches: changes %" PRIu64 ", resumed %" PRIu64 ", told of a gap %" PRIu64 "\n",
+            totals->merged_changes, totals->merged_resumes, totals->merged_gaps);
+}
+
 static bool s_cover_moves (const void *totals, bool lists_pairs)
 {
     (void) lists_pairs;
@@ -209,6 +217,7 @@ int main (int argc, char **argv)
         {"access", sizeof (sim_access_totals_t), sim_access_run, s_print_access, NULL},
         {"plans", sizeof (sim_plans_totals_t), sim_plans_run, s_print_plans, NULL},
         {"moves", sizeof (sim_moves_totals_t), sim_moves_run, s_print_moves, s_cover_moves},
+        {"watches", sizeof (sim_moves_totals_t), sim_moves_run_watches, s_print_watches, NULL},
         {"topics", sizeof (sim_topics_totals_t), sim_topics_run, s_print_topics, NULL},
         {"queues", sizeof (sim_queues_totals_t), sim_queues_run, s_print_queues, NULL},
         {"publishing", sizeof (sim_publishing_totals_t), sim_publishing_run, s_print_publishing, NULL},

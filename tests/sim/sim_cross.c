@@ -190,6 +190,7 @@ void sim_cross_destroy (sim_cross_t **self_p)
             dt_buffer_deinit (&self->clients[i].body);
         }
         dt_buffer_deinit (&self->opened);
+        dt_buffer_deinit (&self->written);
         lin_serial_deinit (&self->history);
         free (self);
     }

@@ -13,6 +13,7 @@
 enum {
     SIM_CROSS_CLIENTS = 4,
     SIM_CROSS_PLACES = 4,
+    SIM_CROSS_PATH_BYTES = 64,
     SIM_CROSS_SENDER = 254, // The low byte of the id of each request.
 };
 
@@ -41,6 +42,13 @@ typedef struct {
     bool has_rivals; // Other clients set limits and quotas, so a write may be refused for good.
 } sim_cross_options_t;
 
+// A value that a key has got. No key gets one twice.
+typedef struct {
+    uint32_t transaction; // Its number in the history.
+    char path[SIM_CROSS_PATH_BYTES];
+    uint64_t value;
+} sim_cross_written_t;
+
 typedef struct sim_cross sim_cross_t;
 
 sim_cross_t *sim_cross_new (const sim_cross_options_t *options);
@@ -58,6 +66,9 @@ void sim_cross_take (sim_cross_t *self, const protocol_reply_t *reply);
 // A group has applied an entry for the first time.
 void sim_cross_see_entry (sim_cross_t *self, uint32_t group, const dtkv_store_t *store,
                           const dt_entry_t *entry);
+
+// What the answered requests have written, one transaction after the other. Returns the count.
+size_t sim_cross_written (const sim_cross_t *self, const sim_cross_written_t **items);
 
 // --- phases, of which the first and the last need a cluster without faults -------------------------
 

@@ -96,7 +96,8 @@ struct sim_cross {
     int64_t pause_ns; // The longest time between two requests of a busy client.
     uint64_t serial;  // The source of ids and values.
 
-    dt_buffer_t opened; // A run of sim_cross_opened_t.
+    dt_buffer_t opened;  // A run of sim_cross_opened_t.
+    dt_buffer_t written; // A run of sim_cross_written_t.
     lin_serial_t history;
     uint64_t latest[SIM_CROSS_PLACES][SIM_CROSS_TOPIC]; // The values that were seen last.
     uint64_t jobs[SIM_CROSS_PLACES];                    // That clients have acknowledged,
@@ -134,6 +135,8 @@ void sim_cross_attempt (sim_cross_t *self, sim_cross_client_t *client);
 sim_cross_request_t sim_cross_plain (sim_cross_item_t item);
 // Make up the client's next request.
 sim_cross_request_t sim_cross_draw (sim_cross_t *self, sim_cross_client_t *client);
+void sim_cross_path (const sim_cross_t *self, const sim_cross_item_t *item,
+                     char path[SIM_CROSS_PATH_BYTES]);
 // Append the body of a request, and return the operation with which it is sent.
 uint32_t sim_cross_write (const sim_cross_t *self, const sim_cross_request_t *request,
                           dt_buffer_t *body);

@@ -170,6 +170,23 @@ static bool s_read_transaction (s_reading_t *self, msgpack_cursor_t *cursor)
            (holds || (condition->operation != 0 && self->accesses->seen != condition->value));
 }
 
+static void s_keep_written (sim_cross_t *cross, uint32_t transaction, const lin_access_t *access)
+{
+    const sim_cross_item_t key = {.place = (uint32_t) (access->key / PLACE_KEYS),
+                                  .slot = (uint32_t) (access->key % PLACE_KEYS)};
+    if (access->written != 0 && key.slot < SIM_CROSS_TOPIC) {
+        sim_cross_written_t written = {.transaction = transaction, .value = access->written};
+        sim_cross_path (cross, &key, written.path);
+        dt_buffer_append (&cross->written, &written, sizeof written);
+    }
+}
+
+size_t sim_cross_written (const sim_cross_t *self, const sim_cross_written_t **items)
+{
+    *items = (const sim_cross_written_t *) self->written.data;
+    return self->written.bytes / sizeof **items;
+}
+
 static void s_record (const s_reading_t *self)
 {
     sim_cross_t *cross = self->cross;
@@ -182,6 +199,7 @@ static void s_record (const s_reading_t *self)
         sim_say (cross,
                  "transaction %" PRIu32 ": key %" PRIu64 " was %" PRIu64 ", written %" PRIu64,
                  number, access->key, access->seen, access->written);
+        s_keep_written (cross, number, access);
     }
 }
 

@@ -142,12 +142,18 @@ sim_cross_request_t sim_cross_draw (sim_cross_t *self, sim_cross_client_t *clien
 
 // --- writing them ----------------------------------------------------------------------------------
 
-static void s_write_path (const sim_cross_t *self, const sim_cross_item_t *item, dt_buffer_t *body)
+void sim_cross_path (const sim_cross_t *self, const sim_cross_item_t *item,
+                     char path[SIM_CROSS_PATH_BYTES])
 {
     static const char *const names[] = {"a", "b", "m", "n", "t", "lock", "t.q", "absent"};
-    char path[64];
-    snprintf (path, sizeof path, "%s.bank.%s", self->options.places[item->place],
+    snprintf (path, SIM_CROSS_PATH_BYTES, "%s.bank.%s", self->options.places[item->place],
               names[item->slot]);
+}
+
+static void s_write_path (const sim_cross_t *self, const sim_cross_item_t *item, dt_buffer_t *body)
+{
+    char path[SIM_CROSS_PATH_BYTES];
+    sim_cross_path (self, item, path);
     msgpack_write_text (body, path);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "tests/sim/sim_moves_merged.h"
 
 #define MS SIM_CLUSTER_MS
 
@@ -93,6 +94,8 @@ static void s_take (void *argument, const protocol_reply_t *reply)
         sim_moves_call_take (self, &self->clients[sender], reply);
     } else if (sender == SIM_CROSS_SENDER) {
         sim_cross_take (self->cross, reply);
+    } else if (sender == SIM_MOVES_MERGED_SENDER) {
+        sim_moves_merged_take (self->merged, reply);
     } else if (sender != SIM_MOVES_NOBODY) {
         sim_moves_watcher_take (self, &self->watchers[sender - SIM_MOVES_FIRST_WATCHER], reply);
     }
@@ -146,7 +149,7 @@ static int64_t s_act (void *argument)
         }
         next_ns = s_earlier (next_ns, self->watchers[i].next_ns);
     }
-    return next_ns;
+    return self->merged ? s_earlier (next_ns, sim_moves_merged_act (self->merged)) : next_ns;
 }
 
 // --- phases --------------------------------------------------------------------------------------
@@ -320,6 +323,9 @@ static void s_come_to_rest (sim_moves_t *self)
     for (size_t i = 0; i < SIM_MOVES_WATCHERS; i++) {
         sim_moves_watcher_judge (self, &self->watchers[i]);
     }
+    if (self->merged) {
+        sim_moves_merged_judge (self->merged);
+    }
     sim_moves_check_stores (self);
 }
 
@@ -408,6 +414,7 @@ static void s_init_cross (sim_moves_t *self)
 
 static void s_deinit (sim_moves_t *self, sim_result_t *result)
 {
+    sim_moves_merged_destroy (&self->merged);
     self->cluster->director = NULL;
     sim_cluster_destroy (&self->cluster, result);
     sim_cross_destroy (&self->cross);
@@ -427,8 +434,8 @@ static void s_deinit (sim_moves_t *self, sim_result_t *result)
     dt_buffer_deinit (&self->reply);
 }
 
-void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
-                    sim_result_t *result)
+static void s_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                   sim_result_t *result, bool has_merged)
 {
     sim_moves_t *self = dt_zalloc (1, sizeof *self);
     self->totals = totals;
@@ -440,8 +447,21 @@ void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tota
     s_init_cluster (self, &swarm);
     s_init_cross (self);
     s_set_up (self);
+    self->merged = has_merged ? sim_moves_merged_new (self) : NULL;
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (8000), MS (25000)));
     s_come_to_rest (self);
     s_deinit (self, result);
     free (self);
+}
+
+void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                    sim_result_t *result)
+{
+    s_run (seed, verbose, events, totals, result, false);
+}
+
+void sim_moves_run_watches (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                            sim_result_t *result)
+{
+    s_run (seed, verbose, events, totals, result, true);
 }

@@ -25,12 +25,18 @@ typedef struct {
     uint64_t self_waits;   // Waiters that did not get a grant that had moved, and queued again.
     uint64_t fed;          // Messages of change feeds that were checked.
     uint64_t events;       // That watchers have checked.
-    uint64_t watches_continued; // In another group, without a gap.
-    uint64_t watches_told;      // That they had missed something.
+    uint64_t watches_continued;           // In another group, without a gap.
+    uint64_t watches_told;                // That they had missed something.
+    uint64_t merged_changes;              // That merged watches have checked.
+    uint64_t merged_resumes, merged_gaps; // Of these watches.
 } sim_moves_totals_t;
 
 // Run a seed: see sim_preset_t. `totals` is a sim_moves_totals_t.
 void sim_moves_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
                     sim_result_t *result);
+
+// The same, with watches that are merged from several groups.
+void sim_moves_run_watches (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                            sim_result_t *result);
 
 #endif // SIM_MOVES_H

@@ -5,6 +5,7 @@
 //     sim_moves_client.c    what clients do with registers and counters
 //     sim_moves_claim.c     what clients do with locks, owned keys and keys with a TTL
 //     sim_moves_watch.c     clients that watch a subtree
+//     sim_moves_merged.h    clients that watch several groups
 //     sim_moves_versions.c  the kept versions of the counters
 //     sim_moves_feeds.c     the change feeds of the counters
 //     sim_moves_operator.c  the operator, who starts and cancels moves
@@ -43,6 +44,7 @@ enum {
 
 typedef struct sim_moves sim_moves_t;
 typedef struct sim_moves_client sim_moves_client_t;
+typedef struct sim_moves_merged sim_moves_merged_t;
 typedef struct sim_moves_tree sim_moves_tree_t;
 
 // A subtree that moves. "Acknowledged" means that a client has received the reply.
@@ -186,6 +188,7 @@ struct sim_moves {
     uint32_t clients_count;                                // Without the operator.
     sim_cross_t *cross;                                    // Owned.
     sim_moves_watcher_t watchers[SIM_MOVES_WATCHERS];
+    sim_moves_merged_t *merged; // Owned; NULL outside the preset `watches`.
     sim_moves_session_t sessions[SIM_MOVES_SESSIONS_MAX]; // All that were ever opened.
     uint32_t sessions_count;
     sim_moves_move_t moves[SIM_MOVES_TOKENS_MAX + 1]; // By token.
@@ -315,6 +318,8 @@ bool sim_moves_plans_rest (const sim_moves_t *self, char why[SIM_WHY_BYTES]);
 int sim_moves_read (sim_moves_t *self, const dtkv_store_t *store, uint16_t operation,
                     const char *path);
 void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node);
+// The store of a group's leader; NULL unless all replicas have applied the same entries.
+const dtkv_store_t *sim_moves_common_store (sim_moves_t *self, uint32_t id);
 // Whether all is as it must be some time after the last fault. If not, `why` says what is wrong.
 bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES]);
 // Whether all temporary keys and locks have gone, as they must once the sessions have ended.

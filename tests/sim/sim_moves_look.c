@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "tests/sim/sim_moves_internal.h"
+#include "tests/sim/sim_moves_merged.h"
 
 enum { LOOKS_PER_CHECK = 200 }; // dtkv_store_check reads all values.
 
@@ -222,8 +222,7 @@ void sim_moves_look (sim_moves_t *self, const sim_cluster_node_t *node)
 
 // --- at rest -------------------------------------------------------------------------------------
 
-// The store of a group's leader; NULL unless all replicas have applied the same entries.
-static const dtkv_store_t *s_common_store (sim_moves_t *self, uint32_t id)
+const dtkv_store_t *sim_moves_common_store (sim_moves_t *self, uint32_t id)
 {
     const sim_moves_group_t *group = &self->groups[id];
     for (uint32_t node = 1; node <= self->cluster->nodes_count; node++) {
@@ -239,7 +238,7 @@ static const dtkv_store_t *s_common_store (sim_moves_t *self, uint32_t id)
 
 static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_WHY_BYTES])
 {
-    const dtkv_store_t *store = s_common_store (self, id);
+    const dtkv_store_t *store = sim_moves_common_store (self, id);
     if (!store) {
         return sim_lacks (why, "group %u has no leader, or a replica that lags", id);
     }
@@ -270,7 +269,7 @@ static bool s_is_mounted (sim_moves_t *self, const sim_moves_tree_t *tree)
     if (above == 0 || above == tree->home) {
         return above != 0;
     }
-    int code = s_probe (self, s_common_store (self, above), tree);
+    int code = s_probe (self, sim_moves_common_store (self, above), tree);
     msgpack_cursor_t cursor = sim_wire_cursor (self->reply.data, self->reply.bytes);
     msgpack_cursor_array (&cursor);
     return code == DTKV_MOVED &&
@@ -305,12 +304,13 @@ bool sim_moves_is_at_rest (sim_moves_t *self, char why[SIM_WHY_BYTES])
     }
     for (size_t i = 0; i < SIM_MOVES_WATCHERS; i++) {
         const sim_moves_watcher_t *watcher = &self->watchers[i];
-        if (!sim_moves_watcher_agrees (watcher, s_common_store (self, watcher->tree->home))) {
+        if (!sim_moves_watcher_agrees (watcher,
+                                       sim_moves_common_store (self, watcher->tree->home))) {
             return sim_lacks (why, "a watcher of %s has not been told everything",
                               watcher->tree->path);
         }
     }
-    return true;
+    return !self->merged || sim_moves_merged_agrees (self->merged, why);
 }
 
 // Only a move makes this directory outside the first group, and only a mount point or a subtree
@@ -328,7 +328,7 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
         return false;
     }
     for (uint32_t id = 1; id <= self->cluster->groups_count; id++) {
-        const dtkv_store_t *store = s_common_store (self, id);
+        const dtkv_store_t *store = sim_moves_common_store (self, id);
         if (dtkv_store_tree (store)->temporaries.count != 0) {
             return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
         }

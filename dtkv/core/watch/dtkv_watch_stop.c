@@ -4,6 +4,7 @@
 // the watched path. Every other entry is judged just before its events are sent. The earliest stop counts.
 
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -171,7 +172,8 @@ static void s_judge_departure (dtkv_watches_t *self, watch_t *watch, const dtkv_
         return;
     }
     if (holder) {
-        s_set (&news, top, moved->group, moved->index);
+        const uint64_t skipped = dt_planted (DT_PLANTED_WATCH_DEPARTURE_SKIPS) ? 8 : 0;
+        s_set (&news, top, moved->group, moved->index + skipped);
     }
     for (const watch_part_t *part = parts->items; part < parts->items + parts->count; part++) {
         if (!part->is_own || part == holder || part->index >= moved->index ||

@@ -1,6 +1,7 @@
 // What a stream with parts is told about transactions across groups, so that its client can give each of
 // them as one write (ADR 0093).
 
+#include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
@@ -83,6 +84,9 @@ watch_settled_t watch_settled (dtkv_watches_t *self, const watch_t *watch, uint6
     // The view knows only the present holds, and not those at an earlier index.
     if (complete < self->view.applied || watch->until != 0) {
         return (watch_settled_t){0};
+    }
+    if (dt_planted (DT_PLANTED_WATCH_SETTLES_EARLY)) {
+        return (watch_settled_t){complete, false};
     }
     const uint64_t doubt = s_first_doubt (self, watch);
     return (watch_settled_t){dtkv_least (self->view.settled, doubt - 1), doubt != UINT64_MAX};
