@@ -1,8 +1,8 @@
 // One connection to one address: a ZeroMQ socket that is closed with it and never used again.
 
 import { isMainThread } from 'node:worker_threads';
+import { loadZeromq } from './bundle.js';
 import { checkDescriptors } from './descriptors.js';
-import load from './zeromq.cjs';
 
 /**
  * @typedef {object} Target
@@ -24,7 +24,7 @@ const FRAME_BYTES_MAX = 8 << 20;
 const CURVE_BYTES = 33; // encryption takes so much of each frame
 const DROPPED = /** @type {const} */ (['disconnect', 'close', 'close:error', 'connect:retry']);
 
-if (isMainThread) load(); // a broken installation shows at import
+if (isMainThread) loadZeromq(); // a broken installation shows at import
 
 /** @param {import('zeromq').Dealer} socket @param {(news: News) => void} tell */
 function observe(socket, tell) {
@@ -56,7 +56,7 @@ export function dial({ endpoint, connectTimeout, curve }, tell) {
   let socket;
   try {
     checkDescriptors();
-    socket = new (load().Dealer)({
+    socket = new (loadZeromq().Dealer)({
       linger: 0,
       immediate: true,
       ipv6: endpoint.startsWith('tcp://['),

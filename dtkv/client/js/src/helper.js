@@ -1,7 +1,7 @@
 // Starts one of this package's helper processes, with a channel for messages.
 
 import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { ownFile } from './bundle.js';
 import { checkDescriptors } from './descriptors.js';
 
 /**
@@ -10,7 +10,7 @@ import { checkDescriptors } from './descriptors.js';
  */
 export function startHelper(file, args) {
   checkDescriptors();
-  const child = fork(fileURLToPath(new URL(file, import.meta.url)), args, {
+  const child = fork(ownFile(file), args, {
     execArgv: [],
     env: { ...process.env, NODE_OPTIONS: '' }, // no debugger or loader of the application
     serialization: 'advanced',

@@ -1,6 +1,7 @@
 // Makes the connections that the core asks for: to which address, with which key, and why one has ended.
 
 import { isMainThread } from 'node:worker_threads';
+import { ownFile } from './bundle.js';
 import { dial as dialHere } from './dealer.js';
 import { Host } from './host.js';
 import { KEY_REFUSED, UNKNOWN_HOST } from './reasons.js';
@@ -34,6 +35,7 @@ export class Sockets {
 
   /** @param {KeySource | undefined} keys @param {(what: (core: Core) => void) => void} enter the core, to tell it something */
   constructor(keys, enter) {
+    if (!isMainThread) ownFile('relay_process.js'); // without it, no attempt to connect can succeed
     this.keys = keys;
     this.enter = enter;
   }

@@ -1,6 +1,7 @@
 // Has a thread extend the leases of a store's jobs while the event loop is blocked (renewer_thread.js).
 
 import { Worker as Thread } from 'node:worker_threads';
+import { ownFile } from './bundle.js';
 
 /** @import { Client } from './client.js' */
 /** @import { KeySource } from './key_source.js' */
@@ -40,8 +41,8 @@ export class Renewer {
     };
     try {
       const workerData = { ...this.#settings, key: this.#keys?.key };
-      const url = new URL('./renewer_thread.js', import.meta.url);
-      const thread = (this.#thread = new Thread(url, { workerData, execArgv: [] }));
+      const file = ownFile('renewer_thread.js');
+      const thread = (this.#thread = new Thread(file, { workerData, execArgv: [] }));
       thread.on('error', fail);
       thread.on('message', () => thread.postMessage({ isAwake: true, key: this.#keys?.key }));
       thread.unref();
