@@ -57,7 +57,11 @@ set_tests_properties (e2e_memory_cap e2e_memory_cap_encrypted e2e_memory_cap_con
 
 add_test (NAME e2e_workers
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_workers.py ${CMAKE_BINARY_DIR})
-set_tests_properties (e2e_workers PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+foreach (name worker_styles app_hosts)
+    add_test (NAME e2e_${name}
+              COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
+endforeach ()
+set_tests_properties (e2e_workers e2e_worker_styles e2e_app_hosts PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # One function needs Node.js, so it is a test of its own.
 set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})
@@ -216,7 +220,7 @@ list (APPEND quick consumers)
 list (JOIN quick "|" quick)
 dt_schedule ("^e2e_(${quick})$" LABEL quick)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
-dt_schedule ("^e2e_(alarms|consumers_java|metrics_promtool|http_examples)$" LABEL peers)
+dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples)$" LABEL peers)
 dt_schedule ("^e2e_(debian|package)$" LABEL packages ON_DISK)
 dt_schedule ("^e2e_page" LABEL browser)
 dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)

@@ -181,7 +181,9 @@ def test_the_first_signal_lets_the_running_jobs_finish(workspace: Workspace) -> 
     check_equal(counts(node, "acknowledged", "failures", "held", "idle_workers"), [2, 0, 0, 0])
 
 
-def test_a_second_signal_and_the_job_timeout_fail_the_job(workspace: Workspace) -> None:
+def test_a_second_signal_releases_the_job_and_the_job_timeout_fails_it(
+    workspace: Workspace,
+) -> None:
     node = node_with_topic(workspace, 2)
     queue(node, "add", "--max-attempts", "1")
     worker = start(node, HANG)
@@ -189,7 +191,7 @@ def test_a_second_signal_and_the_job_timeout_fail_the_job(workspace: Workspace) 
     until(lambda: worker.terminate() or worker.poll() is not None, "it stops", period_s=0.2)
     check_equal((worker.returncode, runs(child)), (-signal.SIGTERM, False))
     work(node, "sleep 100 &", "--job-timeout=200ms", "-n1", code=1)
-    check_equal([line.split()[-1] for line in queue(node, "dead").lines], ["worker", "timeout"])
+    check_equal([line.split()[-1] for line in queue(node, "dead").lines], ["timeout"])
 
 
 def test_killed_supervisors_and_workers_leave_no_process(workspace: Workspace) -> None:

@@ -9,6 +9,7 @@ import sys
 import threading
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from typing import Any, AsyncIterator, Iterator, List
 
 import leaks
@@ -159,9 +160,11 @@ def test_every_way_of_leaving_a_job_fails_only_that_job(workspace: lib.Workspace
                 break
             await asyncio.to_thread(reasons, store)
             async for job in own.work("t", "q", batch=9):
-                async with job:
-                    asyncio.current_task().cancel()
-                    await asyncio.Future()
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(0 if job.offset == 5 else None), job:
+                        if job.offset > 5:  # That ends the worker, so the job is not to blame.
+                            asyncio.current_task().cancel()
+                        await asyncio.Future()
 
     with filled(endpoint, 9) as store:
         kept = store.work("t", "q", batch=9)

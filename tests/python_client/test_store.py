@@ -391,6 +391,18 @@ def test_no_result_of_a_committed_transaction_raises(workspace: lib.Workspace) -
         lib.check_equal(store.transaction([], [do.node("none")]).results, [None])
 
 
+def test_a_mirror_raises_after_a_fork(workspace: lib.Workspace) -> None:
+    with dongting.connect(workspace.node().endpoint) as store, store.mirror("app") as mirror:
+        for read in lambda: mirror.value, lambda: mirror.wait_for(lambda _: True):
+            if (child := os.fork()) == 0:
+                try:
+                    read()
+                finally:
+                    os._exit(0 if sys.exc_info()[0] is dongting.Closed and mirror.error else 1)
+            lib.check_equal(os.waitpid(child, 0)[1], 0, "the child's status")
+            read()
+
+
 def test_what_a_program_owns_goes_when_it_ends(workspace: lib.Workspace) -> None:
     node = workspace.node()
     program = f"""

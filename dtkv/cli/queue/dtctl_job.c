@@ -205,6 +205,7 @@ static bool s_cap_output (const s_job_t *self)
 }
 
 static const char s_late[] = "the command was stopped at the end of the grace period";
+static const char s_aborted[] = "the command was stopped together with its worker";
 
 static const char *s_why_stop (const s_job_t *self)
 {
@@ -214,10 +215,9 @@ static const char *s_why_stop (const s_job_t *self)
     if (s_is_overdue (self)) {
         return "the command was stopped at the job timeout";
     }
-    return atomic_load (&self->options->is_aborting)
-               ? "the command was stopped together with its worker"
-           : atomic_load (&self->options->is_late) ? s_late
-                                                   : NULL;
+    return atomic_load (&self->options->is_aborting) ? s_aborted
+           : atomic_load (&self->options->is_late)   ? s_late
+                                                     : NULL;
 }
 
 // Whether a signal to all processes of the service has made the command fail. The supervisor is one of them,
@@ -266,7 +266,8 @@ static void s_wait (s_job_t *self, dtctl_supervisor_t *supervisor)
                   dtctl_txn_text_max (self->options->dtctl));
     } else if (why && end.lost) {
         // A command that was asked to stop may exit with 0 although its work is not done.
-        s_decide (self, why == s_late ? DT_SETTLE_RELEASE : DT_SETTLE_FAIL, "%s", why);
+        s_decide (self, why == s_late || why == s_aborted ? DT_SETTLE_RELEASE : DT_SETTLE_FAIL,
+                  "%s", why);
         *self->start_error = 0;
     } else if (s_is_shut_down (self, &end, was_stopping)) {
         s_decide (self, DT_SETTLE_RELEASE, "the signal that stops dtctl has ended the command too");

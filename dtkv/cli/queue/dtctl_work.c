@@ -527,7 +527,7 @@ const dtctl_command_t dtctl_command_work = {
     "dtctl extends the lease while the command runs, and keeps trying while the cluster is down. After\n"
     "SIGINT or SIGTERM, it finishes the running jobs. A job loses no attempt if that signal also ends\n"
     "its command, or if the command is stopped at the end of --grace. Another signal, at least a second\n"
-    "later, stops the commands and fails their jobs. A command is also stopped if its job is lost or\n"
+    "later, ends the grace period at that moment. A command is also stopped if its job is lost or\n"
     "dtctl is killed. It and its child processes then get SIGTERM, and SIGKILL after 5 seconds.\n"
     "\n"
     "dtctl exits with 1 if --drain ends with dead letters in the queue, or if --count is reached and\n"

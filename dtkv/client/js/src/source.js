@@ -45,7 +45,7 @@ export class Source {
   /** @type {Take | undefined} */ #ahead; // its successor, if that was asked for early
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean }} options
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean, isShutDown: () => boolean }} options
    * @param {() => boolean} working its worker runs, or is within its grace period
    */
   constructor(place, path, options, working) {

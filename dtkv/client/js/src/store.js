@@ -174,7 +174,14 @@ export class Store extends WithMethods {
     this.#keepTtl = new KeepTtl(this.#client);
     const run = this.#run.bind(this);
     const renewer = new Renewer(this.#client, { addresses, group, ttl }, keys);
-    this.#workplace = { client: this.#client, run, renewer, takes: new Set(), closing: false };
+    this.#workplace = {
+      client: this.#client,
+      run,
+      renewer,
+      takes: new Set(),
+      loops: new Set(),
+      closing: false,
+    };
   }
 
   /** @param {AbortSignal} [signal] */
@@ -190,6 +197,7 @@ export class Store extends WithMethods {
     const flushes = [...this.#publishers.unsettled].map((settle) => settle());
     const pending = [...flushes, ...[...this.#workplace.takes].map((take) => take.end())];
     if (pending.length) await Promise.allSettled(pending);
+    for (const leave of this.#workplace.loops) leave();
     this.#workplace.renewer?.close();
     await this.#client.close();
     await Promise.all(flushes);

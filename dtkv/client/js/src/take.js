@@ -24,6 +24,7 @@ import { encode, exact } from './wire.js';
  * @property {Run} run
  * @property {import('./renewer.js').Renewer} [renewer]
  * @property {Set<Take>} takes those that have not ended
+ * @property {Set<() => void>} loops each makes a loop stop listening to signals
  * @property {boolean} closing no more jobs are taken
  */
 
@@ -87,7 +88,7 @@ export class Take {
   /** @type {Promise<void> | undefined} */ #ending;
 
   /**
-   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean }} options
+   * @param {Workplace} place @param {string} path @param {WorkOptions & { timeout: number, partitioned: boolean, inGrace: () => boolean, isShutDown: () => boolean }} options
    * @param {{ wait: number, queueId: number, isAhead: boolean, followsJobs: boolean }} request
    * @param {() => boolean} working its worker runs, or is within its grace period
    */
@@ -312,7 +313,8 @@ export class Take {
       await this.#request(protocol.SETTLE, [this.token, ACTIONS.ack, job.offset]);
       return 'was acknowledged late';
     }
-    if (Job.isInterrupted(job)) {
+    if (Job.isInterrupted(job) || (reason === UNSETTLED && this.#options.isShutDown())) {
+      Job.interrupt(job);
       Job.lose(job, INTERRUPTED);
       await this.#request(protocol.SETTLE, [this.token, ACTIONS.release, job.offset]);
       return `was released, because ${INTERRUPTED}`;

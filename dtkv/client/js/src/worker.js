@@ -44,6 +44,10 @@ export class Worker extends ClosingIterator {
   #busy = false; // a caller waits
   /** @type {AbortSignal | undefined} */ #late; // the grace period of `run` is over
   #stopped = new AbortController();
+  #isInRun = false;
+  #isClosed = false;
+  #signalled = false; // SIGTERM or SIGINT has come to a loop
+  /** @type {(() => void) | undefined} */ #leaveSignals; // while a loop listens to them
 
   /** @param {Workplace} place @param {string[]} paths of its queues @param {WorkOptions & { timeout: number, byPriority?: boolean }} options */
   constructor(place, paths, options) {
@@ -56,7 +60,8 @@ export class Worker extends ClosingIterator {
     this.#place = place;
     this.#options = options;
     const inGrace = () => signal.aborted && working();
-    const terms = { ...options, partitioned: paths.length > 1, inGrace };
+    const isShutDown = () => this.#isShutDown();
+    const terms = { ...options, partitioned: paths.length > 1, inGrace, isShutDown };
     this.#sources = paths.map((path) => new Source(place, path, terms, working));
     this.#supply = terms.partitioned
       ? new Rotation(place.client, this.#sources, signal, options.byPriority)
@@ -101,6 +106,8 @@ export class Worker extends ClosingIterator {
     this.#helpers = Array.from({ length: Number(concurrency) - 1 }, helper);
     const late = new AbortController();
     for (const worker of [this, ...this.#helpers]) {
+      worker.#leaveSignals?.();
+      worker.#isInRun = true;
       worker.#neighbours = this.#helpers.length;
       worker.#late = grace === undefined ? undefined : late.signal;
     }
@@ -144,8 +151,36 @@ export class Worker extends ClosingIterator {
   }
 
   async close() {
+    this.#isClosed = true;
     this.stop();
     await Promise.all([this.#endTakes(), ...this.#helpers.map((helper) => helper.close())]);
+    this.#leaveSignals?.();
+  }
+
+  /** Is it ended from outside? Then an unsettled job is not to blame. */
+  #isShutDown() {
+    const isEnding = this.#isClosed || this.#place.closing;
+    if (this.#options.signal?.aborted || (this.#isInRun && isEnding)) return true;
+    return this.#signalled && (isEnding || this.#stopped.signal.aborted);
+  }
+
+  /** A signal that ends the process waits until the jobs of a loop are released. */
+  #listenToSignals() {
+    if (this.#isInRun || this.#leaveSignals || this.#place.closing) return;
+    const leave = onShutdown({
+      notice: () => (this.#signalled = true),
+      stop: () => {
+        setTimeout(() => leave(), RELEASE_MS).unref();
+        void this.close();
+      },
+      giveUp: () => leave(),
+    });
+    this.#place.loops.add(leave);
+    this.#leaveSignals = () => {
+      this.#leaveSignals = undefined;
+      this.#place.loops.delete(leave);
+      leave();
+    };
   }
 
   /** @param {Shift} shift */
@@ -230,18 +265,21 @@ export class Worker extends ClosingIterator {
     const { signal } = this.#stopped;
     await turn().then(() => turn()); // a signal that is pending arrives within a whole turn of the loop
     if (isOfShutdown(error)) await pause(SIGNAL_MS, signal).catch(() => {});
-    return shift.signalled && (signal.aborted || Boolean(this.#options.signal?.aborted));
+    return (shift.signalled && signal.aborted) || this.#isShutDown();
   }
 
   /** Up to `count` jobs; none if the worker has stopped. @param {number} count @param {AbortSignal} [signal] */
   async #next(count, signal) {
     if (this.#busy) throw new TypeError('a worker serves one caller: call work for each loop');
     this.#busy = true;
+    this.#listenToSignals();
     const first = firstOf([this.#options.signal, signal, this.#stopped.signal]);
     try {
       return await this.#find(count, first.signal);
     } catch (error) {
-      const ended = this.#endTakes();
+      const ended = this.#endTakes().then(() => {
+        if (!signal?.aborted) this.#leaveSignals?.(); // otherwise only one wait has ended
+      });
       if (!this.#stopped.signal.aborted || error !== this.#stopped.signal.reason) throw error;
       await ended;
       return [];

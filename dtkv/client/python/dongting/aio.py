@@ -25,7 +25,7 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, conveniences, counting, operations as do, queue_admin, shell
+from . import clock, conveniences, counting, loop_signals, operations as do, queue_admin, shell
 from .aio_mirror import Mirror as Mirror
 from .aio_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -181,6 +181,7 @@ class Store(shell.View):
         The rest takes a second at most. A cancellation is raised only afterwards.
         """
         await self._runner.stop()
+        loop_signals.restore()
         shell.check_publishers(self._runner.engine)
 
     async def __aenter__(self) -> Store:
@@ -435,7 +436,7 @@ class Worker(shell.BaseWorker):
     """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
 
     def __init__(self, store: Store, core: WorkerCore) -> None:
-        super().__init__(core, store._runner.post_from_any_thread)
+        super().__init__(core, store._runner, store._runner.post_from_any_thread)
         self._store = store
         store._runner.keep_leases()
 
@@ -454,6 +455,8 @@ class Worker(shell.BaseWorker):
                 await runner.wait_for_handlers(pool.run(launch))
 
     async def _next(self, count: int, timeout: Duration = FOREVER) -> List[Job]:
+        loop_signals.add(self)
+        self._core.is_caller_ended = self._store._runner.watch_caller()
         jobs = await self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
         return [Job(self, job) for job in jobs]
 

@@ -135,6 +135,12 @@ class Runner(Process):
     async def wait_for_handlers(self, work: Coroutine[Any, Any, None]) -> None:
         await self.wait(work)
 
+    def watch_caller(self) -> Callable[[], bool]:
+        """Returns a function that says whether the calling task is being cancelled. A timeout within it does not last."""
+        task = asyncio.current_task()
+        cancelling = getattr(task, "cancelling", lambda: 0)  # since Python 3.11
+        return lambda: bool(task and (task.cancelled() or cancelling()))
+
     def keep_leases(self) -> None:
         """From now on, extend the leases of jobs even while the event loop is blocked."""
         if not self._renewer and self.is_here():

@@ -76,6 +76,7 @@ class Engine:
         self.group = group
         self.session_ttl = to_ms(30.0 if session_ttl is None else session_ttl, "session_ttl") / 1000
         self.closed = False
+        self.pauses = ""  # why it does not run between calls, if that is so
         self.closing = False  # publishers accept no more messages, and workers take no jobs
         self.publishers: Set[Publisher] = set()  # those that are sending, or have failed unnoticed
         self.takes: Set[Take] = set()  # those of workers that have not ended
@@ -220,6 +221,8 @@ class Engine:
                 claim.note(refused)
 
     async def _do(self, request: Request[T], options: Options) -> T:
+        if request.owns and self.pauses:
+            raise RuntimeError(self.pauses)
         if options.guards and not request.reads:
             request = operations.guarded(options.guards, request)
         reply = await Call(self, request, options, self.group, 0).run()

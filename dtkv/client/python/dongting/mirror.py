@@ -17,6 +17,10 @@ from .shell import Process
 from .writes import Write, Writes
 
 UNLOADED = object()  # None is the value of a key with the type null
+FORKED = (
+    "the mirror was opened before a fork, and gets no changes here: connect and open it in each process, "
+    "for example without gunicorn's --preload, or with uWSGI's --lazy-apps"
+)
 
 Callback = Optional[Callable[[Any], object]]
 
@@ -32,6 +36,8 @@ class Status(NamedTuple):
 
 class Mirror:
     def __init__(self, engine: Engine, path: Path) -> None:
+        if engine.pauses:
+            raise RuntimeError(engine.pauses)
         self.path = to_text(to_path(path))
         self.status = Status()
         self._engine = engine
@@ -193,7 +199,7 @@ class BaseMirror:
     @property
     def value(self) -> Any:
         """The subtree as read-only dicts, tuples and scalars. Read it once for settings that belong together."""
-        value = self._core.status.value
+        value = self._status().value
         if value is UNLOADED:
             raise RuntimeError("the mirror is not loaded: await it, or use `async with`")
         return value
@@ -206,7 +212,16 @@ class BaseMirror:
     @property
     def error(self) -> Optional[DongtingError]:
         """InvalidValue while the keys are not a valid document, or the error that ended the mirror."""
-        return self._core.status.error
+        return Closed(FORKED) if self._is_inherited() else self._core.status.error
+
+    def _is_inherited(self) -> bool:
+        """Whoever has closed a mirror knows that its value stays."""
+        return self._process.has_forked() and not self._closed
+
+    def _status(self) -> Status:
+        if self._is_inherited():
+            raise Closed(FORKED)
+        return self._core.status
 
     def _calls(self) -> Iterator[Tuple[Callable[[Any], object], Any]]:
         """The callbacks that are due, with their arguments."""

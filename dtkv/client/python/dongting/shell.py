@@ -22,7 +22,7 @@ from typing import (
     Union,
 )
 
-from . import clock
+from . import clock, loop_signals
 from .arguments import Duration, to_items, to_number, to_seconds
 from .endpoints import split_endpoints
 from .engine import Engine, Options
@@ -304,8 +304,11 @@ class BaseJob(Claimed):
 class BaseWorker:
     """The part of a worker that never waits."""
 
-    def __init__(self, core: WorkerCore, post: Callable[[Callable[[], None]], None]) -> None:
+    def __init__(
+        self, core: WorkerCore, process: Process, post: Callable[[Callable[[], None]], None]
+    ) -> None:
         self._core = core
+        self._process = process
         self._post = post
         weakref.finalize(self, post, core.abandon)  # its jobs keep a worker alive
 
@@ -337,6 +340,7 @@ class BaseWorker:
     def _abandon(self) -> None:
         self._core.stopped = True
         self._post(self._core.abandon)
+        loop_signals.remove(self)
 
 
 def check_publishers(engine: Engine) -> None:

@@ -9,7 +9,7 @@ import threading
 from types import FrameType
 from typing import Any, Callable, Dict, Iterator, List, Optional, Set
 
-from . import clock
+from . import clock, loop_signals
 
 AGAIN_S = 1.0  # a signal that is repeated sooner has only come by two ways
 
@@ -24,6 +24,9 @@ def _on_signal(number: int, frame: Optional[FrameType]) -> None:
         listener()
     # The program's own handler still runs. Those of Python and asyncio would end the jobs at once.
     previous = _previous.get(number)
+    if isinstance(previous, loop_signals.Relay):
+        loop_signals.notify()
+        previous = previous.previous
     is_asyncio = getattr(getattr(previous, "func", None), "__module__", "") == "asyncio.runners"
     if callable(previous) and previous is not signal.default_int_handler and not is_asyncio:
         previous(number, frame)
@@ -32,13 +35,17 @@ def _on_signal(number: int, frame: Optional[FrameType]) -> None:
 def _restore() -> None:
     while _previous:
         number, previous = _previous.popitem()
-        if signal.getsignal(number) is _on_signal:
+        handler = signal.getsignal(number)
+        if handler is _on_signal:
             signal.signal(number, previous)
+        elif isinstance(handler, loop_signals.Relay) and handler.previous is _on_signal:
+            handler.previous = getattr(previous, "previous", previous)
+    loop_signals.restore()
 
 
 def _before_fork() -> None:
     """A signal must not reach the child while it still has our handler."""
-    if numbers := set(_previous):
+    if numbers := set(_previous) | loop_signals.relayed():
         already = signal.pthread_sigmask(signal.SIG_BLOCK, numbers)
         _blocked[threading.get_ident()] = numbers - already
 

@@ -19,7 +19,7 @@ from typing import (
     TypeVar,
 )
 
-from . import clock, conveniences, counting, operations as do, queue_admin, shell
+from . import clock, conveniences, counting, loop_signals, operations as do, queue_admin, shell
 from .sync_mirror import Mirror as Mirror
 from .sync_runner import Interruption, Runner as Runner
 from .arguments import Duration, to_seconds
@@ -176,6 +176,7 @@ class Store(shell.View):
         """
         self._runner.stop()
         self._finalizer.detach()
+        loop_signals.restore()
         shell.check_publishers(self._runner.engine)
 
     def __enter__(self) -> Store:
@@ -430,7 +431,7 @@ class Worker(shell.BaseWorker):
     """The jobs that `Store.work` yields. Leaving a loop over them closes the worker."""
 
     def __init__(self, store: Store, core: WorkerCore) -> None:
-        super().__init__(core, store._runner.post_from_any_thread)
+        super().__init__(core, store._runner, store._runner.post_from_any_thread)
         self._store = store
         store._runner.keep_leases()
 
@@ -449,6 +450,8 @@ class Worker(shell.BaseWorker):
                 runner.wait_for_handlers(pool.run(launch))
 
     def _next(self, count: int, timeout: Duration = FOREVER) -> List[Job]:
+        loop_signals.add(self)
+        self._core.is_caller_ended = self._store._runner.watch_caller()
         jobs = self._store._runner.wait(self._core.next(count, timeout), self._core.undo)
         return [Job(self, job) for job in jobs]
 

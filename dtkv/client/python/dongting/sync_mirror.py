@@ -50,7 +50,7 @@ class Mirror(BaseMirror):
     def wait_for(self, condition: Callable[[Any], object], timeout: Duration = FOREVER) -> Any:
         """Wait until `condition(value)` is true, and return that value. Raises Timeout after `timeout` seconds."""
         deadline = clock.now() + to_seconds("timeout", timeout)
-        while not condition((status := self._core.status).value):
+        while not condition((status := self._status()).value):
             if clock.now() >= deadline:
                 raise Timeout(f"the mirror of {self._core.path!r} did not meet the condition")
             self._store._runner.wait(self._core.wait(status, deadline))

@@ -16,7 +16,7 @@ from collections import deque
 from operator import methodcaller
 from typing import Any, Callable, Coroutine, Deque, Iterator, List, Optional, Set, Tuple, TypeVar
 
-from . import clock
+from . import clock, wsgi
 from .engine import Engine
 from .errors import Closed, OutcomeUnknown
 from .kernel import Task, log
@@ -43,11 +43,15 @@ class Runner(Process):
         self._queue: Deque[Callable[[], None]] = deque()  # from other threads
         self._tasks: Set[Task[Any]] = set()  # that somebody waits for
         self._asleep = False
+        self._stopped_by: Optional[int] = None  # a thread's id
         self._closer: Optional[Task[None]] = None
         self._running = threading.Lock()  # held by the thread until its sockets are closed
         self._thread = threading.Thread(target=self._main, name="dongting", daemon=True)
 
     def start(self) -> None:
+        if wsgi.stops_threads():
+            self.engine.pauses = wsgi.NO_THREADS
+            log.warning(wsgi.NO_THREADS)
         self._poller.open()
         self._thread.start()
 
@@ -174,6 +178,11 @@ class Runner(Process):
             items.extendleft(taken)
             raise
 
+    def watch_caller(self) -> Callable[[], bool]:
+        """Returns a function that says whether another thread than the calling one has closed the store."""
+        caller = threading.get_ident()
+        return lambda: self._stopped_by not in (None, caller, self._thread.ident)
+
     def keep_leases(self) -> None:
         """The store's thread extends the leases of jobs anyway."""
 
@@ -228,6 +237,7 @@ class Runner(Process):
         """Close the engine, and wait for that unless this is its own thread. After an interruption the closing continues."""
         if self.has_forked():
             return
+        self._stopped_by = self._stopped_by or threading.get_ident()
         self.post(self._close)
         if threading.current_thread() is not self._thread:
             with self._running:  # Thread.join alone is not enough: once interrupted, it no longer waits

@@ -67,6 +67,9 @@ class Take:
         self.rest_until = 0.0  # its worker starts no job before this time
         self.timeout_at = FOREVER  # of the started jobs
         self.deadline = FOREVER  # a store that closes waits for it no longer
+        self.is_shut_down: Callable[
+            [], bool
+        ] = lambda: False  # its worker is told to end from outside
         self.options = options
         self._worker_runs = working
         self._worker_persists = persists
@@ -170,6 +173,9 @@ class Take:
                 options = options._replace(persists=lambda: False)
             elif getattr(error, "returncode", None) in SHUTDOWN_CODES:
                 claim.interrupted |= await self._is_stopping()
+            claim.interrupted |= self._is_interrupted()
+            if not (isinstance(error, Exception) or claim.interrupted) and self.is_shut_down():
+                return  # It is released if the worker ends, and fails if the worker continues.
         if isinstance(error, KeyboardInterrupt):
             await self._engine.do(do.settling([claim], do.RELEASE), options)
         elif claim.interrupted or isinstance(error, NO_ROOM) or (error is None and claim.explicit):
@@ -177,6 +183,9 @@ class Take:
         else:
             action = do.ACK if error is None else do.FAIL
             await self._engine.do(do.settling([claim], action, None, error), options)
+
+    def _is_interrupted(self) -> bool:
+        return self.is_shut_down() and not self._worker_runs()
 
     async def _is_stopping(self) -> bool:
         deadline = self._kernel.now + SIGNAL_S
@@ -222,7 +231,7 @@ class Take:
             fate = f"will be retried without using an attempt: {claim.no_room}"
         elif claim.succeeded:
             how, fate = [do.ACK, claim.offset, 1], "was acknowledged late"
-        elif claim.interrupted:
+        elif claim.interrupted or (reason != TIMED_OUT and self._is_interrupted()):
             how, fate = [do.RELEASE, claim.offset, 1], "was released, because its worker stops"
         else:
             reason = NOT_APPLIED if claim.explicit and reason == UNSETTLED else reason

@@ -4,7 +4,7 @@ No take waits at the node unless a caller waits here, so a worker that nobody as
 """
 
 import copy
-from typing import Any, Iterable, List, Optional, Tuple, Union
+from typing import Any, Callable, Iterable, List, Optional, Tuple, Union
 
 from .arguments import Duration, to_flag, to_list, to_ms, to_number, to_queue_ms, to_seconds
 from .engine import Engine, Options
@@ -42,6 +42,8 @@ class Worker:
         drain: bool = False,
     ) -> None:
         self.stopped = False
+        self.signalled = False  # SIGTERM or SIGINT has come
+        self.is_caller_ended: Callable[[], bool] = lambda: engine.closing  # from outside
         self.has_grace = False  # its jobs outlast an outage even after it is stopped
         self.stopping: Promise[None] = Promise(engine.kernel)
         self._engine = engine
@@ -98,6 +100,7 @@ class Worker:
             take = None if self.stopped else search.result()
             if take and not take.is_over():
                 self._take = take
+                take.is_shut_down = self._is_shut_down
                 return take.start(count)
         except BaseException:
             search.cancel()
@@ -145,6 +148,12 @@ class Worker:
             self._take.note(error)
         self.abandon(to_reason(UNSETTLED if error is None else error))
         await self._wait_for_takes(timeout)
+
+    def close_then(self, callback: Callable[[], None]) -> None:
+        self._engine.kernel.background(self.close(FOREVER)).then(callback)
+
+    def _is_shut_down(self) -> bool:
+        return self.signalled or self.is_caller_ended()
 
     def _is_working(self) -> bool:
         return not self.stopped and not self._engine.closing

@@ -1,0 +1,110 @@
+"""Tells the workers that a program iterates over about SIGTERM and SIGINT. The signals keep their effect.
+
+The program's handler runs as before. A signal that has none ends the process once the jobs are released.
+"""
+
+from __future__ import annotations
+
+import _thread
+import contextlib
+import os
+import pathlib
+import signal
+import threading
+import time
+import weakref
+from functools import partial
+from types import FrameType
+from typing import TYPE_CHECKING, Any, Optional, Set
+
+if TYPE_CHECKING:
+    from .shell import BaseWorker
+
+SIGNALS = (signal.SIGTERM, signal.SIGINT)
+RELEASE_S = 3.0  # an outage delays a signal no longer
+
+_workers: weakref.WeakValueDictionary[int, BaseWorker] = weakref.WeakValueDictionary()
+
+
+class Relay:
+    """The signal handler that stands in front of `previous`."""
+
+    def __init__(self, previous: Any) -> None:
+        self.previous = previous
+
+    def __call__(self, number: int, frame: Optional[FrameType]) -> None:
+        notify()
+        if callable(self.previous):
+            self.previous(number, frame)
+        elif signal.getsignal(number) is self:  # otherwise a later handler has called this one
+            _release_and_die(number)
+
+
+def _running() -> Set[BaseWorker]:
+    workers = (reference() for reference in _workers.valuerefs())
+    return {worker for worker in workers if worker and worker._process.is_here()}
+
+
+def notify() -> None:
+    for worker in _running():
+        worker._core.signalled = True
+
+
+def _release_and_die(number: int) -> None:
+    signal.signal(number, signal.SIG_DFL)
+    left = _running()
+
+    def die(delay: float) -> None:
+        if delay:
+            time.sleep(delay)
+        os.kill(os.getpid(), number)
+
+    def released(worker: BaseWorker) -> None:
+        left.discard(worker)
+        if not left:
+            die(0)
+
+    if not left:
+        die(0)
+    _thread.start_new_thread(die, (RELEASE_S,))  # Thread.start waits, which a handler must not
+    for worker in list(left):
+        worker._post(partial(worker._core.close_then, partial(released, worker)))
+
+
+def _is_caught(number: int) -> bool:
+    """Python does not know of the handlers that a host, such as uWSGI or gevent, installs from C."""
+    with contextlib.suppress(OSError, IndexError):
+        mask = pathlib.Path("/proc/self/status").read_bytes().split(b"SigCgt:")[1].split()[0]
+        return bool(int(mask, 16) >> (number - 1) & 1)
+    return False
+
+
+def relayed() -> Set[int]:
+    return {number for number in SIGNALS if isinstance(signal.getsignal(number), Relay)}
+
+
+def add(worker: BaseWorker) -> None:
+    """Only the main thread can install a handler."""
+    if id(worker) in _workers:
+        return
+    _workers[id(worker)] = worker
+    if threading.current_thread() is not threading.main_thread():
+        return
+    for number in set(SIGNALS).difference(relayed()):
+        previous = signal.getsignal(number)
+        if callable(previous) or (previous == signal.SIG_DFL and not _is_caught(number)):
+            with contextlib.suppress(ValueError):  # in a subinterpreter
+                signal.signal(number, Relay(previous))
+
+
+def remove(worker: BaseWorker) -> None:
+    if _workers.pop(id(worker), None):
+        restore()
+
+
+def restore() -> None:
+    """Put the program's handlers back, unless a worker still needs ours."""
+    for number in () if _running() else SIGNALS:
+        if isinstance(handler := signal.getsignal(number), Relay):
+            with contextlib.suppress(ValueError):  # outside the main thread
+                signal.signal(number, handler.previous)

@@ -1,0 +1,156 @@
+"""However a worker of the libraries is written and shut down, its jobs keep their attempts."""
+
+import os
+import signal
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+import lib
+from lib import Workspace, check_equal
+from test_workers import Bench
+
+TERM, INT, USR2 = signal.SIGTERM, signal.SIGINT, signal.SIGUSR2
+
+# Each program prints a line when its job has begun. SIGUSR2 stands for a shutdown that no signal announces.
+THREADS = """
+import dongting, signal, sys, threading, time
+signal.signal(signal.SIGINT, signal.default_int_handler)
+def handle(job):
+    print(flush=True)
+    while True:
+        time.sleep(0.02)
+def loop():
+    for job in worker:
+        handle(job)
+def block():
+    for job in worker:
+        with job:
+            handle(job)
+def batches():
+    for jobs in worker.batches():
+        handle(jobs)
+def single():
+    with worker, worker.next() as job:
+        handle(job)
+def run():
+    worker.run(handle, grace=0)
+def exits(number):
+    signal.signal(number, lambda *_: sys.exit(7))
+def aside(style):
+    threading.Thread(target=style, daemon=True).start()
+    while True:
+        time.sleep(0.02)
+with dongting.connect(sys.argv[1]) as store:
+    worker = store.work(sys.argv[2], "q", batch=2)
+    {}
+"""
+
+ASYNCIO = """
+import asyncio, dongting.aio, signal, sys
+signal.signal(signal.SIGINT, signal.default_int_handler)
+async def handle(job):
+    print(flush=True)
+    while True:
+        await asyncio.sleep(0.02)
+async def loop(worker):
+    async for job in worker:
+        await handle(job)
+async def block(worker):
+    async for job in worker:
+        async with job:
+            await handle(job)
+async def run(worker):
+    await worker.run(handle, grace=0)
+async def cancelled(work):
+    task = asyncio.create_task(work)
+    asyncio.get_running_loop().add_signal_handler(signal.SIGUSR2, task.cancel)
+    await asyncio.wait([task])
+async def main():
+    async with dongting.aio.connect(sys.argv[1]) as store:
+        worker = store.work(sys.argv[2], "q", batch=2)
+        await {}
+asyncio.run(main())
+"""
+
+JAVASCRIPT = """
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from './dtkv/client/js/src/index.js';
+const store = await connect(process.argv[1]);
+const controller = new AbortController();
+const { signal } = controller;
+const worker = store.work(process.argv[2], 'q', { batch: 2, signal });
+const handle = () => (console.log(), sleep(1e6, null, { signal }));
+const loop = async () => { for await (const job of worker) await handle(job); };
+const batches = async () => { for await (const jobs of worker.batches()) await handle(jobs); };
+const run = (options) => worker.run(handle, options);
+const closes = (name, what) => process.on(name, () => what.close().then(() => process.exit(7)));
+const aborts = (name) => process.on(name, () => controller.abort());
+try {
+  {};
+} catch (error) {
+  if (error.name !== 'AbortError') throw error;
+}
+await store.close();
+process.exit();
+"""
+
+
+def try_out(workspace: Workspace, command: list[str], program: str, styles: list) -> None:
+    """A style is the program's last statement, the signal that it gets, and its exit code."""
+    node = workspace.node()
+    environment = {**os.environ, "PYTHONPATH": f"{lib.ROOT}/dtkv/client/python"}
+
+    def is_wrong(place: int) -> tuple | None:
+        statement, number, code = styles[place]
+        bench = Bench(node, f"topic{place}")
+        bench.publish("started", "unstarted")
+        arguments = [*command, program.replace("{}", statement), node.endpoint, bench.kind]
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        with subprocess.Popen(arguments, cwd=lib.ROOT, env=environment, **pipes) as worker:
+            try:
+                worker.stdout.readline()
+                worker.send_signal(number)
+                said = worker.communicate(timeout=lib.WAIT_S)[1]
+            finally:
+                worker.kill()
+        found = worker.returncode, bench.jobs("jobs", "state", "attempts")
+        return None if found == (code, [["ready", 0]] * 2) else (styles[place], found, said[-200:])
+
+    with ThreadPoolExecutor(2) as pool:
+        check_equal([*filter(None, pool.map(is_wrong, range(len(styles))))], [], "wrong styles")
+
+
+def test_no_shutdown_of_a_python_thread_costs_an_attempt(workspace: Workspace) -> None:
+    styles = [("run()", INT, 0), ("exits(signal.SIGTERM); run()", TERM, 7)]
+    for style in "loop()", "block()", "batches()", "single()":
+        styles += [(style, TERM, -TERM), (style, INT, -INT)]
+        styles += [(f"exits(signal.SIGTERM); {style}", TERM, 7)]
+    for style in "block", "run":
+        styles += [(f"exits(signal.SIGUSR2); aside({style})", USR2, 7)]
+    try_out(workspace, ["/usr/bin/python3", "-Bc"], THREADS, styles)
+
+
+def test_no_shutdown_of_an_asyncio_task_costs_an_attempt(workspace: Workspace) -> None:
+    styles = [("run(worker)", INT, 0), ("cancelled(run(worker))", USR2, 0)]
+    for style in "loop(worker)", "block(worker)":
+        styles += [(style, TERM, -TERM), (style, INT, -INT), (f"cancelled({style})", USR2, 0)]
+    try_out(workspace, ["/usr/bin/python3", "-Bc"], ASYNCIO, styles)
+
+
+def test_no_shutdown_of_a_javascript_worker_costs_an_attempt(workspace: Workspace) -> None:
+    styles = [
+        ("await loop()", TERM, -TERM),
+        ("await batches()", INT, -INT),
+        ("closes('SIGTERM', store); await loop()", TERM, 7),
+        ("closes('SIGTERM', worker); await loop()", TERM, 7),
+        ("aborts('SIGUSR2'); await loop()", USR2, 0),
+        ("closes('SIGUSR2', store); await run()", USR2, 7),
+        ("closes('SIGUSR2', worker); await run()", USR2, 7),
+        ("aborts('SIGUSR2'); await run()", USR2, 0),
+        ("process.on('SIGTERM', () => worker.stop()); await run({ grace: 1 })", TERM, 0),
+    ]
+    try_out(workspace, ["node", "--input-type=module", "-e"], JAVASCRIPT, styles)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
