@@ -300,6 +300,8 @@
        "a backup does not notice that its pause has ended too early")                              \
     X (CROSS_READS_UNCLAIMED, "cross-reads-unclaimed",                                             \
        "conditions and reads ignore the holds of transactions across groups")                      \
+    X (CROSS_READ_UNCHECKED, "cross-read-unchecked",                                               \
+       "a read across groups does not notice that a part has changed")                             \
     X (CROSS_GRANTS_TWICE, "cross-grants-twice", "two transactions hold one path")                 \
     X (CROSS_WRITES_PASS, "cross-writes-pass", "a write in one group ignores a hold")              \
     X (CROSS_HELD_EXPIRES, "cross-held-expires", "a key or a lock expires while it is held")       \

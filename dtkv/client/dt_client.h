@@ -371,8 +371,8 @@ DT_PUBLIC uint64_t dt_list_left_ms (const dt_list_t *self);
 // True when the last item was given.
 DT_PUBLIC bool dt_list_done (const dt_list_t *self);
 
-// How many groups the items given so far were put together from. From more than one they are not of
-// one moment, nor could they be.
+// How many groups the items given so far were put together from. Each page is of one moment in all
+// of them, unless the read is stale or a node is older than 0.5.0.
 DT_PUBLIC uint32_t dt_list_parts (const dt_list_t *self);
 
 // The result of the page read last (message, index, digest), or of its failure, or NULL; the cursor's.

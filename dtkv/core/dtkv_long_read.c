@@ -1,26 +1,15 @@
 #include "dtkv/core/dtkv_long_read.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_read_state.h"
 #include "dtkv/core/dtkv_store_private.h"
-#include "dtkv/core/ops/dtkv_read_set.h"
 #include "dtkv/core/ops/dtkv_transact.h"
-#include "dtkv/core/tree/dtkv_cost.h"
-
-enum { HISTORY_AWAKE_MS = 2000 }; // The history does not rest for this long after a slice.
-
-// What can change an answer without an event in the history.
-typedef struct {
-    uint64_t lifetime_changes;
-    uint64_t access_changes;
-    uint64_t switch_index;
-    uint64_t mounts;
-    dtkv_limits_t limits;
-} s_unrecorded_t;
+#include "raft/machine/raft_pacer.h"
+#include "transport/protocol/protocol_operation.h"
 
 typedef struct {
     raft_suspended_t suspended; // First: what the host sees.
@@ -29,50 +18,20 @@ typedef struct {
     dtkv_context_t context;
     dt_buffer_t reply; // As far as it has been written.
     dtkv_read_set_t read_set;
-    uint64_t index;         // All that has been read so far is true at this index.
-    uint64_t rules;         // What dtkv_store_access was built from when the read was permitted.
-    uint64_t topic_changes; // How many there had been at that index.
-    s_unrecorded_t unrecorded;
+    dtkv_read_state_t state; // When it was suspended.
+    uint64_t rules;          // What dtkv_store_access was built from when the read was permitted.
 } s_read_t;
-
-static s_unrecorded_t s_unrecorded (const dtkv_store_t *store)
-{
-    const dtkv_tree_t *tree = &store->tree;
-    return (s_unrecorded_t){tree->lifetime_changes, tree->access_changes,
-                            tree->migration.switch_index, tree->mounts.count, store->limits};
-}
 
 static bool s_is_outdated (const s_read_t *self)
 {
-    const dtkv_store_t *store = self->store;
-    if (dtkv_store_access (store)->built_from != self->rules) {
-        return true;
-    }
-    if (store->applied_index == self->index || dt_planted (DT_PLANTED_READ_RESUMED_BLINDLY)) {
-        return false;
-    }
-    const dtkv_history_t *history = store->tree.history;
-    const s_unrecorded_t unrecorded = s_unrecorded (store);
-    if (!history || dtkv_history_complete_after (history) > self->index ||
-        (self->transact.reads_topics && self->topic_changes != store->topics.changes) ||
-        memcmp (&unrecorded, &self->unrecorded, sizeof unrecorded) != 0) {
-        return true;
-    }
-    for (uint64_t at = dtkv_history_find (history, self->index); at < history->next; at++) {
-        if (dtkv_read_set_is_hit (&self->read_set, dtkv_history_at (history, at))) {
-            return true;
-        }
-        raft_pacer_charge (store->tree.pacer, DTKV_COST_VISIT_NS);
-    }
-    return false;
+    return dtkv_store_access (self->store)->built_from != self->rules ||
+           (!dt_planted (DT_PLANTED_READ_RESUMED_BLINDLY) &&
+            dtkv_read_state_is_outdated (&self->state, self->store, &self->read_set));
 }
 
 static int s_suspend (s_read_t *self)
 {
-    dtkv_store_t *store = self->store;
-    self->index = store->applied_index;
-    self->topic_changes = store->topics.changes;
-    dtkv_store_keep_history_awake (store, HISTORY_AWAKE_MS);
+    self->state = dtkv_read_state_take (self->store, self->transact.reads_topics);
     return RAFT_READ_SUSPENDED;
 }
 
@@ -142,11 +101,11 @@ int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, ui
         .context = context,
         .reply = *reply,
         .rules = dtkv_store_access (store)->built_from,
-        .unrecorded = s_unrecorded (store),
     };
     *reply = (dt_buffer_t){0};
     self->context.body = &self->reply;
-    dtkv_read_set_init (&self->read_set, request, &store->limits, store->tree.seed);
+    dtkv_read_set_init (&self->read_set, PROTOCOL_TRANSACTION, request, &store->limits,
+                        store->tree.seed);
     pacer->suspended = &self->suspended;
     return s_suspend (self);
 }

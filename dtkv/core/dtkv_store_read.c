@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
+#include "dtkv/core/tree/dtkv_internal.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
 #include "transport/protocol/protocol_index.h"
 
@@ -157,6 +158,15 @@ protocol_changed_t dtkv_store_changed (const dtkv_store_t *self, uint64_t tracke
     return changed;
 }
 
+// Whether the node puts a list together from several groups. A count of directories has no items at which
+// the pages of the groups could be joined.
+static bool s_can_cross (const dtkv_store_t *self, const dtkv_request_t *list)
+{
+    const uint32_t counts_directories = PROTOCOL_FLAG_COUNT_ONLY | PROTOCOL_FLAG_DIRECTORIES_ONLY;
+    return self->agreed.has_corrections && !self->reads_stale &&
+           (list->flags & counts_directories) != counts_directories;
+}
+
 int dtkv_store_read (const dtkv_store_t *self, uint16_t operation, const void *body, size_t bytes,
                      dt_buffer_t *reply)
 {
@@ -190,6 +200,9 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
             code = DTKV_NOT_FOUND;
         }
     }
+    if (operation == DTKV_CROSS) {
+        return dtkv_store_read_step (noting, (msgpack_slice_t){body, bytes}, now_ms, reply);
+    }
     if (code) {
         return dtkv_answer_nil (reply, code);
     }
@@ -214,27 +227,14 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (operation != PROTOCOL_GET && s_answers_past (self, &operation, &request, reply, &code)) {
         return code;
     }
-    const dtkv_view_t view = {
-        .tree = &self->tree,
-        .limits = &self->limits,
-        .sessions = &self->sessions,
-        .history = &self->history,
-        .pasts = self->pasts,
-        .applied_index = self->applied_index,
-        // A clock entry is behind the group's time, or ahead of what this node heard.
-        .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
-        .wall_ms = self->read_wall_ms,
-        .dates = &self->dates,
-        .decisions = &self->decisions,
-        .switches = &self->mover.switches,
-        .shows_left = now_ms > 0,
-        .permit = access->in_force ? &permit : NULL,
-        .own_access = &self->access,
-        .why = self->why,
-    };
+    const dtkv_view_t view = dtkv_store_view (self, now_ms, access->in_force ? &permit : NULL);
     code = dtkv_run_read (&view, operation, &request, reply);
     if (operation == PROTOCOL_GET) {
         return code;
+    }
+    if (operation == PROTOCOL_LIST && code == DTKV_MOUNT_POINT && s_can_cross (self, &request)) {
+        noting->obstacle = RAFT_OBSTACLE_SPANS;
+        return DTKV_SPANS_GROUPS;
     }
     if ((operation == PROTOCOL_SESSION_GET || operation == PROTOCOL_SESSION_NODES) && code == 0 &&
         dtkv_store_may_have_guests (self,

@@ -94,6 +94,34 @@ static inline dtkv_context_t dtkv_store_context (dtkv_store_t *self, const dt_en
     };
 }
 
+// What a read outside a transaction works on. `permit` is NULL without access rules.
+static inline dtkv_view_t dtkv_store_view (const dtkv_store_t *self, uint64_t now_ms,
+                                           const dtkv_permit_t *permit)
+{
+    return (dtkv_view_t){
+        .tree = &self->tree,
+        .limits = &self->limits,
+        .sessions = &self->sessions,
+        .history = &self->history,
+        .pasts = self->pasts,
+        .applied_index = self->applied_index,
+        // A clock entry is behind the group's time, or ahead of what this node heard.
+        .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
+        .wall_ms = self->read_wall_ms,
+        .dates = &self->dates,
+        .decisions = &self->decisions,
+        .switches = &self->mover.switches,
+        .shows_left = now_ms > 0,
+        .permit = permit,
+        .own_access = &self->access,
+        .why = self->why,
+    };
+}
+
+// Answer the step READ or CHECK of a read across groups with its verdict (dtkv_crossing_read.c).
+int dtkv_store_read_step (dtkv_store_t *store, msgpack_slice_t payload, uint64_t now_ms,
+                          dt_buffer_t *body);
+
 // A client that gets a long page of a range is likely to ask for the next one at the same index.
 // Returns the code.
 int dtkv_store_expect_page (const dtkv_store_t *self, const dt_buffer_t *reply, int code);

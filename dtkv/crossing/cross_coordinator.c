@@ -5,15 +5,13 @@
 // The first attempt prepares all other groups at once, and lets the home decide without a hold. It waits for
 // its turn only if it needs no other hold meanwhile. If a hold is in its way, it releases all, and the next
 // attempt is *ordered*: it queues in one group after the other, by their ids, and also in the home. So there is
-// no deadlock, and nobody is overtaken twice.
+// no deadlock, and nobody is overtaken twice. A read takes this way only if cross_read.c has failed.
 //
 // Only the home's log knows whether the client's request has been applied before. So every answer comes from
 // there, except those that say that this attempt did nothing.
 
 #include "dtkv/crossing/cross_coordinator.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
@@ -26,94 +24,23 @@
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/crossing/cross_return.h"
-#include "dtkv/crossing/cross_survey.h"
+#include "dtkv/crossing/cross_transaction.h"
 #include "storage/log/log_entry.h"
 #include "transport/protocol/protocol_index.h"
 
 enum {
     ATTEMPTS_MAX = 12, // Mount points that are nested deeper are learnt over the client's retries.
-    TOUCH_TICKS = 4,
     STEP_BYTES_MAX = LOG_ENTRY_PAYLOAD_BYTES_MAX - 64 * 1024,
     FORGOTTEN_BYTES_MAX = 16 * 1024, // In one step.
-};
-
-typedef enum { PREPARING, DECIDING, COMMITTING } s_phase_t;
-typedef enum { NEW, ASKED, QUEUED, VOTED } s_state_t;
-
-typedef struct {
-    uint32_t group;
-    s_state_t state;
-    uint32_t round;
-    uint16_t reason;     // Of its refusal,
-    dt_buffer_t text;    // and the message, with a NUL.
-    dt_buffer_t outcome; // The vote points into these two.
-    dt_buffer_t vote;
-    dt_buffer_t findings;        // Of its latest vote,
-    uint64_t first_index, index; // and the entries of its first and its latest one.
-    bool is_stale;               // The request has been rewritten since.
-    bool is_nudged;              // Its turn has come before the answer that it has to wait.
-} s_part_t;
-
-typedef struct {
-    uint64_t id;
-    net_requests_t *request; // Owned.
-    struct s_home *home;
-    uint32_t attempts;
-    bool only_makes_way, is_read, is_ordered;
-    bool is_strict;       // See dtkv_meters.h. If it has parts, it is then ordered too.
-    bool needs_figures;   // Its groups renew them before the next attempt.
-    bool has_exceeded;    // Its parts have seemed to exceed a quota before.
-    bool is_spanning;     // The home has said so.
-    bool is_unsupported;  // A group cannot take part.
-    bool has_asked_again; // After a group's refusal.
-    bool is_described;    // The home has told its sessions,
-    dt_buffer_t sessions; // which are these.
-
-    // Of the attempt.
-    s_phase_t phase;
-    bool is_whole; // The home gets the request undivided.
-    bool gives_up; // It cannot be divided.
-    bool is_answered;
-    uint32_t ticks;
-    uint32_t uncommitted; // Parts that have not answered their COMMIT.
-    bool has_lost_commit;
-    uint64_t since, mounts;
-    dtkv_spread_t spread; // If it is used, `split` divides its result.
-    dtkv_split_t split;
-    dt_buffer_t outcome;
-    size_t count;       // Of the parts. The first is the home's.
-    s_part_t *parts;    // Owned.
-    dtkv_vote_t *votes; // Owned.
-    net_answer_t kept;  // What the home has recorded, while the true reply is awaited.
-    dt_buffer_t kept_body;
-} s_transaction_t;
-
-typedef struct s_home {
-    uint64_t group;
-    uint64_t index;        // The latest that this node has heard of.
-    uint64_t mounts;       // The digest under which the routes were learnt.
-    dt_buffer_t forgotten; // The ids of finished transactions that it still has records of.
-} s_home_t;
-
-struct cross_coordinator {
-    cross_port_t port;
-    cross_routes_t *routes;
-    uint32_t node_id;
-    uint64_t next_id;
-    dt_by_id_t transactions; // Owned.
-    dt_by_id_t homes;        // Owned, by group.
-    cross_surveys_t surveys;
-    bool has_forgotten;
-    dt_buffer_t body, votes; // Scratch.
 };
 
 static void s_on_heard (void *argument, const cross_heard_t *heard);
 
 // --- tables ----------------------------------------------------------------------------------------
 
-static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
+static cross_home_t *s_home (cross_coordinator_t *self, uint32_t group)
 {
-    s_home_t *home = dt_by_id_find (&self->homes, group);
+    cross_home_t *home = dt_by_id_find (&self->homes, group);
     if (!home) {
         home = dt_zalloc (1, sizeof *home);
         home->group = group;
@@ -122,7 +49,7 @@ static s_home_t *s_home (cross_coordinator_t *self, uint32_t group)
     return home;
 }
 
-static size_t s_part_in (const s_transaction_t *transaction, uint32_t group)
+size_t cross_transaction_part_in (const cross_transaction_t *transaction, uint32_t group)
 {
     size_t at = 0;
     while (at < transaction->count && transaction->parts[at].group != group) {
@@ -131,33 +58,37 @@ static size_t s_part_in (const s_transaction_t *transaction, uint32_t group)
     return at;
 }
 
-static void s_drop_parts (s_transaction_t *transaction, size_t kept)
+static void s_drop_parts (cross_transaction_t *transaction, size_t kept)
 {
     while (transaction->count > kept) {
-        s_part_t *part = &transaction->parts[--transaction->count];
+        cross_part_t *part = &transaction->parts[--transaction->count];
         dt_buffer_deinit (&part->text);
         dt_buffer_deinit (&part->outcome);
         dt_buffer_deinit (&part->vote);
         dt_buffer_deinit (&part->findings);
+        dt_buffer_deinit (&part->seen);
     }
 }
 
 static void s_free (void *argument)
 {
-    s_transaction_t *transaction = argument;
+    cross_transaction_t *transaction = argument;
     s_drop_parts (transaction, 0);
     dtkv_split_deinit (&transaction->split);
     dtkv_spread_deinit (&transaction->spread);
     dt_buffer_deinit (&transaction->outcome);
     dt_buffer_deinit (&transaction->kept_body);
     dt_buffer_deinit (&transaction->sessions);
-    net_requests_free (transaction->request);
+    dt_buffer_deinit (&transaction->mounted);
+    if (transaction->request) {
+        net_requests_free (transaction->request);
+    }
     free (transaction->parts);
     free (transaction->votes);
     free (transaction);
 }
 
-static void s_unlist (cross_coordinator_t *self, const s_transaction_t *transaction)
+static void s_unlist (cross_coordinator_t *self, const cross_transaction_t *transaction)
 {
     const void *removed = dt_by_id_take (&self->transactions, transaction->id);
     dt_assert (removed == transaction);
@@ -172,14 +103,14 @@ static void s_send_short (cross_coordinator_t *self, uint32_t group, dtkv_cross_
     self->port.send (self->port.argument, group, &step, is_heard ? s_on_heard : NULL, self);
 }
 
-static bool s_has_hold (const s_transaction_t *transaction, size_t at)
+static bool s_has_hold (const cross_transaction_t *transaction, size_t at)
 {
-    const s_state_t state = transaction->parts[at].state;
+    const cross_state_t state = transaction->parts[at].state;
     return state == QUEUED || (state == VOTED && transaction->votes[at].ticket != 0);
 }
 
 // A part that has not answered yet is released when it does.
-static void s_release (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_release (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     for (size_t at = 0; at < transaction->count; at++) {
         if (s_has_hold (transaction, at)) {
@@ -189,7 +120,7 @@ static void s_release (cross_coordinator_t *self, s_transaction_t *transaction)
     }
 }
 
-static void s_answer (cross_coordinator_t *self, s_transaction_t *transaction,
+static void s_answer (cross_coordinator_t *self, cross_transaction_t *transaction,
                       const net_answer_t *answer)
 {
     if (!transaction->only_makes_way && !transaction->is_answered) {
@@ -198,28 +129,29 @@ static void s_answer (cross_coordinator_t *self, s_transaction_t *transaction,
     transaction->is_answered = true;
 }
 
-static void s_end (cross_coordinator_t *self, s_transaction_t *transaction,
-                   const net_answer_t *answer)
+void cross_transaction_end (cross_coordinator_t *self, cross_transaction_t *transaction,
+                            const net_answer_t *answer)
 {
     s_answer (self, transaction, answer);
     s_unlist (self, transaction);
     s_free (transaction);
 }
 
-static void s_refuse (cross_coordinator_t *self, s_transaction_t *transaction, net_answer_t answer)
+static void s_refuse (cross_coordinator_t *self, cross_transaction_t *transaction,
+                      net_answer_t answer)
 {
     s_release (self, transaction);
-    s_end (self, transaction, &answer);
+    cross_transaction_end (self, transaction, &answer);
 }
 
-static void s_keep_text (s_part_t *part, const protocol_reply_t *reply)
+void cross_part_keep_text (cross_part_t *part, const protocol_reply_t *reply)
 {
     dtkv_buffer_set (&part->text, reply->message.data, reply->message.bytes);
     dt_buffer_append (&part->text, "", reply->message.bytes > 0);
     part->reason = reply->reason;
 }
 
-static net_answer_t s_with_text (net_answer_t answer, const s_part_t *part)
+static net_answer_t s_with_text (net_answer_t answer, const cross_part_t *part)
 {
     answer.text = part->text.bytes > 0 ? (const char *) part->text.data : NULL;
     answer.reason = answer.text ? part->reason : 0;
@@ -228,8 +160,9 @@ static net_answer_t s_with_text (net_answer_t answer, const s_part_t *part)
 
 // --- preparing -------------------------------------------------------------------------------------
 
-static dtkv_cross_step_t s_step (const cross_coordinator_t *self,
-                                 const s_transaction_t *transaction, dtkv_cross_kind_t kind)
+dtkv_cross_step_t cross_transaction_step (const cross_coordinator_t *self,
+                                          const cross_transaction_t *transaction,
+                                          dtkv_cross_kind_t kind)
 {
     const net_request_t *request = transaction->request->items;
     const bool writes = !transaction->is_read;
@@ -259,7 +192,7 @@ static void s_set_needs (dtkv_cross_step_t *step, uint16_t operation, msgpack_sl
         dtkv_room_publishes (operation, body.data, body.bytes) ? DTKV_CROSS_PUBLISHES : 0;
 }
 
-static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *transaction,
+static uint16_t s_write_part (cross_coordinator_t *self, const cross_transaction_t *transaction,
                               size_t at)
 {
     dt_buffer_clear (&self->body);
@@ -270,7 +203,7 @@ static uint16_t s_write_part (cross_coordinator_t *self, const s_transaction_t *
 // The index that a part's group must exceed if it loses a mount point; otherwise 0. No other part has
 // given out a higher one for its paths, because it has held them since its first vote. The margin
 // also puts the others' commits below it, which a watch needs in order to continue in this group.
-static uint64_t s_least_index (const s_transaction_t *transaction, size_t at)
+static uint64_t s_least_index (const cross_transaction_t *transaction, size_t at)
 {
     const bool is_heir = dtkv_spread_is_heir (&transaction->spread, transaction->parts[at].group);
     uint64_t least = 0;
@@ -280,10 +213,10 @@ static uint64_t s_least_index (const s_transaction_t *transaction, size_t at)
     return least ? least + PROTOCOL_INDEX_DISTANCE / 16 : 0;
 }
 
-static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, size_t at)
+static void s_prepare (cross_coordinator_t *self, cross_transaction_t *transaction, size_t at)
 {
-    s_part_t *part = &transaction->parts[at];
-    dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_PREPARE);
+    cross_part_t *part = &transaction->parts[at];
+    dtkv_cross_step_t step = cross_transaction_step (self, transaction, DTKV_CROSS_PREPARE);
     step.round = ++part->round;
     step.flags |= transaction->is_ordered || transaction->count == 2 ? DTKV_CROSS_WAITS : 0;
     if (transaction->is_whole) {
@@ -311,7 +244,8 @@ static void s_prepare (cross_coordinator_t *self, s_transaction_t *transaction, 
 }
 
 // The home joins the replies of a write, because it has to keep the result. Those of a read stay here.
-static void s_write_votes (cross_coordinator_t *self, const s_transaction_t *transaction, bool fits)
+static void s_write_votes (cross_coordinator_t *self, const cross_transaction_t *transaction,
+                           bool fits)
 {
     static const uint8_t nil = 0xc0, empty = 0x90;
     dt_buffer_clear (&self->votes);
@@ -328,11 +262,11 @@ static void s_write_votes (cross_coordinator_t *self, const s_transaction_t *tra
     }
 }
 
-static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_decide (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     const net_request_t *request = transaction->request->items;
     dt_buffer_t *forgotten = &transaction->home->forgotten;
-    dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DECIDE);
+    dtkv_cross_step_t step = cross_transaction_step (self, transaction, DTKV_CROSS_DECIDE);
     step.mounts = transaction->mounts;
     if (transaction->is_whole) {
         step.flags |= DTKV_CROSS_WHOLE | (transaction->gives_up ? DTKV_CROSS_GIVES_UP : 0);
@@ -365,8 +299,7 @@ static void s_decide (cross_coordinator_t *self, s_transaction_t *transaction)
     self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
 }
 
-// Whether the conditions have chosen other operations for a part than those that it has tried.
-static bool s_has_tried_others (const s_transaction_t *transaction, size_t at)
+bool cross_transaction_has_tried_others (const cross_transaction_t *transaction, size_t at)
 {
     const dtkv_split_t *split = &transaction->split;
     const uint8_t *outcome = transaction->outcome.data;
@@ -375,12 +308,11 @@ static bool s_has_tried_others (const s_transaction_t *transaction, size_t at)
            dtkv_split_refusal (split, transaction->votes, transaction->count) == transaction->count;
 }
 
-static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
+static bool s_split (cross_coordinator_t *self, cross_transaction_t *transaction,
                      const dtkv_request_t *decoded);
-static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction);
 
 // Rewrite the request with what the parts have found. If that changes it, all votes are out of date.
-static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_rewrite (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     dtkv_spread_t *spread = &transaction->spread;
     dt_buffer_t before = spread->body;
@@ -395,7 +327,7 @@ static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
     const bool has_changed =
         dtkv_slice_compare (dtkv_slice_of (&before), dtkv_slice_of (&spread->body)) != 0;
     for (size_t at = 0; at < transaction->count; at++) {
-        s_part_t *part = &transaction->parts[at];
+        cross_part_t *part = &transaction->parts[at];
         part->is_stale |=
             part->state == VOTED &&
             (has_changed || (at > 0 && part->index <= s_least_index (transaction, at)));
@@ -404,9 +336,9 @@ static void s_rewrite (cross_coordinator_t *self, s_transaction_t *transaction)
 }
 
 // Take the next step, unless an answer is awaited.
-static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_advance (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
-    const s_part_t *parts = transaction->parts;
+    const cross_part_t *parts = transaction->parts;
     size_t next = SIZE_MAX; // The new part with the lowest group.
     for (size_t at = transaction->is_ordered ? 0 : 1; at < transaction->count; at++) {
         if (parts[at].state == ASKED || parts[at].state == QUEUED) {
@@ -422,7 +354,7 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
     }
     if (is_spread && transaction->gives_up) {
         transaction->is_unsupported = true;
-        s_begin_again (self, transaction);
+        cross_transaction_begin_again (self, transaction);
         return;
     }
     parts = transaction->parts;
@@ -439,7 +371,7 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
     for (size_t at = needs_home ? 0 : 1; at < transaction->count; at++) {
         if ((is_ready || !transaction->is_strict) &&
             (parts[at].state == NEW || parts[at].is_stale ||
-             s_has_tried_others (transaction, at))) {
+             cross_transaction_has_tried_others (transaction, at))) {
             s_prepare (self, transaction, at);
             is_ready = false;
         }
@@ -457,18 +389,18 @@ static void s_advance (cross_coordinator_t *self, s_transaction_t *transaction)
 
 typedef struct {
     const cross_routes_t *routes;
-    s_transaction_t *transaction;
+    cross_transaction_t *transaction;
 } s_routing_t;
 
-static uint8_t s_add_part (s_transaction_t *transaction, uint32_t group)
+static uint8_t s_add_part (cross_transaction_t *transaction, uint32_t group)
 {
-    const size_t at = s_part_in (transaction, group);
+    const size_t at = cross_transaction_part_in (transaction, group);
     if (at == transaction->count && at < DTKV_PARTS_MAX) {
         if (at % 2 == 0) { // Most transactions have two parts.
-            transaction->parts = dt_realloc (transaction->parts, (at + 2) * sizeof (s_part_t));
+            transaction->parts = dt_realloc (transaction->parts, (at + 2) * sizeof (cross_part_t));
             transaction->votes = dt_realloc (transaction->votes, (at + 2) * sizeof (dtkv_vote_t));
         }
-        transaction->parts[at] = (s_part_t){.group = group};
+        transaction->parts[at] = (cross_part_t){.group = group};
         transaction->votes[at] = (dtkv_vote_t){0};
         transaction->count++;
     }
@@ -480,19 +412,23 @@ static uint8_t s_part_of (void *context, msgpack_slice_t path)
     const s_routing_t *routing = context;
     const uint32_t home = (uint32_t) routing->transaction->home->group;
     const dtkv_spread_t *spread = &routing->transaction->spread;
-    return s_add_part (routing->transaction, spread->operation != 0
-                                                 ? dtkv_spread_group (spread, path)
-                                                 : cross_routes_find (routing->routes, home, path));
+    const uint32_t group = spread->operation != 0 ? dtkv_spread_group (spread, path)
+                                                  : cross_routes_find (routing->routes, home, path);
+    if (routing->transaction->is_read && group != home) {
+        msgpack_write_bin (&routing->transaction->mounted, path.data, (uint32_t) path.bytes);
+    }
+    return s_add_part (routing->transaction, group);
 }
 
 // False if the request cannot be divided. `decoded`: as for dtkv_split_init.
-static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
+static bool s_split (cross_coordinator_t *self, cross_transaction_t *transaction,
                      const dtkv_request_t *decoded)
 {
     const net_request_t *request = transaction->request->items;
     const msgpack_slice_t body = {request->body, request->body_bytes};
     dtkv_spread_t *spread = &transaction->spread;
     s_routing_t routing = {self->routes, transaction};
+    dt_buffer_clear (&transaction->mounted);
     if (spread->routes.bytes == 0) {
         return dtkv_split_init (&transaction->split, request->operation, body, decoded, s_part_of,
                                 &routing);
@@ -503,7 +439,7 @@ static bool s_split (cross_coordinator_t *self, s_transaction_t *transaction,
 }
 
 // A write that seems to belong to one group goes to the home as it is, which may answer MOVED.
-static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_divide (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     const net_request_t *request = transaction->request->items;
     const dtkv_split_t *split = &transaction->split;
@@ -532,7 +468,7 @@ static void s_divide (cross_coordinator_t *self, s_transaction_t *transaction)
 }
 
 // The other groups cannot open a guest, or recognize that of a chosen id, before the home has described it.
-static bool s_needs_description (const s_transaction_t *transaction)
+static bool s_needs_description (const cross_transaction_t *transaction)
 {
     return !transaction->is_whole && !transaction->is_read && !transaction->is_described &&
            (transaction->split.needs_guests ||
@@ -540,7 +476,7 @@ static bool s_needs_description (const s_transaction_t *transaction)
 }
 
 // Send the first step of an attempt, unless a group is still renewing its figures.
-static void s_start (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_start (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     for (size_t at = 0; at < transaction->count; at++) {
         if (transaction->parts[at].state == ASKED) {
@@ -551,12 +487,12 @@ static void s_start (cross_coordinator_t *self, s_transaction_t *transaction)
         s_advance (self, transaction);
         return;
     }
-    const dtkv_cross_step_t step = s_step (self, transaction, DTKV_CROSS_DESCRIBE);
+    const dtkv_cross_step_t step = cross_transaction_step (self, transaction, DTKV_CROSS_DESCRIBE);
     transaction->parts[0].state = ASKED;
     self->port.send (self->port.argument, transaction->parts[0].group, &step, s_on_heard, self);
 }
 
-static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
+static void s_begin (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     transaction->id = self->next_id++;
     transaction->phase = PREPARING;
@@ -564,9 +500,14 @@ static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
     transaction->mounts = transaction->home->mounts;
     dt_by_id_add (&self->transactions, transaction->id, transaction);
     s_divide (self, transaction);
+    if (transaction->is_read && !transaction->is_whole &&
+        transaction->conflicts < CROSS_CONFLICTS_MAX) {
+        cross_read_begin (self, transaction);
+        return;
+    }
     transaction->is_ordered |= transaction->is_strict && !transaction->is_whole;
     for (size_t at = 0; transaction->needs_figures && at < transaction->count; at++) {
-        s_part_t *part = &transaction->parts[at];
+        cross_part_t *part = &transaction->parts[at];
         if (self->port.renew (self->port.argument, part->group, transaction->request->items,
                               transaction->id)) {
             part->state = ASKED;
@@ -576,7 +517,7 @@ static void s_begin (cross_coordinator_t *self, s_transaction_t *transaction)
     s_start (self, transaction);
 }
 
-static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transaction)
+void cross_transaction_begin_again (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     if (transaction->only_makes_way || ++transaction->attempts == ATTEMPTS_MAX) {
         s_refuse (self, transaction,
@@ -594,10 +535,10 @@ static void s_begin_again (cross_coordinator_t *self, s_transaction_t *transacti
 
 // --- what the groups say ---------------------------------------------------------------------------
 
-static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction,
+static void s_learn (cross_coordinator_t *self, cross_transaction_t *transaction,
                      const cross_heard_t *heard)
 {
-    s_home_t *home = transaction->home;
+    cross_home_t *home = transaction->home;
     const uint32_t group = (uint32_t) home->group;
     const bool is_home = heard->group == group;
     if (is_home && heard->verdict->mounts != home->mounts) {
@@ -614,9 +555,8 @@ static void s_learn (cross_coordinator_t *self, s_transaction_t *transaction,
     transaction->is_spanning |= is_home && heard->kind == DTKV_CROSS_DECIDE;
 }
 
-// The verdicts after which the request has still to be carried out. Returns false for the others.
-static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
-                      const cross_heard_t *heard)
+bool cross_transaction_follow (cross_coordinator_t *self, cross_transaction_t *transaction,
+                               const cross_heard_t *heard)
 {
     const uint64_t kind = heard->verdict->kind;
     if (kind == DTKV_VERDICT_REDIRECTED) {
@@ -637,42 +577,32 @@ static bool s_follow (cross_coordinator_t *self, s_transaction_t *transaction,
     } else {
         return false;
     }
-    s_begin_again (self, transaction);
+    cross_transaction_begin_again (self, transaction);
     return true;
 }
 
-// A group has not applied a step, or nobody knows whether it has.
-static void s_on_trouble (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
-                          const protocol_reply_t *reply)
+void cross_transaction_on_trouble (cross_coordinator_t *self, cross_transaction_t *transaction,
+                                   size_t at, const protocol_reply_t *reply)
 {
     const int rc = -(int) reply->code;
     const uint32_t group = transaction->parts[at].group;
     if (at > 0 && (rc == DT_ERR_UNKNOWN_OPERATION || rc == -DTKV_CLIENT_REQ_ERROR)) {
         transaction->is_unsupported = true; // It has an old node, or no tree.
-        s_begin_again (self, transaction);
+        cross_transaction_begin_again (self, transaction);
         return;
     }
-    const bool is_refusal = rc == DT_ERR_BUSY || rc == DT_ERR_NO_SPACE || rc == DT_ERR_NO_MEMORY ||
-                            rc == DT_ERR_READ_ONLY || rc == DT_ERR_TOO_BIG || rc == DT_ERR_DENIED;
+    const bool is_refusal = cross_is_refusal (rc);
     // The group has not looked at the paths, so the route to it may be out of date.
     if (rc != DT_ERR_BUSY && (at > 0 || !is_refusal)) {
         cross_routes_forget (self->routes, (uint32_t) transaction->home->group, group);
     }
     if (rc != DT_ERR_BUSY && is_refusal && at > 0 && !transaction->has_asked_again) {
         transaction->has_asked_again = true;
-        s_begin_again (self, transaction);
+        cross_transaction_begin_again (self, transaction);
         return;
     }
-    const msgpack_slice_t cause = reply->message;
-    char text[640];
-    snprintf (text, sizeof text, "the request needs group %" PRIu32 "%s: %.*s", group,
-              is_refusal || rc == DT_ERR_AGAIN ? "" : ", which is unavailable",
-              cause.bytes ? (int) cause.bytes : 200,
-              cause.bytes ? (const char *) cause.data : dt_error_text (rc));
-    s_refuse (self, transaction,
-              (net_answer_t){.code = is_refusal ? rc : DT_ERR_BUSY,
-                             .reason = is_refusal ? reply->reason : 0,
-                             .text = text});
+    char text[CROSS_TEXT_BYTES];
+    s_refuse (self, transaction, cross_explain (group, reply, text));
 }
 
 static bool s_is_unknown (const cross_heard_t *heard)
@@ -681,12 +611,12 @@ static bool s_is_unknown (const cross_heard_t *heard)
     return !heard->verdict && (rc == DT_ERR_OUTCOME_UNKNOWN || rc == DT_ERR_DISK_FAILED);
 }
 
-static void s_on_described (cross_coordinator_t *self, s_transaction_t *transaction,
+static void s_on_described (cross_coordinator_t *self, cross_transaction_t *transaction,
                             const cross_heard_t *heard)
 {
     transaction->parts[0].state = NEW;
     if (!heard->verdict) {
-        s_on_trouble (self, transaction, 0, heard->reply);
+        cross_transaction_on_trouble (self, transaction, 0, heard->reply);
         return;
     }
     dtkv_buffer_set (&transaction->sessions, heard->verdict->list.data, heard->verdict->list.bytes);
@@ -695,46 +625,46 @@ static void s_on_described (cross_coordinator_t *self, s_transaction_t *transact
     s_advance (self, transaction);
 }
 
-static bool s_take_vote (s_transaction_t *transaction, size_t at, msgpack_slice_t encoded)
+bool cross_transaction_take_vote (cross_transaction_t *transaction, size_t at,
+                                  msgpack_slice_t encoded)
 {
-    s_part_t *part = &transaction->parts[at];
+    cross_part_t *part = &transaction->parts[at];
     dtkv_buffer_set (&part->vote, encoded.data, encoded.bytes);
     msgpack_cursor_t cursor = dtkv_cursor_of (part->vote.data, part->vote.bytes);
     return dtkv_vote_read (&transaction->votes[at], &cursor);
 }
 
-static void s_on_prepared (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
+static void s_on_prepared (cross_coordinator_t *self, cross_transaction_t *transaction, size_t at,
                            const cross_heard_t *heard)
 {
-    s_part_t *part = &transaction->parts[at];
+    cross_part_t *part = &transaction->parts[at];
     const dtkv_verdict_t *verdict = heard->verdict;
     // A step that was not applied leaves the hold of an earlier round.
     part->state = !verdict && (part->round > 1 || s_is_unknown (heard)) ? QUEUED : NEW;
-    s_keep_text (part, heard->reply);
+    cross_part_keep_text (part, heard->reply);
     if (!verdict) {
-        s_on_trouble (self, transaction, at, heard->reply);
+        cross_transaction_on_trouble (self, transaction, at, heard->reply);
     } else if (verdict->kind == DTKV_VERDICT_QUEUED) {
         part->state = QUEUED;
         if (part->is_nudged) {
             s_prepare (self, transaction, at);
         }
     } else if (verdict->kind == DTKV_VERDICT_VOTED &&
-               s_take_vote (transaction, at, verdict->vote)) {
+               cross_transaction_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = dtkv_slice_of (&part->outcome);
         dtkv_buffer_set (&part->findings, verdict->findings.data, verdict->findings.bytes);
         part->index = verdict->index;
         part->first_index = part->first_index ? part->first_index : verdict->index;
         part->state = VOTED;
         s_advance (self, transaction);
-    } else if (!s_follow (self, transaction, heard)) {
+    } else if (!cross_transaction_follow (self, transaction, heard)) {
         part->state = verdict->kind == DTKV_VERDICT_DONE ? QUEUED : NEW;
         s_refuse (self, transaction, s_with_text ((net_answer_t){.code = DT_ERR_BUSY}, part));
     }
 }
 
-// Answer from the votes, of which the home's has come with its verdict.
-static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transaction,
-                             uint64_t index)
+void cross_transaction_answer_joined (cross_coordinator_t *self, cross_transaction_t *transaction,
+                                      uint64_t index)
 {
     dtkv_split_judge (&transaction->split, transaction->votes, transaction->count,
                       &transaction->outcome);
@@ -754,13 +684,13 @@ static void s_answer_joined (cross_coordinator_t *self, s_transaction_t *transac
     dt_buffer_deinit (&reply);
 }
 
-static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction,
+static void s_commit (cross_coordinator_t *self, cross_transaction_t *transaction,
                       const dtkv_verdict_t *verdict)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (verdict->list.data, verdict->list.bytes);
     while (msgpack_cursor_left (&cursor) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);
-        const size_t at = s_part_in (transaction, group);
+        const size_t at = cross_transaction_part_in (transaction, group);
         const dtkv_cross_step_t step = {.kind = DTKV_CROSS_COMMIT,
                                         .id = transaction->id,
                                         .ticket = msgpack_cursor_uint (&cursor),
@@ -769,34 +699,34 @@ static void s_commit (cross_coordinator_t *self, s_transaction_t *transaction,
                                         .decided_index = verdict->decided_index};
         if (at < transaction->count) {
             transaction->parts[at].state = ASKED;
-            transaction->uncommitted++;
+            transaction->unanswered++;
             s_send_short (self, group, step);
         }
     }
     transaction->phase = COMMITTING;
 }
 
-static void s_on_decided (cross_coordinator_t *self, s_transaction_t *transaction,
+static void s_on_decided (cross_coordinator_t *self, cross_transaction_t *transaction,
                           const cross_heard_t *heard)
 {
     const dtkv_verdict_t *verdict = heard->verdict;
     if (s_is_unknown (heard) && !transaction->is_read) { // The groups will ask the home.
-        s_end (self, transaction, &(net_answer_t){.code = DT_ERR_OUTCOME_UNKNOWN});
+        cross_transaction_end (self, transaction, &(net_answer_t){.code = DT_ERR_OUTCOME_UNKNOWN});
         return;
     }
     if (!verdict) {
-        s_on_trouble (self, transaction, 0, heard->reply);
+        cross_transaction_on_trouble (self, transaction, 0, heard->reply);
         return;
     }
     transaction->parts[0].state = NEW; // The entry has released the home's hold.
-    if (s_follow (self, transaction, heard)) {
+    if (cross_transaction_follow (self, transaction, heard)) {
         return;
     }
     if (verdict->kind == DTKV_VERDICT_RETURNS) {
         s_refuse (self, transaction, cross_return_start (&self->port, heard));
         return;
     }
-    s_keep_text (&transaction->parts[0], heard->reply);
+    cross_part_keep_text (&transaction->parts[0], heard->reply);
     if (verdict->kind == DTKV_VERDICT_COMMITTED) {
         s_commit (self, transaction, verdict);
     }
@@ -805,26 +735,26 @@ static void s_on_decided (cross_coordinator_t *self, s_transaction_t *transactio
                            .index = heard->reply->index,
                            .body = verdict->reply.data,
                            .body_bytes = verdict->reply.bytes};
-    if (verdict->vote.bytes == 0 || !s_take_vote (transaction, 0, verdict->vote)) {
+    if (verdict->vote.bytes == 0 || !cross_transaction_take_vote (transaction, 0, verdict->vote)) {
         const size_t blamed = verdict->blamed < transaction->count ? verdict->blamed : 0;
         answer = s_with_text (answer, &transaction->parts[blamed]);
         s_answer (self, transaction, &answer);
-    } else if (transaction->uncommitted == 0) {
-        s_answer_joined (self, transaction, answer.index);
+    } else if (transaction->unanswered == 0) {
+        cross_transaction_answer_joined (self, transaction, answer.index);
     } else {
         dtkv_buffer_set (&transaction->kept_body, answer.body, answer.body_bytes);
         transaction->kept = answer;
         transaction->kept.body = transaction->kept_body.data;
     }
-    if (transaction->uncommitted == 0) {
-        s_end (self, transaction, &answer);
+    if (transaction->unanswered == 0) {
+        cross_transaction_end (self, transaction, &answer);
     }
 }
 
-static void s_on_committed (cross_coordinator_t *self, s_transaction_t *transaction, size_t at,
+static void s_on_committed (cross_coordinator_t *self, cross_transaction_t *transaction, size_t at,
                             const cross_heard_t *heard)
 {
-    s_part_t *part = &transaction->parts[at];
+    cross_part_t *part = &transaction->parts[at];
     dtkv_vote_t *vote = &transaction->votes[at];
     transaction->has_lost_commit |= !heard->verdict; // The home's record sees to it.
     if (vote->is_provisional && heard->verdict && heard->verdict->kind == DTKV_VERDICT_COMMITTED) {
@@ -835,34 +765,34 @@ static void s_on_committed (cross_coordinator_t *self, s_transaction_t *transact
         true_vote.reply = reply;
         dt_buffer_clear (&self->votes);
         dtkv_vote_write (&true_vote, &self->votes);
-        (void) s_take_vote (transaction, at, dtkv_slice_of (&self->votes));
-        s_keep_text (part, heard->reply);
+        (void) cross_transaction_take_vote (transaction, at, dtkv_slice_of (&self->votes));
+        cross_part_keep_text (part, heard->reply);
     }
     // Only a part that writes is committed, and others have nothing provisional to say.
     if (vote->is_provisional) {
         s_answer (self, transaction, &transaction->kept);
     }
-    if (--transaction->uncommitted > 0) {
+    if (--transaction->unanswered > 0) {
         return;
     }
     if (!transaction->is_answered) {
-        s_answer_joined (self, transaction, transaction->kept.index);
+        cross_transaction_answer_joined (self, transaction, transaction->kept.index);
     }
     if (!transaction->has_lost_commit) {
         msgpack_write_uint (&transaction->home->forgotten, transaction->id);
         self->has_forgotten = true;
     }
-    s_end (self, transaction, NULL);
+    cross_transaction_end (self, transaction, NULL);
 }
 
 static void s_on_heard (void *argument, const cross_heard_t *heard)
 {
     cross_coordinator_t *self = argument;
-    s_home_t *home = heard->verdict ? dt_by_id_find (&self->homes, heard->group) : NULL;
+    cross_home_t *home = heard->verdict ? dt_by_id_find (&self->homes, heard->group) : NULL;
     if (home) {
         home->index = heard->verdict->index;
     }
-    s_transaction_t *transaction = dt_by_id_find (&self->transactions, heard->id);
+    cross_transaction_t *transaction = dt_by_id_find (&self->transactions, heard->id);
     if (!transaction) {
         if (heard->kind == DTKV_CROSS_PREPARE) { // The attempt has been given up meanwhile.
             s_send_short (self, heard->group,
@@ -870,7 +800,7 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
         }
         return;
     }
-    const size_t at = s_part_in (transaction, heard->group);
+    const size_t at = cross_transaction_part_in (transaction, heard->group);
     dt_assert (at < transaction->count);
     if (heard->kind == DTKV_CROSS_PREPARE) {
         s_on_prepared (self, transaction, at, heard);
@@ -896,10 +826,15 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
         cross_surveys_add (&self->surveys, request, cause == CROSS_SESSION);
         return;
     }
-    s_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);
+    if (request->items->operation == PROTOCOL_LIST && cause != CROSS_MAKE_WAY) {
+        cross_listings_add (&self->listings, request, cause == CROSS_LONG_READ);
+        return;
+    }
+    cross_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);
     transaction->request = request;
     transaction->home = s_home (self, request->group_id);
     transaction->is_read = request->message.type == NET_READ;
+    transaction->is_long = cause == CROSS_LONG_READ;
     transaction->only_makes_way = cause == CROSS_MAKE_WAY;
     transaction->is_ordered = cause == CROSS_IS_HELD || cause == CROSS_MAKE_WAY;
     transaction->is_strict = transaction->needs_figures = cause == CROSS_FIGURES;
@@ -908,9 +843,9 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
 
 void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint64_t id)
 {
-    s_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
+    cross_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
     if (transaction) {
-        const size_t at = s_part_in (transaction, group);
+        const size_t at = cross_transaction_part_in (transaction, group);
         dt_assert (at < transaction->count);
         dt_assert (transaction->parts[at].state == ASKED);
         transaction->parts[at].state = NEW;
@@ -920,8 +855,9 @@ void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint6
 
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id)
 {
-    s_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
-    const size_t at = transaction ? s_part_in (transaction, group) : 0;
+    cross_listings_nudge (&self->listings, id);
+    cross_transaction_t *transaction = dt_by_id_find (&self->transactions, id);
+    const size_t at = transaction ? cross_transaction_part_in (transaction, group) : 0;
     if (!transaction || transaction->phase != PREPARING || at == transaction->count) {
         return;
     }
@@ -931,21 +867,20 @@ void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_
     }
 }
 
-static void s_tick (cross_coordinator_t *self, s_transaction_t *transaction, int64_t now_ns)
+static void s_tick (cross_coordinator_t *self, cross_transaction_t *transaction, int64_t now_ns)
 {
-    if (transaction->phase == PREPARING && now_ns >= transaction->request->deadline_ns) {
+    if (transaction->phase <= PREPARING && now_ns >= transaction->request->deadline_ns) {
         size_t at = 0;
         while (transaction->parts[at].state != ASKED && transaction->parts[at].state != QUEUED) {
             at++;
         }
-        char text[128];
-        snprintf (text, sizeof text, "the request has waited in vain for %s %" PRIu32 "; try again",
-                  transaction->parts[at].state == ASKED ? "group" : "other transactions in group",
-                  transaction->parts[at].group);
-        s_refuse (self, transaction, (net_answer_t){.code = DT_ERR_BUSY, .text = text});
+        const cross_part_t *part = &transaction->parts[at];
+        char text[CROSS_TEXT_BYTES];
+        s_refuse (self, transaction,
+                  cross_explain_timeout (part->group, part->state == QUEUED, text));
         return;
     }
-    if (transaction->phase == COMMITTING || ++transaction->ticks % TOUCH_TICKS != 0) {
+    if (transaction->phase == COMMITTING || ++transaction->ticks % CROSS_TOUCH_TICKS != 0) {
         return;
     }
     for (size_t at = 0; at < transaction->count; at++) {
@@ -961,8 +896,9 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
     for (size_t at = self->transactions.count; at-- > 0;) {
         s_tick (self, dt_by_id_at (&self->transactions, at), now_ns);
     }
+    cross_listings_tick (&self->listings, now_ns);
     cross_surveys_tick (&self->surveys, now_ns);
-    s_home_t *home;
+    cross_home_t *home;
     for (size_t at = 0; self->has_forgotten && (home = dt_by_id_at (&self->homes, at)); at++) {
         if (home->forgotten.bytes > 0) {
             s_send_short (self, (uint32_t) home->group,
@@ -976,12 +912,13 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
 
 bool cross_coordinator_has_work (const cross_coordinator_t *self)
 {
-    return self->has_forgotten || self->surveys.first || self->transactions.count > 0;
+    return self->has_forgotten || self->surveys.first || self->listings.items.count > 0 ||
+           self->transactions.count > 0;
 }
 
 bool cross_coordinator_is_writing (const cross_coordinator_t *self)
 {
-    const s_transaction_t *transaction;
+    const cross_transaction_t *transaction;
     for (size_t at = 0; (transaction = dt_by_id_at (&self->transactions, at)); at++) {
         if (!transaction->is_read && transaction->count > 1) {
             return true;
@@ -992,12 +929,14 @@ bool cross_coordinator_is_writing (const cross_coordinator_t *self)
 
 void cross_coordinator_stop (cross_coordinator_t *self)
 {
+    cross_listings_stop (&self->listings);
     cross_surveys_stop (&self->surveys);
-    for (s_transaction_t *transaction; (transaction = dt_by_id_at (&self->transactions, 0));) {
+    for (cross_transaction_t *transaction; (transaction = dt_by_id_at (&self->transactions, 0));) {
         const bool may_commit = transaction->phase != PREPARING && !transaction->is_read;
-        s_end (self, transaction,
-               &(net_answer_t){.code = may_commit ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_STOPPING,
-                               .text = "this node is stopping"});
+        cross_transaction_end (
+            self, transaction,
+            &(net_answer_t){.code = may_commit ? DT_ERR_OUTCOME_UNKNOWN : DT_ERR_STOPPING,
+                            .text = "this node is stopping"});
     }
 }
 
@@ -1008,6 +947,8 @@ cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_rout
     self->port = *port;
     self->routes = routes;
     self->surveys.port = &self->port;
+    self->listings =
+        (cross_listings_t){.port = &self->port, .next_id = &self->next_id, .node_id = node_id};
     self->node_id = node_id;
     self->next_id = seed >> 1 | 1;
     return self;
@@ -1015,7 +956,7 @@ cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_rout
 
 static void s_free_home (void *home)
 {
-    dt_buffer_deinit (&((s_home_t *) home)->forgotten);
+    dt_buffer_deinit (&((cross_home_t *) home)->forgotten);
     free (home);
 }
 
@@ -1026,6 +967,7 @@ void cross_coordinator_destroy (cross_coordinator_t **self_p)
     if (self) {
         dt_by_id_deinit (&self->transactions, s_free);
         dt_by_id_deinit (&self->homes, s_free_home);
+        cross_listings_deinit (&self->listings);
         cross_surveys_deinit (&self->surveys);
         dt_buffer_deinit (&self->body);
         dt_buffer_deinit (&self->votes);

@@ -19,35 +19,50 @@ enum {
     LINK_SENDERS_MAX = 4, // A step need not wait for the log write of the one before it.
     SENDERS_MAX = RAFT_CALLS_PENDING_MAX / 2,
     BATCH_BYTES_MAX = 256 * 1024,
-    ALONE_BYTES = 16 * 1024, // A log refuses a whole batch if one entry is too long for it.
 };
 
-typedef struct {
+typedef struct s_step {
+    struct s_step *next; // In its link's queue.
     uint64_t id;
     cross_heard_fn *fn;
     void *argument;
-    size_t bytes; // Of its payload.
     uint8_t kind;
-    bool is_heard;
-} s_item_t;
+    bool goes_alone; // A log refuses a whole batch if one entry is too long for it.
+    size_t bytes;
+    uint8_t payload[];
+} s_step_t;
 
 typedef struct {
-    dt_buffer_t items, payloads;
-} s_steps_t;
+    s_step_t **steps; // Owned. Those that have had their reply are NULL.
+    size_t count;
+    dt_buffer_t payloads;
+} s_batch_t;
 
+// A group has one link for the steps that enter its log, and one for those that only read.
 typedef struct {
     group_route_t route;
+    bool only_reads;
     cross_links_t *links;
-    s_steps_t queued;
+    s_step_t *first, *last; // Owned: the queue.
+    size_t queued;          // Its length.
     uint32_t senders;
     uint32_t timeouts; // In a row.
     bool is_starting;  // One of the senders has not run yet.
 } s_link_t;
 
-static s_item_t *s_items (const s_steps_t *steps, size_t *count)
+static void s_push (s_link_t *link, s_step_t *step)
 {
-    *count = steps->items.bytes / sizeof (s_item_t);
-    return (s_item_t *) (void *) steps->items.data;
+    *(link->queued++ > 0 ? &link->last->next : &link->first) = step;
+    link->last = step;
+}
+
+static s_step_t *s_pop (s_link_t *link)
+{
+    dt_assert (link->queued > 0);
+    s_step_t *step = link->first;
+    link->first = step->next;
+    link->queued--;
+    return step;
 }
 
 // --- replies ---------------------------------------------------------------------------------------
@@ -101,72 +116,68 @@ static void s_nudge (cross_links_t *self, uint32_t group, msgpack_slice_t freed)
     }
 }
 
-static void s_hand_out (const s_link_t *link, s_item_t *item, const protocol_reply_t *reply)
+// Frees the step.
+static void s_hand_out (const s_link_t *link, s_step_t *step, const protocol_reply_t *reply)
 {
     dtkv_verdict_t verdict;
     const bool is_applied = dtkv_verdict_read (&verdict, reply->body);
-    item->is_heard = true;
     if (is_applied) {
         s_nudge (link->links, link->route.id, verdict.freed);
     }
-    if (item->fn) {
-        item->fn (item->argument, &(cross_heard_t){item->id, item->kind, link->route.id, reply,
+    if (step->fn) {
+        step->fn (step->argument, &(cross_heard_t){step->id, step->kind, link->route.id, reply,
                                                    is_applied ? &verdict : NULL});
     }
+    free (step);
 }
 
-// Those steps that `replies` lacks get `otherwise`. Frees the steps.
-static void s_hand_out_all (const s_link_t *link, s_steps_t *steps, msgpack_slice_t replies,
+// Those steps that `replies` lacks get `otherwise`. Frees the batch.
+static void s_hand_out_all (s_link_t *link, s_batch_t *batch, msgpack_slice_t replies,
                             const protocol_reply_t *otherwise)
 {
-    size_t count;
-    s_item_t *items = s_items (steps, &count);
     msgpack_cursor_t cursor = dtkv_cursor_of (replies.data, replies.bytes);
     for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1;) {
-        if (reply.id < count && !items[reply.id].is_heard) {
-            s_hand_out (link, &items[reply.id], &reply);
+        s_step_t *step = reply.id < batch->count ? batch->steps[reply.id] : NULL;
+        if (!step) {
+            continue;
+        }
+        batch->steps[reply.id] = NULL;
+        if (-(int) reply.code == DT_ERR_TOO_BIG && batch->count > 1) {
+            step->goes_alone = true;
+            s_push (link, step);
+        } else {
+            s_hand_out (link, step, &reply);
         }
     }
-    for (size_t i = 0; i < count; i++) {
-        if (!items[i].is_heard) {
-            s_hand_out (link, &items[i], otherwise);
+    for (size_t i = 0; i < batch->count; i++) {
+        if (batch->steps[i]) {
+            s_hand_out (link, batch->steps[i], otherwise);
         }
     }
-    dt_buffer_deinit (&steps->items);
-    dt_buffer_deinit (&steps->payloads);
+    free ((void *) batch->steps);
+    dt_buffer_deinit (&batch->payloads);
 }
 
 static void s_refuse_queued (s_link_t *link, int rc)
 {
-    s_steps_t steps = link->queued;
-    link->queued = (s_steps_t){0};
-    s_hand_out_all (link, &steps, (msgpack_slice_t){0},
-                    &(protocol_reply_t){.code = (uint32_t) -rc});
+    for (size_t left = link->queued; left > 0; left--) {
+        s_hand_out (link, s_pop (link), &(protocol_reply_t){.code = (uint32_t) -rc});
+    }
 }
 
 // --- sending ---------------------------------------------------------------------------------------
 
-static void s_cut (dt_buffer_t *from, size_t bytes, dt_buffer_t *to)
+static s_batch_t s_take_batch (s_link_t *link)
 {
-    dt_buffer_t rest = {0};
-    dt_buffer_append (&rest, from->data + bytes, from->bytes - bytes);
-    *to = *from;
-    to->bytes = bytes;
-    *from = rest;
-}
-
-static s_steps_t s_take_batch (s_link_t *link)
-{
-    size_t count, taken = 1;
-    const s_item_t *items = s_items (&link->queued, &count);
-    size_t bytes = items[0].bytes;
-    while (taken < count && taken < RAFT_CALL_ENTRIES_MAX && bytes < BATCH_BYTES_MAX &&
-           items[0].bytes < ALONE_BYTES && items[taken].bytes < ALONE_BYTES) {
-        bytes += items[taken++].bytes;
-    }
-    s_steps_t batch;
-    s_cut (&link->queued.items, taken * sizeof *items, &batch.items);
-    s_cut (&link->queued.payloads, bytes, &batch.payloads);
+    const size_t most =
+        link->first->goes_alone ? 1 : dtkv_least (link->queued, RAFT_CALL_ENTRIES_MAX);
+    s_batch_t batch = {.steps = (s_step_t **) dt_malloc (most * sizeof (s_step_t *))};
+    do {
+        s_step_t *step = s_pop (link);
+        batch.steps[batch.count++] = step;
+        dt_buffer_append (&batch.payloads, step->payload, step->bytes);
+    } while (batch.count < most && !link->first->goes_alone &&
+             batch.payloads.bytes + link->first->bytes <= BATCH_BYTES_MAX);
     return batch;
 }
 
@@ -190,7 +201,7 @@ static int s_common_rc (raft_call_reply_t *reply, size_t count)
     return reply->code != 0 ? reply->code : count == 0 ? -(int) one.code : 0;
 }
 
-static void s_call (s_link_t *link, uint32_t node, const s_steps_t *batch, raft_call_reply_t *reply)
+static void s_call (s_link_t *link, uint32_t node, const s_batch_t *batch, raft_call_reply_t *reply)
 {
     const group_service_t *service = link->links->service;
     const bool is_own = node == service->node_id;
@@ -199,7 +210,8 @@ static void s_call (s_link_t *link, uint32_t node, const s_steps_t *batch, raft_
                               .operation = is_own ? DTKV_CROSS : CLUSTER_CROSS,
                               .body = batch->payloads.data,
                               .bytes = batch->payloads.bytes,
-                              .deadline_ns = fiber_now_ns () + (CALL_NS << link->timeouts)};
+                              .deadline_ns = fiber_now_ns () + (CALL_NS << link->timeouts),
+                              .only_reads = link->only_reads};
     if (!is_own) {
         cluster_actor_want_link (service->cluster, node);
     }
@@ -214,7 +226,7 @@ static void s_call (s_link_t *link, uint32_t node, const s_steps_t *batch, raft_
     }
 }
 
-static void s_send_batch (s_link_t *link, s_steps_t *batch)
+static void s_send_batch (s_link_t *link, s_batch_t *batch)
 {
     const group_service_t *service = link->links->service;
     group_route_t *route = &link->route;
@@ -225,7 +237,7 @@ static void s_send_batch (s_link_t *link, s_steps_t *batch)
         const uint32_t node = routed != 0 ? routed : service->node_id;
         reply = (raft_call_reply_t){.body = {reply.body.data, 0, reply.body.capacity}};
         s_call (link, node, batch, &reply);
-        rc = s_common_rc (&reply, batch->items.bytes / sizeof (s_item_t));
+        rc = s_common_rc (&reply, batch->count);
         if (rc != 0 && rc != DT_ERR_BUSY && route->node == node) {
             route->node = reply.leader_id != node ? reply.leader_id : 0;
         }
@@ -245,12 +257,11 @@ static void s_run_sender (void *argument)
     s_link_t *link = argument;
     cross_links_t *self = link->links;
     link->is_starting = false;
-    while (link->queued.items.bytes > 0 && !self->service->is_stopping) {
-        s_steps_t batch = s_take_batch (link);
+    while (link->queued > 0 && !self->service->is_stopping) {
+        s_batch_t batch = s_take_batch (link);
         s_send_batch (link, &batch);
         // The search for orphans adds steps faster than calls to a silent group time out.
-        if (link->timeouts > 0 &&
-            link->queued.items.bytes > RAFT_CALL_ENTRIES_MAX * sizeof (s_item_t)) {
+        if (link->timeouts > 0 && link->queued > RAFT_CALL_ENTRIES_MAX) {
             s_refuse_queued (link, DT_ERR_NOT_READY);
         }
         self->settle (self->argument);
@@ -270,28 +281,33 @@ static void s_start (s_link_t *link)
     }
 }
 
-static bool s_is_before (const void *link, const void *group)
-{
-    return ((const s_link_t *) link)->route.id < *(const uint32_t *) group;
-}
-
 void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_step_t *step,
                        cross_heard_fn *fn, void *argument)
 {
-    const size_t at = dt_ranked_search (&self->links, s_is_before, &group, NULL);
-    s_link_t *link = dt_ranked_at (&self->links, at);
-    if (!link || link->route.id != group) {
-        link = dt_zalloc (1, sizeof *link);
-        link->links = self;
+    const bool only_reads = dtkv_cross_only_reads (step->kind);
+    const uint64_t key = 2 * (uint64_t) group + only_reads;
+    s_link_t *link = dt_by_id_find (&self->links, key);
+    if (!link) {
+        link = dt_malloc (sizeof *link);
         // This node is asked first. It has the group, or the catalog knows who has.
-        link->route = (group_route_t){.id = group, .node = self->service->node_id};
-        dt_ranked_insert (&self->links, at, link);
+        *link = (s_link_t){.route = {.id = group, .node = self->service->node_id},
+                           .only_reads = only_reads,
+                           .links = self};
+        dt_by_id_add (&self->links, key, link);
     }
-    const size_t before = link->queued.payloads.bytes;
-    dtkv_cross_step_write (step, &link->queued.payloads);
-    const s_item_t item = {
-        step->id, fn, argument, link->queued.payloads.bytes - before, (uint8_t) step->kind, false};
-    dt_buffer_append (&link->queued.items, &item, sizeof item);
+    dt_buffer_t memory = {0};
+    const s_step_t head = {.id = step->id,
+                           .fn = fn,
+                           .argument = argument,
+                           .kind = (uint8_t) step->kind,
+                           // Several long replies might not fit the reply to one call.
+                           .goes_alone =
+                               step->kind == DTKV_CROSS_READ && !(step->flags & DTKV_CROSS_SHORT)};
+    dt_buffer_append (&memory, &head, offsetof (s_step_t, payload));
+    dtkv_cross_step_write (step, &memory);
+    s_step_t *queued = (s_step_t *) (void *) memory.data;
+    queued->bytes = memory.bytes - offsetof (s_step_t, payload);
+    s_push (link, queued);
     s_start (link);
 }
 
@@ -299,8 +315,8 @@ bool cross_links_resume (cross_links_t *self)
 {
     bool are_left = false;
     s_link_t *link;
-    for (size_t at = 0; (link = dt_ranked_at (&self->links, at)); at++) {
-        if (link->queued.items.bytes > 0 && link->senders == 0) {
+    for (size_t at = 0; (link = dt_by_id_at (&self->links, at)); at++) {
+        if (link->queued > 0 && link->senders == 0) {
             s_start (link);
             are_left |= link->senders == 0;
         }
@@ -313,32 +329,30 @@ void cross_links_deinit (cross_links_t *self)
 {
     self->service->is_stopping = true;
     s_link_t *link;
-    for (size_t at = 0; (link = dt_ranked_at (&self->links, at)); at++) {
-        if (link->queued.items.bytes > 0) {
+    for (size_t at = 0; (link = dt_by_id_at (&self->links, at)); at++) {
+        if (link->queued > 0) {
             s_refuse_queued (link, DT_ERR_STOPPING);
             at = SIZE_MAX;
         }
     }
-    while (dt_ranked_count (&self->links) > 0) {
-        link = dt_ranked_remove (&self->links, 0);
-        dt_buffer_deinit (&link->queued.items);
-        dt_buffer_deinit (&link->queued.payloads);
-        free (link);
-    }
+    dt_by_id_deinit (&self->links, free);
 }
 
 // --- answering -------------------------------------------------------------------------------------
 
-static bool s_are_steps (const raft_call_asked_t *asked)
+// Either all steps only read, or none does. A node of 0.4.0 takes those that do for malformed.
+static bool s_are_steps (const raft_call_asked_t *asked, bool *only_reads)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (asked->body, asked->bytes);
-    size_t count = 0;
+    size_t count = 0, reads = 0;
     for (dtkv_cross_step_t step; msgpack_cursor_left (&cursor) > 0; count++) {
         if (!dtkv_cross_step_read (&step, msgpack_cursor_object (&cursor, 1))) {
             return false;
         }
+        reads += dtkv_cross_only_reads (step.kind);
     }
-    return count > 0 && count <= RAFT_CALL_ENTRIES_MAX;
+    *only_reads = reads > 0;
+    return count > 0 && count <= RAFT_CALL_ENTRIES_MAX && (reads == 0 || reads == count);
 }
 
 // The caller takes a missing reply for an unknown outcome, and its client tries again.
@@ -362,7 +376,8 @@ void cross_links_answer (cross_links_t *self, const raft_call_asked_t *asked,
         self->nudge (self->argument, group, msgpack_cursor_uint (&cursor));
         return;
     }
-    if (!s_are_steps (asked)) {
+    bool only_reads;
+    if (!s_are_steps (asked, &only_reads)) {
         reply->code = DT_ERR_MALFORMED;
         return;
     }
@@ -371,7 +386,8 @@ void cross_links_answer (cross_links_t *self, const raft_call_asked_t *asked,
                               .operation = DTKV_CROSS,
                               .body = asked->body,
                               .bytes = asked->bytes,
-                              .deadline_ns = asked->deadline_ns};
+                              .deadline_ns = asked->deadline_ns,
+                              .only_reads = only_reads};
     const int rc = raft_calls_propose (self->service->calls, &call, reply);
     if (rc != 0) {
         reply->code = rc == DT_ERR_BUSY ? rc : DT_ERR_OUTCOME_UNKNOWN;

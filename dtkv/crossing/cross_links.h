@@ -1,11 +1,12 @@
-// cross_links - carries the steps of transactions to the leaders of groups, in batches.
+// cross_links - carries the steps of transactions to groups, in batches.
 //
-// The steps that pile up for a group become one node call and one log batch. All functions are for the fibers
-// of the service's actor.
+// The steps that pile up for a group become one node call and one log batch. Steps that only read may go
+// to any replica. All functions are for the fibers of the service's actor.
 
 #ifndef CROSS_LINKS_H
 #define CROSS_LINKS_H
 
+#include "base/dt_by_id.h"
 #include "dtkv/crossing/cross_port.h"
 #include "dtkv/crossing/group_service.h"
 
@@ -14,7 +15,7 @@ typedef struct {
     void *argument;
     void (*nudge) (void *argument, uint32_t group, uint64_t id); // As cross_coordinator_nudge.
     void (*settle) (void *argument); // The replies to a batch have been handed out.
-    dt_ranked_t links;               // Owned, by group. Start with the rest zero.
+    dt_by_id_t links;                // Owned, by group. Start with the rest zero.
     uint32_t senders;                // Fibers that are at work.
 } cross_links_t;
 

@@ -30,6 +30,25 @@ typedef struct {
     // Have a group renew its figures about the quotas above the paths of a request. Unless this returns
     // false, cross_coordinator_renewed follows once with the id, also if the renewal fails.
     bool (*renew) (void *argument, uint32_t group, const net_request_t *request, uint64_t id);
+    // Take back a read whose reply is long. It is added again as CROSS_LONG_READ when there is memory for it.
+    void (*postpone) (void *argument, net_requests_t *request);
 } cross_port_t;
+
+enum {
+    CROSS_TEXT_BYTES = 640,
+    CROSS_TOUCH_TICKS = 4,   // Between two touches of a hold.
+    CROSS_CONFLICTS_MAX = 2, // After so many, a read takes holds.
+};
+
+// Whether the step of a read has reached an older node, or a group without a tree.
+bool cross_heard_is_unsupported (const cross_heard_t *heard);
+
+// Whether a group that has answered a step with this DT_ERR_* is available.
+bool cross_is_refusal (int rc);
+
+// The client's answer if a group has not carried out a step, or not in time. It borrows `text`.
+net_answer_t cross_explain (uint32_t group, const protocol_reply_t *reply,
+                            char text[CROSS_TEXT_BYTES]);
+net_answer_t cross_explain_timeout (uint32_t group, bool is_queued, char text[CROSS_TEXT_BYTES]);
 
 #endif // CROSS_PORT_H

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/crossing/cross_admission.h"
 #include "dtkv/crossing/cross_coordinator.h"
 #include "dtkv/crossing/cross_figures.h"
 #include "dtkv/crossing/cross_links.h"
@@ -15,24 +16,20 @@
 #include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_operation.h"
 
-typedef struct {
-    net_requests_t *request;
-    cross_cause_t cause;
-} s_arrival_t;
-
 struct cross_service {
     group_service_t service; // It counts the stores that have holds.
     cross_port_t port;
     cross_routes_t routes;
     cross_links_t links;
     cross_coordinator_t *coordinator;
-    cross_pause_t pause;
+    cross_admission_t admission; // A request waits here first,
+    cross_pause_t pause;         // and then here.
     cross_figures_t figures;
     net_replies_t *replies; // Not sent yet; or NULL.
     bool is_searching;      // For orphans.
 
     pthread_mutex_t lock; // Guards the next two.
-    dt_buffer_t inbox;    // A run of s_arrival_t.
+    dt_buffer_t inbox;    // A run of cross_arrival_t.
     bool has_stopped;
 };
 
@@ -44,9 +41,8 @@ static void s_send (void *self, uint32_t group, const dtkv_cross_step_t *step, c
     cross_links_send (&((cross_service_t *) self)->links, group, step, fn, argument);
 }
 
-static void s_send_replies (void *argument)
+static void s_send_replies (cross_service_t *self)
 {
-    cross_service_t *self = argument;
     if (self->replies) {
         net_replies_send (&self->replies, raft_calls_actor (self->service.calls), NULL);
     }
@@ -63,11 +59,40 @@ static void s_answer (void *argument, const net_requests_t *request, const net_a
     if (!self->replies) {
         self->replies = net_replies_new ();
     }
+    cross_admission_end (&self->admission, request);
     net_replies_add (self->replies, request, 0, answer);
     // The work was done in other entries. Without a figure, a worker could have only one commit in flight.
     if (request->items->weight.is_open_ended) {
         net_replies_note_work (self->replies, 0);
     }
+}
+
+static void s_postpone (void *argument, net_requests_t *request)
+{
+    cross_service_t *self = argument;
+    cross_admission_end (&self->admission, request);
+    cross_admission_add (&self->admission, (cross_arrival_t){request, CROSS_LONG_READ});
+}
+
+// Start the requests that may run now, and send the replies that have piled up.
+static void s_settle (void *argument)
+{
+    static const net_answer_t stopping = {.code = DT_ERR_STOPPING, .text = "this node is stopping"};
+    static const net_answer_t late = {
+        .code = DT_ERR_BUSY,
+        .text = "the request has waited in vain behind other requests across groups; try again"};
+    cross_service_t *self = argument;
+    const group_service_t *service = &self->service;
+    const int64_t now_ns = service->is_stopping ? INT64_MAX : service->env->now_ns (service->env);
+    for (cross_arrival_t next; cross_admission_next (&self->admission, now_ns, &next);) {
+        if (now_ns >= next.request->deadline_ns) {
+            s_answer (self, next.request, service->is_stopping ? &stopping : &late);
+            net_requests_free (next.request);
+        } else if (!cross_pause_takes (&self->pause, next.request, next.cause, fiber_now_ns ())) {
+            cross_coordinator_add (self->coordinator, next.request, next.cause);
+        }
+    }
+    s_send_replies (self);
 }
 
 static bool s_is_abandoned (void *argument, uint32_t group)
@@ -104,7 +129,7 @@ static void s_on_message (void *self, const raft_call_asked_t *asked, raft_call_
 static bool s_receive (cross_service_t *self, const net_requests_t *requests, uint32_t at,
                        cross_cause_t cause)
 {
-    const s_arrival_t arrival = {net_requests_copy (requests, at), cause};
+    const cross_arrival_t arrival = {net_requests_copy (requests, at), cause};
     arrival.request->received_ns = requests->received_ns;
     pthread_mutex_lock (&self->lock);
     const bool is_taken = !self->has_stopped;
@@ -246,12 +271,16 @@ static void s_empty_inbox (cross_service_t *self, bool is_last)
     self->inbox = (dt_buffer_t){0};
     self->has_stopped = is_last;
     pthread_mutex_unlock (&self->lock);
-    const s_arrival_t *arrivals = (const void *) inbox.data;
+    const cross_arrival_t *arrivals = (const void *) inbox.data;
     const int64_t now_ns = is_last ? FIBER_FOREVER : fiber_now_ns ();
     cross_pause_resume (&self->pause, self->coordinator, now_ns);
     for (size_t i = 0; i < inbox.bytes / sizeof *arrivals; i++) {
-        if (!cross_pause_takes (&self->pause, arrivals[i].request, arrivals[i].cause, now_ns)) {
+        // Admission needs an answer, and may say that nothing was done. A session_close may be done.
+        if (arrivals[i].cause == CROSS_MAKE_WAY ||
+            arrivals[i].request->items->operation == PROTOCOL_SESSION_CLOSE) {
             cross_coordinator_add (self->coordinator, arrivals[i].request, arrivals[i].cause);
+        } else {
+            cross_admission_add (&self->admission, arrivals[i]);
         }
     }
     dt_buffer_deinit (&inbox);
@@ -285,8 +314,10 @@ static void s_run (void *argument)
             self->is_searching =
                 self->is_searching || cluster_actor_spawn ("cross-orphans", s_search, self);
         }
-        s_send_replies (self);
-        tick_ns = s_schedule (tick_ns, has_unsent || cross_coordinator_has_work (self->coordinator),
+        s_settle (self);
+        tick_ns = s_schedule (tick_ns,
+                              has_unsent || self->admission.waiting > 0 ||
+                                  cross_coordinator_has_work (self->coordinator),
                               CROSS_TICK_NS);
         search_ns =
             s_schedule (search_ns, atomic_load (&service->stores) > 0, CROSS_ORPHANS_ROUND_NS);
@@ -298,7 +329,7 @@ static void s_run (void *argument)
     }
     s_empty_inbox (self, true);
     cross_coordinator_stop (self->coordinator);
-    s_send_replies (self);
+    s_settle (self);
 }
 
 void cross_service_on_holds (void *self, int change)
@@ -323,11 +354,11 @@ cross_service_t *cross_service_new (const dt_env_t *env)
     group_service_init (&self->service, env, &options);
     self->service.serve = s_on_pause;
     self->service.request = PROTOCOL_TRANSACTION_PAUSE;
-    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew};
+    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew, s_postpone};
     self->figures =
         (cross_figures_t){.service = &self->service, .argument = self, .renewed = s_on_renewed};
     self->links = (cross_links_t){
-        .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_send_replies};
+        .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_settle};
     cross_routes_init (&self->routes);
     pthread_mutex_init (&self->lock, NULL);
     return self;
@@ -342,7 +373,8 @@ void cross_service_destroy (cross_service_t **self_p)
     }
     cross_links_deinit (&self->links);
     cross_coordinator_destroy (&self->coordinator);
-    const s_arrival_t *arrivals = (const void *) self->inbox.data;
+    cross_admission_deinit (&self->admission);
+    const cross_arrival_t *arrivals = (const void *) self->inbox.data;
     for (size_t i = 0; i < self->inbox.bytes / sizeof *arrivals; i++) {
         net_requests_free (arrivals[i].request);
     }

@@ -149,6 +149,7 @@ static int s_propose (raft_calls_t *self, const raft_call_t *call, raft_call_rep
     waiter.id *= ENTRY_BITS + 1;
     net_call_t *message = net_call_new (self->actor, self->options->node_id);
     message->is_own = true;
+    message->only_reads = call->only_reads;
     protocol_request_t request = {.operation = call->operation,
                                   .group = call->group_id,
                                   .timeout_ms = s_timeout_ms (call->deadline_ns)};

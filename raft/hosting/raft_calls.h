@@ -53,6 +53,7 @@ typedef struct {
     size_t bytes;       // The length of the body.
     raft_call_epoch_t epoch; // The receiver refuses the call if it has seen a higher one.
     int64_t deadline_ns;     // On the clock of fiber_now_ns.
+    bool only_reads;         // The entries of raft_calls_propose are linearizable reads instead.
 } raft_call_t;
 
 // Start with all zero. A reply can be used for several calls. Free `body` with dt_buffer_deinit.

@@ -60,6 +60,7 @@ dt_test (test_dtkv_topic_move_model SOURCES test_dtkv_topic_move_model.c LINK dt
 dt_test (test_dtkv_enclaves SOURCES test_dtkv_enclaves.c LINK dt_kv_model)
 dt_library (dt_cross_world SOURCES cross_world.c LINK dt_kv_model dt_crossing)
 dt_test (test_dtkv_cross SOURCES test_dtkv_cross.c LINK dt_cross_world)
+dt_test (test_dtkv_cross_reads SOURCES test_dtkv_cross_reads.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_trees SOURCES test_dtkv_cross_trees.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_sessions SOURCES test_dtkv_cross_sessions.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_shared SOURCES test_dtkv_cross_shared.c LINK dt_cross_world)

@@ -83,11 +83,20 @@ static bool s_renew (void *argument, uint32_t group, const net_request_t *reques
     return self->renews;
 }
 
+static void s_postpone (void *argument, net_requests_t *request)
+{
+    const cross_node_t *node = argument;
+    node->world->postponed++;
+    cross_coordinator_add (node->coordinator, request, CROSS_LONG_READ);
+}
+
 static void s_start_node (cross_world_t *self, uint32_t id)
 {
     cross_node_t *node = &self->nodes[id];
-    *node = (cross_node_t){
-        self, id, {node, s_send, s_answer, s_is_abandoned, s_renew}, .coordinator = NULL};
+    *node = (cross_node_t){self,
+                           id,
+                           {node, s_send, s_answer, s_is_abandoned, s_renew, s_postpone},
+                           .coordinator = NULL};
     cross_routes_init (&node->routes);
     node->coordinator = cross_coordinator_new (&node->port, &node->routes, id, ++self->lives << 32);
 }
@@ -307,7 +316,11 @@ static void s_apply (cross_world_t *self, cross_message_t *message)
 {
     kv_fixture_t *group = &self->groups[message->group];
     dtkv_buffer_set (&group->body, message->payload.data, message->payload.bytes);
-    const int code = kv_apply (group, DTKV_CROSS);
+    const bool only_reads = dtkv_cross_only_reads (message->step.kind);
+    dt_buffer_clear (&group->reply);
+    const int code = only_reads ? dtkv_store_read (group->store, DTKV_CROSS, message->payload.data,
+                                                   message->payload.bytes, &group->reply)
+                                : kv_apply (group, DTKV_CROSS);
     const char *why = code > 0 ? dtkv_store_why (group->store) : NULL;
     const size_t why_bytes = why ? strlen (why) : 0;
     dtkv_buffer_set (&message->reply, group->reply.data, group->reply.bytes);
@@ -318,7 +331,7 @@ static void s_apply (cross_world_t *self, cross_message_t *message)
                            .body = {message->reply.data, group->reply.bytes},
                            .message = {message->reply.data + group->reply.bytes, why_bytes}};
     message->is_applied = true;
-    self->entries++;
+    self->entries += !only_reads;
     if (message->step.kind == DTKV_CROSS_DECIDE && self->on_effect) {
         s_note_effect (self, &self->calls[message->step.principal - FIRST_PRINCIPAL], group, code);
     }

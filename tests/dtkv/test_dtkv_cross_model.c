@@ -1,11 +1,13 @@
 // Random requests run concurrently on three groups, while steps are delayed, lost and repeated, and
 // coordinators die. A twin has the whole tree in one group. It gets each request at the moment at which the
 // request takes effect, which lies between its call and its answer. All answers and the final trees must be
-// equal, so the requests are strictly serializable, and applied exactly once.
+// equal, so the requests are strictly serializable, and applied exactly once. A read that no entry decides must
+// have an answer that the twin has had between its call and its answer.
 
 #include <check.h>
 #include <stdio.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
@@ -21,6 +23,7 @@ typedef struct {
     dt_buffer_t reply;
     int code;
     int effects;
+    dt_buffer_t possible; // Of a read: the digests of those answers.
 } s_expected_t;
 
 static const char *const s_directories[] = {"a", "b", "c", "b.n"};
@@ -95,10 +98,10 @@ static uint16_t s_single (bool only_reads)
 }
 
 // Without values, because a mount point shows its group in place of one.
-static uint16_t s_list (void)
+static uint16_t s_list (const char *across)
 {
     static const char *const tops[] = {"", "", "b"};
-    static const char *const afters[] = {"",      "'a.k1'",   "'b'",   "'b.k0'", "'b.n'",
+    static const char *const afters[] = {"nil",   "'a.k1'",   "'b'",   "'b.k0'", "'b.n'",
                                          "'b.o'", "'b.n.k1'", "'c.s'", "'n.k0'"};
     static const unsigned kinds[] = {0, 0, PROTOCOL_FLAG_COUNT_ONLY,
                                      PROTOCOL_FLAG_DIRECTORIES_ONLY};
@@ -106,8 +109,8 @@ static uint16_t s_list (void)
     const unsigned flags = PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_KEYS_ONLY | kinds[s_below (4)];
     // A page of directories may end at any key before the next directory.
     const unsigned items_max = flags & PROTOCOL_FLAG_DIRECTORIES_ONLY ? 0 : s_below (8);
-    SAY ("['%s' %u %u 0 %s]", top, flags, items_max,
-         afters[s_below (sizeof afters / sizeof *afters)]);
+    SAY ("['%s' %u %u 0 %s %s]", top, flags, items_max,
+         afters[s_below (sizeof afters / sizeof *afters)], across);
     return PROTOCOL_LIST;
 }
 
@@ -126,7 +129,7 @@ static void s_branch (unsigned count, unsigned depth, bool only_reads)
             s_transaction (depth + 1, only_reads);
             SAY (">");
         } else if (kind == 2 && depth < 2 && s_only >= 4) {
-            operation = s_list ();
+            operation = s_list ("");
         } else {
             operation = kind == 1 && !only_reads ? s_batch () : s_single (only_reads);
         }
@@ -159,7 +162,7 @@ static void s_transaction (unsigned depth, bool only_reads)
 
 static cross_call_t *s_new_call (cross_world_t *world)
 {
-    const unsigned kind = s_below (10);
+    const unsigned kind = s_below (12);
     uint16_t operation = PROTOCOL_TRANSACTION;
     dt_buffer_clear (&s_text);
     s_only = s_below (16);
@@ -167,6 +170,8 @@ static cross_call_t *s_new_call (cross_world_t *world)
         operation = s_single (false);
     } else if (kind < 5) {
         operation = s_batch ();
+    } else if (kind >= 10) {
+        operation = s_list ("true");
     } else {
         s_transaction (0, kind == 5);
     }
@@ -179,19 +184,42 @@ static bool s_writes (const cross_call_t *call)
     return dtkv_operation_writes (call->operation, call->body.data, call->body.bytes);
 }
 
+// Without the groups that a list names at its end.
+static uint64_t s_digest (const cross_call_t *call, int code, const dt_buffer_t *reply)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (reply->data, reply->bytes);
+    const bool is_page = call->operation == PROTOCOL_LIST && code == 0;
+    for (uint32_t left = is_page ? msgpack_cursor_array (&cursor) - 1 : 1; left > 0; left--) {
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    }
+    return dt_hash64 (reply->data, reply->bytes - msgpack_cursor_left (&cursor), (uint64_t) code);
+}
+
+static int s_ask_twin (const cross_call_t *call)
+{
+    dt_buffer_clear (&s_twin.reply);
+    return dtkv_store_read (s_twin.store, call->operation, call->body.data, call->body.bytes,
+                            &s_twin.reply);
+}
+
+static void s_note_possible (s_expected_t *expected, const cross_call_t *read)
+{
+    const uint64_t digest = s_digest (read, s_ask_twin (read), &s_twin.reply);
+    dt_buffer_append (&expected->possible, &digest, sizeof digest);
+}
+
 static void s_on_effect (cross_world_t *world, cross_call_t *call)
 {
     s_expected_t *expected = &s_expected[call - world->calls];
     dtkv_buffer_set (&s_twin.body, call->body.data, call->body.bytes);
-    if (s_writes (call)) {
-        ck_assert_int_eq (expected->effects++, 0);
-        expected->code = kv_apply (&s_twin, call->operation);
-    } else {
-        dt_buffer_clear (&s_twin.reply);
-        expected->code = dtkv_store_read (s_twin.store, call->operation, call->body.data,
-                                          call->body.bytes, &s_twin.reply);
-    }
+    ck_assert (expected->effects++ == 0 || !s_writes (call));
+    expected->code = s_writes (call) ? kv_apply (&s_twin, call->operation) : s_ask_twin (call);
     dtkv_buffer_set (&expected->reply, s_twin.reply.data, s_twin.reply.bytes);
+    for (size_t i = 0; i < world->calls_count; i++) {
+        if (world->calls[i].is_pending && !s_writes (&world->calls[i])) {
+            s_note_possible (&s_expected[i], &world->calls[i]);
+        }
+    }
 }
 
 static void s_assert_reply (const dt_buffer_t *found, const dt_buffer_t *wanted)
@@ -215,8 +243,19 @@ static bool s_follow (cross_world_t *world, cross_call_t *call)
         return false;
     }
     if (call->code >= DTKV_BUSY || call->code == DTKV_MOVED) {
+        if (!s_writes (call)) {
+            expected->effects = 0;
+            dt_buffer_clear (&expected->possible);
+            s_note_possible (expected, call);
+        }
         cross_world_send (world, 1 + s_below (CROSS_NODES), call);
         return false;
+    }
+    const uint64_t digest = s_digest (call, call->code, &call->reply);
+    if (!s_writes (call) && expected->effects == 0) {
+        ck_assert (
+            memmem (expected->possible.data, expected->possible.bytes, &digest, sizeof digest));
+        return true;
     }
     ck_assert_int_eq (call->code, expected->code);
     s_assert_reply (&call->reply, &expected->reply);
@@ -326,6 +365,7 @@ static void s_end (cross_world_t *world)
     dt_buffer_deinit (&s_text);
     for (size_t i = 0; i < CALLS; i++) {
         dt_buffer_deinit (&s_expected[i].reply);
+        dt_buffer_deinit (&s_expected[i].possible);
     }
 }
 

@@ -62,7 +62,7 @@ static void s_on_own_entries (net_t *self, protocol_frame_t *frame, protocol_req
     net_batch_t batch = {0};
     do {
         if (group) {
-            s_add (self, group, NET_WRITE, request, &batch);
+            s_add (self, group, self->call->only_reads ? NET_READ : NET_WRITE, request, &batch);
         } else {
             net_refuse (self, &s_caller, request->id, DT_ERR_UNKNOWN_GROUP, NULL);
         }

@@ -17,6 +17,7 @@ typedef struct {
     actor_t *from;           // Gets the reply. It is the same actor for all calls.
     uint32_t node_id;        // The node that calls.
     bool is_own;             // That is this node.
+    bool only_reads;         // As in raft_call_t.
     dt_buffer_t frame; // Owned: a frame of the client protocol. Only its first request counts,
                        // unless they are the entries of raft_calls_propose.
 } net_call_t;

@@ -122,6 +122,7 @@ static const s_term_t s_terms[] = {
     {.name = "list-flags", .limit = 7, .added = true},
     {.name = "latencies", .limit = 1, .added = true},
     {.name = "shared", .kind = TERM_BOOL, .added = true},
+    {.name = "across", .kind = TERM_BOOL, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = "goal", .kind = TERM_ANY},
     {.name = "message", .kind = TERM_ANY},

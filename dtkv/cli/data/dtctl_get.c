@@ -287,7 +287,7 @@ static int s_count (dtctl_t *self, dt_bytes_t path, uint32_t flags, const dtctl_
 // The end of a listing: 0 when all was given, else the exit code after complaining.
 static int s_list_end (dt_list_t *list, const char *action, dt_bytes_t path, int code)
 {
-    dtctl_note_parts (action, dt_list_parts (list));
+    dtctl_note_parts (action, client_list_is_joined (list) ? 1 : dt_list_parts (list));
     dt_bytes_t name;
     for (size_t at = 0; (name = client_list_next_key_mount (list, &at)).bytes;) {
         dt_buffer_t shown = {0};
@@ -354,6 +354,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     dt_list_t *list = range->given
                           ? dt_list_range_open (self->client, path, &range->range, &options)
                           : client_list_open (self->client, path, page, &options);
+    client_list_join_groups (list);
     if (flags & DT_META) {
         client_list_describe_mounts (list);
     }
@@ -495,6 +496,7 @@ static int dtctl_tree (dtctl_t *self)
     s_drawing_t drawing = {0};
     dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE);
     dt_list_t *list = client_list_open (self->client, path, 0, &options);
+    client_list_join_groups (list);
     dt_list_item_t item;
     int code = DT_SUCCESS;
     while (rc == 0 && (code = dt_list_next (list, &item)) == DT_SUCCESS) {

@@ -401,6 +401,7 @@ static int s_run (s_export_t *self, dt_bytes_t path)
 {
     dt_call_options_t options = dtctl_call_options (self->dtctl, DT_RECURSIVE);
     dt_list_t *list = client_list_open (self->dtctl->client, path, 0, &options);
+    client_list_join_groups (list);
     dt_list_item_t item;
     int code = DT_SUCCESS;
     int rc = 0;
@@ -436,7 +437,7 @@ static int s_run (s_export_t *self, dt_bytes_t path)
         s_remove_stale (self);
     }
     json_decref (self->stale);
-    dtctl_note_parts ("export", dt_list_parts (list));
+    dtctl_note_parts ("export", client_list_is_joined (list) ? 1 : dt_list_parts (list));
     dt_list_close (&list);
     return rc;
 }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
@@ -193,6 +194,12 @@ int dt_client_put_async (dt_client_t *self, dt_bytes_t path, dt_bytes_t value,
 int dt_client_list_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
 {
+    return client_list_page_async (self, path, page, false, options, callback, user);
+}
+
+int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
+                            const dt_call_options_t *options, dt_callback_t *callback, void *user)
+{
     static const dt_page_t whole;
     const dt_page_t *from = page ? page : &whole;
     if (!client_bytes_valid (path) || !client_bytes_valid (from->after)) {
@@ -202,12 +209,13 @@ int dt_client_list_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *p
     client_route_call (self, &call, path);
     client_request_t request;
     uint8_t *place;
-    size_t room = 1 + 3 * MSGPACK_HEADER_BYTES_MAX + client_room (path) + client_room (from->after);
+    size_t room = 2 + 3 * MSGPACK_HEADER_BYTES_MAX + client_room (path) + client_room (from->after);
     int rc = client_request_begin (&request, self, &call, room, &place);
     if (rc) {
         return rc;
     }
-    place = msgpack_put_array (place, from->after.bytes                    ? 5
+    place = msgpack_put_array (place, crosses                              ? 6
+                                      : from->after.bytes                  ? 5
                                       : from->items_max || from->bytes_max ? 4
                                                                            : 2);
     uint8_t count = place[-1] & 0x0f;
@@ -219,6 +227,9 @@ int dt_client_list_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *p
     }
     if (count > 4) {
         place = client_put_bytes (place, from->after);
+    }
+    if (crosses) {
+        *place++ = 0xc3; // true
     }
     client_request_end (&request, &call, place);
     return 0;

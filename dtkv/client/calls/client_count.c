@@ -1,8 +1,9 @@
 // dt_client_list, which adds the mounted subtrees to a recursive count.
 //
-// The node says how many of them its count lacks. If the walk then finds another number, a subtree has
-// changed groups in between, and would be counted twice or not at all. The count then begins again.
+// A node that cannot add them itself says how many of them its count lacks. If the walk then finds another number,
+// a subtree has changed groups in between, and would be counted twice or not at all. The count then begins again.
 
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/request/client_route.h"
@@ -17,11 +18,36 @@ typedef struct {
     uint64_t uncounted; // Mounted subtrees.
 } s_count_t;
 
-// One request, so that a count does not include the mounted subtrees.
-static int s_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
+static int s_list_page (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
                         const dt_call_options_t *options, dt_result_t **result_p)
 {
-    WAIT_FOR (self, result_p, dt_client_list_async, path, page, options);
+    WAIT_FOR (self, result_p, client_list_page_async, path, page, crosses, options);
+}
+
+msgpack_cursor_t client_list_groups (const dt_result_t *page)
+{
+    msgpack_cursor_t cursor = client_cursor_of (page);
+    (void) client_cursor_enter (&cursor, 5);
+    for (int i = 0; i < 4; i++) {
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    }
+    const msgpack_slice_t groups = msgpack_cursor_object (&cursor, 1);
+    msgpack_cursor_init (&cursor, groups.data, groups.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    return cursor;
+}
+
+// An older node refuses the request, or answers for its own group.
+int client_list_across (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
+                        const dt_call_options_t *options, dt_result_t **result_p)
+{
+    const int code = s_list_page (self, path, page, true, options, result_p);
+    if (code == DT_MOUNT_POINT || code == DT_CLIENT_REQ_ERROR ||
+        (code == DT_SUCCESS && client_list_groups (*result_p).rc != 0)) {
+        dt_result_free (result_p);
+        return DT_MOUNT_POINT;
+    }
+    return code;
 }
 
 // A count of directories has pages. The mounted subtrees are added to the last one.
@@ -102,12 +128,16 @@ int dt_client_list (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
     const uint32_t counts_all = DT_COUNT_ONLY | DT_RECURSIVE;
     if (!options || (options->flags & counts_all) != counts_all ||
         !client_route_crosses (self, options)) {
-        return s_list_page (self, path, page, options, result_p);
+        return s_list_page (self, path, page, false, options, result_p);
     }
     dt_result_t *result = NULL;
+    int code = client_list_across (self, path, page, options, &result);
+    if (code != DT_MOUNT_POINT) {
+        return client_return_result (code, &result, result_p);
+    }
     for (int attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
         bool is_steady = true;
-        int code = s_list_page (self, path, page, options, &result);
+        code = s_list_page (self, path, page, false, options, &result);
         code = code ? code : s_complete (self, path, *options, &result, &is_steady);
         if (is_steady) {
             return client_return_result (code, &result, result_p);

@@ -1,5 +1,6 @@
 // A cursor over a directory, page by page; over a subtree also through its mount points, each by a
-// cursor of its own in the group behind it. Paths grow with each, so they end.
+// cursor of its own in the group behind it. Paths grow with each, so they end. That is needed only
+// if the node cannot join the groups' pages itself.
 //
 // A subtree may change groups between two pages. If it leaves, the next page skips its remaining
 // keys, so the mount points are read again, and the listing continues behind the new one. If it comes
@@ -44,6 +45,8 @@ struct dt_list {
     size_t mount_bytes;     // of that, the mount point's
     dt_list_t *below;       // what is behind it; NULL: none is entered
     dt_buffer_t groups;     // read from, each once, 4 bytes
+    bool is_joined;         // The pages come from client_list_across.
+    bool is_one_moment;     // The first of those was also the last.
     bool passes_keys;       // It comes from client_list_open.
     uint32_t patience_ms;   // For describing the next mount point; 0: that is not done.
     uint32_t undescribed;   // The mount points whose groups have not answered.
@@ -66,6 +69,7 @@ dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_ite
     self->items_max = page_items_max;
     self->left_ms = DT_LEFT_UNKNOWN;
     client_list_describe_mounts (self);
+    client_list_join_groups (self);
     return self;
 }
 
@@ -74,6 +78,7 @@ dt_list_t *client_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page
 {
     dt_list_t *self = dt_list_open (client, path, page_items_max, options);
     self->passes_keys = true;
+    self->is_joined = false;
     self->patience_ms = 0;
     return self;
 }
@@ -96,6 +101,7 @@ dt_list_t *dt_list_range_open (dt_client_t *client, dt_bytes_t path, const dt_ra
     dt_list_t *self = dt_list_open (client, path, range->items_max, options);
     self->options.flags &= ~(uint32_t) DT_RECURSIVE;
     self->ranged = true;
+    self->is_joined = false;
     self->range = *range;
     size_t to_bytes = range->to_end ? 0 : range->to.bytes;
     dt_buffer_append (&self->bounds, range->from.data, range->from.bytes);
@@ -122,7 +128,22 @@ static int s_fetch_range (dt_list_t *self, dt_result_t **result_p)
 static bool s_enters_mounts (const dt_list_t *self)
 {
     return (self->options.flags & DT_RECURSIVE) && !(self->options.flags & DT_MOUNTS_ONLY) &&
-           client_route_crosses (self->client, &self->options);
+           client_route_crosses (self->client, &self->options) && !self->is_joined;
+}
+
+void client_list_join_groups (dt_list_t *self)
+{
+    self->is_joined |= s_enters_mounts (self);
+}
+
+bool client_list_is_joined (const dt_list_t *self)
+{
+    return self->is_joined;
+}
+
+bool client_list_is_one_moment (const dt_list_t *self)
+{
+    return self->is_one_moment;
 }
 
 // Add the present mount points to those that are known. One that has gone does no harm.
@@ -191,6 +212,7 @@ static void s_enter (dt_list_t *self, dt_bytes_t mount)
     self->below =
         dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
     self->below->passes_keys = self->passes_keys;
+    self->below->is_joined = false;
     self->below->pauses = self->pauses;
     self->below->patience_ms = self->patience_ms;
     dt_buffer_deinit (&path);
@@ -260,10 +282,14 @@ static int s_fetch (dt_list_t *self)
     if (code != DT_SUCCESS) {
         return code;
     }
-    code = self->ranged
-               ? s_fetch_range (self, &result)
-               : dt_client_list (self->client, dt_bytes (self->path.data, self->path.bytes), &page,
-                                 &self->options, &result);
+    const dt_bytes_t path = dt_bytes (self->path.data, self->path.bytes);
+    code = self->ranged      ? s_fetch_range (self, &result)
+           : self->is_joined ? client_list_across (self->client, path, &page, &self->options, &result)
+                             : dt_client_list (self->client, path, &page, &self->options, &result);
+    if (self->is_joined && code == DT_MOUNT_POINT) {
+        self->is_joined = false;
+        return s_fetch (self);
+    }
     dt_iterator_t iterator;
     dt_bytes_t after;
     if (code == DT_SUCCESS && !dt_result_list (result, &iterator, &after, NULL)) {
@@ -284,8 +310,12 @@ static int s_fetch (dt_list_t *self)
     self->page = result;
     self->iterator = iterator;
     self->after = after;
+    self->is_one_moment = self->is_joined && !self->started && after.bytes == 0;
     self->started = true;
     s_note_group (self, &result->group);
+    for (msgpack_cursor_t groups = client_list_groups (result); msgpack_cursor_left (&groups) > 0;) {
+        s_note_group (self, &(uint32_t){(uint32_t) msgpack_cursor_uint (&groups)});
+    }
     return DT_SUCCESS;
 }
 
@@ -373,7 +403,8 @@ static bool s_next_of_page (dt_list_t *self, dt_list_item_t *item)
         if (s_is_listed (self, item->name)) {
             continue;
         }
-        if (item->has_node && self->patience_ms && !self->range.index && s_is_mount (self, item)) {
+        if (item->has_node && self->patience_ms && !self->range.index && !self->is_joined &&
+            s_is_mount (self, item)) {
             s_describe (self, item);
         }
         if (s_enters_mounts (self) && s_is_mount (self, item)) {

@@ -5,6 +5,19 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/client/dt_client.h"
+#include "transport/protocol/msgpack_cursor.h"
+
+// As dt_client_list_async. `crosses`: the node is asked to include the mounted subtrees.
+int client_list_page_async (dt_client_t *self, dt_bytes_t path, const dt_page_t *page, bool crosses,
+                            const dt_call_options_t *options, dt_callback_t *callback, void *user);
+
+// A page or a count of a whole subtree, which is of one moment in all groups. DT_MOUNT_POINT, without a result:
+// the node cannot give that, so the caller has to ask each group.
+int client_list_across (dt_client_t *self, dt_bytes_t path, const dt_page_t *page,
+                        const dt_call_options_t *options, dt_result_t **result_p);
+
+// The groups of such a page: a cursor at the first id. It has failed if the page is of another kind.
+msgpack_cursor_t client_list_groups (const dt_result_t *page);
 
 // Like dt_list_open, but a mount point that leads to a key is listed as an empty directory instead of failing
 // with DT_PARENT_NOT_DIR. The caller must read the key itself, name it, or need nothing behind mount points.
@@ -17,6 +30,13 @@ dt_bytes_t client_list_next_key_mount (const dt_list_t *self, size_t *at);
 
 // Unlike dt_list_open, that list shows a mount point's own flags and metadata, unless this is called.
 void client_list_describe_mounts (dt_list_t *self);
+
+// Unlike dt_list_open, that list reads each group by itself, unless this is called.
+void client_list_join_groups (dt_list_t *self);
+
+// Whether all pages so far have come from client_list_across; and whether there is only one such page.
+bool client_list_is_joined (const dt_list_t *self);
+bool client_list_is_one_moment (const dt_list_t *self);
 
 // How many mount points have kept their own flags and metadata, because their groups did not answer.
 uint32_t client_list_undescribed (const dt_list_t *self);

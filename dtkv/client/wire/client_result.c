@@ -232,7 +232,7 @@ bool client_list_item_next (dt_iterator_t *iterator, dt_list_item_t *item, uint6
     }
     // To an application, a mount point that leads to a group is a directory.
     dt_node_t *node = &item->node;
-    if (node->flags == DT_NODE_MOUNT && node->value.bytes > 0 &&
+    if (node->flags & DT_NODE_MOUNT && node->value.bytes > 0 &&
         *(const char *) node->value.data != '0') {
         node->flags |= DT_NODE_DIRECTORY;
         node->has_value = false;

@@ -173,7 +173,8 @@ static bool s_fill (console_call_t *self, s_query_t *query, s_page_t *page, dt_l
             continue;
         }
         looks++;
-        mounts += client_list_is_at_mount (list) || item.node.flags & DT_NODE_MOUNT;
+        mounts += client_list_is_at_mount (list) ||
+                  (item.node.flags & DT_NODE_MOUNT && !client_list_is_joined (list));
         dt_buffer_append (&query->after, item.name.data, item.name.bytes);
         if (s_matches (self, query, &item, page) && !s_add (self, query, &item, page)) {
             return false;
@@ -224,6 +225,9 @@ static void s_show_page (console_call_t *self, s_query_t *query)
                         query->values && (searches || console_call_is_from_page (self)),
                         query->reveals);
     client_list_describe_mounts (list);
+    if (!searches) { // A search shows what it has found before it meets a group that is down.
+        client_list_join_groups (list);
+    }
     console_search_init (&query->search, query->match);
     client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
     const bool is_read = s_fill (self, query, &page, list);

@@ -89,9 +89,9 @@ bool dtkv_cross_step_read (dtkv_cross_step_t *self, msgpack_slice_t payload)
 {
     *self = (dtkv_cross_step_t){0};
     return s_read (self, LAYOUT (dtkv_cross_step_t, body), payload) && self->kind > 0 &&
-           self->kind < DTKV_CROSS_KINDS && self->needs <= RAFT_ROOM_NONE &&
-           (self->home | self->node | self->round) <= UINT32_MAX && self->operation <= UINT8_MAX &&
-           self->stamp <= INT64_MAX;
+           (self->kind < DTKV_CROSS_KINDS || dtkv_cross_only_reads (self->kind)) &&
+           self->needs <= RAFT_ROOM_NONE && (self->home | self->node | self->round) <= UINT32_MAX &&
+           self->operation <= UINT8_MAX && self->stamp <= INT64_MAX;
 }
 
 void dtkv_verdict_write (const dtkv_verdict_t *self, dt_buffer_t *out)

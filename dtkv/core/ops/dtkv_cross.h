@@ -27,7 +27,23 @@ typedef enum {
     DTKV_CROSS_DESCRIBE = 9, // In the home: put the sessions that `body` names into `list`.
     DTKV_CROSS_SURVEY = 10,  // Follow a request about a session (dtkv_store_sessions.c).
     DTKV_CROSS_KINDS,
+
+    // These two never enter a log (ADR 0113). Their verdict is BLOCKED if a write holds one of the paths.
+    // READ carries out `body`, and votes. For a list, `findings` is its directory, and `list` has the
+    // mount points from the start of its page on.
+    DTKV_CROSS_READ = 64,
+    DTKV_CROSS_CHECK = 65, // Also BLOCKED if that may have changed, unless `ticket` still holds it.
 } dtkv_cross_kind_t;
+
+static inline bool dtkv_cross_only_reads (uint64_t kind)
+{
+    return kind == DTKV_CROSS_READ || kind == DTKV_CROSS_CHECK;
+}
+
+enum {
+    DTKV_CROSS_SHORT_BYTES = 16 * 1024,
+    DTKV_CROSS_PAGE_MOUNTS_MAX = 1000, // In a page or a count. A verdict lists one more.
+};
 
 // The flags of a step.
 enum {
@@ -40,6 +56,8 @@ enum {
     DTKV_CROSS_STRICT = 64,          // A quota's refusal is final. See dtkv_meters.h.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
+    DTKV_CROSS_SHORT =
+        1 << 16, // READ: a reply above DTKV_CROSS_SHORT_BYTES is the verdict EXCEEDS.
 
     // For a SURVEY of session_close (dtkv_store_closing.h).
     DTKV_CROSS_CHECKS = 1 << 13, // Only check that the principal may write the keys of the guests.
@@ -61,7 +79,7 @@ typedef struct {
     uint64_t least_index; // The group's indexes continue above it, because it takes over paths.
     uint64_t stamp, decided_index; // COMMIT: as in the home's verdict.
     msgpack_slice_t body;
-    msgpack_slice_t places;    // DECIDE: as in dtkv_split_t.
+    msgpack_slice_t places;    // DECIDE: as in dtkv_split_t. A read in the home: the others' paths.
     msgpack_slice_t votes;     // DECIDE: those of the other groups, in the order of their parts.
     msgpack_slice_t routes;    // As in dtkv_spread_t, if that is used,
     msgpack_slice_t findings;  // and for DECIDE,
@@ -70,6 +88,7 @@ typedef struct {
     msgpack_slice_t tie;       // COMMIT: as in the home's verdict.
     msgpack_slice_t readings;  // A strict PREPARE: those of the other parts.
     msgpack_slice_t forgotten; // A run of the ids of transactions that all groups have finished.
+    msgpack_slice_t seen;      // CHECK: as in the verdict on READ.
 } dtkv_cross_step_t;
 
 // What a group has found when it tried its part out.
@@ -117,6 +136,7 @@ typedef struct {
     msgpack_slice_t
         vote; // After DECIDE, the home's own, if the coordinator has to join the replies.
     msgpack_slice_t reply;
+    msgpack_slice_t seen; // After READ: the replica's dtkv_read_state_t.
 } dtkv_verdict_t;
 
 // Reading returns false if the bytes are malformed. The slices point into them.

@@ -4,6 +4,7 @@
 
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/ops/dtkv_reach.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -64,19 +65,21 @@ static bool s_is_directory (const dtkv_view_t *view, const dtkv_node_t *node)
             (s_is_alone (view) || view->tree->has_shares));
 }
 
+// How many mount points below a path lead to a group.
+static uint64_t s_mounted (const dtkv_view_t *view, const dtkv_path_t *top)
+{
+    return dtkv_by_path_below (&view->tree->mounts.items, top->data, top->bytes).of[DTKV_MOUNT_LEADS];
+}
+
 // How many mounted subtrees a client has to add to a count.
 static uint64_t s_uncounted (const dtkv_view_t *view, const dtkv_request_t *request)
 {
     const uint32_t counts_all = PROTOCOL_FLAG_COUNT_ONLY | PROTOCOL_FLAG_RECURSIVE;
-    const dt_ranked_t *mounts = &view->tree->mounts.items;
-    const dtkv_path_t *top = &request->path;
     if ((request->flags & (counts_all | PROTOCOL_FLAG_MOUNTS_ONLY)) != counts_all ||
         view->tree->mounts.count == 0 || !s_is_alone (view)) {
         return 0;
     }
-    return dt_ranked_range (mounts, dtkv_by_path_through (mounts, top->data, top->bytes, NULL),
-                            dtkv_by_path_end (mounts, top->data, top->bytes))
-        .of[DTKV_MOUNT_LEADS];
+    return s_mounted (view, &request->path);
 }
 
 // Look at a node, and add it if it is of the kind asked for. False: the page ends before it.
@@ -233,6 +236,14 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
             dtkv_decoder_refuse (decoder, DTKV_INVALID_CURSOR);
         }
     }
+    // Released nodes pass over this element in their logs, so nothing in its place may be an error.
+    msgpack_cursor_t ahead = decoder->cursor;
+    const bool crosses = decoder->left > 0 && msgpack_cursor_bool (&ahead);
+    if (decoder->left > 0 && ahead.rc == 0) {
+        request->crosses_mounts = crosses && dtkv_reach_lists_subtree (PROTOCOL_LIST, request->flags);
+        decoder->cursor = ahead;
+        decoder->left--;
+    }
     if (request->flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY)) {
         request->rights = PROTOCOL_RIGHT_LIST;
     }
@@ -247,7 +258,11 @@ int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
         return node ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND;
     }
     const uint64_t uncounted = s_uncounted (view, request);
-    msgpack_write_array (reply, uncounted ? 4 : 3);
+    const bool crosses = request->crosses_mounts && s_is_alone (view);
+    if (crosses && s_mounted (view, &request->path) > 0) {
+        return dtkv_answer_nil (reply, DTKV_MOUNT_POINT);
+    }
+    msgpack_write_array (reply, crosses ? 5 : uncounted ? 4 : 3);
     // How many directories or mount points there are nobody keeps: they are counted.
     if ((flags & PROTOCOL_FLAG_COUNT_ONLY) &&
         !(flags & (PROTOCOL_FLAG_DIRECTORIES_ONLY | PROTOCOL_FLAG_MOUNTS_ONLY))) {
@@ -255,8 +270,11 @@ int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
     } else {
         s_page (view, request, dtkv_node_directory (node), reply);
     }
-    if (uncounted) {
+    if (uncounted || crosses) {
         msgpack_write_uint (reply, uncounted);
+    }
+    if (crosses) {
+        msgpack_write_array (reply, 0); // No other group has a part in it.
     }
     return DTKV_SUCCESS;
 }

@@ -99,12 +99,12 @@ static void s_add (void *context, const dtkv_place_t *place)
     *slot |= (hash & ~(uint64_t) READS_MASK) | s_reads_of (place);
 }
 
-void dtkv_read_set_init (dtkv_read_set_t *self, const dtkv_request_t *request,
+void dtkv_read_set_init (dtkv_read_set_t *self, uint16_t operation, const dtkv_request_t *request,
                          const dtkv_limits_t *limits, uint64_t seed)
 {
     *self = (dtkv_read_set_t){.seed = seed};
     s_grow (self);
-    dtkv_visit (PROTOCOL_TRANSACTION, request, limits, s_add, self);
+    dtkv_visit (operation, request, limits, s_add, self);
 }
 
 void dtkv_read_set_deinit (dtkv_read_set_t *self)

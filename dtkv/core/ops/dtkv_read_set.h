@@ -1,4 +1,4 @@
-// dtkv_read_set - which changes of the tree could change the answer to a transaction that only reads.
+// dtkv_read_set - which changes of the tree could change the answer to a request that only reads.
 //
 // It errs on the safe side. It covers both branches, and all children of a directory if the transaction
 // reads some of them. It keeps hashes of paths, so two paths may be mistaken for each other.
@@ -16,8 +16,8 @@ typedef struct {
     uint64_t seed;     // Of the hashes.
 } dtkv_read_set_t;
 
-// Collect what a decoded transaction reads. Clients must not know the seed.
-void dtkv_read_set_init (dtkv_read_set_t *self, const dtkv_request_t *request,
+// Collect what a decoded request reads. Clients must not know the seed.
+void dtkv_read_set_init (dtkv_read_set_t *self, uint16_t operation, const dtkv_request_t *request,
                          const dtkv_limits_t *limits, uint64_t seed);
 void dtkv_read_set_deinit (dtkv_read_set_t *self);
 

@@ -138,6 +138,7 @@ typedef struct {
     msgpack_slice_t after;         // The path behind which that page begins; no bytes: none.
     union {                        // By the operation's family.
         bool has_values;           // A batch, whose items are [ path, value ].
+        bool crosses_mounts;       // list
         bool stops_tracking;       // track
         dtkv_key_request_t key;
         dtkv_cas_request_t cas;

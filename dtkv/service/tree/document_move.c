@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_level.h"
+#include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/cluster/admin_level.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_marks.h"
@@ -49,7 +50,7 @@ static int s_copy_node (s_attempt_t *self, dt_bytes_t name, const dt_node_t *nod
 
 static int s_copy_children (s_attempt_t *self, dt_bytes_t top);
 
-// Each mounted directory is read at a moment of its own. Paths grow with each, so the recursion ends.
+// For a mounted directory that the node has not listed. Paths grow with each, so the recursion ends.
 static int s_copy_mounted (s_attempt_t *self, dt_bytes_t name)
 {
     document_move_t *move = self->move;
@@ -75,9 +76,11 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
     dt_bytes_t next;
     uint64_t count;
     dt_result_free (&move->result);
-    int code =
-        dt_client_list (move->caller->client, document_whole_path (&self->path, move->from, top),
-                        &page, &options, &move->result);
+    dt_client_t *client = move->caller->client;
+    const dt_bytes_t path = document_whole_path (&self->path, move->from, top);
+    int code = client_list_across (client, path, &page, &options, &move->result);
+    const bool is_joined = code != DT_MOUNT_POINT;
+    code = is_joined ? code : dt_client_list (client, path, &page, &options, &move->result);
     if (code != DT_SUCCESS || !dt_result_list (move->result, &items, &next, &count)) {
         return code ? code : DT_MALFORMED;
     }
@@ -96,6 +99,9 @@ static int s_copy_children (s_attempt_t *self, dt_bytes_t top)
     move->result = NULL;
     for (dt_list_item_t item; code == DT_SUCCESS && dt_list_item_next (&items, &item);) {
         const dt_bytes_t name = document_whole_path (&buffer, top, item.name);
+        if (is_joined && item.node.flags & DT_NODE_DIRECTORY) {
+            item.node.flags &= ~(uint32_t) DT_NODE_MOUNT;
+        }
         code = item.node.flags & DT_NODE_MOUNT ? s_copy_mounted (self, name)
                                                : s_copy_node (self, name, &item.node);
     }

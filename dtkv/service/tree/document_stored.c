@@ -1,4 +1,5 @@
-// Pages with one index show one state. Otherwise the subtree is read until two passes in a row agree
+// One page shows one state, and so do the pages of one group that have one index.
+// Otherwise the subtree is read until two passes in a row agree
 // in all modify indexes and child versions: they then show the state at the moment between them.
 // This needs no history, and works across groups.
 
@@ -106,7 +107,7 @@ static int s_add_top (s_pass_t *self, dt_bytes_t name)
     return rc;
 }
 
-static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
+static int s_add_item (s_pass_t *self, const dt_list_t *list, const dt_list_item_t *item)
 {
     const document_entries_t *entries = &self->stored->entries;
     const document_entry_t *last = &entries->items[entries->count - 1];
@@ -117,7 +118,7 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
     if (!(item->node.flags & DT_NODE_MOUNT)) {
         return s_add (self, item->name, &item->node);
     }
-    self->is_mixed = true;
+    self->is_mixed |= !client_list_is_one_moment (list);
     if (self->for_patch && !self->stored->has_mounts &&
         !document_node_keeps_types (self->caller, self->stored->group)) {
         return s_refuse (self, item->name, SERVICE_IN_THE_WAY,
@@ -126,13 +127,19 @@ static int s_add_item (s_pass_t *self, const dt_list_item_t *item)
                          "directories beside it");
     }
     self->stored->has_mounts = true;
-    return s_add_top (self, item->name);
+    // A mount point that leads nowhere has its own metadata.
+    if (!client_list_is_joined (list) || !(item->node.flags & DT_NODE_DIRECTORY)) {
+        return s_add_top (self, item->name);
+    }
+    return s_add (self, item->name,
+                  &(dt_node_t){.flags = item->node.flags, .meta = item->node.meta});
 }
 
 static int s_list (s_pass_t *self)
 {
     const dt_call_options_t options = self->caller->options (self->caller, DT_RECURSIVE | DT_META);
     dt_list_t *list = client_list_open (self->caller->client, self->path, 0, &options);
+    client_list_join_groups (list);
     dt_list_item_t item;
     uint64_t first_index = 0;
     int code = DT_SUCCESS, rc = 0;
@@ -144,7 +151,7 @@ static int s_list (s_pass_t *self)
             self->is_mixed |= page->index != first_index;
         }
         if (code == DT_SUCCESS) {
-            rc = s_add_item (self, &item);
+            rc = s_add_item (self, list, &item);
         } else if (!dt_list_done (list)) {
             rc = self->caller->fail (self->caller, self->path, code,
                                      page && page->code == code ? page : NULL);

@@ -347,7 +347,35 @@ export class Store extends WithMethods {
   }
 
   /**
-   * The items of a subtree, and behind each mount point what lives in its group.
+   * A page or a count that includes the mounted subtrees, at one moment. It is undefined if the node cannot give that.
+   * @param {Path} path @param {ListOptions & { count?: boolean }} options @param {Uint8Array} [after]
+   */
+  async #acrossGroups(path, options, after) {
+    const make = (/** @type {any} */ own) => {
+      const { read, ...operation } = op.list(path, own, after);
+      /** @type {Operation<ReturnType<typeof read> | undefined>['read']} */
+      const ifJoined = (body, ...rest) => (body.length < 5 ? undefined : read(body, ...rest));
+      return { ...operation, body: [...operation.body, true], read: ifJoined };
+    };
+    try {
+      return await this.#run(make, [options], 0);
+    } catch (/** @type {any} */ error) {
+      if (![codes.CLIENT_REQ_ERROR, codes.MOUNT_POINT].includes(error?.number)) throw error;
+    }
+  }
+
+  /** The items of a subtree. @param {Path} path @param {ListOptions} options */
+  async *#descendants(path, options) {
+    for (let /** @type {Uint8Array | null | undefined} */ after; after !== null;) {
+      const page = await this.#acrossGroups(path, options, after);
+      if (!page) return yield* this.#subtree(path, options, toText(after ?? ''));
+      yield* unlessAborted(page.items, options.signal);
+      after = page.next;
+    }
+  }
+
+  /**
+   * The same, but each group is asked by itself.
    *
    * A subtree may change groups between two pages. If it leaves, the next page skips its remaining keys, so the mount
    * points are read again. If it comes back, the next page repeats its keys, which are dropped.
@@ -402,7 +430,7 @@ export class Store extends WithMethods {
     let { limit: left = Infinity } = options;
     if (left === 0) return;
     for await (const item of options.recursive
-      ? this.#subtree(path, options)
+      ? this.#descendants(path, options)
       : this.#children(path, options)) {
       yield item;
       if (--left === 0) return;
@@ -413,7 +441,9 @@ export class Store extends WithMethods {
   async count(path) {
     const options = optionsAt(arguments, 1);
     checkOptions('count', ownOptions(options), LISTING);
-    return this.#count(path, options);
+    const whole =
+      options.recursive && (await this.#acrossGroups(path, { ...options, count: true }));
+    return whole ? whole.count : this.#count(path, options);
   }
 
   /**

@@ -6,14 +6,16 @@ from . import operations as do
 from .codes import BUSY, NOT_FOUND, PARENT_NOT_DIR
 from .engine import Engine, Options
 from .errors import error_of
-from .listing import mounts_below
+from .listing import across_groups, mounts_below
 from .names import Path
 from .operations import LIST, Range, Request
 
 ATTEMPTS = 5
 
 
-async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted: bool) -> int:
+async def _count_tree(
+    engine: Engine, options: Options, path: bytes, is_mounted: bool
+) -> int:
     """The node says how many mounted subtrees its count lacks. If there are more or fewer, one has just moved."""
     request = Request(
         LIST,
@@ -47,7 +49,12 @@ async def count(
     recursive: count the whole subtree, also behind mount points.
     within, at: as for `list`.
     """
-    request = do.count(path, recursive=recursive, within=within, at=at)  # checks the arguments
+    request = do.count(
+        path, recursive=recursive, within=within, at=at
+    )  # checks the arguments
     if recursive:
-        return await _count_tree(engine, options, do.to_path(path), False)
+        total = await engine.do(across_groups(request), options)
+        if total is None:
+            total = await _count_tree(engine, options, do.to_path(path), False)
+        return total
     return await engine.do(request, options)

@@ -1,8 +1,8 @@
 """A directory page by page, across mount points. Pure.
 
-A subtree may change groups between two pages. If it leaves, the next page skips its remaining keys, so the mount points
-are read again, and the listing continues behind the new one. If it comes back, the next page repeats its keys, which
-are dropped.
+If the node cannot join the groups' pages, each group is listed by itself. A subtree may then change groups between two
+pages. If it leaves, the next page skips its remaining keys, so the mount points are read again, and the listing
+continues behind the new one. If it comes back, the next page repeats its keys, which are dropped.
 """
 
 from collections import deque
@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any, Deque, List, NamedTuple, Optional, Set, T
 
 from . import operations as do
 from .arguments import to_number
-from .codes import DENIED, NOT_FOUND, PARENT_NOT_DIR
+from .codes import CLIENT_REQ_ERROR, DENIED, MOUNT_POINT, NOT_FOUND, PARENT_NOT_DIR
 from .errors import DongtingError
 from .kernel import log
 from .names import Path
-from .operations import Node, Page, Range, Request, to_path, to_value
+from .operations import Node, Page, Range, Request, T, to_path, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
@@ -28,7 +28,9 @@ class Position(NamedTuple):
 
     path: bytes
     after: Optional[bytes] = None
-    entered: bytes = b""  # the path of the last mount point whose subtree has been listed
+    entered: bytes = (
+        b""  # the path of the last mount point whose subtree has been listed
+    )
 
     def join(self, name: bytes) -> bytes:
         return self.path + b"." + name if self.path else name
@@ -49,6 +51,20 @@ def page_below(operation: int, body: List[Any]) -> Request[Any]:
         lambda reply: (*(([], None) if reply.code else reply.body[:2]), reply.at),
         places=body[:1],
         good=(0, NOT_FOUND, PARENT_NOT_DIR),
+        reads=True,
+    )
+
+
+def across_groups(request: Request[T]) -> Request[Optional[T]]:
+    """A recursive list or count that includes the mounted subtrees, at one moment. None: the node cannot do that."""
+    return Request(
+        do.LIST,
+        [*(request.body or ()), True],
+        lambda reply: None
+        if reply.code or len(reply.body) < 5
+        else request.read(reply),
+        places=request.places,
+        good=(0, CLIENT_REQ_ERROR, MOUNT_POINT),
         reads=True,
     )
 
@@ -109,6 +125,7 @@ class Listing:
         self._engine = engine
         self._options = options
         self._recursive, self._values, self._meta = recursive, values, meta
+        self._is_joined = recursive  # the node includes the mounted subtrees
         self._patience = 0.0 if at else DESCRIBE_S
         self._wanted = None if limit is None else to_number("limit", limit)  # still
         self._mounts: Set[bytes] = set()  # one that has gone does no harm
@@ -123,30 +140,53 @@ class Listing:
         """
         while self._left and not self.nodes and self._wanted != 0:
             position = self._left[-1]
+            if self._is_joined:
+                await self._fetch_joined(position)
+                continue
             path, after, _ = position
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
             request = self._page(path, after=after, limit=self._wanted or 0)
             got = await self._engine.do(request, self._options_for(path))
             if after is None and self._values:
-                self._mounts_as_of = (path, got.at)  # the nodes of a first page say it themselves
+                self._mounts_as_of = (
+                    path,
+                    got.at,
+                )  # the nodes of a first page say it themselves
             if self._recursive and self._mounts_as_of != (path, got.at):
                 await self._find_mounts(path)
             await self._describe_mounts(position, got.nodes)
-            if self._wanted == 0 or not self._left or self._left[-1] is not position:
-                continue  # another caller fetched this page meanwhile, or the listing was closed
+            if not self._is_at(position):
+                continue
             self._left.pop()
             if self._recursive and self._enter_departed(position):
                 continue
-            nodes = self._up_to_a_mount(position, got)
-            if self._wanted:
-                self._wanted -= len(nodes)
-            self.nodes.extend(nodes)
+            self._take(self._up_to_a_mount(position, got))
         return bool(self.nodes or (self._left and self._wanted != 0))
 
     def close(self) -> None:
         self._wanted = 0
         self.nodes.clear()
+
+    def _is_at(self, position: Position) -> bool:
+        """False if another caller has fetched this page meanwhile, or the listing was closed."""
+        return self._wanted != 0 and bool(self._left) and self._left[-1] is position
+
+    def _take(self, nodes: List[Node]) -> None:
+        if self._wanted:
+            self._wanted -= len(nodes)
+        self.nodes.extend(nodes)
+
+    async def _fetch_joined(self, position: Position) -> None:
+        request = self._page(self._top, after=position.after, limit=self._wanted or 0)
+        got = await self._engine.do(across_groups(request), self._options)
+        if got is None:
+            self._is_joined = False
+        elif self._is_at(position):
+            self._left = (
+                [] if got.after is None else [Position(self._top, to_value(got.after))]
+            )
+            self._take(got.nodes)
 
     def _options_for(self, path: bytes) -> "Options":
         return self._options if path == self._top else self._options.elsewhere()
@@ -160,8 +200,14 @@ class Listing:
     async def _describe_mounts(self, position: Position, nodes: List[Node]) -> None:
         """Give mount points the flags and metadata of the directories or topics that they lead to."""
         for number, node in enumerate(nodes):
-            if node.is_mount and node.is_directory and not position.has_listed(to_path(node.path)):
-                nodes[number] = await self._described(node) if self._patience >= 0.001 else node
+            if (
+                node.is_mount
+                and node.is_directory
+                and not position.has_listed(to_path(node.path))
+            ):
+                nodes[number] = (
+                    await self._described(node) if self._patience >= 0.001 else node
+                )
                 if self._recursive:  # the rest of the page is read again
                     return
 
@@ -173,11 +219,15 @@ class Listing:
         except DongtingError as error:
             if error.code not in (NOT_FOUND, DENIED):
                 self._patience /= 2
-                log.warning("a listing shows only the mount point %r: %r", mount.path, error)
+                log.warning(
+                    "a listing shows only the mount point %r: %r", mount.path, error
+                )
             return mount
         flags = mount.flags | found.flags
         return (
-            (found if self._meta else mount)._replace(flags=flags) if found.is_directory else mount
+            (found if self._meta else mount)._replace(flags=flags)
+            if found.is_directory
+            else mount
         )
 
     def _enter_departed(self, position: Position) -> bool:
@@ -187,7 +237,10 @@ class Listing:
             mount = position.join(b".".join(names[:depth]))
             if mount in self._mounts and not position.has_listed(mount):
                 rest = b".".join(names[depth:]) or None
-                self._left += [position.behind(mount), Position(mount, rest, position.entered)]
+                self._left += [
+                    position.behind(mount),
+                    Position(mount, rest, position.entered),
+                ]
                 return True
         return False
 
@@ -195,7 +248,9 @@ class Listing:
         """The nodes of a page that come next. What is behind a mount point follows, from another group; then the rest."""
         nodes = got.nodes
         if position.entered:
-            nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
+            nodes = [
+                node for node in nodes if not position.has_listed(to_path(node.path))
+            ]
         for number, node in enumerate(nodes if self._recursive else ()):
             leads_on = node.is_mount and node.is_directory
             if leads_on or (self._mounts and to_path(node.path) in self._mounts):
