@@ -366,6 +366,13 @@ static void s_advance (cross_coordinator_t *self, cross_transaction_t *transacti
         s_prepare (self, transaction, next);
         return;
     }
+    // A group that seems to be dead goes first, so that no paths are held while the request waits for it.
+    for (size_t at = 1; at < transaction->count; at++) {
+        if (parts[at].state == NEW && self->port.is_silent (self->port.argument, parts[at].group)) {
+            s_prepare (self, transaction, at);
+            return;
+        }
+    }
     bool is_ready = true;
     const bool needs_home = is_spread && transaction->is_ordered; // For its findings and failures.
     for (size_t at = needs_home ? 0 : 1; at < transaction->count; at++) {

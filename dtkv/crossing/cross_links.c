@@ -281,11 +281,22 @@ static void s_start (s_link_t *link)
     }
 }
 
+static uint64_t s_key (uint32_t group, bool only_reads)
+{
+    return 2 * (uint64_t) group + only_reads;
+}
+
+bool cross_links_is_silent (const cross_links_t *self, uint32_t group)
+{
+    const s_link_t *link = dt_by_id_find (&self->links, s_key (group, false));
+    return link && link->timeouts > 0;
+}
+
 void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_step_t *step,
                        cross_heard_fn *fn, void *argument)
 {
     const bool only_reads = dtkv_cross_only_reads (step->kind);
-    const uint64_t key = 2 * (uint64_t) group + only_reads;
+    const uint64_t key = s_key (group, only_reads);
     s_link_t *link = dt_by_id_find (&self->links, key);
     if (!link) {
         link = dt_malloc (sizeof *link);

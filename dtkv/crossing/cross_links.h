@@ -26,6 +26,9 @@ void cross_links_deinit (cross_links_t *self);
 void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_step_t *step,
                        cross_heard_fn *fn, void *argument);
 
+// As cross_port_t.is_silent.
+bool cross_links_is_silent (const cross_links_t *self, uint32_t group);
+
 // Start fibers for steps that could get none when they were sent. Returns whether any are left.
 bool cross_links_resume (cross_links_t *self);
 

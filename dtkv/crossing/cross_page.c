@@ -29,7 +29,7 @@ struct cross_page {
     s_level_t *level;   // Owned: the lowest.
     uint32_t mounts;    // How many the walk has come to.
     uint64_t counted;   // Without being listed.
-    dt_buffer_t groups; // A run of the groups that have answered, one for each directory,
+    dt_buffer_t groups; // A run of the groups that have answered, one for each mounted directory,
     uint32_t answers;   // and their number.
     dt_buffer_t last;   // The whole path after which the listing continues; or empty.
     dt_buffer_t path;   // Scratch.
@@ -204,8 +204,10 @@ int cross_page_take (cross_page_t *self, const dtkv_verdict_t *verdict)
         return level->above && is_replaced ? DTKV_MOUNT_POINT : (int) vote.code;
     }
     s_open (self, vote.reply, verdict->list);
-    msgpack_write_uint (&self->groups, vote.group);
-    self->answers++;
+    if (level->above) {
+        msgpack_write_uint (&self->groups, vote.group);
+        self->answers++;
+    }
     if (level->is_item && !s_add (self, level->directory.path,
                                   s_describe (level->node, verdict->findings, &self->path))) {
         return DTKV_SUCCESS;

@@ -32,6 +32,8 @@ typedef struct {
     bool (*renew) (void *argument, uint32_t group, const net_request_t *request, uint64_t id);
     // Take back a read whose reply is long. It is added again as CROSS_LONG_READ when there is memory for it.
     void (*postpone) (void *argument, net_requests_t *request);
+    // Whether the latest steps for a group's log have timed out.
+    bool (*is_silent) (void *argument, uint32_t group);
 } cross_port_t;
 
 enum {

@@ -104,6 +104,11 @@ static bool s_is_abandoned (void *argument, uint32_t group)
                     : group_service_is_absent (&self->service, group));
 }
 
+static bool s_is_silent (void *self, uint32_t group)
+{
+    return cross_links_is_silent (&((cross_service_t *) self)->links, group);
+}
+
 static bool s_renew (void *self, uint32_t group, const net_request_t *request, uint64_t id)
 {
     return cross_figures_renew (&((cross_service_t *) self)->figures, group, request, id);
@@ -354,7 +359,8 @@ cross_service_t *cross_service_new (const dt_env_t *env)
     group_service_init (&self->service, env, &options);
     self->service.serve = s_on_pause;
     self->service.request = PROTOCOL_TRANSACTION_PAUSE;
-    self->port = (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew, s_postpone};
+    self->port =
+        (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew, s_postpone, s_is_silent};
     self->figures =
         (cross_figures_t){.service = &self->service, .argument = self, .renewed = s_on_renewed};
     self->links = (cross_links_t){

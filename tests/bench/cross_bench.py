@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Measure transactions over two groups beside the same transactions in one group, on three nodes.
 
-Each transaction increments two counters. Both kinds take turns, and the medians of the turns are printed. Requests go
-through bare sockets without a session, and all counters are checked afterwards.
+Each transaction increments two counters, and each read gets two. Both kinds take turns, and the medians of the turns
+are printed. Requests go through bare sockets without a session, and all counters are checked afterwards.
 """
 
 import argparse
@@ -24,7 +24,7 @@ sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client
 import dongting  # noqa: E402
 import lib  # noqa: E402
 
-INCREMENT, TRANSACTION = 88, 89
+PUT, BATCH_GET, INCREMENT, TRANSACTION = 6, 73, 88, 89
 NEAR, FAR = "top.near", "top.far"  # The second one is mounted.
 Turn = collections.namedtuple("Turn", "rate latency_ms longest_ms processor_us fewest most")
 
@@ -48,18 +48,23 @@ class Bench:
         files = (f for pid in pids for f in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
         return sum(int(file.read_text().split()[0]) for file in files) / 1e3
 
-    def turn(self, other, clients, window, names):
+    def turn(self, other, clients, window, names, reads=False, value=b""):
         """Keep `window` requests in flight on each socket. names(slot) gives a request's two counters."""
         sockets = {self.context.socket(zmq.DEALER): n for n in range(clients)}
         poller, sent, waits, done = zmq.Poller(), {}, [], [0] * clients
-        unpacker = msgpack.Unpacker(strict_map_key=False)
+        unpacker, wanted = msgpack.Unpacker(strict_map_key=False), {}
 
         def request(slot):
             first, second = names(slot)
             paths = f"top.own.{first}", f"{other}.{second}"
-            self.expected.update(paths)
             sent[slot] = time.perf_counter()
+            if reads:
+                wanted[slot] = [[0, [0, b"%d" % self.expected[path]]] for path in paths]
+                return msgpack.packb([slot, BATCH_GET, 1, 60000, [paths]])
+            self.expected.update(paths)
             body = [[], [[INCREMENT, [path, 1]] for path in paths]]
+            if value:
+                body[1].append([PUT, [f"{other}.value{slot}", value]])
             return msgpack.packb([slot, TRANSACTION, 1, 60000, body])
 
         before, start = self.processor_us(), time.perf_counter()
@@ -75,6 +80,7 @@ class Bench:
                 now, slots = time.perf_counter(), []
                 for reply in unpacker:
                     lib.check(reply[1] == 0, f"the transaction has succeeded: {reply}")
+                    lib.check(not reads or reply[3] == wanted[reply[0]], "the values are right")
                     waits.append(1000 * (now - sent.pop(reply[0])))
                     slots.append(reply[0])
                 done[sockets[socket]] += len(slots)
@@ -130,6 +136,9 @@ def main():
     options = parser.parse_args()
     workspace, chance, turns = lib.Workspace(options.build), random.Random(1), options.turns
 
+    def apart(slot):
+        return slot, slot
+
     def hot(_):
         return f"hot{chance.randrange(5)}", f"hot{chance.randrange(5)}"
 
@@ -137,9 +146,14 @@ def main():
         bench = Bench(workspace, options.far_leader, options.seconds)
         print("| work | one group | two groups | ratio | processor time of all nodes for each |")
         print("|---|---|---|---|---|")
-        compare(bench, turns, "one at a time", "latency_ms", "ms", 1, 1, lambda _: (0, 0))
-        compare(bench, turns, "1,000 in flight", "rate", "/s", 4, 250, lambda slot: (slot, slot))
+        compare(bench, turns, "one at a time", "latency_ms", "ms", 1, 1, apart)
+        compare(bench, turns, "1,000 in flight", "rate", "/s", 4, 250, apart)
         far = compare(bench, turns, "100 clients on 10 hot keys", "rate", "/s", 100, 1, hot)
+        for clients in (1, 10):
+            title = f"{100 * clients:,} of 20 KB in flight"
+            compare(bench, turns, title, "rate", "/s", clients, 100, apart, False, bytes(20000))
+        compare(bench, turns, "one read at a time", "latency_ms", "ms", 1, 1, apart, True)
+        compare(bench, turns, "100 reads in flight", "rate", "/s", 4, 25, apart, True)
         bench.check_counters()
         runs = [[bench.watch_ms(directory) for directory in (NEAR, FAR)] for _ in range(turns)]
         one, two = map(statistics.median, zip(*runs))

@@ -90,13 +90,19 @@ static void s_postpone (void *argument, net_requests_t *request)
     cross_coordinator_add (node->coordinator, request, CROSS_LONG_READ);
 }
 
+static bool s_is_silent (void *node, uint32_t group)
+{
+    return ((const cross_node_t *) node)->world->silent == group;
+}
+
 static void s_start_node (cross_world_t *self, uint32_t id)
 {
     cross_node_t *node = &self->nodes[id];
-    *node = (cross_node_t){self,
-                           id,
-                           {node, s_send, s_answer, s_is_abandoned, s_renew, s_postpone},
-                           .coordinator = NULL};
+    *node =
+        (cross_node_t){self,
+                       id,
+                       {node, s_send, s_answer, s_is_abandoned, s_renew, s_postpone, s_is_silent},
+                       .coordinator = NULL};
     cross_routes_init (&node->routes);
     node->coordinator = cross_coordinator_new (&node->port, &node->routes, id, ++self->lives << 32);
 }

@@ -61,6 +61,7 @@ struct cross_world {
     uint64_t lives;
     uint64_t sequence; // The latest of a call.
     int64_t now_ns;
+    uint32_t silent;                     // The group of which the coordinators think so; or 0.
     bool renews;                         // Groups renew their figures when a coordinator asks.
     uint64_t renewing[CROSS_GROUPS + 1]; // The transaction that waits for that; or 0.
     // Told when a request takes effect, or is answered from the state. May be NULL.

@@ -340,6 +340,7 @@ static void s_run (cross_world_t *world, uint64_t seed, size_t calls,
                    cross_call_t *(*new_call) (cross_world_t *) )
 {
     world->on_effect = s_on_effect;
+    world->silent = (uint32_t) (seed % 5);
     const unsigned faults = seed % 3 == 0 ? 0 : seed % 3 == 1 ? 10 : 50; // In a thousand.
     cross_call_t *clients[CLIENTS] = {0};
     for (size_t done = 0, turns = 0; done < calls; turns++) {

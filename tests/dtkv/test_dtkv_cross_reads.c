@@ -148,6 +148,17 @@ START_TEST (a_dead_group_causes_no_hold_even_beside_a_conflict)
 }
 END_TEST
 
+START_TEST (a_write_holds_nothing_while_it_waits_for_a_silent_group)
+{
+    s_world->silent = 3;
+    const cross_call_t *call = s_send (PROTOCOL_BATCH_PUT, "[[['b.k' 'new'] ['c.k' 'new']] 2]");
+    ck_assert_uint_eq (s_world->count, 1);
+    ck_assert_uint_eq (s_world->messages[0]->group, 3);
+    cross_world_run (s_world, 0);
+    s_expect (call, "old");
+}
+END_TEST
+
 START_TEST (an_older_node_is_read_in_the_older_way)
 {
     const cross_call_t *call = s_send (s_reads[_i].operation, s_reads[_i].body);
@@ -215,8 +226,8 @@ START_TEST (a_page_needs_only_the_groups_that_it_shows)
 {
     ck_assert_str_eq (
         s_list ("['' 4 3 0 nil true]"),
-        "[[[\"a\" [1 nil]] [\"b\" [9 \"2\"]] [\"b.k\" [0 \"old\"]]] \"b.k\" 3 0 [1 2]]");
-    ck_assert_str_eq (s_list ("['' 12 0 0 'b.k' true]"), "[[[\"b.n\"] [\"c\"]] nil 2 0 [1 2 3 3]]");
+        "[[[\"a\" [1 nil]] [\"b\" [9 \"2\"]] [\"b.k\" [0 \"old\"]]] \"b.k\" 3 0 [2]]");
+    ck_assert_str_eq (s_list ("['' 12 0 0 'b.k' true]"), "[[[\"b.n\"] [\"c\"]] nil 2 0 [2 3 3]]");
     ck_assert_str_eq (s_list ("['a' 12 0 0 nil true]"), "[[] nil 0 0 []]");
 }
 END_TEST
@@ -240,7 +251,7 @@ START_TEST (too_many_mount_points_end_a_page_and_refuse_a_count)
         ck_assert_int_eq (kv_mkdir (&s_groups[2], body, PROTOCOL_FLAG_PARENTS), 0);
     }
     ck_assert_ptr_nonnull (strstr (s_list ("['a' 12 0 0 nil true]"), "]] \"0999\" 1000 "));
-    ck_assert_str_eq (s_list ("['a' 12 0 0 '0999' true]"), "[[[\"1000\"]] nil 1 0 [1 2 2]]");
+    ck_assert_str_eq (s_list ("['a' 12 0 0 '0999' true]"), "[[[\"1000\"]] nil 1 0 [2 2]]");
     ck_assert_int_eq (cross_world_do (s_world, PROTOCOL_LIST, "['a' 68 0 0 nil true]"),
                       DTKV_MOUNT_POINT);
 }
@@ -319,6 +330,7 @@ int main (void)
     tcase_add_loop_test (tcase, an_older_node_is_read_in_the_older_way, 0, READS);
     tcase_add_loop_test (tcase, each_group_checks_the_permissions_of_the_client, 0, READS);
     tcase_add_loop_test (tcase, a_long_reply_is_admitted_separately, 0, READS);
+    tcase_add_test (tcase, a_write_holds_nothing_while_it_waits_for_a_silent_group);
     tcase_add_test (tcase, the_home_refutes_an_old_route);
     tcase_add_test (tcase, a_page_needs_only_the_groups_that_it_shows);
     tcase_add_test (tcase,

@@ -176,7 +176,7 @@ sim_preset (moves SAMPLE 3 MANY 20 LONG 300 LONG_OPTIONS --cover
             subtree-offset-kept subtree-guest-expires subtree-deadline-kept subtree-watch-skips subtree-cancelled-late
             subtree-sender-believed subtree-not-resumed subtree-copy-kept subtree-holder-forgotten subtree-guest-stays
             cross-reads-unclaimed cross-grants-twice cross-writes-pass cross-decision-unrecorded cross-holds-unsaved
-            cross-switch-ignores feed-parcel-repeated feed-overtaken)
+            cross-switch-ignores cross-read-unchecked feed-parcel-repeated feed-overtaken)
 sim_preset (watches SAMPLE 2 MANY 8 LONG 300 PLANTED watch-settles-early watch-departure-skips)
 sim_preset (topics SAMPLE 4 MANY 16 LONG 300
     PLANTED topic-abort-publishes topic-snapshot-early topic-directory-unsynced topic-removed-early topic-not-fetched

@@ -238,9 +238,9 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     }
     // Released nodes pass over this element in their logs, so nothing in its place may be an error.
     msgpack_cursor_t ahead = decoder->cursor;
-    const bool crosses = decoder->left > 0 && msgpack_cursor_bool (&ahead);
-    if (decoder->left > 0 && ahead.rc == 0) {
-        request->crosses_mounts = crosses && dtkv_reach_lists_subtree (PROTOCOL_LIST, request->flags);
+    if (decoder->left > 0 && msgpack_cursor_bool (&ahead) &&
+        dtkv_reach_lists_subtree (PROTOCOL_LIST, request->flags)) {
+        request->crosses_mounts = true;
         decoder->cursor = ahead;
         decoder->left--;
     }
