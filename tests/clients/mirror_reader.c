@@ -14,6 +14,23 @@ static double s_now_ns (void)
     return (double) now.tv_sec * 1e9 + (double) now.tv_nsec;
 }
 
+// As JSON, if nothing needs to be escaped.
+static void s_print (const dt_value_t *value)
+{
+    if (dt_value_text (value)) {
+        const char *quote = dt_value_type (value) == DT_VALUE_TEXT ? "\"" : "";
+        printf ("%s%s%s", quote, dt_value_text (value), quote);
+        return;
+    }
+    putchar ('{');
+    for (size_t i = 0; i < dt_value_count (value); i++) {
+        const dt_value_t *item = dt_value_at (value, i);
+        printf ("%s\"%s\": ", i > 0 ? ", " : "", (const char *) dt_value_name (item).data);
+        s_print (item);
+    }
+    putchar ('}');
+}
+
 static void s_read (dt_mirror_t *mirror, long count, dt_bytes_t name)
 {
     double began_ns = s_now_ns ();
@@ -21,10 +38,9 @@ static void s_read (dt_mirror_t *mirror, long count, dt_bytes_t name)
         dt_view_t *view = dt_mirror_view (mirror);
         const dt_value_t *value = dt_view_get (view, name);
         if (i == count) {
-            const char *quote = dt_value_type (value) == DT_VALUE_TEXT ? "\"" : "";
-            const char *text = dt_value_text (value);
-            printf ("[%f, %s%s%s]\n", (s_now_ns () - began_ns) / (double) count, quote,
-                    text ? text : "{}", quote);
+            printf ("[%f, ", (s_now_ns () - began_ns) / (double) count);
+            s_print (value);
+            puts ("]");
         }
         dt_view_release (&view);
     }

@@ -114,7 +114,7 @@ static dt_range_t s_range (const call_t *self)
 
 int call_list (call_t *self, dt_bytes_t path)
 {
-    json_t *names = json_array ();
+    json_t *names = json_array (), *values = json_array ();
     dt_range_t range = s_range (self);
     bool ranged = runner_argument (self, "range") || range.reverse || range.index;
     dt_list_t *list = ranged ? dt_list_range_open (self->client, path, &range, &self->options)
@@ -124,12 +124,14 @@ int call_list (call_t *self, dt_bytes_t path)
     int code;
     while (!(code = dt_list_next (list, &item))) {
         json_array_append_new (names, runner_text (item.name));
+        json_array_append_new (values, runner_value (&item.node));
     }
     if (dt_list_done (list)) {
         code = DT_SUCCESS;
     }
     dt_list_close (&list);
     runner_give (self, "names", names);
+    runner_give (self, "values", values);
     return code;
 }
 

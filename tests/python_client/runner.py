@@ -122,6 +122,7 @@ def condition(kind: str, path: str, *operands: Any) -> If:
 def operation(kind: str, subject: Any, operand: Any = None, extra: Any = None) -> "do.Request[Any]":
     makers: Dict[str, Callable[[], do.Request[Any]]] = {
         "get": lambda: do.get(data(subject)),
+        "node": lambda: do.node(data(subject)),
         "put": lambda: do.put(
             data(subject), data(operand), session=int(extra) if extra else None, parents=False
         ),
@@ -296,7 +297,10 @@ class Client:
             at=past(call),
         )
         nodes = [node async for node in listing] if hasattr(listing, "__aiter__") else list(listing)
-        return {"names": [str(text(node.path))[len(call["path"]) + 1 :] for node in nodes]}
+        return {
+            "names": [str(text(node.path))[len(call["path"]) + 1 :] for node in nodes],
+            "values": [text(node.value) for node in nodes],
+        }
 
     async def increment(self, call: Json) -> Json:
         return {

@@ -253,15 +253,17 @@ const calls = {
   },
   async list({ path, recursive, reverse, options, ...call }, store) {
     const names = [];
-    for await (const { name } of store.list(path, {
+    const values = [];
+    for await (const { name, value } of store.list(path, {
       ...options,
       recursive,
       reverse,
       ...which(call),
     })) {
       names.push(text(toBytes(name)));
+      values.push(text(value));
     }
-    return { names };
+    return { names, values };
   },
   async increment({ path, by, options }, store) {
     return { number: String(await store.increment(path, BigInt(by), options)) };
