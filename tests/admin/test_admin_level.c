@@ -12,10 +12,15 @@ static const struct {
     uint32_t level;
     bool can_go_back;
 } s_cases[] = {
-    {"0.1.0", "0.1.0", DT_LEVEL_FIRST, false},     {"0.2.0", "0.1.0", DT_LEVEL_FIRST, true},
-    {"0.2.0", "0.2.0", DT_LEVEL_ABSENT_OK, false}, {"0.3.0", "0.1.0", DT_LEVEL_FIRST, true},
-    {"0.3.0", "0.2.0", DT_LEVEL_ATTACHED, true},   {"0.3.0", "0.3.0", DT_LEVEL_ATTACHED + 1, false},
-    {"0.4.0", "0.3.0", DT_LEVEL_TOPICS, true},     {"0.4.0", "0.4.0", DT_LEVEL_TOPICS + 1, false},
+    {"0.1.0", "0.1.0", DT_LEVEL_FIRST, false},
+    {"0.2.0", "0.1.0", DT_LEVEL_FIRST, true},
+    {"0.2.0", "0.2.0", DT_LEVEL_ABSENT_OK, false},
+    {"0.3.0", "0.1.0", DT_LEVEL_FIRST, true},
+    {"0.3.0", "0.2.0", DT_LEVEL_ATTACHED, true},
+    {"0.3.0", "0.3.0", DT_LEVEL_ATTACHED + 1, false},
+    {"0.4.0", "0.3.0", DT_LEVEL_TOPICS, true},
+    {"0.4.0", "0.4.0", DT_LEVEL_TOPICS + 1, false},
+    {"0.5.0", "0.4.0", DT_LEVEL_CORRECTIONS, true},
 };
 
 START_TEST (node_can_go_back_to_the_oldest_release_that_knows_its_level)

@@ -413,7 +413,9 @@ class Contents:
             if topic["producers"]:
                 told[f"producers of {path}"] = self.records("producer", "list", path)
             if topic["timers"]:  # Their messages are the values of keys.
-                told[f"timers of {path}"] = self.records("timer", "list", path)
+                # They are delays, which do not run while the node is down.
+                timers = self.records("timer", "list", path)
+                told[f"timers of {path}"] = [_without(timer, "due_time_ms") for timer in timers]
         told["queues"] = self.records("queue", "ls")
         for queue in told["queues"]:
             names = (queue["topic"]["text"], queue["consumer"]["text"])

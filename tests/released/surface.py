@@ -132,6 +132,19 @@ ASKED_0_3_0 = (
     "backup restore BACKUP i --to again",
     "raise-index --by 1000",
 )
+# What 0.4.0 added.
+ASKED_0_4_0 = (
+    "put --type number conf.size 1",
+    "secret conf.size",
+    'apply - --to ordered --format json --keep-order|{"z": 1, "a": 2}',
+    "txn -|then put a.across 1\nput across 1",
+    "transactions",
+    "watch . -i --cursor -w 1s",
+    "queue set q.t w --fair yes --rate 100/s --jitter 50%",
+    "queue cancel q.t w 2",
+    "timer set q.t yearly v --cron @yearly --zone Asia/Tokyo",
+    "timer show q.t yearly",
+)
 ASKED_ABOUT_RULES = (
     "access init --open",
     "access add alice",
@@ -410,6 +423,8 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
                 period_s=0.1,
             )
             yield from _commands(workspace, build, endpoints, ASKED_0_3_0)
+        if release.since("0.4.0"):
+            yield from _commands(workspace, build, endpoints, ASKED_0_4_0)
         yield from _commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
 
     def metrics() -> set[str]:

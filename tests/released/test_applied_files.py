@@ -27,7 +27,7 @@ def test_applied_files_are_not_drift(workspace: Workspace) -> None:
         check_equal(node.ctl(*apply, "--dry-run").text, plan, name)
         again = node.ctl(*apply, "--expect", plan.split()[-1])
         check_equal(again.lines, ["nothing to change"], name)
-        if name == "php.ini":
+        if name == "php.ini" and not release.since("0.4.0"):  # That release dropped the quotes.
             check("quoting" in again.err and "--keep-order" in again.err, again.err)
             node.ctl(*apply, "--keep-order")
             check_equal(node.ctl("export", path, "--format", "ini").out, text.encode())

@@ -168,8 +168,9 @@ def test_the_released_dtctl_backs_up_a_revived_group(workspace: lib.Workspace) -
     )
     check("restore not finished" in node.ctl("topic", "list", ".").text, "half a topic has no id")
     node.ctl("backup", "save", new, code=6)
-    release.ctl(node.endpoint, "backup", "verify", new)
-    release.ctl(node.endpoint, "backup", "save", old)
+    code = 6 if release.since("0.4.0") else 0  # Since then, dtctl knows such topics.
+    release.ctl(node.endpoint, "backup", "verify", new, code=code)
+    release.ctl(node.endpoint, "backup", "save", old, code=code)
     node.ctl("backup", "verify", old, code=6)
 
 

@@ -3,6 +3,8 @@
 import release
 from lib import Cluster, Node, Workspace, check, check_equal, until
 
+BELOW_LEVEL_11 = release.only_if(not release.since("0.4.0"))
+
 
 def _switch(node: Node, build: str) -> None:
     node.stop()
@@ -34,9 +36,10 @@ def test_a_group_that_is_added_after_the_upgrade_leaves_the_way_back(workspace: 
     node.ctl("group", "add", "8")
     levels = [row["level"] for row in node.ctl("level", "show", "-o", "json").records()]
     check_equal(levels, [node.ctl("status", "-o", "json").record()["level_known"]] * 3)
-    check(_oldest_version(node) != release.VERSION, "the way back has ended")
+    check_equal(_oldest_version(node), "0.4.0", "the first release that knows the level")
 
 
+@BELOW_LEVEL_11
 def test_dtctl_says_what_waits_for_the_level(workspace: Workspace) -> None:
     node = _upgraded(workspace)
     node.ctl("topic", "add", "t")
@@ -57,6 +60,7 @@ def test_dtctl_says_what_waits_for_the_level(workspace: Workspace) -> None:
         node.ctl("level", "raise")
 
 
+@BELOW_LEVEL_11
 def test_a_schedule_waits_for_the_last_released_node(workspace: Workspace) -> None:
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD
@@ -72,6 +76,7 @@ def test_a_schedule_waits_for_the_last_released_node(workspace: Workspace) -> No
     until(lambda: cluster.ctl(*line, code=None).code == 0, "its first use raises the level")
 
 
+@BELOW_LEVEL_11
 def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
     workspace: Workspace,
 ) -> None:
@@ -80,26 +85,27 @@ def test_a_node_cannot_go_back_to_a_release_that_would_not_load_its_renames(
     for old, can_go_back in (("shop.".ljust(23, "a"), True), ("shop.".ljust(24, "a"), False)):
         node.ctl("put", "-p", old, "db1")
         node.ctl("mv", old, f"shop.from{len(old)}")
-        check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], can_go_back, old)
+        check_equal(_oldest_version(node) == release.VERSION, can_go_back, old)
     node.ctl("snapshot", "take")
     node.restart()
-    check_equal(node.ctl("cluster", "-o", "json").record()["can_go_back"], False, "after loading")
+    check_equal(_oldest_version(node), "0.4.0", "after loading")
 
 
+@BELOW_LEVEL_11
 def test_a_node_cannot_go_back_while_it_has_an_empty_lock(workspace: Workspace) -> None:
     node = _upgraded(workspace)
     node.ctl("quota", "set", "nightly", "--bytes", "1")
     node.ctl("lock", "nightly", "--", "true", code=8)
     for _ in ("in memory", "after loading"):
         said = node.ctl("cluster").text
-        check("cannot go back to an older version (empty lock in group 1)" in said, said)
+        check("can go back to 0.4.0 (empty lock in group 1)" in said, said)
         node.ctl("snapshot", "take")
         node.restart()
     node.ctl("quota", "rm", "nightly")
     node.ctl("lock", "nightly", "--", "true")
     node.ctl("snapshot", "take")
     node.restart()
-    check(node.ctl("cluster", "-o", "json").record()["can_go_back"], "the lock has gone")
+    check_equal(_oldest_version(node), release.VERSION, "the lock has gone")
 
 
 if __name__ == "__main__":

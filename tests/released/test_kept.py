@@ -6,6 +6,7 @@ from typing import Any
 
 import gateway
 import kept
+import kept_sharded
 import release
 from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
 from contents import Contents, check_enforced, digests
@@ -130,7 +131,7 @@ def test_a_node_goes_on_from_kept_data(workspace: Workspace) -> None:
         _check_0_2_0(node, told)
 
 
-@release.only_if(release.since("0.3.0"))
+@release.only_if(release.VERSION == "0.3.0")
 def test_revert_keeps_to_one_group_at_the_released_level(workspace: Workspace) -> None:
     kept.unpack(workspace)
     node = workspace.node(groups="1,5")
@@ -152,6 +153,30 @@ def test_a_kept_backup_restores_everything(workspace: Workspace) -> None:
     run([workspace.program("dtd"), "--restore", saved, "--data-dir", node.data_dir])
     del told[TOPIC_IDS]
     _check_holds(node.start(), told)
+
+
+def _check_sharded(node: Node, name: str, told: dict[str, Any]) -> None:
+    """The node has what the released node had, and its feed, its versions and its queue still work."""
+    _check_covers(kept_sharded.tell(node, name), told[name], name)
+    node.ctl("txn", f"then put {name}.db.n today", f"put {name}.web.n today")
+    until(lambda: node.ctl("read", f"{name}-feed").lines.count("today") == 2, "the feed continues")
+    check_equal(node.ctl("log", name).text.count("today"), 2, "the new versions")
+    work = ("work", f"{name}-jobs", "--consumer", "w", "-n", "2", "--", "cat")
+    check_equal(node.ctl(*work).text, "13", "the jobs that were not cancelled")
+
+
+@release.only_if(release.since("0.4.0"))
+def test_a_kept_sharded_tree_its_cursor_and_its_backup_still_work(workspace: Workspace) -> None:
+    told = kept.unpack(workspace)["sharded"]
+    node = workspace.node(kept_sharded.NODE, groups="1-3")
+    resumed = node.ctl("watch", "early", "--from", told["cursor"], "-n", "2").text
+    check_equal(resumed.count("resumed"), 2, resumed)
+    for name in ("early", "late"):
+        _check_sharded(node, name, told)
+    restored = workspace.node("restored", start=False, groups="1-3")
+    backup = os.path.join(workspace.path, kept_sharded.BACKUP)
+    run([workspace.program("dtd"), "--restore", backup, "--data-dir", restored.data_dir])
+    _check_sharded(restored.start(), "early", told)
 
 
 if __name__ == "__main__":

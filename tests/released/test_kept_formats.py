@@ -51,6 +51,7 @@ def _token(folder: Path) -> int:
 
 
 # By the beginning of a row: patterns of files, each of which must have the row's version, and how to read versions.
+# The last one that matches counts.
 PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
     "manifest of a backup, and": (
         ("cluster/keys/manifest.json", "cluster/keys-encrypted/manifest.json"),
@@ -84,6 +85,16 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
         ("cluster/founder/groups/1/snapshots/*.history",),
         lambda data: _matches(rb"^\xc6....\x95\x01(.)")(_body(data)),
     ),
+    "changes in a history file that": (
+        ("sharded/groups/2/snapshots/*.history",),
+        lambda data: _matches(rb"^\xc6....\x95\x01(.)")(_body(data)),
+    ),
+    "tree in which": (
+        ("sharded/groups/*/snapshots/*.snapshot", "sharded-backup/*.snapshot"),
+        lambda data: _matches(rb"^DTKVSNAP(.)")(_body(data)),
+    ),
+    "address book": (("cluster/seeded/addresses",), _matches(rb"^DTADDR\0\0(.)")),
+    "times of quiet groups": (("sharded/group_times",), _matches(rb"DTTIMES\0(.)")),
     "message file": (("node/groups/1/topics/*.msg", "saved/*.msg"), lambda data: [_u32(data, 28)]),
 }
 
@@ -100,8 +111,8 @@ def test_the_kept_data_has_each_format_of_the_release(workspace: Workspace) -> N
             check_equal(_token(folder / "cluster"), int(version), name)
             continue
         probes = [probe for start, probe in PROBES.items() if name.startswith(start)]
-        check_equal(len(probes), 1, f"the number of probes for {name!r}")
-        patterns, read = probes[0]
+        check(probes, f"there is a probe for {name!r}")
+        patterns, read = probes[-1]
         for pattern in patterns:
             found = {each for path in folder.glob(pattern) for each in read(path.read_bytes())}
             check(int(version) in found, f"{name}: {pattern} has version {version}, not {found}")

@@ -229,6 +229,17 @@ CHOSEN = {
         },
     },
 }
+# What 0.4.0 added.
+SCRIPTS_0_4_0 = {
+    "cross": "is_restored",
+    "schedules": "refuse_alike",
+    "team": "changing_an_amount",
+    "tree_reads": "any_page_size|a_listing_describes|follows_a_mount",
+    "types": "read_as_the_type|every_view",
+}
+CHOSEN["0.4.0"] = {
+    program: {**chosen, **SCRIPTS_0_4_0} for program, chosen in CHOSEN["0.3.0"].items()
+}
 
 # The demos wait for leases and elections. Since 0.3.0, test_clients.py has a released C program that does not.
 RUNS_DEMOS = release.ALL or not release.since("0.3.0")

@@ -81,6 +81,10 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "wire": "",
     },
 }
+LEFT_OUT["0.4.0"] = {
+    **LEFT_OUT["0.3.0"],
+    **dict.fromkeys(("cross", "http_browse", "team", "tree_reads", "types", "versions"), ""),
+}
 
 # The default limit on watches has been raised, so the test sets the old one.
 OLD_WATCHES_MAX = (
@@ -94,6 +98,9 @@ SESSIONS_HERE = ("dtctl_requests", "[{SESSION_ID: 77}]", "[{SESSION_ID: 77, 11: 
 
 # A batch reads one state of several groups, so it has no need to warn.
 ONE_STATE = ("mounts", 'check("from 2 groups" in ran.err, ran.err)', 'check_equal(ran.err, "")')
+
+# A second signal does not cost the job an attempt.
+SECOND_SIGNAL = ("dtctl_queues", '["worker", "timeout"]', '["timeout"]')
 
 # (file, what its test expects, what is right today), beside those in test_programs.py.
 CHANGED = {
@@ -144,6 +151,7 @@ CHANGED = {
         OLD_WATCHES_MAX,
         SESSIONS_HERE,
         ONE_STATE,
+        SECOND_SIGNAL,
         # The limit of 32 waiters is gone, and had no setting. The 33rd now waits, and then leaves.
         (
             "http_locks",
@@ -181,6 +189,7 @@ CHANGED = {
         ("lock", '"different groups" in said and "guarded by the lock jobs.lock=" in', "not"),
         ("lock", '"far.k", "k", code=4)', '"far.k", "k")'),
     ],
+    "0.4.0": [SECOND_SIGNAL],
 }
 
 

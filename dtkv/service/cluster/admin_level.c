@@ -16,6 +16,7 @@ static const struct {
     {"0.1.0", DT_LEVEL_FIRST, false},
     {"0.2.0", DT_LEVEL_ATTACHED, false},
     {"0.3.0", DT_LEVEL_TOPICS, false},
+    {"0.4.0", DT_LEVEL_CORRECTIONS, true},
 };
 
 const char *admin_level_oldest_version (admin_needs_t needs, const char *version)
