@@ -297,6 +297,12 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     self.verdict.findings = dtkv_slice_of (&self.findings);
     self.verdict.vote = dtkv_slice_of (&self.vote);
     self.verdict.reply = dtkv_slice_of (&reply);
+    if (self.step.kind == DTKV_CROSS_PREPARE && (self.step.flags & DTKV_CROSS_SHORT) &&
+        self.vote.bytes + self.findings.bytes > self.step.body.bytes + DTKV_CROSS_SHORT_BYTES) {
+        // Only the reply changes, so the state is that of a replica which does not know the flag.
+        self.verdict.kind = DTKV_VERDICT_EXCEEDS;
+        self.verdict.vote.bytes = self.verdict.findings.bytes = 0;
+    }
     dtkv_verdict_write (&self.verdict, body);
     if (store->history.bytes_max > 0 && self.step.kind != DTKV_CROSS_ASK) {
         dtkv_history_tie (&store->history, store->applied_index,

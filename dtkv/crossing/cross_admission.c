@@ -7,7 +7,7 @@
 
 enum {
     WRITE_COST = 4 * 1024,
-    LONG_READ_COST = 2 * 1024 * 1024,
+    LONG_REPLY_COST = 2 * 1024 * 1024,
     FEW_COST = 256 * 1024, // Below it, an owner has few requests running.
     SMALL_COST = DTKV_CROSS_SHORT_BYTES + WRITE_COST,
 };
@@ -28,8 +28,8 @@ typedef struct s_owner {
 static uint64_t s_cost (cross_arrival_t arrival)
 {
     const uint64_t bytes = arrival.request->items->body_bytes;
-    if (arrival.cause == CROSS_LONG_READ) {
-        return bytes + LONG_READ_COST;
+    if (arrival.cause == CROSS_LONG_REPLY) {
+        return bytes + LONG_REPLY_COST;
     }
     return bytes +
            (arrival.request->message.type == NET_READ ? DTKV_CROSS_SHORT_BYTES : WRITE_COST);

@@ -16,11 +16,6 @@ enum {
     CROSS_RUNNING_BYTES_MAX = 16 * 1024 * 1024, // Up to here, an owner that has few running may.
 };
 
-typedef struct {
-    net_requests_t *request; // Owned: a batch of one request.
-    cross_cause_t cause;
-} cross_arrival_t;
-
 // All zero is empty.
 typedef struct {
     dt_by_id_t owners;  // Owned: those that have requests, by their ids.

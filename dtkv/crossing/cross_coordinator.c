@@ -144,6 +144,16 @@ static void s_refuse (cross_coordinator_t *self, cross_transaction_t *transactio
     cross_transaction_end (self, transaction, &answer);
 }
 
+void cross_transaction_postpone (cross_coordinator_t *self, cross_transaction_t *transaction)
+{
+    net_requests_t *request = transaction->request;
+    transaction->request = NULL;
+    s_release (self, transaction);
+    s_unlist (self, transaction);
+    s_free (transaction);
+    self->port.postpone (self->port.argument, request);
+}
+
 void cross_part_keep_text (cross_part_t *part, const protocol_reply_t *reply)
 {
     dtkv_buffer_set (&part->text, reply->message.data, reply->message.bytes);
@@ -169,6 +179,7 @@ dtkv_cross_step_t cross_transaction_step (const cross_coordinator_t *self,
     return (dtkv_cross_step_t){.kind = kind,
                                .flags = (request->proven ? DTKV_CROSS_PROVEN : 0) |
                                         (transaction->is_strict ? DTKV_CROSS_STRICT : 0) |
+                                        (transaction->is_long ? 0 : DTKV_CROSS_SHORT) |
                                         (request->names_sessions ? DTKV_CROSS_SESSIONS_HERE : 0) |
                                         (transaction->is_described ? DTKV_CROSS_DESCRIBED : 0),
                                .client_id = writes ? request->client_id : 0,
@@ -656,6 +667,9 @@ static void s_on_prepared (cross_coordinator_t *self, cross_transaction_t *trans
         if (part->is_nudged) {
             s_prepare (self, transaction, at);
         }
+    } else if (verdict->kind == DTKV_VERDICT_EXCEEDS) {
+        part->state = QUEUED; // It has a hold.
+        cross_transaction_postpone (self, transaction);
     } else if (verdict->kind == DTKV_VERDICT_VOTED &&
                cross_transaction_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = dtkv_slice_of (&part->outcome);
@@ -834,14 +848,14 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request, 
         return;
     }
     if (request->items->operation == PROTOCOL_LIST && cause != CROSS_MAKE_WAY) {
-        cross_listings_add (&self->listings, request, cause == CROSS_LONG_READ);
+        cross_listings_add (&self->listings, request, cause == CROSS_LONG_REPLY);
         return;
     }
     cross_transaction_t *transaction = dt_zalloc (1, sizeof *transaction);
     transaction->request = request;
     transaction->home = s_home (self, request->group_id);
     transaction->is_read = request->message.type == NET_READ;
-    transaction->is_long = cause == CROSS_LONG_READ;
+    transaction->is_long = cause == CROSS_LONG_REPLY;
     transaction->only_makes_way = cause == CROSS_MAKE_WAY;
     transaction->is_ordered = cause == CROSS_IS_HELD || cause == CROSS_MAKE_WAY;
     transaction->is_strict = transaction->needs_figures = cause == CROSS_FIGURES;

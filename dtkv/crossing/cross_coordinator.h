@@ -14,13 +14,18 @@
 typedef struct cross_coordinator cross_coordinator_t;
 
 typedef enum {
-    CROSS_SPANS,     // The request seems to need several groups.
-    CROSS_IS_HELD,   // It is a write that has met a hold.
-    CROSS_MAKE_WAY,  // It is a read that has. It only wants its turn, and gets no answer.
-    CROSS_SESSION,   // A session that it names reaches into other groups.
-    CROSS_FIGURES,   // A quota has refused it by figures that may be old.
-    CROSS_LONG_READ, // See `postpone` in cross_port_t.
+    CROSS_SPANS,      // The request seems to need several groups.
+    CROSS_IS_HELD,    // It is a write that has met a hold.
+    CROSS_MAKE_WAY,   // It is a read that has. It only wants its turn, and gets no answer.
+    CROSS_SESSION,    // A session that it names reaches into other groups.
+    CROSS_FIGURES,    // A quota has refused it by figures that may be old.
+    CROSS_LONG_REPLY, // See `postpone` in cross_port_t.
 } cross_cause_t;
+
+typedef struct {
+    net_requests_t *request; // Owned: a batch of one request.
+    cross_cause_t cause;
+} cross_arrival_t;
 
 // The routes are borrowed. `seed` must be random, because ids are made from it.
 cross_coordinator_t *cross_coordinator_new (const cross_port_t *port, cross_routes_t *routes,

@@ -205,12 +205,15 @@ static void s_call (s_link_t *link, uint32_t node, const s_batch_t *batch, raft_
 {
     const group_service_t *service = link->links->service;
     const bool is_own = node == service->node_id;
+    // Short reads wait for no disk, and must not sit out a long limit after their group has returned.
+    const bool is_quick = link->only_reads && !batch->steps[0]->goes_alone;
+    const uint32_t doublings = is_quick && link->timeouts > 1 ? 1 : link->timeouts;
     const raft_call_t call = {.node_id = node,
                               .group_id = link->route.id,
                               .operation = is_own ? DTKV_CROSS : CLUSTER_CROSS,
                               .body = batch->payloads.data,
                               .bytes = batch->payloads.bytes,
-                              .deadline_ns = fiber_now_ns () + (CALL_NS << link->timeouts),
+                              .deadline_ns = fiber_now_ns () + (CALL_NS << doublings),
                               .only_reads = link->only_reads};
     if (!is_own) {
         cluster_actor_want_link (service->cluster, node);

@@ -2,10 +2,6 @@
 
 #include "transport/protocol/protocol_holds.h"
 
-typedef struct {
-    net_requests_t *request;
-} s_waiting_t;
-
 bool cross_pause_read (cross_pause_request_t *request, const void *body, size_t bytes)
 {
     msgpack_cursor_t cursor;
@@ -20,10 +16,12 @@ bool cross_pause_read (cross_pause_request_t *request, const void *body, size_t 
 bool cross_pause_takes (cross_pause_t *self, net_requests_t *request, cross_cause_t cause,
                         int64_t now_ns)
 {
-    const bool waits =
-        now_ns < self->until_ns && cause == CROSS_SPANS && request->message.type != NET_READ;
+    const bool waits = now_ns < self->until_ns &&
+                       (cause == CROSS_SPANS || cause == CROSS_LONG_REPLY) &&
+                       request->message.type != NET_READ;
     if (waits) {
-        dt_buffer_append (&self->waiting, &(s_waiting_t){request}, sizeof (s_waiting_t));
+        dt_buffer_append (&self->waiting, &(cross_arrival_t){request, cause},
+                          sizeof (cross_arrival_t));
     }
     return waits;
 }
@@ -33,9 +31,9 @@ void cross_pause_resume (cross_pause_t *self, cross_coordinator_t *coordinator, 
     if (now_ns < self->until_ns) {
         return;
     }
-    const s_waiting_t *waiting = (const void *) self->waiting.data;
+    const cross_arrival_t *waiting = (const void *) self->waiting.data;
     for (size_t i = 0; i < self->waiting.bytes / sizeof *waiting; i++) {
-        cross_coordinator_add (coordinator, waiting[i].request, CROSS_SPANS);
+        cross_coordinator_add (coordinator, waiting[i].request, waiting[i].cause);
     }
     dt_buffer_deinit (&self->waiting);
 }

@@ -30,7 +30,7 @@ typedef struct {
     // Have a group renew its figures about the quotas above the paths of a request. Unless this returns
     // false, cross_coordinator_renewed follows once with the id, also if the renewal fails.
     bool (*renew) (void *argument, uint32_t group, const net_request_t *request, uint64_t id);
-    // Take back a read whose reply is long. It is added again as CROSS_LONG_READ when there is memory for it.
+    // Take back a request whose reply is long. It is added again as CROSS_LONG_REPLY when there is memory for it.
     void (*postpone) (void *argument, net_requests_t *request);
     // Whether the latest steps for a group's log have timed out.
     bool (*is_silent) (void *argument, uint32_t group);

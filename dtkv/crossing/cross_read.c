@@ -32,7 +32,6 @@ static void s_send (cross_coordinator_t *self, cross_transaction_t *read, size_t
     (void) dtkv_split_write (&read->split, (uint8_t) at, part->outcome.data, &self->body);
     step.body = dtkv_slice_of (&self->body);
     step.routes = dtkv_slice_of (&read->spread.routes);
-    step.flags |= read->is_long ? 0 : DTKV_CROSS_SHORT;
     part->state = ASKED;
     read->unanswered++;
     self->port.send (self->port.argument, part->group, &step, s_on_heard, self);
@@ -65,10 +64,7 @@ static void s_read_other_branches (cross_coordinator_t *self, cross_transaction_
 static void s_end_round (cross_coordinator_t *self, cross_transaction_t *read)
 {
     if (read->is_too_long) {
-        self->port.postpone (self->port.argument, read->request);
-        read->request = NULL;
-        read->is_answered = true;
-        cross_transaction_end (self, read, NULL);
+        cross_transaction_postpone (self, read);
     } else if (read->has_conflict) {
         read->conflicts++;
         cross_transaction_begin_again (self, read);

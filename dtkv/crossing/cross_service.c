@@ -71,7 +71,7 @@ static void s_postpone (void *argument, net_requests_t *request)
 {
     cross_service_t *self = argument;
     cross_admission_end (&self->admission, request);
-    cross_admission_add (&self->admission, (cross_arrival_t){request, CROSS_LONG_READ});
+    cross_admission_add (&self->admission, (cross_arrival_t){request, CROSS_LONG_REPLY});
 }
 
 // Start the requests that may run now, and send the replies that have piled up.

@@ -41,7 +41,7 @@ typedef struct {
     bool has_asked_again; // After a group's refusal.
     bool is_described;    // The home has told its sessions,
     dt_buffer_t sessions; // which are these.
-    bool is_long;         // A read has been admitted with a long reply.
+    bool is_long;         // It has been admitted with a long reply.
     uint32_t conflicts;   // That a read has had.
 
     // Of the attempt.
@@ -121,6 +121,9 @@ void cross_transaction_begin_again (cross_coordinator_t *self, cross_transaction
 // Answer, unless that has been done, and free the transaction.
 void cross_transaction_end (cross_coordinator_t *self, cross_transaction_t *transaction,
                             const net_answer_t *answer);
+
+// Release the holds, and hand the request back to the port, because its reply is long.
+void cross_transaction_postpone (cross_coordinator_t *self, cross_transaction_t *transaction);
 
 // Begin an attempt of a read that has been divided, without holds.
 void cross_read_begin (cross_coordinator_t *self, cross_transaction_t *read);

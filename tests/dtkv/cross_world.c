@@ -87,7 +87,7 @@ static void s_postpone (void *argument, net_requests_t *request)
 {
     const cross_node_t *node = argument;
     node->world->postponed++;
-    cross_coordinator_add (node->coordinator, request, CROSS_LONG_READ);
+    cross_coordinator_add (node->coordinator, request, CROSS_LONG_REPLY);
 }
 
 static bool s_is_silent (void *node, uint32_t group)

@@ -57,7 +57,7 @@ struct cross_world {
     cross_message_t **messages;
     size_t count;
     uint64_t entries;   // How many steps have been applied.
-    uint64_t postponed; // How many reads have had to be admitted as long ones.
+    uint64_t postponed; // How many requests have had to be admitted as long ones.
     uint64_t lives;
     uint64_t sequence; // The latest of a call.
     int64_t now_ns;

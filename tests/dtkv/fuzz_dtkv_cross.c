@@ -43,6 +43,17 @@ static int s_apply (kv_fixture_t *group, const dtkv_cross_step_t *step)
     return kv_apply (group, DTKV_CROSS);
 }
 
+static void s_read (kv_fixture_t *group, dtkv_cross_step_t step, uint8_t choice)
+{
+    step.kind = choice & 4 ? DTKV_CROSS_READ : DTKV_CROSS_CHECK;
+    step.operation = choice & 8 ? PROTOCOL_LIST : step.operation;
+    step.seen = step.votes;
+    dt_buffer_clear (&group->body);
+    dtkv_cross_step_write (&step, &group->body);
+    (void) dtkv_store_read (group->store, DTKV_CROSS, group->body.data, group->body.bytes,
+                            &group->reply);
+}
+
 // Chance makes few whole steps. So the bytes also replace one field of a real decision.
 static void s_apply_as_field (cross_world_t *world, uint8_t choice, msgpack_slice_t input)
 {
@@ -50,6 +61,8 @@ static void s_apply_as_field (cross_world_t *world, uint8_t choice, msgpack_slic
     msgpack_slice_t *const fields[] = {&step.body, &step.places, &step.votes, &step.forgotten};
     *fields[choice % 4] = input;
     (void) s_apply (&world->groups[1], &step);
+    step.places.bytes = choice % 4 == 1 ? input.bytes : 0;
+    s_read (&world->groups[2], step, choice);
     step.id++;
     step.round = 1;
     step.flags = choice / 4;

@@ -201,6 +201,8 @@ START_TEST (a_long_reply_is_admitted_separately)
     (void) kv_put (&s_groups[2], "b.k", value, 0);
     s_expect (s_send (s_reads[_i].operation, s_reads[_i].body), value);
     ck_assert_uint_eq (s_world->postponed, 1);
+    s_expect (s_send (PROTOCOL_BATCH_PUT, "[[['a.k' 'x'] ['b.k' 'new']] 2]"), value);
+    ck_assert_uint_eq (s_world->postponed, 2);
 }
 END_TEST
 

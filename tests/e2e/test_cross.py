@@ -1,5 +1,6 @@
 """Transactions across groups, with real nodes. The groups have different leaders."""
 
+import asyncio
 import os
 import random
 import sys
@@ -12,7 +13,7 @@ from lib import Cluster, Workspace, check, check_equal, until
 sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
 import dongting  # noqa: E402  after the path
-from dongting import do  # noqa: E402
+from dongting import aio, do  # noqa: E402
 
 ACCOUNTS = [f"bank.{branch}.{n}" for branch in ("east", "west", "west.hill") for n in range(2)]
 
@@ -98,6 +99,27 @@ def test_a_sharded_directory_is_restored_moved_and_removed(workspace: Workspace)
         check_equal(cluster.ctl("--group", "1", "get", "bank.west.hill.0").lines, ["1"])
         cluster.ctl("backup", "save", backup + ".after")
         until(lambda: cluster.ctl("group", "rm", "3", code=None).code == 0, "it is not mounted")
+
+
+def test_a_bulk_load_takes_bounded_memory_and_one_long_request_fails_alone(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1,2", segment_size="128KiB")
+    node.ctl("mount", "far", "2")
+    sizes = [150_000 if n == 500 else 20_000 for n in range(1000)]
+
+    async def load():
+        async with aio.connect(node.endpoint, timeout=60) as store:
+            await store.put_many({"first": "", "far.first": ""})
+            writes = ({f"k{n}": "", f"far.k{n}": bytes(size)} for n, size in enumerate(sizes))
+            return await asyncio.gather(*map(store.put_many, writes), return_exceptions=True)
+
+    results = asyncio.run(load())
+    check_equal([n for n, result in enumerate(results) if isinstance(result, Exception)], [500])
+    check_equal(node.ctl("ls", "--count-only", "far").lines, ["1000"])
+    with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
+        peak_kib = next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
+    check(peak_kib < 200 * 1024, f"20 MB of requests took {peak_kib} KiB")
 
 
 if __name__ == "__main__":

@@ -56,8 +56,7 @@ enum {
     DTKV_CROSS_STRICT = 64,          // A quota's refusal is final. See dtkv_meters.h.
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
-    DTKV_CROSS_SHORT =
-        1 << 16, // READ: a reply above DTKV_CROSS_SHORT_BYTES is the verdict EXCEEDS.
+    DTKV_CROSS_SHORT = 1 << 16,      // READ, PREPARE: the verdict EXCEEDS replaces a long one.
 
     // For a SURVEY of session_close (dtkv_store_closing.h).
     DTKV_CROSS_CHECKS = 1 << 13, // Only check that the principal may write the keys of the guests.
