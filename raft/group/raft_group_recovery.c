@@ -274,11 +274,25 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
     free (terms);
 }
 
+// A sole voter that falls back on an older snapshot would serve old values if its log were too short.
+static bool s_lacks_damaged_entries (const raft_group_t *self, const log_writer_opened_t *opened)
+{
+    const snapshot_loaded_t *loaded = self->loaded;
+    const uint64_t reached = opened->last > loaded->meta.index ? opened->last : loaded->meta.index;
+    return reached < loaded->damaged_index && !s_may_repair (self, loaded);
+}
+
 void raft_group_on_opened (raft_group_t *self, const log_writer_opened_t *opened)
 {
     raft_group_leave_recovery (self);
     if (opened->rc != 0) {
         raft_group_fail (self, opened->rc, "the group's log or hard state cannot be used");
+        return;
+    }
+    if (s_lacks_damaged_entries (self, opened)) {
+        raft_group_fail (self, DT_ERR_CORRUPT,
+                         "the newest snapshot is damaged, and the log ends before it; restore a "
+                         "backup, or remove that snapshot to accept the loss");
         return;
     }
     s_start (self, opened);
