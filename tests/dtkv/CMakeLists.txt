@@ -64,6 +64,7 @@ dt_test (test_dtkv_cross_reads SOURCES test_dtkv_cross_reads.c LINK dt_cross_wor
 dt_test (test_dtkv_cross_trees SOURCES test_dtkv_cross_trees.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_sessions SOURCES test_dtkv_cross_sessions.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_shared SOURCES test_dtkv_cross_shared.c LINK dt_cross_world)
+dt_test (test_dtkv_cross_steps SOURCES test_dtkv_cross_steps.c LINK dt_cross_world)
 dt_test (test_dtkv_hold_ops SOURCES test_dtkv_hold_ops.c LINK dt_cross_world)
 dt_test (test_dtkv_cross_model SOURCES test_dtkv_cross_model.c LINK dt_cross_world)
 dt_test (test_dtkv_feed_span SOURCES test_dtkv_feed_span.c feed_world.c LINK dt_kv_model dt_crossing)
@@ -85,6 +86,7 @@ set_tests_properties (dtkv_planted_history-loss-unnoticed PROPERTIES ENVIRONMENT
 dt_fuzz (fuzz_dtkv_history SOURCES fuzz_dtkv_history.c LINK dt_kv_model)
 dt_test (test_dtkv_history_images SOURCES test_dtkv_history_images.c LINK dt_kv_model Threads::Threads)
 dt_test (test_dtkv_session SOURCES test_dtkv_session.c LINK dt_kv_model)
+dt_test (test_dtkv_revival SOURCES test_dtkv_revival.c LINK dt_kv_model)
 dt_test (test_dtkv_reply_shares SOURCES test_dtkv_reply_shares.c LINK dt_kv_model)
 dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_model)
 

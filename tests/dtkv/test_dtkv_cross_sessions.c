@@ -409,6 +409,23 @@ START_TEST (guests_count_towards_the_sessions_of_their_group)
 }
 END_TEST
 
+START_TEST (a_later_round_that_gives_up_a_hold_leaves_no_guest)
+{
+    ck_assert_int_eq (s_do (0, PROTOCOL_BATCH_PUT, "[[['a.x' ''] ['b.x' '']]]"), 0);
+    (void) s_stop_at (DTKV_CROSS_PREPARE, s_call (0, PROTOCOL_TRANSACTION, OWNED_KEY));
+    dtkv_cross_step_t step =
+        s_world->messages[cross_world_find (s_world, DTKV_CROSS_PREPARE)]->step;
+    for (int round = 0; round < 2; round++) {
+        dt_buffer_clear (&s_two->body);
+        dtkv_cross_step_write (&step, &s_two->body);
+        (void) kv_apply (s_two, DTKV_CROSS);
+        ck_assert_uint_eq (s_guests (s_two), round == 0);
+        step.round++;
+        step.body.bytes--;
+    }
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_sessions");
@@ -432,6 +449,7 @@ int main (void)
     tcase_add_test (tcase, a_job_comes_back_when_the_named_session_that_took_it_is_closed);
     tcase_add_test (tcase, guests_count_towards_the_sessions_of_their_group);
     tcase_add_test (tcase, a_key_that_exceeds_only_the_limits_of_the_home_gets_its_guest);
+    tcase_add_test (tcase, a_later_round_that_gives_up_a_hold_leaves_no_guest);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

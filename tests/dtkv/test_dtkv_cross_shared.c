@@ -230,8 +230,11 @@ START_TEST (an_owned_key_whose_permission_is_revoked_after_the_vote_expires)
     call->named = s_groups[1].outcome.index;
     cross_world_send (s_world, 1, call);
     cross_world_run (s_world, DTKV_CROSS_COMMIT);
-    if (_i) {
+    if (_i == 1) {
         s_set_rule ("alice", KEY ("aa") "\nall a");
+    } else if (_i == 2) { // Her client key now belongs to another principal.
+        s_set_rule ("alice", KEY ("dd") "\nall a");
+        s_set_rule ("carol", KEY ("aa") "\nall b");
     }
     ck_assert_int_eq (s_finish (call), 0);
     ck_assert (s_has (2, "b.k"));
@@ -343,6 +346,17 @@ START_TEST (a_close_is_answered_with_its_index_in_the_home)
 }
 END_TEST
 
+START_TEST (each_group_checks_the_permission_for_a_transaction_by_its_own_rules)
+{
+    const char *both = "[[] [[88 ['a.n' 1 1]] [88 ['b.count' 1]]]]";
+    ck_assert_int_eq (s_finish (s_send (1, ALICE, PROTOCOL_TRANSACTION, both)), 0);
+    s_administer (_i ? 2 : 1, PROTOCOL_PUT, "['@access.who.alice' '" KEY ("aa") "\nall a']");
+    ck_assert_int_eq (s_finish (s_send (1, ALICE, PROTOCOL_TRANSACTION, both)), DTKV_DENIED);
+    s_administer (2, PROTOCOL_INCREMENT, "['b.count' 0]");
+    ck_assert_str_eq (kv_reply (&s_groups[2]), "[1]");
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_shared");
@@ -356,12 +370,14 @@ int main (void)
     tcase_add_test (tcase, a_late_close_leaves_a_new_session_with_the_same_id_open);
     tcase_add_test (tcase, a_key_that_has_moved_is_protected_and_hidden);
     tcase_add_loop_test (tcase, an_owned_key_whose_permission_is_revoked_after_the_vote_expires, 0,
-                         2);
+                         3);
     tcase_add_test (tcase, the_first_group_is_asked_for_a_subtree_that_has_left_the_home);
     tcase_add_test (tcase, the_checks_are_repeated_if_a_mount_point_changes_meanwhile);
     tcase_add_test (tcase, a_principal_sees_only_the_keys_that_it_may_list_in_every_group);
     tcase_add_loop_test (tcase, removing_the_holder_leaves_the_keys_in_other_groups, 0, 2);
     tcase_add_loop_test (tcase, a_close_is_answered_with_its_index_in_the_home, 0, 2);
+    tcase_add_loop_test (tcase, each_group_checks_the_permission_for_a_transaction_by_its_own_rules,
+                         0, 2);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

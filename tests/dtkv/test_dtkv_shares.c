@@ -162,6 +162,7 @@ START_TEST (a_watcher_cannot_keep_a_team_from_having_a_feed)
         ck_assert_int_eq (s_do (PROTOCOL_TOPIC_SOURCE, "['t.a.%d' 't.b.k']", i),
                           i < 4 ? 0 : DTKV_OVER_QUOTA);
     }
+    permit_rules ("@access.who.bob", KEY ("bb") "\nadmin t.b\nread t.a");
     permit_ask_as (BOB);
     DO (TOPIC_SET, SUCCESS, "['t.b.feed' 1 []]");
     DO (TOPIC_SOURCE, SUCCESS, "['t.b.feed' 't.b.k']");
@@ -180,6 +181,9 @@ START_TEST (a_quota_on_bytes_limits_the_memory_of_topics_and_keys)
         code = s_do (PROTOCOL_PUT, "['t.a.k%d' '']", i);
     }
     ck_assert_ptr_nonnull (strstr (permit_why (), "allows 32768 keys"));
+    permit_ask_as (DTKV_ACCESS_LOCAL);
+    DO (PUT, SUCCESS, "['t.a.administered' '']");
+    permit_ask_as (ALICE);
     permit_rules ("@quota.t/a", "bytes 500000\nkeys 40000");
     DO (PUT, SUCCESS, "['t.a.more' '']");
 }
@@ -417,6 +421,49 @@ START_TEST (a_reply_far_ahead_of_the_others_takes_no_more_memory)
 }
 END_TEST
 
+START_TEST (neither_a_visitor_nor_a_writer_of_the_root_is_charged_for_a_teams_entries)
+{
+    permit_rules ("@access.who.bob", KEY ("bb") "\nadmin t.b\nread t.a\nlock t.a\ncreate .");
+    permit_rules ("@access.who.carol", KEY ("dd") "\nwrite .\nadmin t.a");
+    (void) s_fill (PROTOCOL_POOL_TRACKS, 'a');
+    permit_ask_as (BOB);
+    ck_assert_int_eq (s_fill (PROTOCOL_POOL_TRACKS, 'b'), 12);
+    permit_ask_as (CAROL);
+    ck_assert_int_eq (s_add_entry (PROTOCOL_POOL_TRACKS, 'a', 100), 0);
+}
+END_TEST
+
+START_TEST (one_principal_gets_a_tenth_of_the_sessions)
+{
+    int count = 0;
+    while (kv_session (&permit_kv, PROTOCOL_SESSION_OPEN, 30000) == 0) {
+        count++;
+    }
+    ck_assert_int_eq (count, SESSIONS_MAX / 10 + 1);
+}
+END_TEST
+
+START_TEST (all_subtrees_of_a_team_have_one_share)
+{
+    permit_rules ("@access.who.bob", KEY ("bb") "\nadmin t.a\nadmin t.b");
+    permit_ask_as (BOB);
+    ck_assert_int_eq (s_fill (PROTOCOL_POOL_TRACKS, 'b'), 48);
+    ck_assert_int_eq (s_fill (PROTOCOL_POOL_TRACKS, 'a'), 0);
+}
+END_TEST
+
+START_TEST (the_administrator_gets_the_leases_that_a_team_leaves)
+{
+    (void) s_open_leases (ALICE);
+    permit_ask_as (DTKV_ACCESS_LOCAL);
+    int count = 0;
+    while (s_do (PROTOCOL_SESSION_OPEN_AS, "[%" PRIu64 " 900000 true]", LEASE (count + 1)) == 0) {
+        count++;
+    }
+    ck_assert_int_eq (count, SESSIONS_MAX / 3);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_shares");
@@ -437,6 +484,11 @@ int main (void)
     tcase_add_test (tcase, the_leases_that_a_removed_principal_leaves_count_for_their_path);
     tcase_add_test (tcase, ten_principals_together_leave_sessions_for_another);
     tcase_add_test (tcase, a_reply_far_ahead_of_the_others_takes_no_more_memory);
+    tcase_add_test (tcase,
+                    neither_a_visitor_nor_a_writer_of_the_root_is_charged_for_a_teams_entries);
+    tcase_add_test (tcase, one_principal_gets_a_tenth_of_the_sessions);
+    tcase_add_test (tcase, all_subtrees_of_a_team_have_one_share);
+    tcase_add_test (tcase, the_administrator_gets_the_leases_that_a_team_leaves);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -107,6 +107,28 @@ START_TEST (a_flood_of_logins_under_one_name_does_not_delay_another)
 }
 END_TEST
 
+START_TEST (users_other_than_root_are_teams_and_all_their_leases_count)
+{
+    const protocol_pool_t leases = PROTOCOL_POOL_GATEWAY_LEASES;
+    etcd_shares_t shares;
+    etcd_shares_init (&shares);
+    etcd_account_t user = {.name = (char[]){"user a"}}, root = {.name = (char[]){"user root"}};
+    ck_assert (!etcd_shares_is_team (&shares, &user));
+    shares.has_teams = true;
+    ck_assert (etcd_shares_is_team (&shares, &user));
+    ck_assert (!etcd_shares_is_team (&shares, &root));
+    ck_assert (!etcd_shares_is_team (&shares, &(etcd_account_t){.name = (char[]){"principal a"}}));
+    ck_assert (!etcd_shares_is_team (&shares, &shares.strangers));
+    ck_assert (!etcd_shares_is_team (&shares, NULL));
+    ck_assert (!etcd_shares_is_over (&shares, (etcd_payer_t){0}, BYTES, 0));
+    shares.size[leases - ETCD_POOL_FIRST] = 100;
+    etcd_shares_charge (&shares, (etcd_payer_t){&root, false}, leases, 100);
+    ck_assert_uint_eq (etcd_shares_of (&shares, &user, leases), 0);
+    etcd_shares_charge (&shares, (etcd_payer_t){&root, false}, BYTES, 24 * MIB);
+    ck_assert_uint_eq (etcd_shares_of (&shares, &user, BYTES), 750 * MIB);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("etcd_shares");
@@ -116,6 +138,7 @@ int main (void)
     tcase_add_loop_test (tests, only_the_user_that_is_over_a_share_is_refused,
                          PROTOCOL_POOL_GATEWAY_CONNECTIONS, PROTOCOL_POOL_GATEWAY_RANGE_BYTES);
     tcase_add_test (tests, a_flood_of_logins_under_one_name_does_not_delay_another);
+    tcase_add_test (tests, users_other_than_root_are_teams_and_all_their_leases_count);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -191,6 +191,28 @@ START_TEST (a_client_at_the_limits_of_a_group_does_not_lock_others_out)
 }
 END_TEST
 
+static uint64_t s_own_limit (void *argument, uint64_t client)
+{
+    (void) argument;
+    return client * 10 * KIB;
+}
+
+START_TEST (a_clients_own_limit_replaces_the_setting)
+{
+    watch_memory_limit_by (s_pool, s_own_limit, NULL);
+    ck_assert_uint_eq (watch_memory_share (s_pool, 0), LIMIT / 2 * 3 / 4);
+    watch_memory_limit_clients (s_pool, LIMIT);
+    ck_assert_uint_eq (watch_memory_share (s_pool, 0), LIMIT / 2 * 3 / 4);
+    watch_memory_limit_clients (s_pool, 15 * KIB);
+    ck_assert_uint_eq (watch_memory_share (s_pool, 0), 15 * KIB);
+    ck_assert_uint_eq (s_fill (1), 10 * KIB);
+    ck_assert_uint_eq (watch_memory_share (s_pool, 1), LIMIT / 2 * 3 / 4);
+    ck_assert_uint_eq (s_fill (2), 20 * KIB);
+    s_memory.bytes_max = 0;
+    ck_assert_ptr_null (s_pool->take (s_pool, 999, 9 * MIB));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("watch_memory");
@@ -204,6 +226,7 @@ int main (void)
     tcase_add_test (facts, watches_count_their_paths_and_return_all_that_they_took);
     tcase_add_test (facts, the_cursor_of_an_interrupted_initial_state_is_counted);
     tcase_add_test (facts, a_client_at_the_limits_of_a_group_does_not_lock_others_out);
+    tcase_add_test (facts, a_clients_own_limit_replaces_the_setting);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

@@ -4,9 +4,11 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "raft/group/raft_group_internal.h"
 #include "raft/group/raft_revival_wire.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
+#include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revival.h"
 
@@ -189,6 +191,8 @@ START_TEST (a_superseded_replica_stays_stopped_and_is_a_last_resort)
     for (uint32_t id = 1; id <= 2; id++) {
         ck_assert_uint_eq (s_ask (id, PROTOCOL_GET, "key", NULL), CODE (DT_ERR_NOT_LEADER));
         ck_assert_ptr_nonnull (strstr (s_world.text, "revived without"));
+        ck_assert_uint_eq (
+            few_nodes_ask (&s_world, (few_request_t){id, 1, PROTOCOL_STATUS, {0}, true}), 0);
     }
     ck_assert_uint_eq (s_revive (2, (protocol_revive_t){0}), 0);
     ck_assert_uint_eq (s_revived.revival, 2);
@@ -217,6 +221,29 @@ START_TEST (a_second_source_takes_a_later_number)
 }
 END_TEST
 
+START_TEST (a_replica_refuses_a_malformed_step_and_the_catalog_refuses_any)
+{
+    few_nodes_init (&s_world, 7);
+    few_request_t step = {1, protocol_catalog_group (1), PROTOCOL_REPLICA_REVIVE, {0}, false};
+    few_nodes_found (&s_world, step.group);
+    raft_revival_step_write (&(raft_revival_step_t){RAFT_REVIVAL_SUPERSEDE, .revival = 1},
+                             &step.body);
+    ck_assert_uint_eq (few_nodes_ask (&s_world, step), CODE (DT_ERR_BAD_CHANGE));
+    ck_assert_uint_eq (few_nodes_call (&s_world, 1, 1, PROTOCOL_REPLICA_REVIVE, "x", NULL),
+                       CODE (DT_ERR_MALFORMED));
+}
+END_TEST
+
+START_TEST (a_stranger_is_heard_only_to_be_told_of_a_revival)
+{
+    static raft_group_t group = {.revival = 1};
+    few_nodes_init (&s_world, 7); // For the teardown.
+    ck_assert (raft_group_hears_stranger (&group, &(peer_message_t){.term = 5}));
+    ck_assert (!raft_group_hears_stranger (
+        &group, &(peer_message_t){.term = UINT64_C (1) << RAFT_REVIVAL_SHIFT}));
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("sim_revive");
@@ -228,6 +255,8 @@ int main (void)
     tcase_add_loop_test (tcase, a_crash_leaves_the_old_group_or_the_revived_one, 1, 9);
     tcase_add_test (tcase, a_superseded_replica_stays_stopped_and_is_a_last_resort);
     tcase_add_test (tcase, a_second_source_takes_a_later_number);
+    tcase_add_test (tcase, a_replica_refuses_a_malformed_step_and_the_catalog_refuses_any);
+    tcase_add_test (tcase, a_stranger_is_heard_only_to_be_told_of_a_revival);
     Suite *suite = suite_create ("sim_revive");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

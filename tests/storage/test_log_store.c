@@ -584,6 +584,22 @@ START_TEST (segment_size_may_change_between_starts)
 }
 END_TEST
 
+START_TEST (log_that_contradicts_the_snapshot_about_a_committed_entry_is_refused)
+{
+    log_harness_open (&h);
+    log_harness_append (&h, 100, 1, 300);
+    log_harness_flush (&h);
+    log_harness_close (&h);
+    h.options.snapshot_index = 50;
+    h.options.snapshot_term = 2;
+    h.options.durable_hint = 51;
+    log_harness_refuse (&h, DT_ERR_CORRUPT);
+    h.options.snapshot_index = h.options.durable_hint = 500; // This one has all that is committed.
+    log_harness_open (&h);
+    ck_assert (h.report.restarted);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("log_store");
@@ -619,6 +635,7 @@ int main (void)
     tcase_add_test (tcase, foreign_segments_are_refused);
     tcase_add_test (tcase, bad_options_are_refused);
     tcase_add_test (tcase, segment_size_may_change_between_starts);
+    tcase_add_test (tcase, log_that_contradicts_the_snapshot_about_a_committed_entry_is_refused);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -54,6 +54,7 @@ dt_test (test_peer_port SOURCES test_peer_port.c ${PROJECT_SOURCE_DIR}/tests/fak
          LINK dt_transport_zmq dt_base_posix Threads::Threads ${CMAKE_DL_LIBS})
 dt_test (test_net_windows SOURCES test_net_windows.c LINK dt_transport_actor)
 dt_test (test_net_shares SOURCES test_net_shares.c LINK dt_transport_actor)
+dt_test (test_net_admit SOURCES test_net_admit.c LINK dt_transport_actor)
 dt_test (test_net_slow SOURCES test_net_slow.c LINK dt_transport_actor)
 dt_test (test_http_share SOURCES test_http_share.c LINK dt_http dt_base_posix)
 dt_test (test_tcp_renewal SOURCES test_tcp_renewal.c LINK dt_tcp)

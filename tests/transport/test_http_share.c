@@ -224,6 +224,52 @@ START_TEST (long_computations_of_one_principal_leave_half_of_the_processors)
 }
 END_TEST
 
+START_TEST (a_share_stretches_by_a_sixteenth_and_only_an_empty_pool_takes_anything)
+{
+    const protocol_pool_t pool = PROTOCOL_POOL_HTTP_WORK_BYTES;
+    const http_owner_t one = {s_accounts, s_teams[0]}, other = {s_accounts, s_teams[1]};
+    ck_assert (http_share_fits (one, pool, 1000));
+    http_share_add (one, pool, 100);
+    ck_assert (http_share_fits (one, pool, 20) && !http_share_fits (one, pool, 21));
+    ck_assert (http_share_stretches (one, pool, 30) && !http_share_stretches (one, pool, 31));
+    http_share_add (one, pool, 60);
+    ck_assert (!http_share_fits (other, pool, 1));
+}
+END_TEST
+
+START_TEST (an_overdraft_begins_only_if_nothing_else_can_end_and_lasts_until_its_own_end)
+{
+    http_claim_t growing = {0}, running = {0}, late = {0}, other = {0};
+    s_ask (&growing, 0, 50);
+    s_ask (&running, 0, 50);
+    s_ask (&growing, 0, 100);
+    ck_assert_uint_eq (growing.held, 50);
+    http_line_keep (&s_line, &running, 0);
+    s_ask (&late, 0, 20);
+    s_ask (&other, 1, 20);
+    ck_assert (growing.held == 150 && late.held == 0 && other.held == 20);
+    http_line_keep (&s_line, &other, 0);
+    http_line_keep (&s_line, &growing, 140);
+    ck_assert_ptr_eq (s_line.overdraft, &growing);
+    http_line_keep (&s_line, &growing, 0);
+    ck_assert_uint_eq (late.held, 20);
+}
+END_TEST
+
+START_TEST (claims_that_have_begun_or_stretch_do_not_give_way)
+{
+    http_claim_t begun = {0}, needy = {0}, fresh = {0}, urgent = {.stretches = true};
+    s_ask (&begun, 0, 50);
+    s_ask (&needy, 1, 150);
+    s_ask (&fresh, 0, 10);
+    s_ask (&urgent, 0, 10);
+    s_ask (&begun, 0, 10);
+    ck_assert (fresh.held == 0 && urgent.held == 10 && begun.held == 60);
+    http_line_keep (&s_line, &needy, 0);
+    ck_assert_uint_eq (fresh.held, 10);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("http_share");
@@ -237,6 +283,10 @@ int main (void)
     tcase_add_test (tcase, similar_claims_take_one_place_in_the_line_and_keep_their_order);
     tcase_add_test (tcase, stuck_groups_leave_threads_to_other_groups_principals_and_kinds);
     tcase_add_test (tcase, long_computations_of_one_principal_leave_half_of_the_processors);
+    tcase_add_test (tcase, a_share_stretches_by_a_sixteenth_and_only_an_empty_pool_takes_anything);
+    tcase_add_test (tcase,
+                    an_overdraft_begins_only_if_nothing_else_can_end_and_lasts_until_its_own_end);
+    tcase_add_test (tcase, claims_that_have_begun_or_stretch_do_not_give_way);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -212,6 +212,18 @@ START_TEST (what_nobody_answers_is_not_held_against_a_client)
 }
 END_TEST
 
+START_TEST (a_used_up_credit_stops_takes_but_no_read)
+{
+    s_begin ((net_share_limits_t){.writes_max = 10});
+    (void) s_flood ((net_applicant_t){.owner = 1, .is_write = true, .is_on_credit = true},
+                    NET_CLASS_RELEASE, true);
+    ck_assert (!s_take_as ((net_applicant_t){.owner = 1, .is_write = true, .has_turn = true},
+                           NET_CLASS_WORK));
+    ck_assert (s_take_as ((net_applicant_t){.owner = 1, .is_on_credit = true}, NET_CLASS_RELEASE));
+    net_common_deinit (&s_common);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_shares");
@@ -225,6 +237,7 @@ int main (void)
     tcase_add_test (tcase, a_transaction_that_renews_a_key_is_on_credit);
     tcase_add_test (tcase, takes_get_a_third_of_a_rate_and_one_place_beside_a_flood);
     tcase_add_test (tcase, the_share_of_kept_replies_is_the_released_one);
+    tcase_add_test (tcase, a_used_up_credit_stops_takes_but_no_read);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
