@@ -264,12 +264,23 @@ static uint32_t s_missing (sim_watchers_t *self, s_watcher_t *watcher)
     return count;
 }
 
+static bool s_wants_nothing (const s_watcher_t *watcher)
+{
+    for (int i = 0; i < WATCHES_MAX; i++) {
+        if (watcher->watches[i].used) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void s_use_stream (sim_watchers_t *self, s_watcher_t *watcher, int64_t now_ns,
                           sim_port_t *port)
 {
     uint64_t place = dt_random_below (&self->random, WATCHES_MAX);
     s_watch_t *watch = &watcher->watches[watcher->pieces ? 0 : place];
-    if (!watch->used && s_chance (self, 300000)) {
+    // A stream is told how far the node is only from its first watch on.
+    if (!watch->used && (s_chance (self, 300000) || (self->finishing && s_wants_nothing (watcher)))) {
         s_draw_watch (self, watch);
         if (watcher->pieces) { // Few entries make several changes to a part of the tree.
             watch->wanted.pieces = true;
