@@ -464,6 +464,14 @@ START_TEST (the_administrator_gets_the_leases_that_a_team_leaves)
 }
 END_TEST
 
+START_TEST (below_the_level_of_shares_all_leases_have_one_limit)
+{
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL_CORRECTIONS - 1);
+    ck_assert_int_eq (s_open_leases (ALICE), SESSIONS_MAX);
+    ck_assert_int_eq (s_open_leases (BOB), 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_shares");
@@ -489,6 +497,7 @@ int main (void)
     tcase_add_test (tcase, one_principal_gets_a_tenth_of_the_sessions);
     tcase_add_test (tcase, all_subtrees_of_a_team_have_one_share);
     tcase_add_test (tcase, the_administrator_gets_the_leases_that_a_team_leaves);
+    tcase_add_test (tcase, below_the_level_of_shares_all_leases_have_one_limit);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
