@@ -261,14 +261,89 @@ static int s_run_drain (feed_relay_t *self, const dtkv_tap_step_t *task)
                                                       : s_fail (self, task, code);
 }
 
+// A group that is gone, or whose leader is too old to tell, gives an empty reply.
+static int s_inspect (feed_relay_t *self, dtkv_tap_step_t step, s_reply_t *reply)
+{
+    step.kind = DTKV_TAP_INSPECT;
+    const int code = s_call (self, step.group, step, reply);
+    return code == DTKV_CLIENT_REQ_ERROR || (code != 0 && s_is_gone (self, step.group)) ? 0 : code;
+}
+
+// Tap a part whose changes nobody has collected. Its tap rests first, so that it adds a reload message
+// even if this leader stops half way.
+static int s_recover_part (feed_relay_t *self, dtkv_tap_step_t step)
+{
+    dtkv_tap_step_t without_part = step;
+    without_part.path = (msgpack_slice_t){0};
+    const dtkv_tap_step_t rest = {.kind = DTKV_TAP_END, .name = step.name, .code = 1};
+    int code = s_tap (self, without_part, NULL);
+    code = code ? code : s_call (self, step.group, rest, NULL);
+    return code ? code : s_explore (self, step);
+}
+
+// Look where a group's parts are now.
+static int s_follow_parts (feed_relay_t *self, dtkv_tap_step_t step)
+{
+    s_reply_t parts = {0};
+    int code = s_inspect (self, step, &parts);
+    msgpack_cursor_t cursor = dtkv_cursor_of (parts.step.data.data, parts.step.data.bytes);
+    while (code == 0 && msgpack_cursor_left (&cursor) > 0) {
+        s_reply_t part = {0};
+        step.path = msgpack_cursor_bytes (&cursor);
+        step.group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+        code = cursor.rc == 0 ? s_inspect (self, step, &part) : DTKV_CLIENT_REQ_ERROR;
+        if (code == 0 && part.step.code == 1) {
+            self->has_found_part = true;
+            code = s_recover_part (self, step);
+        }
+        dt_buffer_deinit (&part.body);
+    }
+    dt_buffer_deinit (&parts.body);
+    return code;
+}
+
+// A tap that rests is not handed over with a part that leaves. Any group may have that part's mount point.
+static int s_find_lost_parts (feed_relay_t *self, dtkv_tap_step_t step)
+{
+    s_reply_t own = {0};
+    step.group = self->group;
+    int code = s_inspect (self, step, &own);
+    msgpack_cursor_t groups = dtkv_cursor_of (own.step.path.data, own.step.path.bytes);
+    while (code == 0 && groups.rc == 0 && msgpack_cursor_left (&groups) > 0) {
+        step.group = (uint32_t) msgpack_cursor_uint_max (&groups, UINT32_MAX);
+        code = s_follow_parts (self, step);
+    }
+    dt_buffer_deinit (&own.body);
+    self->must_search = code != 0;
+    return code;
+}
+
+// The parts of a resting tap are followed before it wakes, because the next leader could not tell that it
+// has rested. The search in all groups comes afterwards, so that the tap does not wait for them.
 static int s_run_announcement (feed_relay_t *self, const dtkv_tap_step_t *task)
 {
-    dtkv_tap_step_t step = *task;
-    step.kind = self->has_ended ? DTKV_TAP_END : DTKV_TAP_INSTALL;
-    step.stamp = self->has_ended ? 0 : step.stamp;
-    const int code = s_call (self, task->group, step, NULL);
-    return code == 0 || s_is_gone (self, task->group) ? s_settle (self, task, DTKV_TAP_DONE, false)
-                                                      : code;
+    s_reply_t reply = {0};
+    int code = self->has_ended ? 0 : s_inspect (self, *task, &reply);
+    const bool rests = reply.step.code == 1;
+    dt_buffer_deinit (&reply.body);
+    self->must_search |= rests || s_is_gone (self, task->group);
+    if (code == 0 && rests) {
+        code = s_follow_parts (self, *task);
+    }
+    if (code == 0) {
+        dtkv_tap_step_t step = *task;
+        step.kind = self->has_ended ? DTKV_TAP_END : DTKV_TAP_INSTALL;
+        step.stamp = self->has_ended ? 0 : step.stamp;
+        code = s_call (self, task->group, step, NULL);
+        code = code != 0 && s_is_gone (self, task->group) ? 0 : code;
+    }
+    if (code == 0 && self->must_search) {
+        code = s_find_lost_parts (self, *task);
+    }
+    // The topic's own tap cannot rest, so a part that has come to it gets its reload message here.
+    code = code ? code : s_settle (self, task, DTKV_TAP_DONE, self->has_found_part);
+    self->has_found_part &= code != 0;
+    return code;
 }
 
 static int s_run_wait (feed_relay_t *self, const dtkv_tap_step_t *task)

@@ -32,6 +32,8 @@ typedef struct {
     bool has_ended;     // Of the tap.
     bool is_one_parcel;
     bool has_lost_topic; // The topic's group is gone.
+    bool must_search;    // A tap has rested, so parts of the source may have none.
+    bool has_found_part; // One had none, and no errand has reported that yet.
 } feed_relay_t;
 
 void feed_relay_deinit (feed_relay_t *self);

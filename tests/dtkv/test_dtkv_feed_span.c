@@ -200,6 +200,30 @@ START_TEST (a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload)
 }
 END_TEST
 
+START_TEST (a_part_that_leaves_a_resting_tap_is_found_again)
+{
+    ASK (1, MKDIR, SUCCESS, "['s.a.b']");
+    s_expect ("create s.a.b -\n");
+    s_move ("t", 3);
+    ck_assert (feed_world_begin_move (&s_world, "t", 4));
+    feed_world_finish_move (&s_world);
+    s_world.is_down[3] = s_world.is_gone[3] = s_world.is_down[4] = true;
+    ASK (1, PUT, SUCCESS, "['s.a.b.k' '1']");
+    feed_world_settle (&s_world);
+    s_world.is_down[3] = s_world.is_gone[3] = false; // It stands for a new group.
+    s_move (_i % 2 ? "s.a" : "s.a.b", _i < 2 ? 3 : 4);
+    s_world.is_down[4] = false;
+    feed_world_settle (&s_world);
+    dt_buffer_t lines = {0};
+    feed_world_read (&s_world, "t", &lines);
+    ck_assert_ptr_nonnull (strstr ((const char *) lines.data, "reload s -\n"));
+    s_seen = lines.bytes;
+    dt_buffer_deinit (&lines);
+    ASK (1, PUT, SUCCESS_OVERWRITE, "['s.a.b.k' '2']");
+    s_expect ("update s.a.b.k 2\n");
+}
+END_TEST
+
 static void s_ask_as (uint32_t group, uint64_t who)
 {
     s_world.groups[group].kv.context.principal = who;
@@ -360,6 +384,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_restore_adds_a_reload_only_if_its_groups_are_at_different_moments,
                          0, 4);
     tcase_add_test (tcase, a_tap_whose_topic_is_gone_keeps_nothing_and_holds_no_move_back);
+    tcase_add_loop_test (tcase, a_part_that_leaves_a_resting_tap_is_found_again, 0, 4);
     tcase_add_test (tcase, a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload);
     tcase_add_test (tcase, one_client_cannot_take_all_places_with_requests_for_feeds);
     tcase_add_test (tcase, a_revived_topic_gets_a_reload);

@@ -202,6 +202,24 @@ static int s_install (s_self_t *self)
     return DTKV_SUCCESS;
 }
 
+// Append the paths and groups to which the mount points above or below a path lead.
+static void s_write_mounts (const dtkv_mounts_t *mounts, msgpack_slice_t path, dt_buffer_t *run)
+{
+    const dtkv_mount_t *above = dtkv_mounts_above (mounts, path.data, path.bytes);
+    if (above && above->group != 0) {
+        msgpack_write_bin (run, path.data, (uint32_t) path.bytes);
+        msgpack_write_uint (run, above->group);
+    }
+    const size_t end = above ? 0 : dtkv_by_path_end (&mounts->items, path.data, path.bytes);
+    for (size_t at = dtkv_mounts_before (mounts, path.data, path.bytes); at < end; at++) {
+        const dtkv_mount_t *mount = dtkv_mounts_at (mounts, at);
+        if (mount->group != 0) {
+            msgpack_write_bin (run, mount->path, mount->path_bytes);
+            msgpack_write_uint (run, mount->group);
+        }
+    }
+}
+
 // From this entry on, the group hands its tap over with any part that leaves. The reply has the others.
 static int s_explore (s_self_t *self)
 {
@@ -217,19 +235,64 @@ static int s_explore (s_self_t *self)
         return code;
     }
     dt_buffer_t run = {0};
-    if (above) {
-        msgpack_write_bin (&run, path.data, (uint32_t) path.bytes);
-        msgpack_write_uint (&run, above->group);
-    }
-    const size_t end = above ? 0 : dtkv_by_path_end (&mounts->items, path.data, path.bytes);
-    for (size_t at = dtkv_mounts_before (mounts, path.data, path.bytes); at < end; at++) {
-        const dtkv_mount_t *mount = dtkv_mounts_at (mounts, at);
-        if (mount->group != 0) {
-            msgpack_write_bin (&run, mount->path, mount->path_bytes);
-            msgpack_write_uint (&run, mount->group);
-        }
-    }
+    s_write_mounts (mounts, path, &run);
     (void) s_reply (self, (dtkv_tap_step_t){.data = dtkv_slice_of (&run)});
+    dt_buffer_deinit (&run);
+    return DTKV_SUCCESS;
+}
+
+// A part that has moved on as a whole leaves no mount point here that leads to it.
+static void s_write_departure (const dtkv_departure_t *departure, msgpack_slice_t part,
+                               dt_buffer_t *run)
+{
+    if (departure->switch_index != 0 &&
+        dtkv_slice_is_below (part, dtkv_slice_of (&departure->path))) {
+        msgpack_write_bin (run, part.data, (uint32_t) part.bytes);
+        msgpack_write_uint (run, departure->target);
+    }
+}
+
+static void s_write_groups (const dtkv_tree_t *tree, const dtkv_tap_t *tap, dt_buffer_t *run)
+{
+    dt_buffer_t list = {0};
+    dtkv_tap_list_groups (tree, tap, &list);
+    const uint32_t *groups = (const void *) list.data;
+    for (size_t i = 0; i < list.bytes / sizeof *groups; i++) {
+        msgpack_write_uint (run, groups[i]);
+    }
+    dt_buffer_deinit (&list);
+}
+
+static int s_inspect (s_self_t *self)
+{
+    const dtkv_tree_t *tree = self->tree;
+    const dtkv_tap_t *tap = self->tap;
+    const msgpack_slice_t path = self->step.path;
+    if (path.bytes > 0) {
+        const dtkv_mount_t *above = dtkv_mounts_above (&tree->mounts, path.data, path.bytes);
+        const bool is_arriving = tree->migration.arrival.attempt != 0 &&
+                                 dtkv_slice_is_below (path, dtkv_slice_of (&tree->hidden.path));
+        const bool has_left = above && above->group == 0 && !is_arriving;
+        const bool is_tapped =
+            tap && dtkv_borders_above (&tap->parts, DTKV_ENCLAVE, path.data, path.bytes);
+        return s_reply (self, (dtkv_tap_step_t){.code = !has_left && !is_tapped});
+    }
+    dt_buffer_t run = {0};
+    const dtkv_mount_t *border;
+    for (size_t at = 0; tap && (border = dt_ranked_at (&tap->parts.borders[DTKV_ENCLAVE], at));
+         at++) {
+        const msgpack_slice_t part = {border->path, border->path_bytes};
+        s_write_mounts (&tree->mounts, part, &run);
+        s_write_departure (&tree->migration.departure, part, &run);
+    }
+    dt_buffer_t groups = {0};
+    if (tap && dtkv_feed_key_of (tree, self->step.name)) {
+        s_write_groups (tree, tap, &groups);
+    }
+    (void) s_reply (self, (dtkv_tap_step_t){.code = tap && tap->group == 0,
+                                            .path = dtkv_slice_of (&groups),
+                                            .data = dtkv_slice_of (&run)});
+    dt_buffer_deinit (&groups);
     dt_buffer_deinit (&run);
     return DTKV_SUCCESS;
 }
@@ -397,6 +460,7 @@ int dtkv_step_for_feeds (dtkv_stepping_t *stepping)
         [DTKV_TAP_DONE] = s_settle_errand,
         [DTKV_TAP_FAILED] = s_settle_errand,
         [DTKV_TAP_DRAIN] = s_drain,
+        [DTKV_TAP_INSPECT] = s_inspect,
     };
     dtkv_context_t *context = &stepping->context;
     s_self_t self = {.context = context,
@@ -414,6 +478,8 @@ int dtkv_step_for_feeds (dtkv_stepping_t *stepping)
     }
     self.tap = dtkv_taps_find (self.taps, step->name);
     const int code = handlers[step->kind](&self);
-    dtkv_feeds_mend (self.tree, context->change.index);
+    if (step->kind != DTKV_TAP_INSPECT) {
+        dtkv_feeds_mend (self.tree, context->change.index);
+    }
     return code;
 }

@@ -34,6 +34,11 @@ typedef enum {
     // number: DTKV_BUSY until the parcels up to this one are delivered. The reply has the latest number,
     // and the code 1 if a transaction is about to add a parcel.
     DTKV_TAP_DRAIN = 11,
+    // path: the reply's code is 1 if the group has this part, but does not collect its changes. Without a
+    // path, the code is 1 if the tap rests. Its `data` is a run of the paths and groups to which its parts
+    // lead, and the topic's group has a run of all groups of the feed in `path`. This step changes nothing,
+    // so it does no harm that nodes up to 0.4.0 refuse it.
+    DTKV_TAP_INSPECT = 12,
 
     // In the leader's own group. With the code 1, changes were lost.
 
