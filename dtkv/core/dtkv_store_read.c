@@ -237,8 +237,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         return DTKV_SPANS_GROUPS;
     }
     if ((operation == PROTOCOL_SESSION_GET || operation == PROTOCOL_SESSION_NODES) && code == 0 &&
-        dtkv_store_may_have_guests (self,
-                                    dtkv_sessions_find (&self->sessions, request.session.id, 0))) {
+        dtkv_store_needs_survey (self, request.session.id)) {
         noting->obstacle = RAFT_OBSTACLE_SESSION;
     }
     return operation == PROTOCOL_RANGE_LIST ? dtkv_store_expect_page (self, reply, code) : code;

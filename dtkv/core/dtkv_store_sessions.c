@@ -360,6 +360,16 @@ void dtkv_store_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uin
     }
 }
 
+bool dtkv_store_needs_survey (const dtkv_store_t *self, uint64_t session_id)
+{
+    dt_buffer_t guests = {0};
+    dtkv_store_find_guests (&self->sessions, self->group_id, session_id, &guests);
+    const bool has_returned = guests.bytes > 0 && self->agreed.has_corrections;
+    dt_buffer_deinit (&guests);
+    return has_returned ||
+           dtkv_store_may_have_guests (self, dtkv_sessions_find (&self->sessions, session_id, 0));
+}
+
 // Append the reply to the step's read for another session id, if the read succeeds.
 static int s_read_as (dtkv_store_t *self, const dtkv_cross_step_t *step, uint64_t id,
                       dt_buffer_t *reply)
@@ -410,7 +420,7 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
     const uint64_t since = is_home ? entry->index : step->since;
     msgpack_write_uint (list, original ? opened : 0);
     s_list_groups (&self->tree.mounts, list);
-    const int code = is_home && !closes ? s_read_as (self, step, step->session_id, reply) : 0;
+    int code = is_home && !closes ? s_read_as (self, step, step->session_id, reply) : 0;
     dt_buffer_t found = {0};
     dtkv_store_find_guests (&self->sessions, step->home, step->session_id, &found);
     const uint64_t *ids = (const void *) found.data;
@@ -419,8 +429,8 @@ int dtkv_store_survey (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_c
         dt_assert (guest); // Ending one guest ends no other.
         const uint64_t home_opened = guest->identity->home_opened;
         if (!closes && home_opened == opened) {
-            (void) s_read_as (self, step, guest->id,
-                              reply); // It fails if the guest has just ended.
+            // It also fails if the guest has just ended.
+            code = s_read_as (self, step, guest->id, reply) == DTKV_BUSY ? DTKV_BUSY : 0;
         } else if (closes && home_opened != opened && home_opened < since &&
                    !dtkv_guest_is_needed (&self->mover, guest)) {
             dtkv_store_end_session (self, entry, guest);

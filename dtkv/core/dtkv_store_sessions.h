@@ -53,6 +53,9 @@ void dtkv_store_find_guests (const dtkv_sessions_t *sessions, uint64_t home, uin
 // The step that is being applied; or NULL (dtkv_store_cross.c).
 const dtkv_cross_step_t *dtkv_store_step (const dtkv_store_t *self);
 
+// Whether guests may own keys of a session. That includes keys which have just moved back to its home.
+bool dtkv_store_needs_survey (const dtkv_store_t *self, uint64_t session_id);
+
 // Apply a SURVEY, whose `body` is a session_close, session_get or session_nodes. In other groups than the
 // home, `since` is the index of the home's SURVEY, and `ticket` is the first number of the home's list.
 //

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
@@ -38,11 +39,11 @@ struct cross_survey {
     dt_buffer_t groups; // An array of those that have been asked.
     uint32_t awaited, ticks;
     bool is_answered;
+    // The sum of the groups' digests, in this round and the last. A close leaves the home's out.
+    uint64_t mounts, mounts_before;
 
     // Of a close.
-    uint64_t index; // At which the home has closed the session, or has refused to.
-    uint64_t mounts,
-        mounts_before;  // The sum of the other groups' digests, in this round and the last.
+    uint64_t index;     // At which the home has closed the session, or has refused to.
     uint32_t unchecked; // A group that could not check its keys; or 0.
     bool is_denied;
 
@@ -212,8 +213,10 @@ static void s_on_verdict (cross_survey_t *self, const cross_heard_t *heard)
         self->step.since = verdict->index;
         self->step.ticket = opened;
         self->step.mounts = verdict->mounts;
-    } else {
-        self->mounts += verdict->mounts;
+    }
+    if (heard->group != self->step.home || !s_closes (self)) {
+        self->mounts +=
+            verdict->mounts * (2 * (uint64_t) heard->group + 1); // Mount points move too.
     }
     if (!s_closes (self) && heard->reply->code != 0) {
         s_give_up (self, (int) heard->reply->code, NULL);
@@ -293,6 +296,13 @@ static void s_on_surveyed (cross_survey_t *self, const cross_heard_t *heard)
     } else if (!s_closes (self) && !is_left_out &&
                !port->is_abandoned (port->argument, heard->group)) {
         s_refuse_for (self, heard->group, "is unavailable");
+    }
+    // As with the checks: after a move, two groups or none may have shown a key.
+    if (!s_closes (self) && self->awaited == 1 && !self->is_answered &&
+        self->mounts != self->mounts_before) {
+        memset (self->session, 0, sizeof self->session);
+        self->page = (s_page_t){0};
+        s_begin_round (self, 0);
     }
 }
 

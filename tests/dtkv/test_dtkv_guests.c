@@ -1,6 +1,7 @@
 // Keys and locks that move with their owners, fact by fact.
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "tests/dtkv/kv_move.h"
@@ -125,6 +126,32 @@ START_TEST (a_restarted_client_takes_a_key_from_a_guest_for_good)
     s_become (s_target, ALICE);
     ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_NOT_OWNER);
     ck_assert_uint_eq (s_owner ("a.own")->id, bob);
+}
+END_TEST
+
+static void s_expect_nodes (kv_fixture_t *group, int code, bool has_key)
+{
+    const dtkv_session_t *session =
+        dtkv_sessions_behind (dtkv_store_session_table (group->store), 0);
+    char body[32];
+    snprintf (body, sizeof body, "[%" PRIu64 "]", session->id);
+    ck_assert_int_eq (kv_read_text (group, PROTOCOL_SESSION_GET, body), code);
+    ck_assert (code || strstr (kv_reply (group), has_key ? " 1] [\"a.own\"]" : " 0] []"));
+}
+
+START_TEST (only_one_group_lists_an_owned_key_during_a_move)
+{
+    s_own (ALICE);
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    s_expect_nodes (&s_move.source, 0, true);
+    s_expect_nodes (s_target, 0, false);
+    kv_move_switch (&s_move);
+    s_expect_nodes (&s_move.source, DTKV_BUSY, false);
+    kv_move_attach (&s_move);
+    ck_assert_int_eq (kv_move_step (&s_move.source, (dtkv_step_t){.kind = DTKV_STEP_FINISH}), 0);
+    s_expect_nodes (&s_move.source, 0, false);
+    s_expect_nodes (s_target, 0, true);
 }
 END_TEST
 
@@ -366,6 +393,7 @@ int main (void)
     tcase_add_test (tcase, only_its_own_client_takes_a_key_over);
     tcase_add_test (tcase, a_page_without_the_client_id_does_not_erase_it);
     tcase_add_test (tcase, a_restarted_client_takes_a_key_from_a_guest_for_good);
+    tcase_add_test (tcase, only_one_group_lists_an_owned_key_during_a_move);
     tcase_add_test (tcase, a_small_client_id_is_not_recognized);
     tcase_add_test (tcase, a_guest_lives_until_its_leader_ends_it);
     tcase_add_test (tcase, a_guest_does_not_end_during_the_copy);

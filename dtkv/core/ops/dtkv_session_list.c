@@ -8,6 +8,28 @@
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
 
+// How many of a session's nodes are only the copies that a move has made or left behind.
+static uint64_t s_count_hidden (const dtkv_tree_t *tree, uint64_t session_id)
+{
+    uint64_t count = 0;
+    const dtkv_temporary_t *owned =
+        tree->hidden.top ? dtkv_temporaries_of (&tree->temporaries, session_id) : NULL;
+    for (; owned; owned = dtkv_temporaries_next (&tree->temporaries, owned)) {
+        count += dtkv_hidden_has (&tree->hidden, owned->node);
+        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
+    }
+    return count;
+}
+
+// Until a move has ended, its target may not show the nodes that the source has given up.
+static int s_check_switch (const dtkv_view_t *view, uint64_t session_id)
+{
+    return view->tree->migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED &&
+                   s_count_hidden (view->tree, session_id) > 0
+               ? dtkv_refuse (view->why, DTKV_BUSY, "keys of the session are switching groups")
+               : 0;
+}
+
 // [ session-id, ttl-ms, left-ms, owned ], with space for `more` elements.
 static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session, uint32_t more,
                              dt_buffer_t *reply)
@@ -17,7 +39,8 @@ static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *sess
     msgpack_write_uint (reply, session->id);
     msgpack_write_uint (reply, session->ttl_ms);
     msgpack_write_uint (reply, end_ms > view->now_ms ? end_ms - view->now_ms : 0);
-    msgpack_write_uint (reply, dtkv_temporaries_owned (&view->tree->temporaries, session->id));
+    msgpack_write_uint (reply, dtkv_temporaries_owned (&view->tree->temporaries, session->id) -
+                                   s_count_hidden (view->tree, session->id));
 }
 
 // A session that keeps replies or belongs to a principal has two more elements: the size of the
@@ -154,7 +177,9 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
     const dtkv_temporary_t *owned =
         dtkv_temporaries_of (&view->tree->temporaries, request->session.id);
     for (; owned; owned = dtkv_temporaries_next (&view->tree->temporaries, owned)) {
-        s_add (&page, owned->node, request->after);
+        if (!dtkv_hidden_has (&view->tree->hidden, owned->node)) {
+            s_add (&page, owned->node, request->after);
+        }
         raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (page.path.bytes));
     }
     s_cut (&page);
@@ -182,6 +207,10 @@ static int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *re
     if (!dtkv_sessions_find (view->sessions, request->session.id, view->now_ms)) {
         return dtkv_answer_nil (reply, DTKV_SESSION_UNKNOWN);
     }
+    const int code = s_check_switch (view, request->session.id);
+    if (code) {
+        return dtkv_answer_nil (reply, code);
+    }
     msgpack_write_array (reply, 2);
     s_write_nodes (view, request, NULL, reply);
     return DTKV_SUCCESS;
@@ -196,8 +225,9 @@ static int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *requ
         !permit || dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
     const dtkv_session_t *session = dtkv_session_or_shared_for (
         view->sessions, request->session.id, view->now_ms, all ? NULL : permit->who);
-    if (!session) {
-        return dtkv_answer_nil (reply, DTKV_SESSION_UNKNOWN);
+    const int code = session ? s_check_switch (view, session->id) : DTKV_SESSION_UNKNOWN;
+    if (code) {
+        return dtkv_answer_nil (reply, code);
     }
     msgpack_write_array (reply, 3);
     s_write_session (view, session, 0, reply);
