@@ -241,6 +241,18 @@ static void s_stop (client_merge_t *self, client_merge_lane_t *lane, dt_bytes_t 
     }
 }
 
+// Whether a held lane waits, through other held lanes, for one that can continue.
+static bool s_will_continue (client_merge_t *self, const client_merge_lane_t *lane)
+{
+    for (const client_merge_lane_t *each = self->lanes; each; each = each->next) {
+        if (!lane || lane->is_closed || !lane->is_held) {
+            return true;
+        }
+        lane = s_lane (self, s_group_at (self, lane->hold));
+    }
+    return false;
+}
+
 // Let the held lanes continue that have nothing more to wait for.
 static void s_release (client_merge_t *self)
 {
@@ -249,6 +261,10 @@ static void s_release (client_merge_t *self)
         const client_merge_lane_t *other =
             lane->is_held ? s_lane (self, s_group_at (self, lane->hold)) : NULL;
         if (!other || other->is_closed) {
+            continue;
+        }
+        // Nested mount points are removed from the inside, so the other lane may have to wait itself.
+        if (!lane->is_held_for_move && other->is_held && s_will_continue (self, other)) {
             continue;
         }
         // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
@@ -555,9 +571,10 @@ bool client_merge_take (client_merge_t *self, client_merge_piece_t *piece, void 
     if (!lane) {
         return false;
     }
-    // With a single part, the other entries of a transaction were before the watch began.
+    // With a single part, the other entries of a transaction were before the watch began,
+    // unless it takes the part away.
     if (lane->piece.tie.bytes > 0 && self->phase == CLIENT_MERGE_LIVE && !self->gathering &&
-        self->parts.count > 1) {
+        (self->parts.count > 1 || lane->piece.stop.bytes > 0)) {
         s_begin_gathering (self, CLIENT_GATHERS_WRITES);
     }
     *stream = lane->stream;

@@ -278,7 +278,8 @@ static int s_add_parts (dtkv_watches_t *self, watch_t *watch, const watch_wanted
     watch->after = wanted->initial ? 0 : stream->parts->start;
     s_go_back (self, stream, stream->parts->start);
     // Another stream of the client may wait until this one has caught up.
-    if (stream->parts->count > 1 || !stream->parts->items->is_top) {
+    if (stream->parts->count > 1 || !stream->parts->items->is_top ||
+        stream->parts->items->is_news) {
         stream->asked = true;
         watch_stream_set_ready (&self->registry, stream, true);
     }

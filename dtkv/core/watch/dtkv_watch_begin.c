@@ -115,8 +115,10 @@ static s_moves_t s_find_moves (dtkv_watches_t *self, const watch_part_t *part)
             !dtkv_switch_covers (moved, part->path.data, part->path.bytes)) {
             continue;
         }
-        if (moved->is_arrival && moved->frozen_index <= part->index &&
-            (moved->path_bytes == part->path.bytes || (part->is_own && !moves.has_left))) {
+        const bool is_exact = part->is_own && dtkv_switch_translates (moved, part->index);
+        if (is_exact ||
+            (moved->is_arrival && moved->frozen_index <= part->index &&
+             (moved->path_bytes == part->path.bytes || (part->is_own && !moves.has_left)))) {
             moves.arrival = moved;
         }
         moves.has_left |= !moved->is_arrival;
@@ -146,18 +148,21 @@ static bool s_place_after_removal (dtkv_watches_t *self, watch_part_t *part)
     const dtkv_history_t *history = &self->view.mirror.history;
     watch_spend (self,
                  EVENT_COST * (size_t) (history->next - dtkv_history_find (history, part->index)));
+    // A mount point may be newer than the indexes of a group that is mounted further down.
+    const bool is_foreign = dtkv_switches_is_foreign (&self->view.switches, NULL, part->index);
     for (const dtkv_event_t *end = dtkv_history_next_unmount (history, part->path, part->index);
          end; end = dtkv_history_next_unmount (history, part->path, end->index)) {
         const bool was_mounted =
             dtkv_image_modify_index (dtkv_event_before (end), end->before_bytes) <= part->index;
         const bool follows = s_follows_vote (self, end, part->index);
-        if (was_mounted && follows) {
+        if (follows && (was_mounted || is_foreign)) {
             part->index = end->index - 1;
             part->group = self->view.group;
             part->is_news = true;
             return true;
         }
-        if (follows || (was_mounted && dtkv_history_tie_of (history, end->index).bytes > 0)) {
+        if (!is_foreign &&
+            (follows || (was_mounted && dtkv_history_tie_of (history, end->index).bytes > 0))) {
             return false;
         }
     }
@@ -167,22 +172,29 @@ static bool s_place_after_removal (dtkv_watches_t *self, watch_part_t *part)
 // Let a part that comes from another group begin with its arrival.
 static int s_place (dtkv_watches_t *self, watch_part_t *part)
 {
-    const s_moves_t moves = s_find_moves (self, part);
-    if (part->is_top && part->group == 0 && !moves.arrival &&
-        part->index < self->view.mounts_index && !s_place_after_removal (self, part)) {
-        return DTKV_LAGGED;
-    }
+    s_moves_t moves = s_find_moves (self, part);
     const bool is_redirected = s_redirection (self, part) != NULL;
-    if (is_redirected && part->is_top && part->group == 0 && !moves.arrival) {
-        return DTKV_MOVED;
+    if (part->is_top && part->group == 0 &&
+        !(moves.arrival && dtkv_switch_translates (moves.arrival, part->index))) {
+        const bool fits =
+            part->index >= self->view.mounts_index || s_place_after_removal (self, part);
+        if (is_redirected && part->group == 0) { // This group is only on the way.
+            return DTKV_MOVED;
+        }
+        if (!fits) {
+            return DTKV_LAGGED;
+        }
+        moves = s_find_moves (self, part);
     }
     if (is_redirected && s_is_arriving (self, part) && part->is_own &&
         (!moves.has_left || self->view.has_arrived_whole)) {
         return DTKV_BUSY;
     }
-    if (moves.arrival && part->is_top && part->group == 0 &&
-        !dtkv_switch_translates (moves.arrival, part->index)) {
-        return DTKV_COMPACTED; // The source gave this index out after the subtree had left.
+    const bool is_foreign =
+        moves.arrival ? !dtkv_switch_translates (moves.arrival, part->index)
+                      : dtkv_switches_is_foreign (&self->view.switches, NULL, part->index);
+    if (is_foreign && part->is_top) {
+        return DTKV_COMPACTED; // A group that did not have the path gave this index out.
     }
     if (moves.arrival) {
         part->index = dt_planted (DT_PLANTED_SUBTREE_WATCH_SKIPS) ? self->view.applied

@@ -128,6 +128,8 @@ static void s_add_switches (dtkv_watch_block_t *block, const dtkv_switches_t *sw
         block->bytes += sizeof *switches->items + switches->items[i].path_bytes +
                         switches->items[i].enclaves.bytes;
     }
+    dt_buffer_append (&block->switches->skips, switches->skips.data, switches->skips.bytes);
+    block->bytes += switches->skips.bytes;
 }
 
 static void s_add_arrival (dtkv_watch_block_t *block, const dtkv_tree_t *tree)
@@ -206,7 +208,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     }
     dtkv_mounts_write_since (mounts, self->mounts_version, &block->mounts);
     block->bytes += block->mounts.bytes;
-    if (switch_index != self->switch_index) {
+    if (switch_index != self->switch_index || switches->skips.bytes != self->skips_bytes) {
         s_add_switches (block, switches);
     }
     const uint64_t doubts_digest = s_add_settled (block, &dtkv_store_tree (store)->holds);
@@ -227,6 +229,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
         .access_built_from = access->built_from,
         .mounts_version = mounts->version,
         .switch_index = switch_index,
+        .skips_bytes = switches->skips.bytes,
         .doubts_digest = doubts_digest,
     };
     return block;

@@ -19,6 +19,7 @@ typedef struct {
     uint64_t access_built_from;  // together with this version.
     uint64_t mounts_version;     // Of the mount points that were sent.
     uint64_t switch_index;       // Of the last switch that was sent.
+    size_t skips_bytes;          // Of the skipped indexes that were sent with it.
     uint64_t doubts_digest;      // Of the holds in doubt that were sent.
 } dtkv_watch_feed_t;
 

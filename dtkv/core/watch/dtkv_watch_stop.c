@@ -173,7 +173,9 @@ static void s_judge_departure (dtkv_watches_t *self, watch_t *watch, const dtkv_
     }
     if (holder) {
         const uint64_t skipped = dt_planted (DT_PLANTED_WATCH_DEPARTURE_SKIPS) ? 8 : 0;
-        s_set (&news, top, moved->group, moved->index + skipped);
+        // A search for the watched path would miss the target if the path has moved on from there.
+        const bool is_watched = holder->is_top && holder->path.bytes == top.bytes;
+        s_set (&news, top, is_watched ? moved->peer : moved->group, moved->index + skipped);
     }
     for (const watch_part_t *part = parts->items; part < parts->items + parts->count; part++) {
         if (!part->is_own || part == holder || part->index >= moved->index ||

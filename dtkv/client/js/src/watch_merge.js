@@ -168,7 +168,8 @@ export class Merge {
   add(lane, kind, events, reached, stop) {
     const serial = ++this.#serial;
     let start = 0;
-    for (let at = 1; kind === 'writes' && this.parts.size > 1 && at < events.length; at++) {
+    const splits = kind === 'writes' && (this.parts.size > 1 || stop || this.gathering);
+    for (let at = 1; splits && at < events.length; at++) {
       const { index } = events[start];
       if (events[at].index === index) continue;
       lane.queue.push({ kind, events: events.slice(start, at), reached: index, serial });
@@ -252,8 +253,9 @@ export class Merge {
     const ties = queued.events.filter((event) => event.type === 'tie');
     if (ties.length) {
       queued.events = queued.events.filter(({ type }) => type !== 'tie');
-      // With a single part, the other entries of a transaction were before the watch began.
-      if (this.phase === 'live' && this.parts.size > 1) {
+      // With a single part, the other entries of a transaction were before the watch began,
+      // unless it takes the part away.
+      if (this.phase === 'live' && (this.parts.size > 1 || queued.stop)) {
         this.gathering ??= new Gathering(this.#position());
       }
       for (const tie of ties) this.gathering?.note(lane.group, tie);
@@ -334,11 +336,21 @@ export class Merge {
     if (!other.hold) this.#reopen(this.#close([other.group])); // Its new stream says what the present is.
   }
 
+  /** Whether a held lane waits, through other held lanes, for one that can continue. @param {Lane} lane */
+  #willContinue(lane) {
+    for (let left = this.lanes.size; left > 0 && lane.hold; left--) {
+      lane = this.#laneAt(lane.hold.path);
+    }
+    return !lane.hold;
+  }
+
   /** Let the held lanes continue that have nothing more to wait for. */
   #release() {
     for (const lane of [...this.lanes.values()]) {
       if (!lane.hold) continue;
       const other = this.#laneAt(lane.hold.path);
+      // Nested mount points are removed from the inside, so the other lane may have to wait itself.
+      if (!lane.hold.isMove && other.hold && this.#willContinue(other)) continue;
       // Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
       const goal = (other.hold ? lane.reached : other.horizon) ?? Infinity;
       // A transaction that removes a mount point may have yet to commit in the other group.
