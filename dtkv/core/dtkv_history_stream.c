@@ -185,14 +185,15 @@ bool dtkv_history_writer_next (dtkv_history_writer_t *self, size_t bytes_max, dt
 // --- loading -------------------------------------------------------------------------------------
 
 struct dtkv_history_loader {
-    dtkv_store_t *store;    // Borrowed.
-    dtkv_history_t history; // What has been loaded. It is trimmed only between streams.
-    dt_buffer_t pending;    // The beginning of a record.
-    uint64_t last;          // Of the stream that is being read, or was read last.
-    uint64_t index_min;     // The lowest index that the next event may have.
-    uint64_t start;         // The position of the first event that the next one may refer to.
-    bool is_in_stream;      // A header has been read, but not its end.
-    int rc;                 // The first error.
+    dtkv_store_t *store;      // Borrowed.
+    dtkv_history_t history;   // What has been loaded. It is trimmed only between streams.
+    dtkv_setbacks_t setbacks; // Among the times of its events.
+    dt_buffer_t pending;      // The beginning of a record.
+    uint64_t last;            // Of the stream that is being read, or was read last.
+    uint64_t index_min;       // The lowest index that the next event may have.
+    uint64_t start;           // The position of the first event that the next one may refer to.
+    bool is_in_stream;        // A header has been read, but not its end.
+    int rc;                   // The first error.
 };
 
 dtkv_history_loader_t *dtkv_history_loader_new (dtkv_store_t *store)
@@ -291,6 +292,10 @@ static int s_take_event (dtkv_history_loader_t *self, msgpack_cursor_t *cursor)
         return DT_ERR_CORRUPT;
     }
     dtkv_history_add (&self->history, index, name, before, after);
+    if (after.bytes > 0 && dtkv_image_modify_index (after.data, after.bytes) == index) {
+        dtkv_setbacks_observe (&self->setbacks, index,
+                               dtkv_image_modify_ms (after.data, after.bytes));
+    }
     self->index_min = index;
     return 0;
 }
@@ -383,6 +388,7 @@ int dtkv_history_loader_finish (dtkv_history_loader_t *self)
     dt_assert (store->applied_index == store->mover.restored_index);
     dtkv_history_deinit (&store->history);
     store->history = self->history;
+    store->setbacks = self->setbacks;
     self->history = (dtkv_history_t){0};
     self->rc = DT_ERR_CLOSED;
     dtkv_pasts_deinit (store->pasts); // They refer to positions in the replaced history.

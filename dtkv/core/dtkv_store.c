@@ -623,6 +623,9 @@ int dtkv_store_apply_entry (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     }
     dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);
+    if (entry->wall_ms != self->setbacks.wall_ms) {
+        dtkv_setbacks_observe (&self->setbacks, self->applied_index, entry->wall_ms);
+    }
     if (self->history.bytes_max) {
         dtkv_recording_finish (&self->tree, self->applied_index);
         dtkv_history_trim (&self->history);

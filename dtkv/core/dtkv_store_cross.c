@@ -11,6 +11,7 @@
 #include "dtkv/core/ops/dtkv_claims.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_history_moments.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/protocol_index.h"
 
 // --- the steps after the decision, and those for recovery --------------------------------------------
@@ -260,6 +261,17 @@ static void s_exceed (dtkv_store_t *store, const dt_entry_t *entry, uint64_t lea
     }
 }
 
+static void s_keep_tie (dtkv_crossing_t *self)
+{
+    dtkv_store_t *store = self->store;
+    if (self->step.kind == DTKV_CROSS_COMMIT && self->taken && self->step.tie.bytes > 0) {
+        dtkv_buffer_set (&self->tie, self->step.tie.data, self->step.tie.bytes);
+        dtkv_tie_add (&self->tie, (dtkv_tie_member_t){.ticket = self->taken->began_ms});
+    }
+    dtkv_history_tie (&store->history, store->applied_index, dtkv_slice_of (&self->tie));
+    dtkv_history_trim (&store->history);
+}
+
 int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *body,
                                dtkv_outcome_t *outcome)
 {
@@ -305,9 +317,7 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
     }
     dtkv_verdict_write (&self.verdict, body);
     if (store->history.bytes_max > 0 && self.step.kind != DTKV_CROSS_ASK) {
-        dtkv_history_tie (&store->history, store->applied_index,
-                          self.step.kind == DTKV_CROSS_COMMIT ? self.step.tie : self.verdict.tie);
-        dtkv_history_trim (&store->history);
+        s_keep_tie (&self);
     }
     if (store->history.bytes_max > 0 && self.step.kind == DTKV_CROSS_DECIDE) {
         dtkv_history_dates_add (&store->decisions, store->applied_index, entry->wall_ms);

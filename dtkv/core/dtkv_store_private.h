@@ -11,6 +11,7 @@
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
+#include "dtkv/core/tree/dtkv_setbacks.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
@@ -45,6 +46,7 @@ struct dtkv_store {
     uint64_t history_dated;       // The events before this position show their time,
     dtkv_history_dates_t dates;   // or have it here.
     dtkv_history_dates_t decisions; // Of transactions across groups, which may leave no event here.
+    dtkv_setbacks_t setbacks;       // Which of those times cannot be trusted.
     uint64_t pace_from_ms; // cluster time since which
     uint64_t pace_bytes;   // so much was changed, in the history's measure
     uint64_t applied_index;

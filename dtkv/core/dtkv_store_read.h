@@ -110,6 +110,7 @@ static inline dtkv_view_t dtkv_store_view (const dtkv_store_t *self, uint64_t no
         .wall_ms = self->read_wall_ms,
         .dates = &self->dates,
         .decisions = &self->decisions,
+        .setbacks = &self->setbacks,
         .switches = &self->mover.switches,
         .shows_left = now_ms > 0,
         .permit = permit,

@@ -124,6 +124,7 @@ foreach (bug feed-parcel-repeated feed-overtaken)
     set_tests_properties (dtkv_planted_${bug} PROPERTIES ENVIRONMENT DT_PLANTED=${bug})
 endforeach ()
 dt_test (test_dtkv_versions_move SOURCES test_dtkv_versions_move.c LINK dt_kv_model)
+dt_test (test_dtkv_moments SOURCES test_dtkv_moments.c LINK dt_cross_world)
 dt_test (test_dtkv_versions_parts SOURCES test_dtkv_versions_parts.c LINK dt_cross_world)
 dt_test (test_dtkv_versions
     SOURCES test_dtkv_versions.c ../sim/sim_planted.c

@@ -314,6 +314,10 @@ static protocol_moment_t s_ask_moment (kv_fixture_t *group, const char *path, ui
     protocol_moment_t moment = {.kind = msgpack_cursor_uint (&cursor)};
     moment.least = msgpack_cursor_uint (&cursor);
     moment.most = msgpack_cursor_uint (&cursor);
+    (void) msgpack_cursor_uint (&cursor);
+    msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    moment.early_ms = msgpack_cursor_uint (&cursor);
+    moment.late_ms = msgpack_cursor_uint (&cursor);
     return moment;
 }
 
@@ -330,9 +334,10 @@ static s_diff_t s_real_diff (uint64_t index, int mode)
     for (kv_fixture_t *group = s_top; group <= s_other; group++) {
         s_add_diff (&diff, group,
                     ASK (group, VERSIONS_DIFF,
-                         "['%s' %" PRIu64 " %d nil 1 %" PRIu64 " %" PRIu64 " %" PRIu64 "]",
+                         "['%s' %" PRIu64 " %d nil 1 %" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64
+                         " %" PRIu64 "]",
                          group == s_top ? "a" : "a.s", index, mode, moment.kind, moment.least,
-                         moment.most));
+                         moment.most, moment.early_ms, moment.late_ms));
     }
     return diff;
 }
@@ -491,6 +496,44 @@ START_TEST (an_index_that_cannot_be_placed_is_refused)
 }
 END_TEST
 
+// Returns false if the versions refuse the index of a write.
+static bool s_is_exact (size_t write)
+{
+    s_diff_t twin = {0};
+    s_add_diff (&twin, &s_twin,
+                ASK (&s_twin, VERSIONS_DIFF, "['a' %" PRIu64 "]", s_writes[write].twin));
+    const s_diff_t real = s_real_diff (s_writes[write].real, 0);
+    ck_assert_msg (real.code ? real.code == DTKV_COMPACTED : real.known == twin.known, "write %zu",
+                   write);
+    return real.code == 0;
+}
+
+// For one write in either group, the clock is a day ahead or behind, or it stands still.
+START_TEST (kept_states_are_exact_or_refused_after_a_clock_error)
+{
+    const uint64_t day_ms = 86400000, errors_ms[] = {day_ms, -day_ms, UINT64_MAX};
+    static const char *const directories[] = {"a", "a.s"};
+    s_twin.context.wall_ms = 10 * day_ms;
+    s_keep (10);
+    s_move ();
+    const size_t first = s_count;
+    for (int i = 0; i < 16; i++) {
+        const uint64_t error_ms = i == 4 + _i % 2 ? errors_ms[_i / 2] : 0;
+        s_twin.context.wall_ms += error_ms + (i == 10 ? 2 * day_ms : 0);
+        s_write (PROTOCOL_PUT, "['%s.%d' 'v']", directories[i % 2], i);
+        s_twin.context.wall_ms -= error_ms;
+    }
+    for (int round = 0; round < 2; round++) {
+        for (size_t i = 0; i < 16; i++) {
+            const bool is_exact = s_is_exact (first + i);
+            ck_assert_msg (is_exact || i < 12, "write %zu", i);
+        }
+        cross_world_reload (s_world, 1);
+        cross_world_reload (s_world, 2);
+    }
+}
+END_TEST
+
 START_TEST (a_change_of_the_setting_or_an_erasure_needs_another_page)
 {
     s_keep (10);
@@ -537,6 +580,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_transaction_is_one_write_although_its_coordinator_dies, 0, 2);
     tcase_add_test (tcase, a_transaction_that_is_overtaken_at_the_types_is_not_undone_in_half);
     tcase_add_test (tcase, no_group_answers_alone_for_more_than_it_has);
+    tcase_add_loop_test (tcase, kept_states_are_exact_or_refused_after_a_clock_error, 0, 6);
     tcase_add_test (tcase, an_index_that_cannot_be_placed_is_refused);
     tcase_add_loop_test (tcase, a_change_of_the_setting_or_an_erasure_needs_another_page, 0, 2);
     tcase_add_loop_test (tcase, versions_expire_in_a_part_and_after_it_has_come_back, 0, 2);

@@ -122,11 +122,21 @@ def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -
     index = mark()
     cluster.ctl("put", "app.m.k", "after")
     _lead(cluster, 2, 1)  # The wrong clock is no longer that of a leader.
+    cluster.ctl("put", "app.k", "stays")
     said = cluster.ctl("revert", "app", index, code=1).err
+    check("cannot show" in said and "clocks differ by up to 3" in said, said)
+    check_equal(cluster.ctl("get", "app.k").text, "stays")
+    said = cluster.ctl("diff", "app", index, code=1).err
     check("app.m is left out" in said and "clocks differ by up to 3" in said, said)
     cluster.ctl("versions", "app", "--count", "9")
-    said = cluster.ctl("revert", "app", mark()).err
-    check("the order in dtctl log applies" in said, said)
+    index = mark()
+    for words, code in (
+        (("revert", "app", index), 1),
+        (("diff", "app", index), 1),
+        (("log", "app"), 0),
+    ):
+        said = cluster.ctl(*words, code=code).err
+        check("the clocks cannot show" in said, said)
     cluster.ctl("versions", "app", "--off", "--yes")
     cluster.nodes[3].stop()
     said = cluster.ctl("revert", "app", mark()).err

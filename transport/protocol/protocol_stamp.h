@@ -31,6 +31,38 @@ static inline uint64_t protocol_stamp_of (uint64_t wall_ms)
     return PROTOCOL_STAMP_LEAST + (wall_ms < last_ms ? wall_ms : last_ms) * PROTOCOL_STAMP_MS;
 }
 
+// The millisecond of a stamp; 0 if the stamp is an index.
+static inline uint64_t protocol_stamp_ms (uint64_t stamp)
+{
+    stamp &= ~PROTOCOL_STAMP_GIVEN;
+    return stamp < PROTOCOL_STAMP_LEAST ? 0 : (stamp - PROTOCOL_STAMP_LEAST) / PROTOCOL_STAMP_MS;
+}
+
+// The stamps of one group have the order of its log, whatever its clock has shown.
+static inline bool protocol_stamps_share_group (uint64_t one, uint64_t other)
+{
+    return (one ^ other) % PROTOCOL_STAMP_SPANS == 0;
+}
+
+// If two clocks disagree by more than this, one of them was wrong by an unknown amount.
+enum { PROTOCOL_SKEW_MS = 1000 };
+
+#define PROTOCOL_NEVER_MS (UINT64_C (1) << 48)
+
+// The milliseconds in which something may have happened. Both ends belong to it.
+typedef struct {
+    uint64_t earliest_ms, latest_ms;
+} protocol_period_t;
+
+// When a write was made. Stamps never go back, so they run ahead of a clock that has been set back.
+static inline protocol_period_t protocol_stamp_period (uint64_t stamp, uint64_t wall_ms)
+{
+    const uint64_t stamp_ms = protocol_stamp_ms (stamp);
+    const bool is_ahead = stamp_ms > wall_ms + PROTOCOL_SKEW_MS;
+    return (protocol_period_t){wall_ms < stamp_ms ? wall_ms : stamp_ms,
+                               is_ahead ? PROTOCOL_NEVER_MS : stamp_ms};
+}
+
 // The last element of versions_list and versions_log, and the one after `after` in versions_diff.
 typedef enum {
     PROTOCOL_PARTS_NONE,
@@ -55,6 +87,7 @@ typedef enum {
 typedef struct {
     uint64_t kind; // A protocol_moment_kind_t.
     uint64_t least, most;
+    uint64_t early_ms, late_ms; // It may have been so much earlier or later than those stamps say.
 } protocol_moment_t;
 
 // Combine what two sources know. If neither knows anything, the result is the first.
@@ -68,6 +101,8 @@ static inline protocol_moment_t protocol_moment_join (protocol_moment_t one,
     if (joined.kind < PROTOCOL_MOMENT_EXACT) {
         joined.least = one.least > other.least ? one.least : other.least;
         joined.most = one.most < other.most ? one.most : other.most;
+        joined.early_ms = one.early_ms > other.early_ms ? one.early_ms : other.early_ms;
+        joined.late_ms = one.late_ms > other.late_ms ? one.late_ms : other.late_ms;
     } else if (one.kind >= PROTOCOL_MOMENT_WRITE && other.kind >= PROTOCOL_MOMENT_WRITE &&
                one.least != other.least) {
         joined.kind = PROTOCOL_MOMENT_AMBIGUOUS;

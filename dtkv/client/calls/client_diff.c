@@ -15,6 +15,8 @@
 
 enum { PAGE_ITEMS = 10000, PAGE_BYTES = 1024 * 1024, REFERRALS_BYTES_MAX = 4 * 1024 * 1024 };
 
+enum { TICKET_OF_MOUNT = 3 }; // The first byte for a subtree that was mounted during the diff.
+
 // A cursor begins with this if the diff ends at the present. No path does. Programs pass the index of the
 // first page as the end of the later ones, which would cut off the other groups at an earlier time.
 #define OPEN_END "."
@@ -165,6 +167,29 @@ static bool s_is_left_out (const s_diff_t *self, dt_bytes_t path)
     return false;
 }
 
+static bool s_read_referral (msgpack_cursor_t *cursor, s_part_t *part)
+{
+    const uint32_t extra = client_cursor_enter (cursor, 3);
+    part->path = client_cursor_bytes (cursor);
+    part->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    part->ticket = client_cursor_bytes (cursor);
+    client_cursor_skip (cursor, extra);
+    return cursor->rc == 0;
+}
+
+// A mount replaces a directory by one in another group, which is not a change.
+static bool s_was_mounted (const s_diff_t *self, dt_bytes_t path)
+{
+    msgpack_cursor_t cursor = s_open (s_view (&self->referrals));
+    for (s_part_t part; s_read_referral (&cursor, &part);) {
+        if (part.ticket.bytes > 0 && *(const uint8_t *) part.ticket.data == TICKET_OF_MOUNT &&
+            client_compare_paths (part.path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // The reply that one group would have given. `first` is that of the first part.
 static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
 {
@@ -172,10 +197,10 @@ static dt_result_t *s_finish (const s_diff_t *self, const dt_result_t *first)
     uint32_t count = 0;
     msgpack_cursor_t cursor = s_open (s_view (&self->items));
     for (s_item_t item; s_read_item (&cursor, &item);) {
-        // A mount replaces a directory by one in another group.
         const int64_t flags = s_flags (item.before);
         const bool is_same =
-            flags == s_flags (item.after) && (flags < 0 || flags == DT_NODE_DIRECTORY);
+            flags == s_flags (item.after) &&
+            (flags < 0 || (flags == DT_NODE_DIRECTORY && s_was_mounted (self, item.path)));
         if (!is_same && !s_is_left_out (self, item.path)) {
             s_write_item (&items, &item);
             count++;
@@ -286,7 +311,9 @@ static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_grou
     if (code == DT_SUCCESS) {
         return s_take (self);
     }
-    if (!hooks || part->path.bytes == self->path.bytes) {
+    const bool is_uncertain =
+        self->result && dt_result_reason (self->result) == DT_REASON_FOREIGN_INDEX;
+    if (!hooks || part->path.bytes == self->path.bytes || (hooks->is_exact && is_uncertain)) {
         return code;
     }
     hooks->left_out (hooks->user, part->path, code,
@@ -308,11 +335,8 @@ static int s_follow_referrals (s_diff_t *self)
         dt_buffer_clear (&referral);
         dt_buffer_append (&referral, encoded.data, encoded.bytes);
         cursor = s_open (s_view (&referral));
-        (void) client_cursor_enter (&cursor, 3);
-        s_part_t part = {.path = client_cursor_bytes (&cursor)};
-        part.group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-        part.ticket = client_cursor_bytes (&cursor);
-        if (cursor.rc != 0) {
+        s_part_t part;
+        if (!s_read_referral (&cursor, &part)) {
             code = DT_MALFORMED;
         } else if (!s_is_beyond (self, part.path) && !s_is_left_out (self, part.path)) {
             code = s_add_part (self, &part, first->group);
@@ -364,7 +388,8 @@ static int s_diff (s_diff_t *self)
         *after = dt_bytes ((const char *) after->data + 1, after->bytes - 1);
         self->range.to_index = 0;
     }
-    int code = s_send (self, &(s_part_t){self->path, self->options.group, dt_text ("")}, 0);
+    int code = s_send (self, &(s_part_t){self->path, self->options.group, dt_text ("")},
+                       self->hooks ? 1 : 0);
     if (code == DT_CLIENT_REQ_ERROR) {
         return s_ask_old_node (self);
     }

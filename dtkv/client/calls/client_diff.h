@@ -7,11 +7,13 @@
 
 typedef struct {
     // How near to either end of the diff a write in `group` may be before it counts as uncertain, if
-    // the index is one of `first_group`. With 0, a write of the same millisecond is in the diff.
+    // the index is one of `first_group`.
     uint64_t (*margin_ms) (void *user, uint32_t first_group, uint32_t group);
     // A subtree below the path is missing from the page. Several pages may report the same one.
     void (*left_out) (void *user, dt_bytes_t path, int code, dt_bytes_t why);
     void *user;
+    bool
+        is_exact; // Fail instead of leaving a subtree out because the order of its writes is uncertain.
 } client_diff_hooks_t;
 
 // dt_client_diff is this with NULL for `hooks`. A subtree that cannot be read then fails the call.

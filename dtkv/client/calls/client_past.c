@@ -94,7 +94,7 @@ static dt_result_t *s_get_kept (dt_client_t *self, dt_bytes_t path, uint64_t ind
     const dt_versions_diff_t since = {.index = index};
     // The key had its present value if no difference shows both before and after that is read.
     for (int round = 0; round < 2; round++) {
-        if (client_versions_diff (self, path, since, options, &diff) != DT_SUCCESS ||
+        if (client_versions_diff (self, path, since, 0, options, &diff) != DT_SUCCESS ||
             !dt_result_diff (diff, &items, NULL)) {
             break;
         }

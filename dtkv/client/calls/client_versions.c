@@ -90,7 +90,7 @@ int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_dif
     dt_result_t *result = NULL;
     int code = s_ask (self, DT_OPERATION_VERSIONS_DIFF, body, 4, options, &result);
     if (s_needs_parts (self, options, result)) {
-        code = client_versions_diff (self, path, diff, options, &result);
+        code = client_versions_diff (self, path, diff, 0, options, &result);
     }
     return client_return_result (code, &result, result_p);
 }

@@ -38,6 +38,7 @@ typedef struct {
     dt_result_t *first; // The answer for the first part, once there is a later one.
     dt_result_t *result;     // The latest answer.
     msgpack_cursor_t cursor; // In its body.
+    uint32_t extra;          // How many more elements it has than were asked for.
     int code;                // The failure that has ended the walk; or 0.
 } s_walk_t;
 
@@ -105,7 +106,7 @@ static bool s_ask (s_walk_t *self, dt_operation_t operation, client_element_t *b
     const int code = self->code = s_send (self, operation, body, count);
     if (code == DT_SUCCESS) {
         self->cursor = client_cursor_of (self->result);
-        (void) client_cursor_enter (&self->cursor, elements);
+        self->extra = client_cursor_enter (&self->cursor, elements);
     } else if (self->visits > 1 && code == DT_NOT_FOUND) {
         s_fail (self, DT_MOUNT_POINT, path,
                 "is in another group, which keeps no versions of it; set them again with dtctl "
@@ -353,10 +354,14 @@ static s_walk_t s_ask_moment (dt_client_t *client, dt_bytes_t *path, uint64_t in
         protocol_moment_t known = {.kind = msgpack_cursor_uint (&walk.cursor)};
         known.least = msgpack_cursor_uint (&walk.cursor);
         known.most = msgpack_cursor_uint (&walk.cursor);
-        *moment = walk.visits == 1 ? known : protocol_moment_join (*moment, known);
         const size_t root_bytes = msgpack_cursor_uint (&walk.cursor);
         path->bytes = root_bytes < path->bytes ? root_bytes : path->bytes;
         s_refer (&walk);
+        if (walk.extra >= 2 && walk.code == 0) {
+            known.early_ms = msgpack_cursor_uint (&walk.cursor);
+            known.late_ms = msgpack_cursor_uint (&walk.cursor);
+        }
+        *moment = walk.visits == 1 ? known : protocol_moment_join (*moment, known);
     }
     return walk;
 }
@@ -532,7 +537,8 @@ int client_versions_log (dt_client_t *client, dt_bytes_t path, dt_versions_curso
 }
 
 int client_versions_diff (dt_client_t *client, dt_bytes_t path, dt_versions_diff_t diff,
-                          const dt_call_options_t *options, dt_result_t **result_p)
+                          uint64_t margin_ms, const dt_call_options_t *options,
+                          dt_result_t **result_p)
 {
     protocol_moment_t moment = {0};
     const int code = diff.index & PROTOCOL_STAMP_GIVEN
@@ -543,6 +549,8 @@ int client_versions_diff (dt_client_t *client, dt_bytes_t path, dt_versions_diff
     }
     s_walk_t walk = s_walk (client, path, options);
     s_page_t page = {0};
+    // Nodes up to 0.4.0 refuse the last two elements.
+    const bool has_doubt = !diff.is_undo && (moment.early_ms || moment.late_ms || margin_ms);
     while (s_next (&walk)) {
         client_element_t body[] = {{0},
                                    client_as_number (diff.index),
@@ -551,9 +559,11 @@ int client_versions_diff (dt_client_t *client, dt_bytes_t path, dt_versions_diff
                                    client_as_number (PROTOCOL_PARTS_PAGE),
                                    client_as_number (moment.kind),
                                    client_as_number (moment.least),
-                                   client_as_number (moment.most)};
+                                   client_as_number (moment.most),
+                                   client_as_number (moment.early_ms + margin_ms),
+                                   client_as_number (moment.late_ms + margin_ms)};
         if ((diff.after.bytes == 0 || s_locate (&walk, diff.after) <= 0) &&
-            s_ask (&walk, DT_OPERATION_VERSIONS_DIFF, body, 8, 3)) {
+            s_ask (&walk, DT_OPERATION_VERSIONS_DIFF, body, has_doubt ? 10 : 8, 3)) {
             s_merge (&page, &walk);
         }
     }

@@ -16,9 +16,10 @@ int client_versions_list (dt_client_t *client, const dt_call_options_t *options,
                           dt_result_t **result_p);
 int client_versions_log (dt_client_t *client, dt_bytes_t path, dt_versions_cursor_t cursor,
                          const dt_call_options_t *options, dt_result_t **result_p);
-// This one fails if the subtree has always been in one group.
+// This one fails if the subtree has always been in one group. The clocks may differ by `margin_ms`.
 int client_versions_diff (dt_client_t *client, dt_bytes_t path, dt_versions_diff_t diff,
-                          const dt_call_options_t *options, dt_result_t **result_p);
+                          uint64_t margin_ms, const dt_call_options_t *options,
+                          dt_result_t **result_p);
 int client_versions_forget (dt_client_t *client, dt_bytes_t path, dt_versions_cursor_t cursor,
                             const dt_call_options_t *options, dt_result_t **result_p);
 

@@ -22,10 +22,10 @@
 #define NOW UINT64_MAX
 
 typedef enum {
-    FROM_INDEX,    // `from` is an index of the group that had the path then.
-    FROM_TIME,     // The part begins at `from_ms`.
-    FROM_ARRIVAL,  // It begins when the path arrived, after the source had switched at `from`.
-    FROM_CREATION, // It begins when the path was created here in order to be mounted.
+    FROM_INDEX,   // `from` is an index of the group that had the path then.
+    FROM_TIME,    // The part begins at `from_ms`.
+    FROM_ARRIVAL, // It begins when the path arrived, after the source had switched at `from`.
+    FROM_CREATION, // It begins when the path was created here to be mounted. Clients know this number.
 } s_start_t;
 
 typedef struct {
@@ -48,6 +48,7 @@ typedef struct {
     dtkv_moments_t moments;
     s_ticket_t ticket;
     const dtkv_event_t *origin; // The removal at which the part begins; or NULL.
+    bool ends_in_origin;        // The diff ends before that, so the part is empty.
 } s_search_t;
 
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
@@ -63,6 +64,8 @@ dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path)
     return (dtkv_moments_t){.history = view->history,
                             .dates = view->dates,
                             .decisions = view->decisions,
+                            .setbacks = view->setbacks,
+                            .now_ms = view->wall_ms,
                             .group = view->tree->migration.group_id,
                             .path = path,
                             .applied_index = view->applied_index,
@@ -197,21 +200,22 @@ static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint3
 
 // An index that this group has skipped may be one of a group whose directory has been removed since. That
 // group judges it. False if there is no such group, or if the ticket has come back from it.
-static bool s_refer_to_origin (s_search_t *self)
+static bool s_refer_to_origin (s_search_t *self, uint64_t after)
 {
     const s_ticket_t *ticket = &self->ticket;
-    const dtkv_event_t *end =
-        dtkv_history_next_unmount (self->view->history, self->path, ticket->from);
-    if (ticket->until != 0 || !s_is_removal (self, end) ||
-        (ticket->to != 0 && ticket->to < end->index)) {
+    const dtkv_event_t *end = dtkv_history_next_unmount (self->view->history, self->path, after);
+    if (!s_is_removal (self, end) || (ticket->until != 0 && ticket->until <= end->index)) {
         return false;
     }
     dt_assert (!self->origin);
     s_ticket_t earlier = *ticket;
-    earlier.to = 0;
-    earlier.to_ms = NOW;
-    earlier.removed = end->index;
-    earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
+    earlier.until = earlier.removed = end->index;
+    self->ends_in_origin = ticket->to != 0 && ticket->to < end->index;
+    if (!self->ends_in_origin) {
+        earlier.to = 0;
+        earlier.to_ms = NOW;
+        earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
+    }
     s_refer (self, self->path, dtkv_event_unmounted_group (end), earlier);
     self->origin = end;
     self->ticket.from = end->index - 1;
@@ -242,21 +246,27 @@ static int s_refuse_lost (const s_search_t *self)
                         self->view->tree->migration.group_id);
 }
 
+static int s_refuse_uncertain (const s_search_t *self)
+{
+    return dtkv_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
+                        "the clocks cannot show whether a write in group %" PRIu32
+                        " came before or after that index",
+                        self->view->tree->migration.group_id);
+}
+
 static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_t *index)
 {
     if (moment.time_ms == 0) {
-        return dtkv_refuse (self->view->why, DTKV_COMPACTED,
-                            "the history no longer shows the time of that index");
+        return dtkv_refuse (
+            self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
+            "the history no longer shows the time of that index, or the clock has been set back");
     }
     moment.margin_ms = self->request->scan.margin_ms;
     switch (dtkv_moments_find (&self->moments, moment, index)) {
     case DTKV_MOMENT_LOST:
         return s_refuse_lost (self);
     case DTKV_MOMENT_UNCERTAIN:
-        return dtkv_refuse (self->view->why, DTKV_COMPACTED,
-                            "the clocks cannot show whether a write in group %" PRIu32
-                            " came before or after that index",
-                            self->view->tree->migration.group_id);
+        return s_refuse_uncertain (self);
     default:
         return 0;
     }
@@ -334,6 +344,22 @@ static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, ui
     }
 }
 
+// Whether the path was behind a mount point in a directory that has arrived, and so did not come along.
+static bool s_arrived_mounted (const s_search_t *self, const dtkv_switch_t *arrival)
+{
+    const dtkv_history_t *history = self->view->history;
+    for (uint64_t i = dtkv_history_find (history, arrival->index);
+         i < history->next && dtkv_history_at (history, i)->index <= history->unmounted_index;
+         i++) {
+        const dtkv_event_t *event = dtkv_history_at (history, i);
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (dtkv_event_is_of_mount (event) && s_is_below (self->path, dtkv_event_path (event))) {
+            return dtkv_image_group (dtkv_event_before (event), event->before_bytes) != 0;
+        }
+    }
+    return false;
+}
+
 // Refuse the ticket's indexes if they are foreign, and date those that the group gave out itself.
 static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
 {
@@ -341,20 +367,29 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
     const uint64_t indexes[] = {ticket->from, ticket->to};
     uint64_t *const times[] = {&ticket->from_ms, &ticket->to_ms};
     dtkv_anchor_t *const anchors[] = {&ticket->from_anchor, &ticket->to_anchor};
-    for (size_t i = 0; i < 2; i++) {
-        if (*times[i] != 0 || (arrival && indexes[i] < arrival->frozen_index)) {
+    for (size_t i = 2; i-- > 0 && !self->origin;) {
+        if (*times[i] != 0) {
             continue;
         }
-        const bool is_ahead = ticket->ceiling != 0 && indexes[i] > self->view->applied_index;
+        const bool is_earlier = arrival && indexes[i] < arrival->index;
+        if ((is_earlier && s_arrived_mounted (self, arrival) &&
+             s_refer_to_origin (self, arrival->index)) ||
+            (is_earlier && indexes[i] < arrival->frozen_index)) {
+            continue;
+        }
+        const bool is_ahead = ticket->removed != 0 && indexes[i] > self->view->applied_index;
         if (is_ahead || dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
-            if (i == 0 && s_refer_to_origin (self)) {
+            if (s_refer_to_origin (self, indexes[i])) {
                 continue;
             }
             return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
         }
-        const bool is_paused = arrival && indexes[i] < arrival->index;
+        const bool is_strict = i == 0 && self->request->scan.margin_ms > 0;
+        if (dtkv_moments_straddle (&self->moments, indexes[i], is_strict)) {
+            return s_refuse_uncertain (self);
+        }
         *times[i] =
-            is_paused ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
+            is_earlier ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
         *anchors[i] = dtkv_moments_anchor_of (&self->moments, indexes[i]);
     }
     return 0;
@@ -480,6 +515,9 @@ static int s_find (s_search_t *self)
     dtkv_diff_part_t *part = self->part;
     const dtkv_switch_t *arrival = s_find_arrival (self);
     int code = self->ticket.start == FROM_INDEX ? s_date (self, arrival) : 0;
+    if (self->ends_in_origin) {
+        return 0;
+    }
     if (code == 0 && arrival && s_began_before (self, arrival)) {
         self->ticket.until = arrival->source_index;
         s_refer (self, self->path, arrival->peer, self->ticket);
@@ -496,6 +534,11 @@ static int s_find (s_search_t *self)
         return is_first ? DTKV_COMPACTED : s_refuse_lost (self);
     }
     part->leaving = !is_first || view->switches->count ? s_find_leaving (self) : NOW;
+    if (self->ticket.start == FROM_ARRIVAL && self->ticket.to != 0 && part->to < part->leaving &&
+        (part->to > view->applied_index ||
+         dtkv_switches_is_foreign (view->switches, arrival, part->to))) {
+        return dtkv_refuse_foreign_index (view->why, part->to);
+    }
     if (part->ceiling != 0) {
         part->to = part->leaving < view->applied_index ? part->leaving : view->applied_index;
     } else if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {

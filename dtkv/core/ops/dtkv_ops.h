@@ -65,6 +65,7 @@ typedef struct {
     uint64_t wall_ms;            // This node's wall clock; 0 if it is not known.
     const struct dtkv_history_dates *dates; // Of the history's entries,
     const struct dtkv_history_dates *decisions; // and of the transactions that the group has decided.
+    const struct dtkv_setbacks *setbacks;   // Of the wall clock in the log.
     const struct dtkv_switches *switches;   // The moves in the history.
     bool shows_left;             // META says how long temporary nodes still live
     const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not

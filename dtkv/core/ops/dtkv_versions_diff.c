@@ -8,6 +8,7 @@
 #include "dtkv/core/ops/dtkv_diff_part.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
+#include "dtkv/core/ops/dtkv_versions_order.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
@@ -24,14 +25,14 @@ enum {
 typedef struct {
     const dtkv_view_t *view;
     dtkv_scope_t scope;
-    uint64_t asked;      // The index of the state to go back to, as the client knows it.
-    uint64_t index;      // The same as rows have it, so it may be a stamp.
-    uint64_t latest;     // A change after `index` and up to this may have come before that state.
-    bool is_undo;        // Only the paths that the next entry changed go back.
-    bool has_write;      // That entry is known to be `index` + 1.
-    bool is_write_whole; // All versions that this entry made are kept.
-    bool merges_types;   // The caller deals with `%types` keys that were changed again.
-    bool reports_lost;   // See MODE_LOST.
+    uint64_t asked;              // The index of the state to go back to, as the client knows it.
+    uint64_t index;              // The same as rows have it, so it may be a stamp.
+    bool is_undo;                // Only the paths that the next entry changed go back.
+    bool has_write;              // That entry is known to be `index` + 1.
+    bool is_write_whole;         // All versions that this entry made are kept.
+    bool merges_types;           // The caller deals with `%types` keys that were changed again.
+    bool reports_lost;           // See MODE_LOST.
+    dtkv_versions_order_t order; // All zero unless writes have to be placed by their stamps.
 } s_diff_t;
 
 static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -46,6 +47,8 @@ static void s_decode (dtkv_request_t *request, dtkv_decoder_t *decoder)
     request->versions.moment.kind = dtkv_decoder_optional (decoder, PROTOCOL_MOMENT_AMBIGUOUS);
     request->versions.moment.least = dtkv_decoder_optional (decoder, INT64_MAX);
     request->versions.moment.most = dtkv_decoder_optional (decoder, INT64_MAX);
+    request->versions.moment.early_ms = dtkv_decoder_optional (decoder, INT64_MAX);
+    request->versions.moment.late_ms = dtkv_decoder_optional (decoder, INT64_MAX);
 }
 
 // Words for the write with a stamp, whose index may no longer be known.
@@ -114,17 +117,23 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
     const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN
                                  ? !self->is_write_whole
                                  : self->has_write && before.until_index == self->index + 1;
-    if (before.until_index == 0 || (self->is_undo && !is_in_write) ||
-        dtkv_versions_is_away (tree->versions, path)) {
+    if ((self->is_undo && !is_in_write) || dtkv_versions_is_away (tree->versions, path)) {
         return 0;
     }
-    if (before.kind != DTKV_STATE_UNKNOWN && before.until_index <= self->latest) {
-        return dtkv_versions_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX, path,
-                                     " was changed at %s, and it is not known whether that came "
-                                     "before index %" PRIu64
-                                     ", which belongs to another group; use "
-                                     "an index that dtctl log shows",
-                                     s_name (self, before.until_index).text, self->asked);
+    const uint64_t doubt = self->order.view && before.kind != DTKV_STATE_UNKNOWN
+                               ? dtkv_versions_order_doubt (&self->order, path)
+                               : 0;
+    if (doubt != 0) {
+        return dtkv_versions_refuse (
+            self->view->why, PROTOCOL_REASON_FOREIGN_INDEX, path,
+            " was changed at %s, and the clocks cannot show whether that came "
+            "before index %" PRIu64 ", which belongs to another group; %s",
+            s_name (self, doubt).text, self->asked,
+            self->has_write ? "use another index, or revert --undo"
+                            : "use an index that dtctl log shows");
+    }
+    if (before.until_index == 0) {
+        return 0;
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
     if (before.kind >= DTKV_STATE_ERASED) {
@@ -248,7 +257,10 @@ static int s_place_stamp (s_diff_t *self, const dtkv_request_t *request)
     }
     self->has_write = moment.kind >= PROTOCOL_MOMENT_WRITE && moment.least > 0;
     self->index = dtkv_least (moment.least, moment.most) - (self->is_undo && self->has_write);
-    self->latest = self->is_undo ? 0 : protocol_moment_latest (moment);
+    if (!self->is_undo && !(index & PROTOCOL_STAMP_GIVEN)) {
+        moment.least = self->index;
+        self->order = dtkv_versions_order (view, scope, index, moment);
+    }
     // Without a row, this group either had no share in the write, or has lost all of it.
     const dtkv_row_t *write = dtkv_scope_write (view->tree->versions, scope, moment.least);
     self->is_write_whole = moment.kind == PROTOCOL_MOMENT_WRITE &&

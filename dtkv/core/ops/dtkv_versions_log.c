@@ -3,6 +3,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
+#include "dtkv/core/ops/dtkv_versions_order.h"
 #include "transport/protocol/msgpack_writer.h"
 
 typedef struct {
@@ -114,13 +115,17 @@ static bool s_step (s_log_t *self)
 static int s_tell_moment (const dtkv_view_t *view, const dtkv_request_t *request,
                           const dtkv_scope_t *scope, dt_buffer_t *reply)
 {
-    const protocol_moment_t moment = dtkv_versions_moment (view, scope, request->versions.index);
-    msgpack_write_array (reply, 5);
+    const uint64_t index = request->versions.index;
+    const protocol_moment_t moment =
+        dtkv_versions_order (view, scope, index, dtkv_versions_moment (view, scope, index)).moment;
+    msgpack_write_array (reply, 7);
     msgpack_write_uint (reply, moment.kind);
     msgpack_write_uint (reply, moment.least);
     msgpack_write_uint (reply, moment.most);
     msgpack_write_uint (reply, dtkv_scope_root (scope).bytes);
     dtkv_versions_refer (view->tree, &request->path, reply);
+    msgpack_write_uint (reply, moment.early_ms);
+    msgpack_write_uint (reply, moment.late_ms);
     return DTKV_SUCCESS;
 }
 

@@ -42,7 +42,7 @@ protocol_moment_t dtkv_versions_moment (const dtkv_view_t *view, const dtkv_scop
 {
     if (index & PROTOCOL_STAMP_GIVEN) {
         const uint64_t stamp = index - PROTOCOL_STAMP_GIVEN;
-        return (protocol_moment_t){PROTOCOL_MOMENT_EXACT, stamp, stamp};
+        return (protocol_moment_t){PROTOCOL_MOMENT_EXACT, stamp, .most = stamp};
     }
     const protocol_moment_t kept = dtkv_stamps_find (view->tree->versions, scope, index);
     if (kept.kind >= PROTOCOL_MOMENT_EXACT || !s_is_own (view, scope, index)) {
@@ -55,7 +55,8 @@ protocol_moment_t dtkv_versions_moment (const dtkv_view_t *view, const dtkv_scop
     const bool is_write =
         after > history->first && dtkv_history_at (history, after - 1)->index == index;
     const protocol_moment_t dated = {is_write ? PROTOCOL_MOMENT_TIMED : PROTOCOL_MOMENT_DATED,
-                                     protocol_stamp_of (time_ms) - 1, PROTOCOL_STAMP_GIVEN - 1};
+                                     protocol_stamp_of (time_ms) - 1,
+                                     .most = PROTOCOL_STAMP_GIVEN - 1};
     return time_ms > 1 ? protocol_moment_join (kept, dated) : kept;
 }
 

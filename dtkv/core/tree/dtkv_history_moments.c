@@ -5,6 +5,9 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 
+// Two groups can commit two transactions in opposite orders. This is how far apart that is looked for.
+enum { OVERTAKING_MS = 60000 };
+
 // The events of one log entry.
 typedef struct {
     uint64_t index;
@@ -12,17 +15,39 @@ typedef struct {
     bool writes;            // It changed data in the subtree.
     bool touches;           // It did that, or changed a mount point in the subtree or above it.
     dtkv_anchor_t decision; // Of the transaction that it carries out, if any,
-    uint64_t vote;          // and the index at which this group agreed to that.
+    uint64_t vote;          // and the index at which this group agreed to that; or else `index`.
+    uint64_t vote_ms;       // 0 if it is not known.
+    bool is_shared;         // That transaction may have changed the subtree in another group.
 } s_entry_t;
+
+static bool s_overlaps (msgpack_slice_t top, msgpack_slice_t paths)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (paths.data, paths.bytes);
+    while (cursor.rc == 0 && msgpack_cursor_left (&cursor) > 0) {
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        if (dtkv_path_is_below (path.data, path.bytes, top.data, top.bytes) ||
+            dtkv_path_is_below (top.data, top.bytes, path.data, path.bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
 
 static void s_read_tie (const dtkv_moments_t *self, msgpack_slice_t tie, s_entry_t *entry)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
+    entry->vote = entry->index;
     for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
         if (entry->decision.group == 0) {
             entry->decision = (dtkv_anchor_t){member.group, member.ticket};
         }
-        entry->vote = member.group == self->group ? member.ticket : entry->vote;
+        if (member.group == 0) {
+            entry->vote_ms = member.ticket;
+        } else if (member.group == self->group) {
+            entry->vote = member.ticket;
+        } else {
+            entry->is_shared = entry->is_shared || s_overlaps (self->path, member.paths);
+        }
     }
 }
 
@@ -49,18 +74,31 @@ static s_entry_t s_read_back (const dtkv_moments_t *self, uint64_t *position)
     }
     entry.time_ms =
         entry.time_ms ? entry.time_ms : dtkv_history_dates_time_of (self->dates, entry.index);
+    entry.vote_ms = entry.vote == entry.index ? entry.time_ms : entry.vote_ms;
     return entry;
 }
 
-// The least time by which a write must precede the moment.
-static uint64_t s_lead_ms (dtkv_moment_t moment)
+static protocol_period_t s_period (const dtkv_moments_t *self, dtkv_dated_t entry)
 {
-    return moment.margin_ms ? moment.margin_ms : !moment.is_end;
+    return dtkv_setbacks_period (self->setbacks, entry, self->now_ms);
+}
+
+// The time of an entry, or 0 if the clock may have been wrong.
+static uint64_t s_trusted_ms (const dtkv_moments_t *self, dtkv_dated_t entry)
+{
+    const protocol_period_t period = s_period (self, entry);
+    return period.earliest_ms == period.latest_ms ? entry.wall_ms : 0;
 }
 
 bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms)
 {
-    return write_ms <= moment.time_ms && moment.time_ms - write_ms >= s_lead_ms (moment);
+    return write_ms < moment.time_ms && moment.time_ms - write_ms >= moment.margin_ms;
+}
+
+static bool s_precedes (const dtkv_moments_t *self, dtkv_moment_t moment, dtkv_dated_t entry)
+{
+    const uint64_t write_ms = s_period (self, entry).earliest_ms;
+    return write_ms > moment.time_ms && write_ms - moment.time_ms >= moment.margin_ms;
 }
 
 static uint64_t s_time_of_write (const dtkv_moments_t *self, uint64_t index)
@@ -70,7 +108,7 @@ static uint64_t s_time_of_write (const dtkv_moments_t *self, uint64_t index)
     if (position > self->history->first) {
         const s_entry_t entry = s_read_back (self, &position);
         if (entry.index >= complete) {
-            return entry.time_ms;
+            return s_trusted_ms (self, (dtkv_dated_t){entry.index, entry.time_ms});
         }
     }
     if (complete == 0) {
@@ -92,7 +130,10 @@ uint64_t dtkv_moments_time_of (const dtkv_moments_t *self, uint64_t index)
         return write_ms;
     }
     const uint64_t decision_ms = dtkv_history_dates_latest (self->decisions, index);
-    return decision_ms == 0 && self->decisions->is_cut ? 0 : dtkv_most (write_ms, decision_ms);
+    if (decision_ms > write_ms) {
+        return s_trusted_ms (self, (dtkv_dated_t){index, decision_ms});
+    }
+    return decision_ms == 0 && self->decisions->is_cut ? 0 : write_ms;
 }
 
 dtkv_anchor_t dtkv_moments_anchor_of (const dtkv_moments_t *self, uint64_t index)
@@ -107,22 +148,57 @@ static bool s_is_anchored (dtkv_moment_t moment, const s_entry_t *entry)
     return entry->decision.group != 0 && entry->decision.group == moment.anchor.group;
 }
 
-static bool s_is_before (dtkv_moment_t moment, const s_entry_t *entry)
+static bool s_is_before (const dtkv_moments_t *self, dtkv_moment_t moment, const s_entry_t *entry)
 {
+    const dtkv_dated_t commit = {entry->index, entry->time_ms};
     return s_is_anchored (moment, entry)
                ? entry->decision.index <= moment.anchor.index
-               : entry->time_ms && dtkv_moment_follows (moment, entry->time_ms);
+               : dtkv_moment_follows (moment, s_period (self, commit).latest_ms);
 }
 
-// Whether a write that may be after the moment has come between a transaction's vote and its commit, which
-// begins at `position`. No index then has the one without the other.
+// Whether a write that may be after the moment precedes `last`, which is before the moment and begins at
+// `position`. No index then has the one without the other.
 static bool s_is_overtaken (const dtkv_moments_t *self, dtkv_moment_t moment, uint64_t position,
-                            uint64_t vote)
+                            const s_entry_t *last)
+{
+    // The vote for a transaction precedes all that its home has decided after it.
+    const bool is_own = s_is_anchored (moment, last) && last->decision.index == moment.anchor.index;
+    while (position > self->history->first && self->history->tied_index != 0) {
+        const s_entry_t entry = s_read_back (self, &position);
+        const bool follows_vote = entry.index > last->vote;
+        if (!follows_vote && (is_own || entry.time_ms + OVERTAKING_MS < moment.time_ms)) {
+            break;
+        }
+        if (entry.writes && (follows_vote || s_is_anchored (moment, &entry)) &&
+            !s_is_before (self, moment, &entry)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool dtkv_moments_straddle (const dtkv_moments_t *self, uint64_t index, bool is_strict)
 {
     const dtkv_history_t *history = self->history;
-    while (position > history->first && dtkv_history_at (history, position - 1)->index > vote) {
+    if (history->tied_index < index || history->tied_index == 0) {
+        return false;
+    }
+    const dtkv_moment_t moment = {.anchor = dtkv_moments_anchor_of (self, index)};
+    s_entry_t own = {.index = index};
+    s_read_tie (self, dtkv_history_tie_of (history, index), &own);
+    // The index stands for the last write or decision up to it.
+    const uint64_t after = dtkv_history_find (history, index);
+    const bool is_decision = dtkv_history_dates_time_of (self->decisions, index) != 0;
+    const uint64_t last = is_decision || after == history->first
+                              ? index
+                              : dtkv_history_at (history, after - 1)->index;
+    const uint64_t first = dtkv_history_find (history, own.vote);
+    for (uint64_t position = dtkv_history_find (history, history->tied_index); position > first;) {
         const s_entry_t entry = s_read_back (self, &position);
-        if (entry.writes && !s_is_before (moment, &entry)) {
+        const bool is_misplaced = s_is_anchored (moment, &entry)
+                                      ? s_is_before (self, moment, &entry) != (entry.index <= index)
+                                      : entry.vote < last && entry.index > index;
+        if (is_misplaced && entry.writes && (is_strict || entry.is_shared)) {
             return true;
         }
     }
@@ -149,32 +225,34 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
     uint64_t found = moment.until ? moment.until : self->applied_index;
     if (moment.anchor.group == self->group) { // The referrals have led back to the index's group.
         *index = dtkv_most (dtkv_least (found, moment.anchor.index), moment.since);
-        return DTKV_MOMENT_FOUND;
+        return dtkv_moments_straddle (self, *index, true) ? DTKV_MOMENT_UNCERTAIN
+                                                          : DTKV_MOMENT_FOUND;
     }
     uint64_t position = dtkv_history_find (history, found);
     bool is_reached = moment.is_end;
-    bool is_uncertain = false;
+    uint64_t doubt = UINT64_MAX; // The earliest vote of the writes that cannot be placed so far.
     while (position > history->first && dtkv_history_at (history, position - 1)->index >= lowest) {
         const s_entry_t entry = s_read_back (self, &position);
         const bool is_anchored = s_is_anchored (moment, &entry);
-        if (s_is_before (moment, &entry)) {
+        // What begins after a later entry, or after the anchor's own commit, is later too.
+        const bool is_later =
+            is_anchored ? entry.decision.index >= moment.anchor.index
+                        : s_precedes (self, moment, (dtkv_dated_t){entry.index, entry.time_ms});
+        doubt = is_later && entry.index < doubt ? UINT64_MAX : doubt;
+        if (s_is_before (self, moment, &entry)) {
             is_reached = true;
-            if (is_anchored && moment.margin_ms > 0) {
-                // What follows the anchor's own commit is later, whatever the clocks say.
-                is_uncertain = (is_uncertain && entry.decision.index != moment.anchor.index) ||
-                               s_is_overtaken (self, moment, position, entry.vote);
-            }
+            doubt = s_is_overtaken (self, moment, position, &entry) ? 0 : doubt;
             break;
         }
-        // All that follows a write which is certainly later is later too.
-        const bool is_later = is_anchored || (entry.time_ms >= moment.time_ms &&
-                                              entry.time_ms - moment.time_ms >= moment.margin_ms);
-        is_uncertain = !is_later && (is_uncertain || entry.writes);
+        if (entry.writes && !is_anchored &&
+            !s_precedes (self, moment, (dtkv_dated_t){entry.vote, entry.vote_ms})) {
+            doubt = dtkv_least (doubt, entry.vote);
+        }
         found = entry.touches ? entry.index - 1 : found;
     }
     if (!is_reached && !s_opens_before (self, moment)) {
         return DTKV_MOMENT_LOST;
     }
     *index = found;
-    return is_uncertain ? DTKV_MOMENT_UNCERTAIN : DTKV_MOMENT_FOUND;
+    return doubt != UINT64_MAX ? DTKV_MOMENT_UNCERTAIN : DTKV_MOMENT_FOUND;
 }

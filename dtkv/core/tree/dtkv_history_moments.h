@@ -2,12 +2,14 @@
 //
 // A write has the time of the node that led its group, in milliseconds. Only that relates it to the writes
 // of other groups, unless it is a share of a transaction: those of one home have the order of its decisions.
+// A transaction takes effect when its home decides it, at some time between a group's vote and its commit.
 
 #ifndef DTKV_HISTORY_MOMENTS_H
 #define DTKV_HISTORY_MOMENTS_H
 
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_history_dates.h"
+#include "dtkv/core/tree/dtkv_setbacks.h"
 #include "raft/machine/raft_pacer.h"
 
 enum { DTKV_MOMENTS_DECISIONS_MAX = 65536 }; // A group keeps so many of their dates.
@@ -17,6 +19,8 @@ typedef struct {
     const dtkv_history_t *history;
     const dtkv_history_dates_t *dates;
     const dtkv_history_dates_t *decisions; // Of transactions whose home is this group.
+    const dtkv_setbacks_t *setbacks;
+    uint64_t now_ms; // This node's wall clock, or 0.
     uint32_t group;
     msgpack_slice_t path; // The subtree whose writes matter.
     uint64_t applied_index;
@@ -29,11 +33,11 @@ typedef struct {
     uint64_t index;
 } dtkv_anchor_t;
 
-// The start or the end of a period. Without a margin, the writes of the same millisecond are in the period.
+// The start or the end of a period.
 typedef struct {
     uint64_t time_ms;
     dtkv_anchor_t anchor; // The transactions that were decided up to here are before the moment.
-    uint64_t margin_ms;   // A write that is nearer than this to the time cannot be placed.
+    uint64_t margin_ms; // A write that is nearer than this to the time cannot be placed; 0 means 1.
     bool is_end;
     uint64_t since; // For an end: the index of the start.
     uint64_t until; // Later entries are ignored; 0: none are.
@@ -49,11 +53,15 @@ typedef enum {
 bool dtkv_moment_follows (dtkv_moment_t moment, uint64_t write_ms);
 
 // The time of the last write or decision up to an index, at any path. 1 if there was none, and 0 if it is
-// not known.
+// not known, or if the clock may have been wrong.
 uint64_t dtkv_moments_time_of (const dtkv_moments_t *self, uint64_t index);
 
 // The decision that the entry at an index carries out, or else the index itself.
 dtkv_anchor_t dtkv_moments_anchor_of (const dtkv_moments_t *self, uint64_t index);
+
+// Whether a transaction in the subtree may have been decided on one side of an index of this group, and was
+// committed on the other. Unless `is_strict`, only those count that changed the subtree in other groups too.
+bool dtkv_moments_straddle (const dtkv_moments_t *self, uint64_t index, bool is_strict);
 
 // Find an index at which the subtree was as it was at a moment.
 dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment_t moment,

@@ -74,12 +74,13 @@ void dtkv_stamps_note (dtkv_versions_t *self, const dtkv_row_t *row, bool is_add
 static protocol_moment_t s_compare (dtkv_stamped_t known, uint64_t index)
 {
     if (known.index <= index && index - known.index < PROTOCOL_INDEX_DISTANCE) {
-        return (protocol_moment_t){PROTOCOL_MOMENT_BETWEEN, known.stamp, PROTOCOL_STAMP_GIVEN - 1};
+        return (protocol_moment_t){PROTOCOL_MOMENT_BETWEEN, known.stamp,
+                                   .most = PROTOCOL_STAMP_GIVEN - 1};
     }
     if (known.index > index && known.index - index < PROTOCOL_INDEX_DISTANCE) {
         return (protocol_moment_t){known.index == index + 1 ? PROTOCOL_MOMENT_BEFORE
                                                             : PROTOCOL_MOMENT_BETWEEN,
-                                   0, known.stamp - 1};
+                                   .most = known.stamp - 1};
     }
     return (protocol_moment_t){0};
 }
@@ -92,7 +93,7 @@ static protocol_moment_t s_exactly (const dtkv_versions_t *self, const dtkv_scop
                                : dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL
                                    ? PROTOCOL_MOMENT_WRITE
                                    : PROTOCOL_MOMENT_TRIMMED,
-                               stamp, stamp};
+                               stamp, .most = stamp};
 }
 
 static dtkv_stamped_t s_read (const dtkv_row_t *row)

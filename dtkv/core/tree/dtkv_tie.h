@@ -3,6 +3,9 @@
 // The home writes the tie when it decides, and each group keeps it in its history. It is a run of members:
 // first the home, and then each other group that changes something. A ticket is the index of the group's
 // hold, or for the home that of the decision.
+//
+// In the history of a group that has voted, one more member follows. It has the group 0 and no paths, and
+// its ticket is the wall time at which the hold began. Release 0.4.0 does not write it, and ignores it.
 
 #ifndef DTKV_TIE_H
 #define DTKV_TIE_H

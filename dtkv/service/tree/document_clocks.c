@@ -21,16 +21,17 @@ typedef struct {
     uint32_t node_id;
     bool is_known;
     int64_t least_ms, most_ms;
+    int64_t jump_ms; // By which it has jumped lately.
 } s_reading_t;
 
-// Nodes up to 0.3.0 do not report it.
-static bool s_find_wall_ms (const dt_result_t *result, int64_t *wall_ms)
+// Nodes up to 0.3.0 do not report their clocks.
+static bool s_find_number (const dt_result_t *result, const char *name, int64_t *number)
 {
     dt_iterator_t items;
     const bool has_items = dt_result_status (result, &items);
     for (dt_status_item_t item; has_items && dt_status_item_next (&items, &item);) {
-        if (admin_says (item.name, "wall_ms")) {
-            *wall_ms = (int64_t) item.number;
+        if (admin_says (item.name, name)) {
+            *number = (int64_t) item.number;
             return item.number < INT64_MAX / 4;
         }
     }
@@ -41,15 +42,19 @@ static s_reading_t s_sample (dt_client_t *client, uint32_t group, uint32_t node_
 {
     const dt_call_options_t options = {.group = group, .timeout_ms = ASK_MS};
     dt_result_t *result = NULL;
-    int64_t wall_ms = 0;
+    int64_t wall_ms = 0, jump_ms = 0, ahead_node = 0;
     const int64_t before_ms = (int64_t) service_now_ms ();
     const int code = dt_client_status (client, &options, &result);
-    const bool is_known =
-        code == DT_SUCCESS && result->node_id == node_id && s_find_wall_ms (result, &wall_ms);
+    const bool is_known = code == DT_SUCCESS && result->node_id == node_id &&
+                          s_find_number (result, "wall_ms", &wall_ms);
+    // The same alarm tells of another node that is ahead, which is measured here anyway.
+    if (is_known && s_find_number (result, "clock_ahead_node", &ahead_node) && ahead_node == 0) {
+        (void) s_find_number (result, "clock_jump_ms", &jump_ms);
+    }
     dt_result_free (&result);
     // Both clocks are rounded down.
     return (s_reading_t){node_id, is_known, wall_ms - (int64_t) service_now_ms () - 1,
-                         wall_ms - before_ms + 1};
+                         wall_ms - before_ms + 1, jump_ms};
 }
 
 static int64_t s_width_ms (s_reading_t reading)
@@ -136,6 +141,16 @@ static uint64_t s_behind_ms (s_reading_t first, s_reading_t other)
                : (uint64_t) (first.most_ms - other.least_ms);
 }
 
+static uint64_t s_error_ms (s_reading_t first, s_reading_t other)
+{
+    if (first.node_id == other.node_id) {
+        return (uint64_t) first.jump_ms;
+    }
+    const uint64_t behind_ms = s_behind_ms (first, other), ahead_ms = s_behind_ms (other, first);
+    return (behind_ms > ahead_ms ? behind_ms : ahead_ms) +
+           (uint64_t) (first.jump_ms + other.jump_ms);
+}
+
 bool document_clocks_apart (document_clocks_t *self, uint32_t other, uint64_t *apart_ms)
 {
     s_group_t *groups = dt_zalloc (2, sizeof *groups);
@@ -145,21 +160,42 @@ bool document_clocks_apart (document_clocks_t *self, uint32_t other, uint64_t *a
     *apart_ms = 0;
     for (uint32_t i = 0, first_id; has_groups && (first_id = s_voter_at (&groups[0], i)); i++) {
         for (uint32_t j = 0, other_id; (other_id = s_voter_at (&groups[1], j)); j++) {
-            if (first_id == other_id) {
-                continue;
-            }
             const s_reading_t first = s_read (self, &groups[0], first_id);
             const s_reading_t second = s_read (self, &groups[1], other_id);
             const bool is_known = first.is_known && second.is_known;
-            const uint64_t behind_ms = is_known ? s_behind_ms (first, second) : 0;
-            const uint64_t ahead_ms = is_known ? s_behind_ms (second, first) : 0;
-            has_all = has_all && is_known;
-            *apart_ms = behind_ms > *apart_ms ? behind_ms : *apart_ms;
-            *apart_ms = ahead_ms > *apart_ms ? ahead_ms : *apart_ms;
+            const uint64_t error_ms = is_known ? s_error_ms (first, second) : 0;
+            has_all = has_all && (is_known || first_id == other_id);
+            *apart_ms = error_ms > *apart_ms ? error_ms : *apart_ms;
         }
     }
     free (groups);
     return has_all;
+}
+
+void document_clocks_explain (uint64_t apart_ms, dt_buffer_t *text)
+{
+    if (apart_ms > 0) {
+        dt_buffer_printf (text,
+                          ". The nodes' clocks differ by up to %.3f s, or have jumped that far; "
+                          "check time synchronization",
+                          (double) apart_ms / 1000);
+    }
+}
+
+int document_clocks_fail (service_caller_t *caller, dt_bytes_t path, int code,
+                          const dt_result_t *result, uint64_t apart_ms)
+{
+    if (!result || result->message.bytes == 0) {
+        return caller->fail (caller, path, code, result);
+    }
+    dt_buffer_t text = {0};
+    dt_buffer_append (&text, result->message.data, result->message.bytes);
+    document_clocks_explain (apart_ms, &text);
+    dt_result_t explained = *result;
+    explained.message = dt_bytes (text.data, text.bytes);
+    const int rc = caller->fail (caller, path, code, &explained);
+    dt_buffer_deinit (&text);
+    return rc;
 }
 
 void document_clocks_deinit (document_clocks_t *self)

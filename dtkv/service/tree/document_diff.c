@@ -6,6 +6,7 @@
 #include "dtkv/client/calls/client_versions_parts.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_clocks.h"
+#include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 enum { S_PAGE_ITEMS = 1000, S_USE_KEPT = -1 };
@@ -22,7 +23,6 @@ typedef struct {
     document_reach_t *reach;
     document_clocks_t clocks;
     uint64_t apart_ms; // The most by which the clocks of the groups so far differ.
-    bool has_parts;    // Another group has been asked.
     bool lacks_clocks; // A voter has not reported its clock.
 } s_reading_t;
 
@@ -31,11 +31,10 @@ static uint64_t s_margin_ms (void *user, uint32_t first_group, uint32_t group)
 {
     s_reading_t *self = user;
     uint64_t apart_ms = 0;
-    self->has_parts = true;
     self->clocks.group = first_group;
     self->lacks_clocks |= !document_clocks_apart (&self->clocks, group, &apart_ms);
     self->apart_ms = apart_ms > self->apart_ms ? apart_ms : self->apart_ms;
-    return self->apart_ms + (self->apart_ms > 0 || self->reach->is_exact);
+    return self->apart_ms + 1;
 }
 
 // As in client_diff_hooks_t.
@@ -45,11 +44,7 @@ static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
     why = why.bytes > 0 ? why : dt_text (dt_code_text (code));
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "is left out: %.*s", (int) why.bytes, (const char *) why.data);
-    if (self->apart_ms > 0) {
-        dt_buffer_printf (&text,
-                          ". The nodes' clocks differ by up to %.3f s; check time synchronization",
-                          (double) self->apart_ms / 1000);
-    }
+    document_clocks_explain (self->apart_ms, &text);
     document_reach_t *reach = self->reach;
     reach->left_out = reach->left_out ? reach->left_out : json_object ();
     (void) json_object_setn_new_nocheck (
@@ -86,11 +81,11 @@ static bool s_is_kept (service_caller_t *caller, dt_bytes_t path, uint64_t index
                                     &options, NULL) == DT_SUCCESS;
 }
 
-// Only the versions of a divided subtree know which changes in different groups are one write.
+// The versions of a divided subtree know the indexes of all its groups.
 static bool s_is_kept_in_parts (service_caller_t *caller, dt_bytes_t path, uint64_t index)
 {
     const dt_call_options_t options = caller->options (caller, 0);
-    return client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index},
+    return client_versions_diff (caller->client, path, (dt_versions_diff_t){.index = index}, 0,
                                  &options, NULL) == DT_SUCCESS;
 }
 
@@ -108,7 +103,7 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->path;
     const dt_call_options_t options = caller->options (caller, self->flags);
-    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self};
+    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self, self->reach->is_exact};
     dt_result_t *previous = *result_p;
     const bool is_backwards =
         self->may_use_kept && range->to_index && range->to_index < range->from_index;
@@ -116,7 +111,8 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
                          ? DT_CLIENT_REQ_ERROR
                          : client_diff (caller->client, path, range, &options, &hooks, result_p);
     dt_result_free (&previous);
-    const bool is_divided = code == DT_CLIENT_REQ_ERROR || code == DT_COMPACTED || self->has_parts;
+    const bool is_divided =
+        code == DT_CLIENT_REQ_ERROR || code == DT_COMPACTED || self->reach->left_out;
     if (self->may_use_kept && range->after.bytes == 0 &&
         (code == DT_COMPACTED && !range->to_index
              ? s_is_kept (caller, path, range->from_index)
@@ -141,7 +137,7 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
                                range->from_index);
     }
     if (!dt_code_is_success (code)) {
-        return caller->fail (caller, path, code, *result_p);
+        return document_clocks_fail (caller, path, code, *result_p, self->apart_ms);
     }
     const uint64_t index = (*result_p)->index;
     if (range->from_index > index) {
@@ -287,8 +283,13 @@ static int s_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t fla
     if (rc != S_USE_KEPT) {
         return rc;
     }
+    rc = document_order_check (caller, path, range->from_index);
+    if (rc != 0) {
+        return rc;
+    }
     if (range->to_index) {
-        return s_each_between (caller, path, range, each, user);
+        rc = document_order_check (caller, path, range->to_index);
+        return rc ? rc : s_each_between (caller, path, range, each, user);
     }
     rc = document_diff_each_kept (caller, path, (dt_versions_diff_t){.index = range->from_index},
                                   false, each, user);
@@ -388,7 +389,7 @@ int document_diff_each_kept (service_caller_t *caller, dt_bytes_t path, dt_versi
             if (rc == DOCUMENT_SOME_LOST && dt_result_reason (result) == DT_REASON_FOREIGN_INDEX) {
                 service_note (caller,
                               "index %" PRIu64
-                              " is not an entry of the log, so for other groups it "
+                              " has no certain place in the log, so for other groups it "
                               "stands for the time of the last write up to it",
                               diff.index);
             }

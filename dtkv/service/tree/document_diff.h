@@ -15,8 +15,7 @@ typedef int (document_diff_fn) (void *user, const dt_diff_item_t *item);
 
 // What a diff does about the subtrees in other groups. Set `is_exact`, and leave the rest zero.
 typedef struct {
-    // Leave a subtree out if one of its writes has the same millisecond as an end of the range. Otherwise
-    // that write is in the diff.
+    // Fail if a write may be on either side of an end of the range. Otherwise its subtree is left out.
     bool is_exact;
     // Owned; NULL while it is empty. For each subtree that is missing, the reason as a string.
     json_t *left_out;
@@ -29,7 +28,7 @@ int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flag
 
 // The same, but if the history does not reach back that far and the range ends at the present, read the
 // kept versions instead, with a note. Their old nodes have no metadata. The versions of a divided subtree
-// are read for any range, because its log has the indexes of several groups, which do not ascend.
+// help with any range, because its log has the indexes of several groups, which do not ascend.
 // This is for showing, so secret values are masked.
 int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_t flags,
                               dt_diff_range_t *range, document_reach_t *reach,

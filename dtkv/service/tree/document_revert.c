@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -368,6 +369,33 @@ static int s_collect (document_revert_t *self)
     return rc;
 }
 
+static uint64_t s_hash_changes (const document_revert_t *self)
+{
+    uint64_t hash = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        hash += dt_hash64 (change->path.data, change->path.bytes, change->modify_index);
+    }
+    return hash;
+}
+
+// Groups are read one after another, so the differences may have half of a new transaction. A second
+// reading then finds the other half.
+static int s_collect_at_once (document_revert_t *self)
+{
+    int rc = s_collect (self);
+    if (rc != 0 || self->count == 0 || self->options.is_undo) {
+        return rc;
+    }
+    if (!self->knows_mounts) {
+        s_find_mounts (self);
+    }
+    const uint64_t hash = s_hash_changes (self);
+    rc = self->mounts ? s_collect (self) : 0;
+    return rc == 0 && s_hash_changes (self) != hash ? document_revert_refuse_changed (self->caller)
+                                                    : rc;
+}
+
 document_revert_t *document_revert_new (service_caller_t *caller, document_revert_options_t options)
 {
     document_revert_t *self = dt_zalloc (1, sizeof *self);
@@ -429,7 +457,7 @@ int document_revert_plan (document_revert_t *self)
         return failure;
     }
     if (self->patch.message.bytes == 0) {
-        const int rc = s_collect (self);
+        const int rc = s_collect_at_once (self);
         if (rc != 0 || !self->keeps_versions || self->steps <= caller->limits.batch_items_max) {
             return rc;
         }

@@ -137,9 +137,6 @@ int document_revert_check_path (const document_revert_t *self);
 bool document_revert_next_step (const document_revert_t *self, size_t *place,
                                 document_step_t *step);
 
-// Note a write of another group that is so near to the revert's index that their order is uncertain.
-int document_revert_check_order (const document_revert_t *self);
-
 // Report that another write came in between.
 int document_revert_refuse_changed (service_caller_t *caller);
 

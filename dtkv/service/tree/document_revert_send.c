@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
 int document_revert_refuse_changed (service_caller_t *caller)
@@ -117,7 +118,7 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     *index = 0;
     int rc = self->seen == 0 && self->count == 0 ? document_revert_check_path (self) : 0;
     if (rc == 0 && self->is_kept && !self->options.is_undo) {
-        rc = document_revert_check_order (self);
+        rc = document_order_check (caller, self->options.path, self->options.index);
     }
     if (rc != 0) {
         return rc;

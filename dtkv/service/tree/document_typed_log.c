@@ -288,6 +288,7 @@ static bool s_show (document_typed_log_t *self, const dt_version_t *version)
 static bool s_take (void *user, const dt_version_t *version)
 {
     document_typed_log_t *self = user;
+    document_order_follow (&self->order, &self->log, version);
     self->is_stopped = (self->log.stamp != self->stamp && !s_finish_write (self)) ||
                        !s_show_own (self, self->log.stamp) || !s_show (self, version);
     if (self->is_stopped) {
@@ -299,6 +300,9 @@ static bool s_take (void *user, const dt_version_t *version)
 int document_typed_log_page (document_typed_log_t *self)
 {
     document_log_t *log = &self->log;
+    if (!log->each) {
+        document_order_note_start (log);
+    }
     int rc = log->each ? 0 : s_read_own (self);
     log->each = s_take;
     log->user = self;

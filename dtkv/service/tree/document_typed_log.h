@@ -4,6 +4,7 @@
 #ifndef DOCUMENT_TYPED_LOG_H
 #define DOCUMENT_TYPED_LOG_H
 
+#include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_secrets.h"
 
 // Of the keys whose type alone one write has changed, at most so many are shown.
@@ -28,6 +29,7 @@ typedef struct {
     uint64_t stamp;             // Of `write`.
     dt_buffer_t texts;          // Its writer's name and its message.
     document_secrets_t secrets;
+    document_order_t order;
     bool is_stopped; // This page was not read to its end.
     int rc;          // The first failure.
 } document_typed_log_t;

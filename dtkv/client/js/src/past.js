@@ -11,6 +11,7 @@ import { toText } from './wire.js';
 /** @typedef {(part: Part, after?: Uint8Array) => Promise<Page>} Ask */
 
 const [CREATED, REMOVED, CHANGED] = [1, 2, 3];
+const TICKET_OF_MOUNT = 3; // The first byte for a subtree that was mounted during the diff.
 
 /**
  * The operation for a page of one part.
@@ -36,9 +37,13 @@ const sortKey = (path) =>
     'latin1',
   );
 
-/** A mount replaces a directory by one in another group. @param {any[]} item */
-const isSame = ([, , before, now]) =>
-  before?.[0] === now?.[0] && (!before || before[0] === protocol.NODE_DIRECTORY);
+/**
+ * A mount replaces a directory by one in another group, which is not a change.
+ * @param {any[]} item @param {Set<string>} mounted the sort keys of the paths that were mounted
+ */
+const isSame = ([, path, before, now], mounted) =>
+  before?.[0] === now?.[0] &&
+  (!before || (before[0] === protocol.NODE_DIRECTORY && mounted.has(sortKey(path))));
 
 /** The history of a group goes with it. @param {any} error @returns {never} */
 function unlessGone(error) {
@@ -53,6 +58,7 @@ function unlessGone(error) {
  */
 async function merged(ask, start) {
   /** @type {Map<string, any[]>} */ const items = new Map();
+  /** @type {Set<string>} */ const mounted = new Set();
   /** @type {Map<string, Part>} */
   const parts = new Map([['', { ticket: new Uint8Array() }]]);
   for (const part of parts.values()) {
@@ -76,6 +82,7 @@ async function merged(ask, start) {
             `${toText(path)} was mounted or unmounted in between`,
           );
         }
+        if (ticket[0] === TICKET_OF_MOUNT) mounted.add(sortKey(path));
         parts.set(`${group} ${Buffer.from(ticket).toString('hex')} ${sortKey(path)}`, {
           path,
           group,
@@ -88,7 +95,7 @@ async function merged(ask, start) {
   return [...items]
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .map(([, item]) => item)
-    .filter((item) => !isSame(item));
+    .filter((item) => !isSame(item, mounted));
 }
 
 /**
