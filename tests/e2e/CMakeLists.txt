@@ -159,6 +159,13 @@ foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy) # Those two are
     set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
+# The same commands go to a plain node and to a sharded one. The long form uses new seeds.
+set (twins ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/twins.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_twins COMMAND ${twins} --stories --seed 0 --count 6)
+add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 900)
+set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 900 COST 100)
+set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 1800)
+
 # Configuration and queues again, with every directory mounted and moving.
 function (sharded_run name script)
     add_test (NAME sharded_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
@@ -183,7 +190,7 @@ sharded_test (http_documents --except
     test_the_log_shows_types_and_an_undo_loses_nothing_unasked) # An undo cannot find the other end of a rename across groups.
 # These place their own mount points, need a quota without slack, or send a patch to one group over the wire.
 sharded_test (versions --except test_a_subtree_keeps_versions_in_several_groups
-              test_a_part_is_removed_and_renamed_like_any_directory test_the_index_of_a_write_across_groups_is_one_of_the_log
+              test_the_index_of_a_write_across_groups_is_one_of_the_log
               test_revert_leaves_out_what_was_unmounted_since test_revert_covers_mounted_subtrees_whose_past_is_known
               test_versions_count_in_the_quota test_types_outlast_the_count_and_their_loss_is_reported)
 sharded_test (dtctl_topics --except

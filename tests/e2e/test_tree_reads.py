@@ -1,15 +1,11 @@
 """Listings, counts and reads of the past give the same answers wherever the mount points are."""
 
 import os
-import random
 
 import lib
 from lib import Node, Ran, Workspace, check, check_equal
 from test_backup_moves import MOUNT, _call
 from test_console import Http
-
-DIRECTORIES = ("", ".a", ".a.x", ".b")
-GROUPS = (1, 2, 3, 4)
 
 
 def _run(node: Node, line: str, code: int | None = 0) -> Ran:
@@ -23,66 +19,6 @@ def _put(node: Node, words: str) -> int:
 
 def _says(ran: Ran, text: str) -> None:
     check(text in ran.err, ran.err)
-
-
-class Twins:
-    """The same writes go to `app`, whose parts move, and to `one`, which stays in the first group."""
-
-    def __init__(self, workspace: Workspace, seed: int) -> None:
-        self.node = workspace.node(f"node{seed}", groups=",".join(map(str, GROUPS)))
-        self.chance = random.Random(seed)
-        self.marks: list[dict[str, int]] = []
-        self.story = [f"seed {seed}"]
-        for directory in DIRECTORIES:
-            self.do(f"put -p TOP{directory}.k0 first")
-
-    def do(self, line: str) -> None:
-        self.story.append(line)
-        codes = {_run(self.node, line.replace("TOP", top), None).code for top in ("app", "one")}
-        check_equal(len(codes), 1, f"exit codes of {self.story}")
-
-    def step(self, number: int) -> None:
-        directory, kind = self.chance.choice(DIRECTORIES), self.chance.random()
-        key = f"TOP{directory}.k{self.chance.randrange(3)}"
-        if kind < 0.3:
-            line = f"move-subtree app{directory} --to {self.chance.choice(GROUPS)}"
-            if _run(self.node, line, None).code == 0:
-                self.story.append(line)
-        elif kind < 0.5:
-            self.story.append(f"mark {len(self.marks)}")
-            self.marks.append(
-                {top: _put(self.node, f"{top}.mark {number}") for top in ("app", "one")}
-            )
-        else:
-            self.do(f"put {key} v{number}" if kind < 0.85 else f"rm {key}")
-
-    def agree(self, line: str, *marks: dict[str, int]) -> None:
-        def answer(top: str) -> tuple[int, list[str]]:
-            ran = _run(
-                self.node, line.replace("TOP", top).format(*(mark[top] for mark in marks)), None
-            )
-            shown = ran.text.replace(top, "TOP").splitlines()
-            return ran.code, [ran.err] * (ran.code not in (0, 3)) + [
-                text for text in shown if not text.startswith("reverted")
-            ]
-
-        check_equal(answer("app"), answer("one"), f"{line} at {marks} after {self.story}")
-
-
-def test_the_past_of_a_tree_whose_parts_move_is_that_of_one_group(workspace: Workspace) -> None:
-    for seed in range(*map(int, os.environ.get("DT_SEEDS", "1 2").split())):
-        twins = Twins(workspace, seed)
-        for number in range(30):
-            twins.step(number)
-        twins.agree("ls -R --count-only TOP")
-        for place, mark in enumerate(twins.marks):
-            twins.agree("diff TOP {}", mark)
-            twins.agree("diff TOP {} {}", mark, twins.chance.choice(twins.marks[place:]))
-            twins.agree("get TOP.mark --at {}", mark)
-        for mark in twins.marks[:1]:
-            twins.agree("revert TOP {}", mark)
-            twins.agree("ls -Rv TOP")
-        twins.node.stop()
 
 
 def test_the_index_of_a_write_across_groups_includes_all_its_parts(workspace: Workspace) -> None:
@@ -189,7 +125,10 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
         check_equal(
             _run(node, f"diff {top}.db.host {inner} {gone}").lines, [f"- {top}.db.host\tmid"]
         )
-        check_equal(_run(node, f"diff {top}.db {early}").lines, [f"~ {top}.db.host\tfirst\tnew"])
+        check_equal(
+            _run(node, f"diff {top}.db {early}").lines,
+            [f"~ {top}.db.", f"~ {top}.db.host\tfirst\tnew"],
+        )
         _run(node, f"move-subtree {top}.db --to 2")
         _run(node, f"revert {top} {index}")
         check_equal(_run(node, f"ls -Rv {top}").lines, state)

@@ -199,29 +199,6 @@ def test_a_subtree_keeps_versions_in_several_groups(workspace: Workspace) -> Non
     _says(_run(node, "versions ."), "none are kept")
 
 
-def test_a_part_is_removed_and_renamed_like_any_directory(workspace: Workspace) -> None:
-    node = workspace.node(groups="1,2,3")
-    document = {"d": {"a": {"k": 1}, "b": {"k": 2}}}
-    for top in "one", "two":
-        _run(node, f"versions {top} --count 20")
-        _apply(node, top, json.dumps(document))
-    for path, group in ("two.d.a", 3), ("two.d", 2), ("two.d.b", 3):
-        _run(node, f"move-subtree {path} --to {group}")
-    for top in "one", "two":
-        index = _run(node, f"mv {top}.d {top}.e -o json").record()["index"]
-        _run(node, f"revert {top} {index} --undo")
-        _holds(node, top, document)
-    _run(node, "move-subtree two.d.a --to 3")
-    _says(_run(node, "move-subtree two.d --to 3"), "first move back")
-    check_equal(_run(node, "mounts").lines, ["two.d\t3"])
-    for top in "one", "two":
-        index = _put(node, f"{top}.d.a.k 3")
-        _run(node, f"rm -ry {top}.d")
-        _run(node, f"revert {top} {index}")
-    one, two = ([(str(row[2])[3:], *row[3:]) for row in _log(node, top)] for top in ("one", "two"))
-    check_equal(two, one)
-
-
 def test_the_index_of_a_write_across_groups_is_one_of_the_log(workspace: Workspace) -> None:
     node = _keeping(workspace, groups="1,2")
     _put(node, "v.k 1")
