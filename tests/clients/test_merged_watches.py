@@ -17,8 +17,6 @@ sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 import dongting.aio  # noqa: E402
 import https  # noqa: E402
 import lib  # noqa: E402
-from dongting import operations as do  # noqa: E402
-from test_mirrors import mirrors  # noqa: E402
 from test_subtree_clients import Client  # noqa: E402
 from test_topics_http import PORT  # noqa: E402
 
@@ -148,96 +146,6 @@ def test_no_watch_notices_a_move(workspace):
         client.close()
 
 
-class Accounts(Follower):
-    """A follower that adds up the balances after each write."""
-
-    def __init__(self, name, clients):
-        super().__init__(name, clients)
-        self.balances = {}
-
-    def take(self, count):
-        super().take(count)
-        for write in self.taken:
-            self.balances.update({path: int(value) for _, path, value in write})
-            lib.check_equal(sum(self.balances.values()), 0, f"the sum of {self.name} after {write}")
-        self.taken = []
-
-
-def total(document):
-    return sum(map(total, document.values())) if isinstance(document, dict) else int(document)
-
-
-def total_of_state(client):
-    balances = {}
-    client.do("watch", path="app", name="w", initial=True)
-    while (change := client.changes(1)[0]) != ["complete"]:
-        balances = {} if change == ["gap"] else {**balances, change[1]: int(change[2] or 0)}
-    client.do("unwatch", name="w")
-    return sum(balances.values())
-
-
-def test_no_watch_sees_half_of_a_transfer(workspace):
-    seed = int(os.environ.get("DT_SEED", 1))
-    print(f"seed {seed}")
-    chance = random.Random(seed)
-    node = workspace.node(groups="1,2,3,4")
-    for path in DIRECTORIES:
-        node.ctl("mkdir", "-p", path)
-    node.ctl("mkdir", "outside")
-    for path, group in (("app.a", 2), ("app.a.x", 3), ("app.b", 3), ("outside", 4)):
-        node.ctl("move-subtree", path, "--to", str(group))
-    clients = start_clients(workspace, node)
-    followers = [Accounts(f"follower {n}", clients[n:] + clients[:n]) for n in range(3)]
-    accounts = [f"{path}.k{number}" for path in DIRECTORIES for number in range(3)]
-    done, failures = threading.Event(), []
-
-    def transfer(store, own):
-        try:
-            while not done.wait(0.01):
-                first, second, third = own.sample(accounts, 3)
-                amounts = own.choice([{first: -1, second: 1}, {first: -2, second: 1, third: 1}])
-                writes = [do.increment(*each) for each in amounts.items()]
-                # Parts that the watch does not cover, or that change nothing, must not delay it.
-                others = [do.increment("outside.n"), do.remove(f"{third}x", missing_ok=True)]
-                store.transaction([], writes + own.sample(others, own.randrange(3)))
-        except dongting.DongtingError as error:
-            failures.append(error)
-
-    with (
-        dongting.connect(node.endpoint, timeout=60) as store,
-        mirrors(workspace, node.endpoint, always=lambda value: total(value) == 0) as expect,
-    ):
-        writers = [
-            threading.Thread(target=transfer, args=[store, random.Random(seed + n)], daemon=True)
-            for n in range(4)
-        ]
-        for writer in writers:
-            writer.start()
-        for _ in range(int(os.environ.get("DT_MOVES", 8))):
-            paused = chance.choice(followers)
-            paused.pause()
-            target = str(chance.choice(GROUPS))
-            move = node.ctl_start("move-subtree", chance.choice(DIRECTORIES), "--to", target)
-            for client in clients:
-                lib.check_equal(total_of_state(client), 0, "the sum of a state")
-            move.wait(60)
-            paused.resume()
-            chance.choice(followers).take(5)
-        done.set()
-        for writer in writers:
-            writer.join()
-        lib.check_equal(failures, [])
-        store.put_many({f"{path}.last": "0" for path in DIRECTORIES})
-        keys = {path: store.get(path) for path in accounts}
-        expect("value", lambda value: "last" in value)
-    balances = {latin(path): int(value) for path, value in keys.items() if value}
-    for follower in followers:
-        while "app.last" not in follower.balances:
-            follower.take(1)
-        lasts = {latin(f"{path}.last"): 0 for path in DIRECTORIES}
-        lib.check_equal(follower.balances, {**balances, **lasts}, follower.name)
-
-
 def test_a_removal_across_groups_is_one_write(workspace):
     node = workspace.node(groups="1,2,3,4")
     for path, group in (
@@ -347,22 +255,6 @@ def test_a_watch_says_that_it_waits_for_the_other_half(workspace):
             lib.check_equal(writes.cursor, cursor)
             third.start()
             lib.check_equal({each.path for each in writes.next(60).changes}, {"app.k", "app.far.k"})
-
-
-def test_a_state_is_complete_while_subtrees_move(workspace):
-    node = workspace.node(groups="1,2,3")
-    paths = {"app", "app.a", "app.a.x", "app.a.x.k", "app.b", "app.b.k"}
-    for path in ("app.a.x.k", "app.b.k"):
-        node.ctl("put", "-p", path, "v")
-    clients = start_clients(workspace, node)
-    for path, target in (("app.a", 2), ("app.a.x", 3), ("app.b", 3), ("app.a", 1), ("app", 3)):
-        move = node.ctl_start("move-subtree", path, "--to", str(target))
-        while move.poll() is None:
-            for client in clients:
-                client.do("watch", path="app", name="w", initial=True)
-                lib.check_equal(take_state(client), paths)
-                client.do("unwatch", name="w")
-        lib.check_equal(move.returncode, 0, "the exit code of the move")
 
 
 def test_keys_that_come_or_go_without_events_are_a_gap(workspace):

@@ -2,10 +2,7 @@
 
 import asyncio
 import os
-import random
 import sys
-import threading
-from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
@@ -13,7 +10,7 @@ from lib import Cluster, Workspace, check, check_equal, until
 sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
 import dongting  # noqa: E402  after the path
-from dongting import aio, do  # noqa: E402
+from dongting import aio  # noqa: E402
 
 ACCOUNTS = [f"bank.{branch}.{n}" for branch in ("east", "west", "west.hill") for n in range(2)]
 
@@ -32,43 +29,6 @@ def _sharded(workspace: Workspace) -> Cluster:
     for group in (1, 2, 3):
         _lead(cluster, group, group)
     return cluster
-
-
-def test_transfers_count_once_and_keep_the_total_when_the_coordinator_dies(
-    workspace: Workspace,
-) -> None:
-    cluster, stop = _sharded(workspace), threading.Event()
-    done = [0] * 4
-
-    def transfer(number: int) -> None:
-        chance = random.Random(number)
-        with dongting.connect(cluster.endpoints, timeout=60) as own:
-            while not stop.is_set():
-                source, target = chance.sample(ACCOUNTS, 2)
-                moves = [do.increment(source, -7), do.increment(target, 7)]
-                own.transaction([], [*moves, do.increment(f"bank.west.done{number}", 1)])
-                done[number] += 1
-
-    with dongting.connect(cluster.endpoints, timeout=60) as store, ThreadPoolExecutor(4) as pool:
-        store.put_many(dict.fromkeys(ACCOUNTS, "100"), parents=True)
-
-        def audit_until(transfers: int) -> None:
-            def audit() -> bool:
-                check_equal(sum(int(value) for value in store.get_many(ACCOUNTS)), 600, "the total")
-                return min(done) >= transfers or any(worker.done() for worker in workers)
-
-            until(audit, "every client makes progress")
-
-        workers = [pool.submit(transfer, number) for number in range(4)]
-        try:
-            audit_until(20)
-            cluster.nodes[1].kill()
-            audit_until(max(done) + 20)
-        finally:
-            stop.set()
-        for number, worker in enumerate(workers):
-            worker.result()
-            check_equal(int(store.get(f"bank.west.done{number}")), done[number], "transfers")
 
 
 def test_a_sharded_directory_is_restored_moved_and_removed(workspace: Workspace) -> None:

@@ -10,6 +10,9 @@ from names import Names
 from records import FEED, JOBS, LOCK, MISSING, QUEUE, RESULTS, TOP, Change, State, state_after
 from suite import ANSWER_S, Runner
 
+# The wait for the lock and its lease are shorter than some outages.
+UNAVAILABLE = ["TIMEOUT", "NOT_READY", "NOT_LEADER", "STOPPING", "BUSY", "MOVED"]
+
 
 def _change(item: list[Any]) -> Change:
     return item[1], item[2] if item[0] == "put" else None
@@ -89,11 +92,11 @@ class Library(Client):
     @contextlib.contextmanager
     def lock(self) -> Iterator[int]:
         times = {"wait_ms": LEASE_MS, "lease_ms": LEASE_MS}
-        token = self.do("lock", "LOCK_BY_OTHER", "TIMEOUT", path=LOCK, **times)["token"]
+        token = self.do("lock", "LOCK_BY_OTHER", *UNAVAILABLE, path=LOCK, **times)["token"]
         try:
             yield int(token)
         finally:
-            self.do("unlock", "FENCED", path=LOCK)
+            self.do("unlock", "FENCED", *UNAVAILABLE, path=LOCK)
 
     def put_guarded(self, path: str, value: str, token: int) -> None:
         self.do("put", "FENCED", path=path, value=value, guard=[LOCK, str(token)])

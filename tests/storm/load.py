@@ -1,5 +1,6 @@
 """Sets up the tree, and keeps all clients and an operator busy in threads."""
 
+import itertools
 import sys
 import threading
 import time
@@ -94,11 +95,13 @@ class Load:
         """Start a thread that does these in turn."""
 
         def repeat(chance: Random) -> None:
-            while True:
-                for activity in activities:
-                    if self.stopping.wait(chance.uniform(0, 2 * pause_s)):
-                        return
-                    self._try(name, activity, chance)
+            taken_s = 0.0  # It lengthens the pause, so that a busy machine gets less load.
+            for activity in itertools.cycle(activities):
+                if self.stopping.wait(chance.uniform(0, 2 * max(pause_s, min(taken_s, 1)))):
+                    return
+                began = time.monotonic()
+                self._try(name, activity, chance)
+                taken_s = time.monotonic() - began
 
         self.successes.update({(name, activity.__name__): 0 for activity in activities})
         self._spawn(f"{name}, {activities[0].__name__}", repeat)
@@ -142,8 +145,11 @@ class Load:
         for user in 3 * self.users:
             self._burst(user, [user.replay])
 
-    def await_work(self, since: Counter[tuple[str, str]]) -> None:
-        """Each client must succeed in each activity once more."""
+    def await_work(self) -> None:
+        """Each client must have worked so far, and now succeed in each activity once more."""
+        since = self.successes.copy()
+        for name in {name for name, _ in since} - {name for name, _ in +since}:
+            self.history.errors.append(f"no work was done by {name} during the faults")
         deadline = time.monotonic() + 2 * TIMEOUT_S
         while idle := [each for each, count in self.successes.items() if count == since[each]]:
             if self.history.errors:

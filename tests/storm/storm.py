@@ -61,7 +61,7 @@ def every_client_is_right_in_a_storm(workspace: lib.Workspace, seed: int, second
             while len(faults.done) < ROUND or time.monotonic() < end:
                 faults.strike()
                 lib.check(all(node.alive() for node in workspace.nodes), "a node has ended")
-            load.await_work(load.successes.copy())
+            load.await_work()
             load.finish()
             lib.check(all(node.alive() for node in workspace.nodes), "a node has ended")
         except Exception:
