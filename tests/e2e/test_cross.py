@@ -3,6 +3,7 @@
 import asyncio
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
@@ -80,6 +81,25 @@ def test_a_bulk_load_takes_bounded_memory_and_one_long_request_fails_alone(
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
         peak_kib = next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
     check(peak_kib < 200 * 1024, f"20 MB of requests took {peak_kib} KiB")
+
+
+def test_a_revert_takes_no_half_of_a_transaction_that_commits_meanwhile(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "app.m", "2")
+    with dongting.connect(node.endpoint, timeout=60) as store, ThreadPoolExecutor(1) as pool:
+        for _ in range(20):
+            index = node.ctl("put", "app.mark", "", "-o", "json").record()["index"]
+            revert = pool.submit(node.ctl, "revert", "app", str(index), code=None)
+            pairs = []
+            while not revert.done() and len(pairs) < 100:
+                pairs.append([f"{top}.{index}-{len(pairs)}" for top in ("app", "app.m")])
+                store.put_many(dict.fromkeys(pairs[-1], "1"))
+            check(revert.result().code in (0, 4), revert.result().err)
+            check_equal(
+                [pair for pair in pairs if len(set(store.get_many(pair))) > 1], [], "halves"
+            )
 
 
 if __name__ == "__main__":

@@ -97,12 +97,14 @@ def is_refusal(ran):
 
 
 @difference("The past")
-def as_kept(records):
-    """What a diff has if it says that it compares kept versions."""
+def as_kept(records, state):
+    """What a diff has if it says that it compares kept versions. Those skip new directories with temporary keys."""
+    temporary = [node.path for node in state if node.is_temporary]
     return [
         record
         for record in without_indexes(records)
         if not record["path"].endswith((".owned", ".brief"))
+        and not (record["directory"] and any(is_below(path, record["path"]) for path in temporary))
         and (record["change"] != "changed" or record["before"] != record["after"])
     ]
 
@@ -261,7 +263,7 @@ class Twins:
         self.same(f"the exit code ({plain.err!r}, {sharded.err!r})", plain.code, sharded.code)
         outputs = plain.records(), sharded.records()
         if "compares kept versions" in sharded.err and may_refuse:
-            outputs = map(as_kept, outputs)
+            outputs = [as_kept(output, self.plain.state()) for output in outputs]
         elif "--undo" in words:
             outputs = map(unordered, outputs)
         elif "--at" in words:  # No history has child versions.
@@ -380,10 +382,14 @@ class Twins:
 
     @difference("The past")
     def has_vanished(self, path, mark):
-        """Whether a directory at or above a path was removed since a mark, and one has moved after that."""
+        """Whether a directory at or above a path was removed since a mark, and later one was moved or removed."""
+        removals = [
+            count
+            for count, write in enumerate(self.writes[mark.writes :], mark.writes)
+            if any(event[1] == "remove" and is_below(path, event[0]) for event in write)
+        ]
         moves = [count for count, moved in self.moves if is_below(path, moved)]
-        writes = self.writes[mark.writes : max(moves, default=0)]
-        return any(e[1] == "remove" and is_below(path, e[0]) for write in writes for e in write)
+        return removals and max(removals + moves) > removals[0]
 
     def earlier(self):
         """A mark, a path, and whether the sharded node may refuse to relate them."""

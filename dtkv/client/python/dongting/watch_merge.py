@@ -18,9 +18,7 @@ from typing import Any, Deque, Dict, List, NamedTuple, Optional, Sequence, Set, 
 from .watch_cursor import Part, Parts, Position
 from .watch_gather import Entry, Gathering, Settled, Tie
 
-FINDING, LOADING, LIVE = range(
-    3
-)  # the groups are being found; so is their state; changes flow
+FINDING, LOADING, LIVE = range(3)  # the groups are being found; so is their state; changes flow
 WRITES, STATE, STATE_END = range(3)
 
 # So often a node may answer that a part is not there yet. A part that is moving is awaited for ever.
@@ -32,34 +30,24 @@ class Piece(NamedTuple):
     """Something that waits in a lane. While there are several parts, WRITES has at most one write."""
 
     kind: int
-    changes: Sequence[
-        Any
-    ]  # each has its index in `at`; in a lane, there may be ties among them
+    changes: Sequence[Any]  # each has its index in `at`; in a lane, there may be ties among them
     reached: Optional[int]  # with it, everything up to this index has come
     stop: Optional[List[Any]]  # the stream ends with it: [parts] or [[], path, is_move]
     serial: int  # in the order of arrival
 
 
 class Lane:
-    def __init__(
-        self, group: int, parts: Parts, phase: int, passed: int, is_sequel: bool
-    ) -> None:
+    def __init__(self, group: int, parts: Parts, phase: int, passed: int, is_sequel: bool) -> None:
         self.group = group  # 0: the stream has to find the watched path
-        self.after = (
-            min(part.at or 0 for part in parts.values()) if phase == LIVE else None
-        )
+        self.after = min(part.at or 0 for part in parts.values()) if phase == LIVE else None
         self.wants_state = phase == LOADING  # its state has not been taken completely
         self.passed = passed  # it is not to be held before the entries up to this index
         self.is_sequel = is_sequel  # it continues a watch that was running
         self.rank = min(map(len, parts))  # the states of higher directories come first
         self.queue: Deque[Piece] = deque()
         self.reached = self.after  # everything up to this index has been taken
-        self.horizon: Optional[
-            int
-        ] = None  # the group's index when the stream was opened
-        self.hold: Optional[
-            Tuple[bytes, bool]
-        ] = None  # the path that it waits for; is it a move?
+        self.horizon: Optional[int] = None  # the group's index when the stream was opened
+        self.hold: Optional[Tuple[bytes, bool]] = None  # the path that it waits for; is it a move?
         self.has_given = False  # something has been taken
         self.is_away = False  # set by its stream: the group does not answer
         self.settled = Settled()  # set by its stream
@@ -95,9 +83,7 @@ class Merge:
     def obstacle(self) -> Optional[Lane]:
         """A lane for which the gathering may have to wait long."""
         lanes = (lane for lane in self._awaited if self.gathering and not lane.queue)
-        return next(
-            (lane for lane in lanes if lane.is_away or lane.settled.is_in_doubt), None
-        )
+        return next((lane for lane in lanes if lane.is_away or lane.settled.is_in_doubt), None)
 
     def has_begun(self) -> bool:
         """Whether every later write will come."""
@@ -132,14 +118,10 @@ class Merge:
     def patience(self, lane: Lane) -> float:
         if self.phase != LIVE:
             return PATIENCE_FINDING
-        is_mounting = any(
-            at == 0 and path != self.top for path, (_, at) in self.near(lane).items()
-        )
+        is_mounting = any(at == 0 and path != self.top for path, (_, at) in self.near(lane).items())
         return PATIENCE_MOUNTING if is_mounting else float("inf")
 
-    def opened(
-        self, lane: Lane, group: int, index: int, news: List[Any], anew: bool
-    ) -> bool:
+    def opened(self, lane: Lane, group: int, index: int, news: List[Any], anew: bool) -> bool:
         """A node of a group serves the lane. `anew`: it begins with the state. False: the watch has to restart."""
         if anew and lane.has_given:
             return False
@@ -166,17 +148,9 @@ class Merge:
     ) -> None:
         """Queue whole writes, or a part of the state."""
         self._serial += 1
-        if (
-            kind == WRITES
-            and (len(self.parts) > 1 or stop or self.gathering)
-            and changes
-        ):
-            *earlier, changes = (
-                list(write) for _, write in groupby(changes, lambda each: each.at)
-            )
-            lane.queue.extend(
-                Piece(kind, each, each[0].at, None, self._serial) for each in earlier
-            )
+        if kind == WRITES and (len(self.parts) > 1 or stop or self.gathering) and changes:
+            *earlier, changes = (list(write) for _, write in groupby(changes, lambda each: each.at))
+            lane.queue.extend(Piece(kind, each, each[0].at, None, self._serial) for each in earlier)
         lane.queue.append(Piece(kind, changes, reached, stop, self._serial))
 
     # --- for the watch ---
@@ -290,10 +264,7 @@ class Merge:
             self._reopen(self._close(set(self.lanes)))
             return self._lacks_entries(gathering)
         for lane in awaited:  # A held lane needs the lane that it waits for.
-            if (
-                lane.hold
-                and (other := self.lanes[self._group_at(lane.hold[0])]) not in awaited
-            ):
+            if lane.hold and (other := self.lanes[self._group_at(lane.hold[0])]) not in awaited:
                 awaited.append(other)
         self._awaited = awaited
         return bool(gathering.missing)
@@ -313,14 +284,10 @@ class Merge:
     def _label(self, lane: Lane, piece: Piece) -> Piece:
         """Another group's index would be a wrong position for a program that saves it."""
         group, at = self.parts[self.top]
-        if lane.group == group and (
-            not at or not piece.changes or piece.changes[0].at > at
-        ):
+        if lane.group == group and (not at or not piece.changes or piece.changes[0].at > at):
             return piece
         index = self._position().index_of(self.top)
-        return piece._replace(
-            changes=[each._replace(at=index) for each in piece.changes]
-        )
+        return piece._replace(changes=[each._replace(at=index) for each in piece.changes])
 
     def _stop(
         self,
@@ -357,12 +324,7 @@ class Merge:
             # Indexes rise across a move, so a lane that is held at a higher one has nothing to hand over.
             goal = lane.reached if other.hold else other.horizon
             # A transaction that removes a mount point may have yet to commit in the other group.
-            is_final = (
-                is_move
-                or other.hold
-                or other.has_settled(goal)
-                or other.settled.is_in_doubt
-            )
+            is_final = is_move or other.hold or other.has_settled(goal) or other.settled.is_in_doubt
             if (goal is not None and (other.reached or 0) >= goal and is_final) or (
                 other.is_away and not is_move
             ):
@@ -387,18 +349,12 @@ class Merge:
         """Apply what a node has said about parts. False: that concerns a state which has been taken in part."""
         groups, replaces_source = set(), has_stopped
         for path, *place in news:
-            if (
-                not place
-                or path not in self.parts
-                or self.parts[path].group != place[0]
-            ):
+            if not place or path not in self.parts or self.parts[path].group != place[0]:
                 groups |= {self._group_at(path), self._group_above(path), *place[:1]}
                 replaces_source |= place[:1] == [source.group]
         groups = groups | {source.group} if replaces_source else groups - {source.group}
         groups &= self.lanes.keys()
-        if self.phase == LOADING and any(
-            self.lanes[group].has_given for group in groups
-        ):
+        if self.phase == LOADING and any(self.lanes[group].has_given for group in groups):
             return False
         closed = self._close(groups)
         self.parts = dict(self.parts)
@@ -415,9 +371,7 @@ class Merge:
         if self.phase == LIVE:
             position = self._position()
             self.parts = {
-                path: Part(part.group, position.index_of(path))
-                if part.group in groups
-                else part
+                path: Part(part.group, position.index_of(path)) if part.group in groups else part
                 for path, part in self.parts.items()
             }
         closed = {self.lanes.pop(group) for group in groups}
