@@ -39,7 +39,8 @@ typedef struct {
     const char *places[SIM_CROSS_PLACES]; // Directories that are in group 1 at first.
     uint32_t groups;                      // Those from 1 to this number hold the tree.
     uint32_t client;                      // The world's number for the connection.
-    bool has_rivals; // Other clients set limits and quotas, so a write may be refused for good.
+    bool has_rivals;   // Other clients set limits and quotas, so a write may be refused for good.
+    bool never_forces; // The operator commits no transaction that is in doubt.
 } sim_cross_options_t;
 
 // A value that a key has got. No key gets one twice.

@@ -95,7 +95,8 @@ void sim_cross_end_doubt (sim_cross_t *self)
     raft_status_t status;
     const sim_cross_known_t doubted = self->doubted;
     self->doubted.id = 0;
-    if (doubted.id == 0 || !sim_cluster_leader (self->cluster, doubted.other, &status) ||
+    if (doubted.id == 0 || self->options.never_forces ||
+        !sim_cluster_leader (self->cluster, doubted.other, &status) ||
         !sim_cluster_node_up (&self->cluster->nodes[status.leader - 1])) {
         return;
     }

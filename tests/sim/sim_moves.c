@@ -394,7 +394,7 @@ static void s_init_cluster (sim_moves_t *self, dt_random_t *swarm)
     sim_director_draw_faults (cluster, 3, swarm);
 }
 
-static void s_init_cross (sim_moves_t *self)
+static void s_init_cross (sim_moves_t *self, bool has_merged)
 {
     for (uint32_t id = 1; id <= self->cluster->groups_count; id++) {
         sim_moves_group_t *group = &self->groups[id];
@@ -409,6 +409,7 @@ static void s_init_cross (sim_moves_t *self)
         .totals = &self->totals->cross,
         .places = {"office", self->trees[0].path, self->trees[1].path, self->trees[2].path},
         .groups = self->cluster->groups_count,
+        .never_forces = has_merged, // Such a commit has no tie (ADR 0093).
         .client = SIM_CLUSTER_DIRECTOR});
 }
 
@@ -445,7 +446,7 @@ static void s_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *total
     dt_random_init_stream (&self->random, seed, "users");
     s_init_users (self, &swarm);
     s_init_cluster (self, &swarm);
-    s_init_cross (self);
+    s_init_cross (self, has_merged);
     s_set_up (self);
     self->merged = has_merged ? sim_moves_merged_new (self) : NULL;
     s_storm (self, (int64_t) dt_random_between (&swarm, MS (8000), MS (25000)));
