@@ -211,6 +211,19 @@ static uint16_t s_write_part (cross_coordinator_t *self, const cross_transaction
                              &self->body);
 }
 
+// The length of the shortest path that leads to a part's group.
+static size_t s_depth (const cross_transaction_t *transaction, size_t at)
+{
+    const dtkv_routes_t *table = &transaction->spread.table;
+    size_t bytes = at == 0 ? 0 : SIZE_MAX;
+    for (size_t i = 0; i < table->count; i++) {
+        if (table->hops[i].group == transaction->parts[at].group) {
+            bytes = dtkv_least (bytes, table->hops[i].path.bytes);
+        }
+    }
+    return bytes;
+}
+
 // The index that a part's group must exceed if it loses a mount point; otherwise 0. No other part has
 // given out a higher one for its paths, because it has held them since its first vote. The margin
 // also puts the others' commits below it, which a watch needs in order to continue in this group.
@@ -219,7 +232,11 @@ static uint64_t s_least_index (const cross_transaction_t *transaction, size_t at
     const bool is_heir = dtkv_spread_is_heir (&transaction->spread, transaction->parts[at].group);
     uint64_t least = 0;
     for (size_t other = 1; is_heir && other < transaction->count; other++) {
-        least = dtkv_most (least, other == at ? 0 : transaction->parts[other].first_index);
+        // An heir further down may have raised its index since its first vote.
+        const cross_part_t *part = &transaction->parts[other];
+        const bool is_inner = dtkv_spread_is_heir (&transaction->spread, part->group) &&
+                              s_depth (transaction, other) > s_depth (transaction, at);
+        least = dtkv_most (least, other == at ? 0 : is_inner ? part->index : part->first_index);
     }
     return least ? least + PROTOCOL_INDEX_DISTANCE / 16 : 0;
 }

@@ -511,7 +511,8 @@ STORIES = (
     "app.a to 2; app to 3; app to 4; app to 5; app to 3; mark app.a; rm -ry app; mark app.a.x",
     "app to 3; mark app; rm -ry app; mark app; app to 3; mark app",
     "app to 2; app.a to 3; mark app.a; app.a to 2; app to 1; mark app.a",
-    "app.a to 4; app to 5; mark app; mark app.a; app to 1; app.a to 1; mark app.a",
+    "app.a to 2; mark app; mark app.a; app to 5; rm -ry app.a; mark app; rm -ry app",
+    "app to 5; app.a to 3; txn 'then rm -r app.a' 'rm -r app'; mark app",
     "out to 2; mark out; mark app; out to 1; mark app",
 )
 

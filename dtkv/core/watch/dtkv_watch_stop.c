@@ -332,13 +332,15 @@ static void s_judge_either (dtkv_watches_t *self, watch_t *watch, const dtkv_eve
 {
     const bool mounts = event->before_bytes == 0;
     const watch_place_t *place = watch->place;
-    if (watch_covers (watch, event->path, event->path_bytes)) {
+    const msgpack_slice_t watched = {place->path, place->path_bytes};
+    const bool is_above =
+        dtkv_path_is_below (watched.data, watched.bytes, event->path, event->path_bytes);
+    if (is_above && dtkv_event_unmounted_group (event) && s_is_removal (self, event) &&
+        s_concerned (watch->stream->parts, watched, event->index - 1)) {
+        s_miss (self, watch, event->index); // The path was not here at the watch's index.
+    } else if (watch_covers (watch, event->path, event->path_bytes)) {
         (mounts ? s_judge_mount : s_judge_unmount) (self, watch, event, news);
-    } else if (mounts &&
-               dtkv_path_is_below (place->path, place->path_bytes, event->path,
-                                   event->path_bytes) &&
-               s_concerned (watch->stream->parts, (msgpack_slice_t){place->path, place->path_bytes},
-                            event->index)) {
+    } else if (mounts && is_above && s_concerned (watch->stream->parts, watched, event->index)) {
         s_leave_at_mount (self, watch, event, news);
     }
 }
