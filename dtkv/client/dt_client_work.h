@@ -146,16 +146,19 @@ DT_PUBLIC int dt_job_extend (const dt_job_t *job, dt_result_t **result_p);
 DT_PUBLIC bool dt_job_held (const dt_job_t *job);
 
 // Make dt_worker_next return DT_NO_MESSAGE from now on, within about a second if it is waiting.
-// Jobs that it has given stay held. Any thread may call this, and so may a signal handler.
+// Jobs that it has given stay held. Any thread may call this, and so may a signal handler. After
+// a call from another thread or from a handler that blocks its signal, as sigaction does by default,
+// unsettled jobs are released instead of failed.
 DT_PUBLIC void dt_worker_stop (dt_worker_t *self);
 
-// The same, but unsettled jobs are released instead of failed. Until dt_worker_stop is called, a
-// worker of one queue also outlasts an outage to give back the jobs that it has taken.
+// The same, but unsettled jobs are released whoever calls it. Until dt_worker_stop is called, the
+// worker also outlasts an outage to give back the jobs that it has taken.
 DT_PUBLIC void dt_worker_stop_gracefully (dt_worker_t *self);
 
 // Fail the jobs that were given and are unsettled, release those that were not given, free the
 // worker and null the pointer. Accepts NULL. After a code other than 0, jobs may stay held until
 // their lease ends. Where blocking is not allowed, it fails and leaves the worker open.
+// See dt_worker_stop for when unsettled jobs are released instead.
 DT_PUBLIC int dt_worker_close (dt_worker_t **self_p);
 
 // Managing queues --------------------------------------------------------------------------------

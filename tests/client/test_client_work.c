@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <pthread.h>
+#include <signal.h>
 
 #include "dtkv/client/dt_client_work.h"
 #include "tests/client/client_fixture.h"
@@ -360,6 +361,100 @@ START_TEST (the_lease_is_extended_in_the_background_also_after_a_failure)
 }
 END_TEST
 
+static void s_stop_at_signal (int number)
+{
+    (void) number;
+    dt_worker_stop (worker);
+}
+
+static void *s_stop_in_thread (void *user)
+{
+    dt_worker_stop (worker);
+    return user;
+}
+
+START_TEST (only_a_stop_from_outside_releases_an_unsettled_job)
+{
+    sigset_t usual;
+    sigemptyset (&usual);
+    sigaddset (&usual, SIGUSR1);
+    pthread_sigmask (SIG_BLOCK, &usual, NULL);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    if (_i == 0) {
+        dt_worker_stop (worker);
+    } else if (_i == 1) {
+        sigaction (SIGUSR2, &(struct sigaction){.sa_handler = s_stop_at_signal}, NULL);
+        ck_assert_int_eq (raise (SIGUSR2), 0);
+    } else {
+        pthread_t thread;
+        ck_assert_int_eq (pthread_create (&thread, NULL, s_stop_in_thread, NULL), 0);
+        pthread_join (thread, NULL);
+    }
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    ck_assert_uint_eq (s_queue ().held, 0);
+    ck_assert_uint_eq (s_queue ().failures, _i == 0);
+}
+END_TEST
+
+static void s_work_by_priority (const dt_call_options_t *options)
+{
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    const dt_worker_options_t how = {.batch = 2, .notice = s_notice};
+    worker =
+        dt_worker_open_by_priority (client, (dt_queue_name_t[]){queue, queue}, 2, &how, options);
+}
+
+START_TEST (a_worker_of_several_queues_releases_jobs_through_an_outage)
+{
+    ck_assert_int_eq (dt_client_take_end (client, &queue, 7, NULL, NULL), 0);
+    s_work_by_priority (NULL);
+    s_answer (DT_OPERATION_TAKE, 0, long_take, false);
+    for (int i = 0; i < 3; i++) {
+        s_answer (DT_OPERATION_TAKE_END, DT_READ_ONLY, "\xc0", false);
+    }
+    s_answer (DT_OPERATION_TAKE_END, 0, "\x02", false);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+    dt_worker_stop_gracefully (worker);
+    if (_i) {
+        ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+        dt_worker_stop (worker);
+    }
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+}
+END_TEST
+
+static void *s_stop_at_second_take (void *user)
+{
+    (void) fake_server_wait (fake, DT_OPERATION_TAKE, 2);
+    dt_worker_stop_gracefully (worker);
+    return user;
+}
+
+START_TEST (a_stopped_worker_of_several_queues_ends_a_take_whose_reply_was_lost)
+{
+    ck_assert_int_eq (dt_worker_close (&worker), 0);
+    dt_client_close (&client);
+    dt_client_options_t options = fixture_options (fake, NULL);
+    options.session = true;
+    client = fixture_open (&options);
+    s_work_by_priority (&(dt_call_options_t){.timeout_ms = 1000});
+    s_answer (DT_OPERATION_TAKE, 0, long_take, false);
+    for (int i = 0; i < 2; i++) {
+        s_answer (DT_OPERATION_SETTLE, 0, "\x01", false);
+        ck_assert_int_eq (dt_worker_next (worker, &jobs), 0);
+        ck_assert_int_eq (dt_job_ack (jobs, NULL, NULL), 0);
+    }
+    fake_server_rule (
+        fake, (fake_rule_t){.action = FAKE_IGNORE, .operation = DT_OPERATION_TAKE, .times = 2});
+    s_answer (DT_OPERATION_TAKE, 0, long_take, false);
+    pthread_t thread;
+    ck_assert_int_eq (pthread_create (&thread, NULL, s_stop_at_second_take, NULL), 0);
+    ck_assert_int_eq (dt_worker_next (worker, &jobs), DT_NO_MESSAGE);
+    pthread_join (thread, NULL);
+    ck_assert_uint_eq (fake_server_count (fake, DT_OPERATION_TAKE_END), 1);
+}
+END_TEST
+
 int main (void)
 {
     TCase *real = tcase_create ("node");
@@ -375,6 +470,7 @@ int main (void)
     tcase_add_loop_test (real, an_acknowledgement_takes_the_next_job, 0, 2);
     tcase_add_loop_test (real, jobs_that_were_taken_ahead_lose_no_attempt_at_a_stop, 1, 3);
     tcase_add_test (real, a_refused_acknowledgement_gives_the_next_job_back);
+    tcase_add_loop_test (real, only_a_stop_from_outside_releases_an_unsettled_job, 0, 3);
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
     tcase_set_timeout (faked, 60);
@@ -387,6 +483,8 @@ int main (void)
     tcase_add_loop_test (faked, the_lease_is_extended_in_the_background_also_after_a_failure, 0, 2);
     tcase_add_test (faked,
                     a_message_that_came_with_its_take_is_not_read_and_a_refused_take_fails_no_ack);
+    tcase_add_loop_test (faked, a_worker_of_several_queues_releases_jobs_through_an_outage, 0, 2);
+    tcase_add_test (faked, a_stopped_worker_of_several_queues_ends_a_take_whose_reply_was_lost);
     Suite *suite = suite_create ("client_work");
     suite_add_tcase (suite, real);
     suite_add_tcase (suite, faked);

@@ -130,6 +130,27 @@ def test_no_shutdown_of_a_python_thread_costs_an_attempt(workspace: Workspace) -
     try_out(workspace, ["/usr/bin/python3", "-Bc"], THREADS, styles)
 
 
+def test_a_python_worker_that_cannot_hear_of_a_shutdown_warns(workspace: Workspace) -> None:
+    node = workspace.node()
+    environment = {**os.environ, "PYTHONPATH": f"{lib.ROOT}/dtkv/client/python"}
+    styles = [("aside(loop)", 1), ("aside(run)", 1), ("exits(signal.SIGTERM); aside(loop)", 0)]
+    for place, (statement, warnings) in enumerate(styles):
+        bench = Bench(node, f"topic{place}")
+        bench.publish("job")
+        command = [
+            "/usr/bin/python3",
+            "-Bc",
+            THREADS.replace("{}", statement),
+            node.endpoint,
+            bench.kind,
+        ]
+        pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+        with subprocess.Popen(command, env=environment, **pipes) as worker:
+            worker.stdout.readline()
+            worker.kill()
+            check_equal(worker.stderr.read().count(b"SIGTERM has no handler"), warnings, statement)
+
+
 def test_no_shutdown_of_an_asyncio_task_costs_an_attempt(workspace: Workspace) -> None:
     styles = [("run(worker)", INT, 0), ("cancelled(run(worker))", USR2, 0)]
     for style in "loop(worker)", "block(worker)":

@@ -129,6 +129,19 @@ static bool s_take_slot (s_work_t *self)
     return atomic_load (&self->ended_threads) == 0;
 }
 
+// After a signal, give the jobs back while the main thread still watches the grace period.
+static void s_give_back (s_work_t *self, dt_worker_t *worker)
+{
+    pthread_mutex_lock (&self->lock);
+    const bool is_signalled = atomic_load (&self->options.is_stopping) && self->exit_code == 0;
+    pthread_mutex_unlock (&self->lock);
+    if (is_signalled) {
+        const dt_job_t *none;
+        dt_worker_stop_gracefully (worker);
+        (void) dt_worker_next (worker, &none);
+    }
+}
+
 static void *s_thread (void *user)
 {
     s_work_t *self = user;
@@ -155,6 +168,7 @@ static void *s_thread (void *user)
         pthread_mutex_unlock (&self->lock);
         goes_on = code == DT_SUCCESS && (!end.has_left_slot || s_take_slot (self));
     }
+    s_give_back (self, worker);
     atomic_fetch_add (&self->ended_threads, 1);
     sem_post (self->options.slots);
     return NULL;
@@ -212,6 +226,9 @@ static int s_run_threads (s_work_t *self)
     const bool was_signalled = s_wait (self, count);
     for (size_t i = 0; i < count; i++) {
         pthread_join (threads[i], NULL);
+    }
+    if (was_signalled) {
+        s_stop (self, dt_worker_stop);
     }
     self->options.slots = NULL;
     sem_destroy (&slots);

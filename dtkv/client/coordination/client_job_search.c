@@ -33,14 +33,16 @@ typedef enum { S_IDLE, S_WAITING, S_HOLDING, S_ENDING } s_state_t;
 typedef struct {
     client_job_search_t *search;
     uint32_t partition;
-    uint64_t round; // The search in which it was sent.
+    uint64_t round;          // The search in which it was sent.
+    int64_t late_ms;         // When to report that a take is being repeated past its timeout.
+    client_direct_t outcome; // Jobs lose an attempt if nobody learns that they were taken.
 } s_request_t;
 
 typedef struct {
     s_state_t state;
-    const s_request_t *request; // NULL, or the request in flight that belongs to this state.
-    int64_t asked_ms;           // When the last request was sent.
-    int64_t retry_ms;           // When to repeat it. 0 unless the last reply was a failure.
+    s_request_t *request; // NULL, or the request in flight that belongs to this state.
+    int64_t asked_ms;     // When the last request was sent.
+    int64_t retry_ms;     // When to repeat it. 0 unless the last reply was a failure.
     int64_t empty_until_ms;
     uint32_t wait_ms; // Of the last take in this search, or 0.
     client_hold_t hold;
@@ -175,8 +177,8 @@ static int s_submit (const client_search_config_t *config, const s_partition_t *
     if (part->state == S_IDLE) {
         const dt_take_t take = {config->how->batch, part->wait_ms, config->how->lease_ms,
                                 part->taken.queue_id};
-        return dt_client_take_async (config->client, &queue, &take, config->options, s_answered,
-                                     request);
+        return dt_client_take_async (config->client, &queue, &take, config->options,
+                                     client_outcome_done, &request->outcome);
     }
     if (part->state == S_WAITING) {
         const dt_take_read_t read = {part->hold.token, 0, client_take_read_wait_ms (part->wait_ms)};
@@ -192,9 +194,15 @@ static void s_send (client_job_search_t *self, uint32_t partition, uint64_t loss
 {
     s_partition_t *part = &self->partitions[partition];
     s_request_t *request = dt_malloc (sizeof *request);
-    *request = (s_request_t){self, partition, self->round};
+    const uint32_t own_ms = self->config.options->timeout_ms;
+    const uint32_t timeout_ms = own_ms ? own_ms : self->config.client->options.timeout_ms;
     part->request = request;
     part->asked_ms = client_now_ms ();
+    *request = (s_request_t){self,
+                             partition,
+                             self->round,
+                             part->asked_ms + timeout_ms + RETRY_MS,
+                             {s_answered, request, NULL, true}};
     if (part->state == S_IDLE) {
         part->wait_ms = client_take_wait_ms (self->config.how, part->wait_ms);
         part->hold.losses = losses;
@@ -255,6 +263,10 @@ static int64_t s_send_due (client_job_search_t *self, uint64_t losses)
             part->state = S_ENDING;
             part->request = NULL;
         }
+        if (part->request && (self->is_closing || atomic_load (self->config.gives_up) ||
+                              client_now_ms () - part->asked_ms > CLIENT_TAKE_OUTCOME_MS_MAX)) {
+            atomic_store (&part->request->outcome.needs_outcome, false);
+        }
         const int64_t due_ms = s_due_ms (self, partition);
         if (due_ms <= client_now_ms ()) {
             s_send (self, partition, losses);
@@ -274,7 +286,9 @@ static void *s_run (void *user)
         const int64_t left_ms = next_ms - client_now_ms ();
         is_done = self->is_closing && self->in_flight == 0 && next_ms == CLIENT_NEVER;
         if (!is_done && left_ms > 0) {
-            client_thread_wait (&self->thread, left_ms < TAKE_WAIT_MS ? left_ms : TAKE_WAIT_MS);
+            // Nothing wakes this thread when the worker gives up.
+            const int64_t most_ms = self->in_flight ? PATIENCE_MS : TAKE_WAIT_MS;
+            client_thread_wait (&self->thread, left_ms < most_ms ? left_ms : most_ms);
         }
         pthread_mutex_unlock (&self->thread.lock);
     }
@@ -363,6 +377,16 @@ static client_search_event_t s_news (s_partition_t *part, uint32_t partition)
                                    partition, .failure = failure};
 }
 
+static void s_note_late_take (s_partition_t *part)
+{
+    if (part->state == S_IDLE && part->request && !part->failure &&
+        client_now_ms () > part->request->late_ms) {
+        part->request->late_ms = client_now_ms () + PATIENCE_MS;
+        part->failure = client_result_copy (&(dt_result_t){.code = DT_OUTCOME_UNKNOWN});
+        part->is_drained = false;
+    }
+}
+
 static client_search_event_t s_event (client_job_search_t *self)
 {
     s_partition_t *found = NULL;
@@ -370,6 +394,7 @@ static client_search_event_t s_event (client_job_search_t *self)
     for (uint32_t i = 0; i < self->config.count; i++) {
         const uint32_t partition = (self->turn + i) % self->config.count;
         s_partition_t *part = &self->partitions[partition];
+        s_note_late_take (part);
         if (part->has_answer || part->failure) {
             return s_news (part, partition);
         }
@@ -425,6 +450,21 @@ void client_job_search_end (client_job_search_t *self)
         }
     }
     pthread_mutex_unlock (&self->thread.lock);
+}
+
+bool client_job_search_may_hold (client_job_search_t *self)
+{
+    bool holds = false, is_busy = false, is_taking = false;
+    pthread_mutex_lock (&self->thread.lock);
+    for (uint32_t i = 0; i < self->config.count; i++) {
+        const s_partition_t *part = &self->partitions[i];
+        const bool had_jobs = part->hold.token && part->empty_until_ms == 0;
+        holds |= had_jobs && part->state != S_IDLE;
+        is_busy |= had_jobs;
+        is_taking |= part->state == S_IDLE && part->request;
+    }
+    pthread_mutex_unlock (&self->thread.lock);
+    return holds || (is_busy && is_taking);
 }
 
 void client_job_search_release (client_job_search_t *self, uint32_t partition)

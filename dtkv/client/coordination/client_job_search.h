@@ -9,7 +9,11 @@
 #ifndef CLIENT_JOB_SEARCH_H
 #define CLIENT_JOB_SEARCH_H
 
+#include <stdatomic.h>
+
 #include "dtkv/client/coordination/client_job_lease.h"
+
+enum { CLIENT_TAKE_OUTCOME_MS_MAX = 300000 }; // How long a worker asks for the outcome of one take.
 
 typedef struct client_job_search client_job_search_t;
 
@@ -21,6 +25,7 @@ typedef struct {
     bool is_by_priority;
     const dt_worker_options_t *how;
     const dt_call_options_t *options;
+    const atomic_bool *gives_up; // Once it is set, no take outlasts its timeout.
 } client_search_config_t;
 
 typedef enum {
@@ -51,6 +56,9 @@ client_search_event_t client_job_search_next (client_job_search_t *self);
 
 // End the search, and wait until the partitions that respond have ended their takes.
 void client_job_search_end (client_job_search_t *self);
+
+// Whether jobs remain to be given back, or a busy worker's take is still unanswered.
+bool client_job_search_may_hold (client_job_search_t *self);
 
 // End the take that was last found, in the background.
 void client_job_search_release (client_job_search_t *self, uint32_t partition);

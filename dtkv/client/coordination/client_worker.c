@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,6 @@ enum {
     RETRY_MS = 200,
     FULL_RETRY_MS = 1000, // Each refusal is an entry in the log.
     REMIND_MS = 60000,
-    OUTCOME_MS_MAX = 300000, // How long a worker asks for the outcome of one take.
 };
 
 // Copy the names into self->path, one after the other. False if one is invalid.
@@ -142,7 +142,7 @@ int client_worker_begin (const dt_worker_t *self, dt_result_t **result_p)
 // One request for each job, because the caller may have settled some of them with dt_txn_settle.
 static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
 {
-    if (atomic_load (&self->is_graceful)) {
+    if (atomic_load (&self->is_shut_down)) {
         self->take.first = self->take.next; // They are released with the others.
     }
     uint64_t failed = 0;
@@ -159,7 +159,10 @@ static int s_fail_unsettled (dt_worker_t *self, dt_result_t **result_p)
     }
     if (failed > 0) {
         s_notify (self, DT_NOTICE_UNSETTLED, failed,
-                  "jobs that were left unsettled count as failed: %" PRIu64, failed);
+                  "jobs that were left unsettled count as failed: %" PRIu64 "%s", failed,
+                  atomic_load (&self->is_stopped)
+                      ? "; to release them, stop with dt_worker_stop_gracefully"
+                      : "");
     }
     return code;
 }
@@ -224,6 +227,14 @@ static int s_end_take (dt_worker_t *self)
         code = s_send_end (self, take.hold.token);
     }
     return code;
+}
+
+static void s_end_search (dt_worker_t *self)
+{
+    client_job_search_end (self->search);
+    while (s_is_in_grace (self) && client_job_search_may_hold (self->search)) {
+        s_pause (self, DT_TIMEOUT, RETRY_MS);
+    }
 }
 
 static void s_report (dt_worker_t *self, const dt_taken_t *taken)
@@ -301,7 +312,7 @@ static int s_ask_for_jobs (dt_worker_t *self, uint32_t wait_ms, client_waiter_t 
         }
         is_late = client_now_ms () - asked_ms > timeout_ms;
         gives_up = atomic_load (self->is_busy ? &self->gives_up : &self->is_stopped) ||
-                   client_now_ms () - asked_ms > OUTCOME_MS_MAX;
+                   client_now_ms () - asked_ms > CLIENT_TAKE_OUTCOME_MS_MAX;
     }
     const int outcome = client_waiter_wait (&taking, code);
     if (outcome == DT_OUTCOME_UNKNOWN && gives_up) {
@@ -550,19 +561,40 @@ static int s_wait_for_job (dt_worker_t *self)
     return DT_SUCCESS;
 }
 
+// A signal is blocked while its handler runs, so this number is higher there. Async-signal-safe.
+static int s_count_blocked_signals (void)
+{
+    sigset_t blocked;
+    (void) pthread_sigmask (SIG_BLOCK, NULL, &blocked);
+    int count = 0;
+    for (int number = 1; number < NSIG; number++) {
+        count += sigismember (&blocked, number) == 1;
+    }
+    return count;
+}
+
+static bool s_is_caller (dt_worker_t *self)
+{
+    return pthread_equal (atomic_load (&self->caller), pthread_self ());
+}
+
 static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
 {
     int code = client_worker_begin (self, NULL);
     if (code) {
         return code;
     }
+    if (!s_is_caller (self)) {
+        atomic_store (&self->blocked_signals, s_count_blocked_signals ());
+        atomic_store (&self->caller, pthread_self ());
+    }
     if (!self->lease) {
         self->lease = client_job_lease_new (self->client, &self->queue, &self->options);
     }
     if (self->partitions && !self->search) {
-        self->search = client_job_search_new (
-            &(client_search_config_t){self->client, self->queues, self->partitions,
-                                      self->is_by_priority, &self->how, &self->options});
+        self->search = client_job_search_new (&(client_search_config_t){
+            self->client, self->queues, self->partitions, self->is_by_priority, &self->how,
+            &self->options, &self->gives_up});
     }
     if (!self->lease || (self->partitions && !self->search)) {
         return client_refuse (DT_INVALID, "the worker's thread cannot be started");
@@ -572,7 +604,7 @@ static int s_next (dt_worker_t *self, const dt_job_t **jobs, bool gives_all)
     if (code) {
         self->end_code = self->take.hold.token ? s_end_take (self) : self->end_code;
         if (self->search) {
-            client_job_search_end (self->search);
+            s_end_search (self);
         }
         return code;
     }
@@ -614,12 +646,17 @@ dt_queue_name_t dt_worker_queue (const dt_worker_t *self)
 
 void dt_worker_stop_gracefully (dt_worker_t *self)
 {
+    atomic_store (&self->is_shut_down, true);
     atomic_store (&self->is_graceful, true);
     atomic_store (&self->is_stopped, true);
 }
 
 void dt_worker_stop (dt_worker_t *self)
 {
+    // A job that makes its own thread stop the worker must still become a dead letter.
+    if (!s_is_caller (self) || s_count_blocked_signals () > atomic_load (&self->blocked_signals)) {
+        atomic_store (&self->is_shut_down, true);
+    }
     atomic_store (&self->gives_up, true);
     atomic_store (&self->is_stopped, true);
 }
@@ -636,6 +673,9 @@ int dt_worker_close (dt_worker_t **self_p)
         code = s_fail_unsettled (self, &self->reply);
         code = code ? code : s_end_take (self);
         code = code ? code : self->end_code;
+    }
+    if (self->search && s_is_in_grace (self)) {
+        s_end_search (self);
     }
     const int search_code = client_job_search_destroy (&self->search);
     client_job_lease_destroy (&self->lease);

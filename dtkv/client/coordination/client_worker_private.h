@@ -14,6 +14,7 @@
 #ifndef CLIENT_WORKER_PRIVATE_H
 #define CLIENT_WORKER_PRIVATE_H
 
+#include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/dt_buffer.h"
@@ -58,7 +59,10 @@ struct dt_worker {
     atomic_bool is_stopped;      // By either of the next two.
     atomic_bool is_graceful;     // dt_worker_stop_gracefully was called.
     atomic_bool gives_up;        // dt_worker_stop was called.
-    bool is_busy;                // It has not found its queue empty since its last job.
+    atomic_bool is_shut_down;   // The stop is not the job's fault, so an unsettled job is released.
+    _Atomic (pthread_t) caller; // The thread that last asked for a job,
+    atomic_int blocked_signals; // and how many signals it blocks outside a handler.
+    bool is_busy;               // It has not found its queue empty since its last job.
     bool takes_ahead;
 
     client_worker_take_t take;

@@ -155,7 +155,8 @@ void client_postpone (dt_client_t *self, uint32_t number, int64_t due_ms)
 
 static bool s_needs_outcome (const client_slot_t *slot)
 {
-    return slot->sequence && slot->callback == client_direct_done &&
+    return slot->sequence &&
+           (slot->callback == client_direct_done || slot->callback == client_outcome_done) &&
            atomic_load (&((client_direct_t *) slot->user)->needs_outcome);
 }
 

@@ -13,6 +13,11 @@ void client_direct_done (void *direct, const dt_result_t *result)
     self->callback (self->user, result);
 }
 
+void client_outcome_done (void *direct, const dt_result_t *result)
+{
+    client_direct_done (direct, result);
+}
+
 // The link of the only lane that has something to send. -1: the I/O thread has to choose, which may
 // involve connecting.
 static int s_link (const dt_client_t *self)

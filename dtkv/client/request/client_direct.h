@@ -24,6 +24,9 @@ typedef struct {
 // request may block for about 10 ms, and may complete it.
 void client_direct_done (void *direct, const dt_result_t *result);
 
+// The callback for a request that uses only `needs_outcome`. Submitting it does not block.
+void client_outcome_done (void *direct, const dt_result_t *result);
+
 // Hand on such a request, which was just written to `slot`. Releases the client's lock.
 void client_direct_submit (dt_client_t *self, uint32_t slot);
 

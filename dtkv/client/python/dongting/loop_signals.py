@@ -13,9 +13,11 @@ import signal
 import threading
 import time
 import weakref
-from functools import partial
+from functools import lru_cache, partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Optional, Set
+
+from .kernel import log
 
 if TYPE_CHECKING:
     from .shell import BaseWorker
@@ -79,6 +81,19 @@ def _is_caught(number: int) -> bool:
     return False
 
 
+@lru_cache(maxsize=None)
+def _warn_once() -> None:
+    log.warning(
+        "a worker runs outside the main thread and SIGTERM has no handler, so a shutdown would cost its jobs "
+        "an attempt: first install a handler with signal.signal that calls worker.stop() or closes the client"
+    )
+
+
+def warn_if_unhandled() -> None:
+    if signal.getsignal(signal.SIGTERM) == signal.SIG_DFL and not _is_caught(signal.SIGTERM):
+        _warn_once()
+
+
 def relayed() -> Set[int]:
     return {number for number in SIGNALS if isinstance(signal.getsignal(number), Relay)}
 
@@ -89,6 +104,7 @@ def add(worker: BaseWorker) -> None:
         return
     _workers[id(worker)] = worker
     if threading.current_thread() is not threading.main_thread():
+        warn_if_unhandled()
         return
     for number in set(SIGNALS).difference(relayed()):
         previous = signal.getsignal(number)

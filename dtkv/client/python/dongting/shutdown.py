@@ -81,6 +81,8 @@ def on_shutdown(stop: Callable[[], None], give_up: Callable[[], None]) -> Iterat
             if signal.getsignal(number) not in (signal.SIG_IGN, None):
                 _previous[number] = signal.signal(number, _on_signal)
         _main_listeners.append(listener)
+    else:
+        loop_signals.warn_if_unhandled()
     try:
         yield
     finally:
