@@ -426,6 +426,32 @@ START_TEST (a_later_round_that_gives_up_a_hold_leaves_no_guest)
 }
 END_TEST
 
+// With a proven key, the writer of a key does not say which client owns it.
+START_TEST (a_trial_waits_until_the_owner_of_its_key_is_identified)
+{
+    ck_assert_int_eq (s_do_in_two (CLIENT, PROTOCOL_PUT_TEMP, "['b.k' '1' 0 128]"), 0);
+    dt_buffer_t body = {0};
+    kv_pack (&body, "[[] [[6 ['b.k' '2' 256]]]]");
+    const dtkv_cross_step_t step = {.kind = DTKV_CROSS_PREPARE,
+                                    .flags = DTKV_CROSS_PROVEN,
+                                    .id = 7,
+                                    .home = 1,
+                                    .node = 1,
+                                    .client_id = CLIENT,
+                                    .session_id = s_world->sessions[1],
+                                    .session_seq = 9,
+                                    .operation = PROTOCOL_TRANSACTION,
+                                    .body = dtkv_slice_of (&body)};
+    for (int is_identified = 0; is_identified < 2; is_identified++) {
+        dt_buffer_clear (&s_two->body);
+        dtkv_cross_step_write (&step, &s_two->body);
+        ck_assert_int_eq (kv_apply (s_two, DTKV_CROSS), is_identified ? 0 : DTKV_BUSY);
+        s_identify (s_two);
+    }
+    dt_buffer_deinit (&body);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_sessions");
@@ -450,6 +476,7 @@ int main (void)
     tcase_add_test (tcase, guests_count_towards_the_sessions_of_their_group);
     tcase_add_test (tcase, a_key_that_exceeds_only_the_limits_of_the_home_gets_its_guest);
     tcase_add_test (tcase, a_later_round_that_gives_up_a_hold_leaves_no_guest);
+    tcase_add_test (tcase, a_trial_waits_until_the_owner_of_its_key_is_identified);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -5,6 +5,7 @@
 #include "base/dt_level.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
@@ -518,6 +519,83 @@ START_TEST (a_decision_ties_its_own_entry_to_the_vote)
 }
 END_TEST
 
+static dtkv_vote_t s_vote (void)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (s_verdict.vote.data, s_verdict.vote.bytes);
+    dtkv_vote_t vote;
+    ck_assert (dtkv_vote_read (&vote, &cursor));
+    return vote;
+}
+
+START_TEST (only_a_vote_for_a_write_has_a_stamp_and_the_decision_is_not_before_it)
+{
+    ck_assert_int_eq (kv_apply_text (s_group, PROTOCOL_VERSIONS_SET, "['b.x' 1 0]"), 0);
+    dtkv_stamps_observe (s_group->store->tree.versions, 1);
+    s_group->context.wall_ms += 3600000;
+    (void) s_prepare (1, "[[] [[5 ['b.x']]]]", 1);
+    ck_assert_uint_eq (s_vote ().stamp, 0);
+    (void) s_prepare (2, "[[] [[6 ['b.y' '']]]]", 1);
+    const dtkv_vote_t vote = s_vote ();
+    ck_assert (vote.stamp > 0 && !vote.is_provisional);
+    const dtkv_cross_step_t decision = s_decision ();
+    ck_assert_int_eq (s_apply (decision), DTKV_VERDICT_COMMITTED);
+    ck_assert_uint_gt (s_verdict.stamp, vote.stamp);
+    ck_assert_uint_eq (s_hold (decision.id)->stamp, s_verdict.stamp);
+}
+END_TEST
+
+START_TEST (a_table_that_is_empty_cut_or_ahead_or_repeats_an_id_is_refused)
+{
+    dtkv_holds_t written = {0}, read = {0};
+    dt_buffer_t one = {0}, table = {0}, bytes = {0};
+    dtkv_holds_put (&written, &(dtkv_hold_t){.id = 1, .ticket = 5});
+    dtkv_holds_write (&written, &one);
+    msgpack_cursor_t cursor = dtkv_cursor_of (one.data, one.bytes);
+    const msgpack_slice_t sound = msgpack_cursor_bytes (&cursor); // Its first byte is the fence.
+    const struct {
+        size_t fence, copies, cut;
+    } tables[] = {{10, 1, 0}, {0, 0, 0}, {0, 1, 1}, {11, 0, 0}, {0, 2, 0}};
+    msgpack_write_uint (&table, tables[_i].fence);
+    for (size_t i = 0; i < tables[_i].copies; i++) {
+        dt_buffer_append (&table, sound.data + 1, sound.bytes - 1 - tables[_i].cut);
+    }
+    msgpack_write_bin (&bytes, table.data, (uint32_t) table.bytes);
+    ck_assert_int_eq (dtkv_holds_read (&read, &(msgpack_slice_t){bytes.data, bytes.bytes}, 10),
+                      _i == 0);
+    ck_assert (tables[_i].cut == 0 || dtkv_holds_is_empty (&read));
+    dt_buffer_deinit (&one);
+    dt_buffer_deinit (&table);
+    dt_buffer_deinit (&bytes);
+    dtkv_holds_deinit (&written);
+    dtkv_holds_deinit (&read);
+}
+END_TEST
+
+START_TEST (a_failed_item_without_a_veto_blocks_the_decision_instead_of_failing_the_batch)
+{
+    cross_world_send (s_world, 1,
+                      cross_world_call (s_world, PROTOCOL_BATCH_REMOVE, "[['c' 'a.x'] 0]"));
+    cross_world_run (s_world, DTKV_CROSS_PREPARE);
+    cross_world_run (s_world, DTKV_CROSS_DECIDE);
+    dtkv_cross_step_t decision =
+        s_world->messages[cross_world_find (s_world, DTKV_CROSS_DECIDE)]->step;
+    msgpack_cursor_t cursor = dtkv_cursor_of (decision.votes.data, decision.votes.bytes);
+    dtkv_vote_t vote;
+    ck_assert (dtkv_vote_read (&vote, &cursor));
+    dt_buffer_t votes = {0}, reply = {0};
+    kv_pack (&reply, "[true 0]");
+    vote.code = DTKV_NOT_OWNER;
+    vote.reply = dtkv_slice_of (&reply);
+    dtkv_vote_write (&vote, &votes);
+    decision.votes = dtkv_slice_of (&votes);
+    s_group = s_home;
+    ck_assert_int_eq (s_apply (decision), DTKV_VERDICT_BLOCKED);
+    ck_assert_int_eq (kv_get (s_home, "a.x", 0), 0);
+    dt_buffer_deinit (&votes);
+    dt_buffer_deinit (&reply);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_steps");
@@ -549,6 +627,11 @@ int main (void)
     tcase_add_test (tcase, a_commit_in_a_frozen_subtree_makes_its_move_copy_once_more);
     tcase_add_test (tcase, a_hold_is_found_among_many_and_hides_nothing_from_operators);
     tcase_add_test (tcase, a_decision_ties_its_own_entry_to_the_vote);
+    tcase_add_test (tcase, only_a_vote_for_a_write_has_a_stamp_and_the_decision_is_not_before_it);
+    tcase_add_loop_test (tcase, a_table_that_is_empty_cut_or_ahead_or_repeats_an_id_is_refused, 0,
+                         5);
+    tcase_add_test (tcase,
+                    a_failed_item_without_a_veto_blocks_the_decision_instead_of_failing_the_batch);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -62,6 +62,17 @@ START_TEST (the_past_the_rules_and_the_ids_of_finished_topics_are_not_taken_for_
 }
 END_TEST
 
+START_TEST (a_topic_that_is_hidden_by_a_move_keeps_its_id)
+{
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_TOPIC_SET, "['a' 0 []]"), 0);
+    dtkv_topic_t *topic = (dtkv_topic_t *) dtkv_topics_at (&s_kv.store->topics, 0);
+    topic->is_hidden = true;
+    (void) s_revive (1, 0);
+    ck_assert_uint_lt (dtkv_topics_at (&s_kv.store->topics, 0)->id, LEAP);
+    topic->is_hidden = false;
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_revival");
@@ -71,6 +82,7 @@ int main (void)
     tcase_add_test (tcase, the_index_leaps_for_each_missed_revival_and_past_a_plausible_time);
     tcase_add_test (
         tcase, the_past_the_rules_and_the_ids_of_finished_topics_are_not_taken_for_the_lost_ones);
+    tcase_add_test (tcase, a_topic_that_is_hidden_by_a_move_keeps_its_id);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

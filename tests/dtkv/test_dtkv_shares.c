@@ -472,6 +472,101 @@ START_TEST (below_the_level_of_shares_all_leases_have_one_limit)
 }
 END_TEST
 
+START_TEST (a_removed_principals_leases_count_for_the_oldest_key_of_the_first_one)
+{
+    permit_rules ("@access.who.carol", KEY ("dd") "\nall t");
+    permit_rules ("@access.who.dave", KEY ("ee") "\nall t");
+    ck_assert_int_eq (kv_session (&permit_kv, PROTOCOL_SESSION_OPEN, 30000), 0); // Not a lease.
+    permit_ask_as (0xee);
+    DO (SESSION_OPEN_AS, SUCCESS, "[%" PRIu64 " 900000 true]", LEASE (1)); // It gets no keys.
+    ck_assert_int_eq (s_open_leases (CAROL), SESSIONS_MAX - 1);
+    const char *paths[] = {"t.a.oldest", "t.b.newer", "t.b.other"};
+    for (int i = 0; i < 3; i++) {
+        DO (PUT_ATTACHED, SUCCESS, "['%s' 'v' %" PRIu64 "]", paths[i], LEASE (CAROL * 100 + i / 2));
+    }
+    if (_i) { // The order of the latest writes does not matter.
+        DO (PUT_ATTACHED, SUCCESS_OVERWRITE, "['t.a.oldest' 'w' %" PRIu64 "]",
+            LEASE (CAROL * 100 + 1));
+        DO (PUT_ATTACHED, SUCCESS_OVERWRITE, "['t.a.oldest' 'w' %" PRIu64 "]", LEASE (CAROL * 100));
+    }
+    permit_rules ("@access.who.carol", NULL);
+    permit_rules ("@access.who.dave", NULL);
+    ck_assert_int_eq (s_open_leases (ALICE), 1);
+    ck_assert_int_eq (s_open_leases (BOB), 8);
+}
+END_TEST
+
+START_TEST (a_removed_principals_leases_without_keys_count_for_nobody)
+{
+    (void) s_open_leases (ALICE);
+    permit_rules ("@access.who.alice", NULL);
+    ck_assert_int_eq (s_open_leases (BOB), SESSIONS_MAX);
+}
+END_TEST
+
+START_TEST (leases_from_below_the_level_of_shares_still_fill_the_pool)
+{
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL_CORRECTIONS - 1);
+    (void) s_open_leases (ALICE);
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL);
+    ck_assert_int_eq (s_open_leases (BOB), 8);
+}
+END_TEST
+
+START_TEST (a_writer_of_the_root_does_not_pay_for_the_leases_of_others)
+{
+    permit_rules ("@access.who.carol", KEY ("dd") "\nwrite .");
+    (void) s_open_leases (ALICE);
+    ck_assert_int_ge (s_open_leases (CAROL), 8);
+}
+END_TEST
+
+START_TEST (only_the_three_outermost_directories_have_shares_of_jobs_and_copies)
+{
+    const dtkv_tree_t *tree = s_topics ()->tree;
+    permit_rules ("t.a.b.c.k", "v");
+    s_publish ("t.a.b.c.t", 0);
+    const dtkv_topic_t *topic = dtkv_topics_at (s_topics (), 0);
+    const char *quotas[] = {"@quota.t", "@quota.t/a", "@quota.t/a/b", "@quota.t/a/b/c"};
+    const uint64_t left[] = {48, 36, 27, 27};
+    for (int i = 0; i < 4; i++) {
+        permit_rules (quotas[i], "keys 1000");
+        ck_assert_uint_eq (dtkv_topic_copies_left (topic, tree, 64), left[i]);
+    }
+    ck_assert_uint_eq (dtkv_topic_jobs_left (topic, tree, PROTOCOL_GROUP_JOBS_MAX - 5), 5);
+    const dtkv_directory_t *directory = dtkv_topic_directory (topic, tree);
+    const msgpack_slice_t path = {topic->path, topic->path_bytes};
+    ck_assert_uint_eq (
+        dtkv_topic_space_left (tree, directory, path, PROTOCOL_POOL_TOPIC_MEMORY, 64), UINT64_MAX);
+}
+END_TEST
+
+START_TEST (jobs_and_copies_have_no_shares_without_rules_or_below_their_level)
+{
+    dtkv_tree_t *tree = (dtkv_tree_t *) s_topics ()->tree;
+    permit_rules ("@quota.t/a", _i == 2 ? "bytes 1000" : "keys 1000");
+    s_publish ("t.a.t", 0);
+    const dtkv_topic_t *topic = dtkv_topics_at (s_topics (), 0);
+    bool *condition = _i ? (bool *) &tree->access->in_force : &tree->has_shares;
+    *condition = false;
+    ck_assert_uint_eq (dtkv_topic_jobs_left (topic, tree, 0), PROTOCOL_GROUP_JOBS_MAX);
+    ck_assert_int_eq (dtkv_topic_copies_left (topic, tree, 64) == UINT64_MAX, _i != 2);
+    *condition = true;
+}
+END_TEST
+
+START_TEST (a_present_principals_lease_does_not_hide_those_of_a_removed_one)
+{
+    DO (SESSION_OPEN_AS, SUCCESS, "[%" PRIu64 " 900000 true]", LEASE (1));
+    DO (PUT_ATTACHED, SUCCESS, "['t.a.leased' 'v' %" PRIu64 "]", LEASE (1));
+    (void) s_open_leases (BOB);
+    DO (PUT_ATTACHED, SUCCESS, "['t.b.leased' 'v' %" PRIu64 "]", LEASE (BOB * 100));
+    permit_rules ("@access.who.bob", NULL);
+    permit_rules ("@access.who.carol", KEY ("dd") "\nall t.b");
+    ck_assert_int_eq (s_open_leases (CAROL), 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_shares");
@@ -498,6 +593,15 @@ int main (void)
     tcase_add_test (tcase, all_subtrees_of_a_team_have_one_share);
     tcase_add_test (tcase, the_administrator_gets_the_leases_that_a_team_leaves);
     tcase_add_test (tcase, below_the_level_of_shares_all_leases_have_one_limit);
+    tcase_add_loop_test (
+        tcase, a_removed_principals_leases_count_for_the_oldest_key_of_the_first_one, 0, 2);
+    tcase_add_test (tcase, a_removed_principals_leases_without_keys_count_for_nobody);
+    tcase_add_test (tcase, leases_from_below_the_level_of_shares_still_fill_the_pool);
+    tcase_add_test (tcase, a_writer_of_the_root_does_not_pay_for_the_leases_of_others);
+    tcase_add_test (tcase, only_the_three_outermost_directories_have_shares_of_jobs_and_copies);
+    tcase_add_loop_test (tcase, jobs_and_copies_have_no_shares_without_rules_or_below_their_level,
+                         0, 3);
+    tcase_add_test (tcase, a_present_principals_lease_does_not_hide_those_of_a_removed_one);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

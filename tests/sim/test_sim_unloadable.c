@@ -4,6 +4,7 @@
 // stay on the disk, as if an older release had written them.
 
 #include <check.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -304,6 +305,25 @@ START_TEST (a_node_whose_log_does_not_allow_it_refuses_and_deletes_nothing)
 }
 END_TEST
 
+START_TEST (after_two_rejected_snapshots_the_start_replaces_the_newer_one)
+{
+    s_setup (0);
+    ck_assert_uint_eq (s_snapshot (s_id, DT_PLANTED_SNAPSHOT_CHECK_IGNORED), 0);
+    ck_assert_uint_eq (s_snapshot (s_id, DT_PLANTED_SNAPSHOT_CHECK_IGNORED), 0);
+    char expected[160];
+    snprintf (
+        expected, sizeof expected,
+        "snapshot %" PRIu64
+        " is rejected: its checksums are correct, but its state cannot be loaded. The group starts",
+        s_status (s_id).snapshot);
+    few_nodes_pass (&s_world, 2000);
+    s_restart (s_id);
+    ck_assert (few_nodes_logged (&s_world, expected));
+    ck_assert (s_has_the_leaders_state ());
+    few_nodes_deinit (&s_world);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("sim_unloadable");
@@ -320,6 +340,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_node_starts_without_a_rejected_snapshot_if_its_log_allows, 0, 4);
     tcase_add_loop_test (tcase, a_node_whose_log_does_not_allow_it_refuses_and_deletes_nothing, 0,
                          2);
+    tcase_add_test (tcase, after_two_rejected_snapshots_the_start_replaces_the_newer_one);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

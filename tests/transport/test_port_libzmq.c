@@ -182,6 +182,75 @@ START_TEST (environment_loses_zsys_and_nothing_else)
 }
 END_TEST
 
+// In KiB. The total has 1024, of which a principal's share is 768, its excess 128, and the reserve 64.
+static const struct {
+    size_t waiting; // In long replies to others.
+    int64_t used;   // By the principal; 0: there is none.
+    size_t client_max;
+    bool has_reserve, is_admitted;
+} s_short_replies[] = {
+    {100, 0, 1024, false, true},     {900, 0, 1024, false, false},
+    {900, 0, 1024, true, true},      {100, 0, 4, true, false},
+    {2000, 700, 1024, false, true},  {2000, 1000, 1024, true, true},
+    {1000, 780, 1024, false, true},  {1000, 790, 1024, false, false},
+    {1030, 780, 1024, false, false}, {100, 890, 1024, false, true},
+    {100, 900, 1024, false, false},
+};
+enum { SHORT_REPLIES = sizeof s_short_replies / sizeof *s_short_replies };
+
+// Enter `bytes` as the kind of reply that has the length `like`.
+static void s_enter (port_zmq_ledger_t *ledger, uint8_t connection, size_t like, size_t bytes,
+                     dt_buffer_t *hints)
+{
+    const transport_route_t route = {.bytes = 1, .data = {connection}};
+    void *hint =
+        port_zmq_ledger_enter (port_zmq_ledger_admit_reply (ledger, &route, like, NULL, 0), bytes);
+    dt_buffer_append (hints, &hint, sizeof hint);
+}
+
+START_TEST (a_short_reply_needs_the_share_the_excess_or_the_reserve)
+{
+    enum { KIB = 1024, POOL = 1024 * KIB, WHO = 10 };
+    const uint64_t sizes[PROTOCOL_POOLS_OF_PORTS] = {[PROTOCOL_POOL_REPLY_BYTES] = POOL};
+    client_accounts_t *accounts = client_accounts_new (sizes);
+    client_accounts_set (accounts, s_principal, "abcdefghijkl");
+    const int64_t used = s_short_replies[_i].used * KIB;
+    client_accounts_add (accounts, client_accounts_find (accounts, WHO), PROTOCOL_POOL_REPLY_BYTES,
+                         used);
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (s_short_replies[_i].client_max * KIB, POOL, 1);
+    dt_buffer_t hints = {0};
+    s_enter (ledger, 0, 1, 4096, &hints); // So much is assured.
+    if (!s_short_replies[_i].has_reserve) {
+        s_enter (ledger, 0, 1, POOL / 16, &hints);
+    }
+    s_enter (ledger, 1, 5000, s_short_replies[_i].waiting * KIB, &hints);
+    const transport_route_t route = {.bytes = 1};
+    ck_assert_int_eq (
+        port_zmq_ledger_admit_reply (ledger, &route, 4, used ? accounts : NULL, WHO) != NULL,
+        s_short_replies[_i].is_admitted);
+    s_return (&hints);
+    port_zmq_ledger_destroy (&ledger);
+    client_accounts_destroy (&accounts);
+}
+END_TEST
+
+START_TEST (a_long_reply_exceeds_a_limit_only_if_nothing_waits_within_it)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (10000, 100000, 1);
+    const transport_route_t route = {.bytes = 1}, other_socket = {.door = 1, .bytes = 1};
+    dt_buffer_t hints = {0};
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit_reply (ledger, &route, 200000, NULL, 0));
+    s_enter (ledger, 0, 5000, 5000, &hints);
+    ck_assert_uint_eq (port_zmq_ledger_bytes (ledger), 5000);
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit_reply (ledger, &route, 5000, NULL, 0));
+    ck_assert_ptr_null (port_zmq_ledger_admit_reply (ledger, &route, 5001, NULL, 0));
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit_reply (ledger, &other_socket, 95000, NULL, 0));
+    ck_assert_ptr_null (port_zmq_ledger_admit_reply (ledger, &other_socket, 95001, NULL, 0));
+    s_return (&hints);
+    port_zmq_ledger_destroy (&ledger);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("port_libzmq");
@@ -196,6 +265,9 @@ int main (void)
     tcase_add_test (tests, a_port_is_served_by_the_threads_it_was_given);
     tcase_add_test (tests, context_says_when_files_are_too_few);
     tcase_add_test (tests, environment_loses_zsys_and_nothing_else);
+    tcase_add_loop_test (tests, a_short_reply_needs_the_share_the_excess_or_the_reserve, 0,
+                         SHORT_REPLIES);
+    tcase_add_test (tests, a_long_reply_exceeds_a_limit_only_if_nothing_waits_within_it);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
