@@ -466,6 +466,8 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
 static void s_on_idle (raft_group_t *self, int rc)
 {
     self->stop_told = self->stop_told || rc == DT_ERR_CLOSED;
+    // A thread that fails stops all its actors at once, so the answers for a drain may never come.
+    self->lost |= fiber_dispatcher_failure (fiber_group_dispatcher (actor_group (self->actor))) != 0;
     if (rc == DT_ERR_CLOSED && self->core) {
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_STOP});
     } else if (rc == DT_ERR_CLOSED) {
@@ -602,7 +604,7 @@ static void s_run (void *argument)
     }
     raft_group_resume_waiting (self, NULL);
     raft_group_leave_recovery (self);
-    if (self->failed_rc != 0 && self->core) {
+    if (self->lost && self->core) {
         s_let_go (self);
     }
     raft_group_tell_time (self, true);
