@@ -51,6 +51,7 @@ typedef struct {
 //
 // dt_client_diff also covers mounted subtrees and moves, with nodes from 0.4.0 on. It fails if the past
 // of one subtree is not known. dt_client_diff_async covers one group, and needs its own cursors.
+// A page up to the present is of one moment, unless its result has a message that says otherwise.
 DT_PUBLIC int dt_client_diff_async (dt_client_t *self, dt_bytes_t path,
                                     const dt_diff_range_t *range, const dt_call_options_t *options,
                                     dt_callback_t *callback, void *user);

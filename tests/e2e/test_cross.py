@@ -1,7 +1,9 @@
 """Transactions across groups, with real nodes. The groups have different leaders."""
 
 import asyncio
+import itertools
 import os
+import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
@@ -100,6 +102,37 @@ def test_a_revert_takes_no_half_of_a_transaction_that_commits_meanwhile(
             check_equal(
                 [pair for pair in pairs if len(set(store.get_many(pair))) > 1], [], "halves"
             )
+
+
+DIFF_JS = """
+const store = await (await import(process.argv[1])).connect(process.argv[2], { timeout: 60000 });
+for await (const { after } of store.diff('app', Number(process.argv[3]))) console.log(`${after}`);
+await store.close();
+"""
+
+
+def test_a_diff_up_to_the_present_has_whole_transactions_or_warns(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "app.m", "2")
+    index = str(node.ctl("put", "app.mark", "", "-o", "json").record()["index"])
+    commands = [[workspace.program("dtctl"), "-e", node.endpoint, "diff", "app", index]] * 10
+    package = os.path.join(lib.ROOT, "dtkv/client/js")
+    if os.path.exists(f"{package}/node_modules/zeromq"):
+        script = ["node", "--input-type=module", "-e", DIFF_JS, f"{package}/src/index.js"]
+        commands += [[*script, node.endpoint, index]] * 3
+    else:
+        lib.leave_out("the diff in JavaScript", "run scripts/deps-js")
+    with dongting.connect(node.endpoint, timeout=60) as store, ThreadPoolExecutor(1) as pool:
+        for command in commands:
+            diff = pool.submit(lib.run, command)
+            for number in itertools.takewhile(lambda _: not diff.done(), range(1000)):
+                store.put_many(dict.fromkeys(("app.n", "app.m.n"), f"value{number}"))
+            ran = diff.result()
+            is_whole = len(set(re.findall(r"value\d+", ran.text))) <= 1
+            check(is_whole or "kept changing" in ran.err, ran)
+    for command in (commands[0], commands[-1]):
+        ran = lib.run(command)
+        check_equal((ran.text.count("value"), ran.err), (2, ""))
 
 
 if __name__ == "__main__":

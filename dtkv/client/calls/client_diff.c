@@ -15,6 +15,8 @@
 
 enum { PAGE_ITEMS = 10000, PAGE_BYTES = 1024 * 1024, REFERRALS_BYTES_MAX = 4 * 1024 * 1024 };
 
+enum { READINGS_MAX = 3 };
+
 enum { TICKET_OF_MOUNT = 3 }; // The first byte for a subtree that was mounted during the diff.
 
 // A cursor begins with this if the diff ends at the present. No path does. Programs pass the index of the
@@ -400,6 +402,23 @@ static int s_diff (s_diff_t *self)
     return taken ? taken : s_follow_referrals (self);
 }
 
+// Read the page once. `seen` gets its items with their indexes, if they are from the present of several groups.
+static int s_read_page (s_diff_t diff, dt_buffer_t *seen, dt_result_t **result_p)
+{
+    const int code = s_diff (&diff);
+    if (code == DT_SUCCESS && diff.referrals.bytes > 0 && diff.range.to_index == 0) {
+        msgpack_write_bin (seen, diff.items.data, (uint32_t) diff.items.bytes);
+    }
+    dt_buffer_deinit (&diff.referrals);
+    dt_buffer_deinit (&diff.items);
+    dt_buffer_deinit (&diff.last);
+    dt_buffer_deinit (&diff.left_out);
+    dt_result_free (result_p);
+    *result_p = diff.result;
+    return code;
+}
+
+// A transaction may commit between the reads of two groups. Two equal readings show the moment between them.
 int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,
                  const dt_call_options_t *options, const client_diff_hooks_t *hooks,
                  dt_result_t **result_p)
@@ -407,14 +426,26 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
     if (!range || !client_bytes_valid (range->after)) {
         return client_return_failure (client_refuse (DT_INVALID, CLIENT_NO_BYTES), NULL, result_p);
     }
-    s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0},
-                     .hooks = hooks};
-    const int code = s_diff (&diff);
-    dt_buffer_deinit (&diff.referrals);
-    dt_buffer_deinit (&diff.items);
-    dt_buffer_deinit (&diff.last);
-    dt_buffer_deinit (&diff.left_out);
-    return client_return_result (code, &diff.result, result_p);
+    const s_diff_t diff = {self, path, *range, options ? *options : (dt_call_options_t){0},
+                           .hooks = hooks};
+    dt_result_t *result = NULL;
+    dt_buffer_t before = {0};
+    bool is_steady = false;
+    int code = DT_SUCCESS;
+    for (int i = 0; i < READINGS_MAX && !is_steady; i++) {
+        dt_buffer_t seen = {0};
+        code = s_read_page (diff, &seen, &result);
+        is_steady =
+            seen.bytes == 0 || (hooks && hooks->is_exact) ||
+            (seen.bytes == before.bytes && memcmp (seen.data, before.data, seen.bytes) == 0);
+        dt_buffer_deinit (&before);
+        before = seen;
+    }
+    if (!is_steady) {
+        result->message = dt_text (CLIENT_DIFF_UNSTEADY);
+    }
+    dt_buffer_deinit (&before);
+    return client_return_result (code, &result, result_p);
 }
 
 int dt_client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,

@@ -12,9 +12,15 @@ typedef struct {
     // A subtree below the path is missing from the page. Several pages may report the same one.
     void (*left_out) (void *user, dt_bytes_t path, int code, dt_bytes_t why);
     void *user;
-    bool
-        is_exact; // Fail instead of leaving a subtree out because the order of its writes is uncertain.
+    // Fail instead of leaving a subtree out because the order of its writes is uncertain. The caller checks
+    // that the present has not changed meanwhile.
+    bool is_exact;
 } client_diff_hooks_t;
+
+// The message of a page that has succeeded, but is not of one moment.
+#define CLIENT_DIFF_UNSTEADY                                                                       \
+    "the subtree kept changing while its groups were read, so the diff may show only a part of a " \
+    "transaction; give an end index"
 
 // dt_client_diff is this with NULL for `hooks`. A subtree that cannot be read then fails the call.
 int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *range,

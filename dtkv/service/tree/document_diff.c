@@ -24,6 +24,7 @@ typedef struct {
     document_clocks_t clocks;
     uint64_t apart_ms; // The most by which the clocks of the groups so far differ.
     bool lacks_clocks; // A voter has not reported its clock.
+    bool is_unsteady;  // A page is not of one moment.
 } s_reading_t;
 
 // As in client_diff_hooks_t.
@@ -145,6 +146,7 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
                                "index %" PRIu64 " is in the future; the group is at index %" PRIu64,
                                range->from_index, index);
     }
+    self->is_unsteady |= (*result_p)->message.bytes > 0;
     // All pages end at the index that the first one saw.
     range->to_index = range->to_index ? range->to_index : index;
     return dt_result_diff (*result_p, items, &range->after) ? 0 : service_refuse_reply (caller);
@@ -161,6 +163,9 @@ static int s_each (s_reading_t self, dt_diff_range_t *range, document_diff_fn *e
         rc = s_page (&self, range, &result, &items);
         rc = rc ? rc : s_take_items (self.caller, &items, each, user);
     } while (rc == 0 && range->after.bytes > 0);
+    if (rc == 0 && self.is_unsteady) {
+        self.caller->note (self.caller, CLIENT_DIFF_UNSTEADY);
+    }
     if (rc == 0 && self.lacks_clocks) {
         self.caller->note (self.caller, "the writes of other groups are placed by their times, but "
                                         "some voters did not report their clocks");

@@ -1,6 +1,7 @@
 // A diff over all groups below a path. Each group answers for its own part of the past, and refers to the other parts.
 
 import { Buffer } from 'node:buffer';
+import { isDeepStrictEqual } from 'node:util';
 import { DongtingError, codes } from './errors.js';
 import * as protocol from './protocol.js';
 import { toText } from './wire.js';
@@ -11,6 +12,7 @@ import { toText } from './wire.js';
 /** @typedef {(part: Part, after?: Uint8Array) => Promise<Page>} Ask */
 
 const [CREATED, REMOVED, CHANGED] = [1, 2, 3];
+const READINGS_MAX = 3;
 const TICKET_OF_MOUNT = 3; // The first byte for a subtree that was mounted during the diff.
 
 /**
@@ -99,11 +101,28 @@ async function merged(ask, start) {
 }
 
 /**
+ * A transaction may commit between the reads of two groups. Two equal readings show the moment between them.
+ * @param {Ask} ask @param {Uint8Array | undefined} start @param {((text: string) => void) | undefined} warn
+ */
+async function steady(ask, start, warn) {
+  let items = await merged(ask, start);
+  for (let readings = 1; warn && readings < READINGS_MAX; readings++) {
+    const before = items;
+    items = await merged(ask, start);
+    if (isDeepStrictEqual(items, before)) return items;
+  }
+  warn?.(
+    'the subtree kept changing while its groups were read, so the diff may show only a part of a transaction; give an end index',
+  );
+  return items;
+}
+
+/**
  * The differences, page by page.
- * @param {Ask} ask
+ * @param {Ask} ask @param {(text: string) => void} [warn] for a diff up to the present
  * @returns {AsyncGenerator<any[]>}
  */
-export async function* diffPages(ask) {
+export async function* diffPages(ask, warn) {
   /** @type {Part} */ let part = { ticket: new Uint8Array() };
   for (let /** @type {Uint8Array | null | undefined} */ after = undefined; after !== null;) {
     /** @type {Page} */
@@ -112,7 +131,7 @@ export async function* diffPages(ask) {
       return ask((part = {}), after ?? undefined);
     });
     const [items, next, referrals = []] = page.body;
-    yield page.show(referrals.length ? await merged(ask, after) : items);
+    yield page.show(referrals.length ? await steady(ask, after, warn) : items);
     after = referrals.length ? null : next;
   }
 }

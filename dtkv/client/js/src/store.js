@@ -495,7 +495,8 @@ export class Store extends WithMethods {
   /** @type {Interface<any>['diff']} */
   async *diff(path, from, to) {
     const options = optionsAt(arguments, 3);
-    const pages = diffPages(this.#diffing(path, from, to, options));
+    const warn = (/** @type {string} */ text) => this.#client.core.warn?.(text);
+    const pages = diffPages(this.#diffing(path, from, to, options), to ? undefined : warn);
     for await (const page of pages) yield* unlessAborted(page, options.signal);
   }
 

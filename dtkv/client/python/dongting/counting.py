@@ -13,9 +13,7 @@ from .operations import LIST, Range, Request
 ATTEMPTS = 5
 
 
-async def _count_tree(
-    engine: Engine, options: Options, path: bytes, is_mounted: bool
-) -> int:
+async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted: bool) -> int:
     """The node says how many mounted subtrees its count lacks. If there are more or fewer, one has just moved."""
     request = Request(
         LIST,
@@ -49,9 +47,7 @@ async def count(
     recursive: count the whole subtree, also behind mount points.
     within, at: as for `list`.
     """
-    request = do.count(
-        path, recursive=recursive, within=within, at=at
-    )  # checks the arguments
+    request = do.count(path, recursive=recursive, within=within, at=at)  # checks the arguments
     if recursive:
         total = await engine.do(across_groups(request), options)
         if total is None:

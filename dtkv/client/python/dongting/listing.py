@@ -28,9 +28,7 @@ class Position(NamedTuple):
 
     path: bytes
     after: Optional[bytes] = None
-    entered: bytes = (
-        b""  # the path of the last mount point whose subtree has been listed
-    )
+    entered: bytes = b""  # the path of the last mount point whose subtree has been listed
 
     def join(self, name: bytes) -> bytes:
         return self.path + b"." + name if self.path else name
@@ -60,9 +58,7 @@ def across_groups(request: Request[T]) -> Request[Optional[T]]:
     return Request(
         do.LIST,
         [*(request.body or ()), True],
-        lambda reply: None
-        if reply.code or len(reply.body) < 5
-        else request.read(reply),
+        lambda reply: None if reply.code or len(reply.body) < 5 else request.read(reply),
         places=request.places,
         good=(0, CLIENT_REQ_ERROR, MOUNT_POINT),
         reads=True,
@@ -183,9 +179,7 @@ class Listing:
         if got is None:
             self._is_joined = False
         elif self._is_at(position):
-            self._left = (
-                [] if got.after is None else [Position(self._top, to_value(got.after))]
-            )
+            self._left = [] if got.after is None else [Position(self._top, to_value(got.after))]
             self._take(got.nodes)
 
     def _options_for(self, path: bytes) -> "Options":
@@ -200,14 +194,8 @@ class Listing:
     async def _describe_mounts(self, position: Position, nodes: List[Node]) -> None:
         """Give mount points the flags and metadata of the directories or topics that they lead to."""
         for number, node in enumerate(nodes):
-            if (
-                node.is_mount
-                and node.is_directory
-                and not position.has_listed(to_path(node.path))
-            ):
-                nodes[number] = (
-                    await self._described(node) if self._patience >= 0.001 else node
-                )
+            if node.is_mount and node.is_directory and not position.has_listed(to_path(node.path)):
+                nodes[number] = await self._described(node) if self._patience >= 0.001 else node
                 if self._recursive:  # the rest of the page is read again
                     return
 
@@ -219,15 +207,11 @@ class Listing:
         except DongtingError as error:
             if error.code not in (NOT_FOUND, DENIED):
                 self._patience /= 2
-                log.warning(
-                    "a listing shows only the mount point %r: %r", mount.path, error
-                )
+                log.warning("a listing shows only the mount point %r: %r", mount.path, error)
             return mount
         flags = mount.flags | found.flags
         return (
-            (found if self._meta else mount)._replace(flags=flags)
-            if found.is_directory
-            else mount
+            (found if self._meta else mount)._replace(flags=flags) if found.is_directory else mount
         )
 
     def _enter_departed(self, position: Position) -> bool:
@@ -248,9 +232,7 @@ class Listing:
         """The nodes of a page that come next. What is behind a mount point follows, from another group; then the rest."""
         nodes = got.nodes
         if position.entered:
-            nodes = [
-                node for node in nodes if not position.has_listed(to_path(node.path))
-            ]
+            nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
         for number, node in enumerate(nodes if self._recursive else ()):
             leads_on = node.is_mount and node.is_directory
             if leads_on or (self._mounts and to_path(node.path) in self._mounts):

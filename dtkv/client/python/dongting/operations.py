@@ -43,14 +43,7 @@ from .arguments import (
     to_seconds,
     warn_of_doubt,
 )
-from .codes import (
-    BATCH_TOO_LARGE,
-    CAS_MISMATCH,
-    DIR_EXISTS,
-    NOT_FOUND,
-    NOT_TEMP_NODE,
-    VALUE_EXISTS,
-)
+from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 from .names import Path as Path, join_path
 from .queues import BLOCKS, Claim, Claimed, Queue
 from .reasons import REPLY_TOO_LARGE
@@ -179,9 +172,7 @@ START_END = 2
 START_TIME = 3
 # fmt: on
 
-_REPLY_LIMIT = (
-    "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
-)
+_REPLY_LIMIT = "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
 
 _RESERVED = re.compile(r"\.@(source|(timers|producers)(\.[^.]+)?)\Z")  # inside a topic
 
@@ -198,9 +189,7 @@ class Reply(NamedTuple):
     at: int  # the index of the write, or up to which a read saw
     body: Any
     extras: Dict[int, Any]
-    applied: bool = (
-        False  # it is part of a transaction that writes, and that has been applied
-    )
+    applied: bool = False  # it is part of a transaction that writes, and that has been applied
 
     @classmethod
     def own(cls, code: int, message: str = "", reason: int = 0) -> "Reply":
@@ -273,14 +262,10 @@ class Request(Generic[T]):
         self.places = places  # the paths that decide which group it goes to
         self.good = good
         self.reads = reads  # it changes nothing, or nothing more by being sent again
-        self.numbered = (
-            numbered  # False: no session makes it happen once, so it is not sent again
-        )
+        self.numbered = numbered  # False: no session makes it happen once, so it is not sent again
         self.apart = apart  # requests whose results make the same list, for paths in several groups
         self.owns = owns  # it may create a key that the store's session owns
-        self.attaches = (
-            attaches  # it names a session by id, so it goes to that session's group
-        )
+        self.attaches = attaches  # it names a session by id, so it goes to that session's group
         self.claims = claims  # of the jobs that it may settle
 
     def __bool__(self) -> bool:
@@ -370,9 +355,7 @@ class SessionInfo(NamedTuple):
     left_ms: int  # until it expires, unless it is kept alive
     owned: int  # how many keys and directories it owns
     paths: List[str]
-    after: Optional[
-        bytes
-    ]  # pass it to session_info for more paths; None: there are no more
+    after: Optional[bytes]  # pass it to session_info for more paths; None: there are no more
 
 
 class Outcome(NamedTuple):
@@ -383,11 +366,7 @@ class Outcome(NamedTuple):
 
 
 def to_text(name: Text) -> str:
-    return (
-        name
-        if isinstance(name, str)
-        else bytes(name).decode("utf-8", "surrogateescape")
-    )
+    return name if isinstance(name, str) else bytes(name).decode("utf-8", "surrogateescape")
 
 
 def to_path(path: Path) -> bytes:
@@ -397,9 +376,7 @@ def to_path(path: Path) -> bytes:
         return path
     if isinstance(path, (list, tuple)):
         return to_path(join_path(path))
-    raise TypeError(
-        f"a path must be str or bytes, or a list of names, not {type(path).__name__}"
-    )
+    raise TypeError(f"a path must be str or bytes, or a list of names, not {type(path).__name__}")
 
 
 def to_paths(paths: Iterable[Path]) -> List[bytes]:
@@ -434,9 +411,7 @@ def _absent_ok(missing_ok: bool) -> int:
 def to_node(path: Text, node: Sequence[Any]) -> Node:
     value = node[1]
     meta = node[2] if len(node) > 2 and node[2] else ()
-    return Node(
-        to_text(path), node[0], None if value is None else to_value(value), *meta[:10]
-    )
+    return Node(to_text(path), node[0], None if value is None else to_value(value), *meta[:10])
 
 
 def _listed(node: Node) -> Node:
@@ -484,9 +459,7 @@ def get(path: Path, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     return Request(
         GET if at is None else GET_AT,
         [key] if at is None else [key, to_number("at", at)],
-        lambda reply: to_value(reply.body[1])
-        if reply.body and reply.body[1] is not None
-        else None,
+        lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
         places=[key],
         good=(0, NOT_FOUND),
         reads=True,
@@ -497,20 +470,14 @@ def node(path: Path) -> Request[Node]:
     """Return a key or directory with its metadata. A missing one raises NotFound, or gives None in a transaction."""
     key = to_path(path)
     return Request(
-        GET,
-        [key, META],
-        lambda reply: to_node(key, reply.body),
-        places=[key],
-        reads=True,
+        GET, [key, META], lambda reply: to_node(key, reply.body), places=[key], reads=True
     )
 
 
 def exists(path: Path) -> Request[bool]:
     """Return whether a key or a directory exists at this path."""
     key = to_path(path)
-    return Request(
-        GET, [key], _succeeded, places=[key], good=(0, NOT_FOUND), reads=True
-    )
+    return Request(GET, [key], _succeeded, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 def page(
@@ -536,10 +503,7 @@ def page(
 
     def read(reply: Reply) -> Page:
         nodes = [
-            to_node(
-                prefix + to_value(item[0]),
-                item[1] if len(item) > 1 and item[1] else (0, None),
-            )
+            to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
             for item in reply.body[0]
         ]
         return Page([*map(_listed, nodes)], reply.body[1], at or reply.at)
@@ -563,9 +527,7 @@ def count(
     """
     key, flags = to_path(path), COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive)
     operation, body = _listing(key, flags, within, at)
-    return Request(
-        operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True
-    )
+    return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
 
 
 def _listing(
@@ -600,9 +562,7 @@ def _value_of_item(key: bytes, code: int, found: Any, applied: bool) -> Any:
     """An error is returned if raising it would tell the caller that an applied write did not happen."""
     if code in (0, NOT_FOUND):
         return to_value(found[1]) if found and found[1] is not None else None
-    why, reason = (
-        (_REPLY_LIMIT, REPLY_TOO_LARGE) if code == BATCH_TOO_LARGE else ("", 0)
-    )
+    why, reason = (_REPLY_LIMIT, REPLY_TOO_LARGE) if code == BATCH_TOO_LARGE else ("", 0)
     error = errors.error_of(code, why, to_text(key), reason)
     if applied:
         return error
@@ -644,9 +604,7 @@ def holder(path: Path) -> Request[Optional[bytes]]:
             return to_value(value) if state == 1 else None
         return None
 
-    return Request(
-        LIST, [key, 0, 1], read, places=[key], good=(0, NOT_FOUND), reads=True
-    )
+    return Request(LIST, [key, 0, 1], read, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 # --- writing -------------------------------------------------------------------------------------
@@ -686,9 +644,7 @@ def put(
         )
     if take_over and to_flag("take_over", take_over):
         if keep_ttl:
-            raise ValueError(
-                "keep_ttl keeps the owner and take_over changes it: give only one"
-            )
+            raise ValueError("keep_ttl keeps the owner and take_over changes it: give only one")
         owned, flags = True, flags | OWNED | TAKE_OVER
     if keep_ttl and convert:
         warn_of_doubt("put ignores `keep_ttl` beside `convert`")
@@ -768,18 +724,14 @@ def compare_and_set(
             [compare_and_set(key, value, version=version, parents=parents)],
             [compare_and_set(key, None, version=_NO_VERSION)],  # fails in the usual way
         )
-        return Request(
-            TRANSACTION, both.body, _matched, places=[key], good=(0, CAS_MISMATCH)
-        )
+        return Request(TRANSACTION, both.body, _matched, places=[key], good=(0, CAS_MISMATCH))
     if version is not None:
         condition: List[Any] = [1, to_number("version", version)]
     else:
         condition = [0, None if expected is None else to_value(expected)]
     new = None if value is None else to_value(value)
     body = [key, *condition, new, _parents(parents) * (value is not None)]
-    return Request(
-        COMPARE_AND_SET, body, _matched, places=[key], good=(0, 3, CAS_MISMATCH)
-    )
+    return Request(COMPARE_AND_SET, body, _matched, places=[key], good=(0, 3, CAS_MISMATCH))
 
 
 def increment(path: Path, by: int = 1, *, parents: bool = True) -> Request[int]:
@@ -789,9 +741,7 @@ def increment(path: Path, by: int = 1, *, parents: bool = True) -> Request[int]:
     return Request(INCREMENT, body, lambda reply: int(reply.body[0]), places=[key])
 
 
-def remove(
-    path: Path, *, recursive: bool = False, missing_ok: bool = False
-) -> Request[bool]:
+def remove(path: Path, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
     """Remove a key or a directory. Returns False if it did not exist.
 
     recursive: also remove everything below the directory.
@@ -799,17 +749,13 @@ def remove(
     """
     key = to_path(path)
     flags = RECURSIVE * to_flag("recursive", recursive) | _absent_ok(missing_ok)
-    return Request(
-        REMOVE, [key, flags], _succeeded, places=[_parent(key)], good=(0, NOT_FOUND)
-    )
+    return Request(REMOVE, [key, flags], _succeeded, places=[_parent(key)], good=(0, NOT_FOUND))
 
 
 delete = remove
 
 
-def remove_range(
-    path: Path, within: Range, *, missing_ok: bool = False
-) -> Request[int]:
+def remove_range(path: Path, within: Range, *, missing_ok: bool = False) -> Request[int]:
     """Atomically remove the keys in a range of a directory's children, and return their number. Subdirectories stay.
 
     missing_ok: treat a missing directory as empty.
@@ -848,9 +794,7 @@ def mkdir(
             return reply.at
         found = to_node(key, reply.body[1][0][1])
         code = DIR_EXISTS if found.is_temporary else NOT_TEMP_NODE
-        raise errors.error_of(
-            code if found.is_directory else VALUE_EXISTS, subject=to_text(key)
-        )
+        raise errors.error_of(code if found.is_directory else VALUE_EXISTS, subject=to_text(key))
 
     unless_there = [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]]
     return Request(TRANSACTION, unless_there, read, places=[key], good=good, owns=owned)
@@ -859,9 +803,7 @@ def mkdir(
 def move(source: Path, target: Path, *, parents: bool = True) -> Request[int]:
     """Move a key, or a directory with its subtree, to a path that does not exist yet."""
     keys = [to_path(source), to_path(target)]
-    return Request(
-        MOVE, [*keys, _parents(parents)], _index, places=[_parent(key) for key in keys]
-    )
+    return Request(MOVE, [*keys, _parents(parents)], _index, places=[_parent(key) for key in keys])
 
 
 def touch(path: Path, ttl: Duration) -> Request[None]:
@@ -870,9 +812,7 @@ def touch(path: Path, ttl: Duration) -> Request[None]:
     return Request(UPDATE_TTL, [key, to_ms(ttl)], _nothing, places=[key])
 
 
-def _errors(
-    keys: Sequence[bytes],
-) -> Callable[[Reply], List[Optional[errors.DongtingError]]]:
+def _errors(keys: Sequence[bytes]) -> Callable[[Reply], List[Optional[errors.DongtingError]]]:
     return lambda reply: [
         None if item[0] in (0, 3) else errors.error_of(item[0], subject=to_text(key))
         for key, item in zip(keys, reply.body)
@@ -887,9 +827,7 @@ def put_many(
     atomic: if False, each key succeeds or fails separately, and the result has an error or None for each.
     """
     if not hasattr(values, "values"):
-        raise TypeError(
-            f"values must be a dict of paths and values, not {type(values).__name__}"
-        )
+        raise TypeError(f"values must be a dict of paths and values, not {type(values).__name__}")
     keys = [to_path(path) for path in values]
     pairs = [[key, to_value(value)] for key, value in zip(keys, values.values())]
     flags = ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)
@@ -906,9 +844,7 @@ def remove_many(
     """
     keys = to_paths(paths)
     flags = ATOMIC * to_default_flag("atomic", atomic) | _absent_ok(missing_ok)
-    return Request(
-        BATCH_REMOVE, [keys, flags], _errors(keys), places=[*map(_parent, keys)]
-    )
+    return Request(BATCH_REMOVE, [keys, flags], _errors(keys), places=[*map(_parent, keys)])
 
 
 def forget(index: int) -> Request[None]:
@@ -919,9 +855,7 @@ def forget(index: int) -> Request[None]:
 # --- topics --------------------------------------------------------------------------------------
 
 Headers = Union[Mapping[str, Optional[Text]], Iterable[Tuple[Text, Optional[Text]]]]
-Fields = List[
-    Optional[bytes]
-]  # a message as it is sent: value, key, names and values of headers
+Fields = List[Optional[bytes]]  # a message as it is sent: value, key, names and values of headers
 
 Messages = Iterable[Union[None, Text, Message]]
 
@@ -930,9 +864,7 @@ _KEEP_S_MAX = 100 * 365 * 86400
 
 def to_field(name: str, value: Optional[Text]) -> Optional[bytes]:
     if value is not None and not isinstance(value, (str, bytes, bytearray, memoryview)):
-        raise TypeError(
-            f"{name} must be str, bytes or None, not {type(value).__name__}"
-        )
+        raise TypeError(f"{name} must be str, bytes or None, not {type(value).__name__}")
     return None if value is None else to_value(value)
 
 
@@ -960,30 +892,13 @@ def _to_queue(end: int, queue: Optional[Sequence[Any]] = None) -> Optional[Queue
     if not queue:
         return None
     lease, attempts, backoff, max_backoff, max_open, paused, by_key = queue[12][:7]
-    settings = (
-        lease / 1000,
-        attempts,
-        backoff / 1000,
-        max_backoff / 1000,
-        max_open,
-        bool(paused),
-    )
-    blocked, unfinished = (
-        BLOCKS.get(queue[10], "unknown"),
-        sum(queue[2:5]) + end - queue[1],
-    )
-    found = Queue._make(
-        [*queue[:10], blocked, queue[11], unfinished, *settings, bool(by_key)]
-    )
+    settings = lease / 1000, attempts, backoff / 1000, max_backoff / 1000, max_open, bool(paused)
+    blocked, unfinished = BLOCKS.get(queue[10], "unknown"), sum(queue[2:5]) + end - queue[1]
+    found = Queue._make([*queue[:10], blocked, queue[11], unfinished, *settings, bool(by_key)])
     if len(queue[12]) >= 13:
-        (
-            fair,
-            found.jitter_percent,
-            found.rate,
-            period,
-            found.rate_per_key,
-            key_period,
-        ) = queue[12][7:13]
+        fair, found.jitter_percent, found.rate, period, found.rate_per_key, key_period = queue[12][
+            7:13
+        ]
         found.fair = bool(fair)
         found.rate_period, found.rate_per_key_period = period / 1000, key_period / 1000
     return found
@@ -991,21 +906,13 @@ def _to_queue(end: int, queue: Optional[Sequence[Any]] = None) -> Optional[Queue
 
 def to_topic(path: bytes, topic: Sequence[Any]) -> Topic:
     keep_ms, max_bytes, max_messages, until_consumed, refuse_when_full = topic[5][:5]
-    settings = (
-        keep_ms / 1000,
-        max_bytes,
-        max_messages,
-        bool(until_consumed),
-        bool(refuse_when_full),
-    )
+    settings = keep_ms / 1000, max_bytes, max_messages, bool(until_consumed), bool(refuse_when_full)
     consumers = {
         to_text(item[0]): Consumer(item[1], item[2], _to_queue(topic[2], *item[3:4]))
         for item in topic[6]
     }
     source = None if topic[9] is None else to_text(topic[9])
-    return Topic._make(
-        [to_text(path), *topic[:5], *settings, consumers, *topic[7:9], source]
-    )
+    return Topic._make([to_text(path), *topic[:5], *settings, consumers, *topic[7:9], source])
 
 
 def to_name(what: str, name: Text) -> bytes:
@@ -1034,23 +941,13 @@ def _settings(
     if isinstance(keep, bool):  # True would delete messages after one second
         raise TypeError(f"keep must be a number of seconds, not {keep}")
     if keep and not 1000 <= to_ms(keep, "keep") <= 1000 * _KEEP_S_MAX:
-        raise ValueError(
-            f"keep must be from 1 second to 100 years, or 0 for no limit, not {keep}"
-        )
+        raise ValueError(f"keep must be from 1 second to 100 years, or 0 for no limit, not {keep}")
     return [
-        None
-        if keep is None
-        else 0
-        if keep in (0, timedelta())
-        else to_ms(keep, "keep"),
+        None if keep is None else 0 if keep in (0, timedelta()) else to_ms(keep, "keep"),
         None if max_bytes is None else to_number("max_bytes", max_bytes),
         None if max_messages is None else to_number("max_messages", max_messages),
-        None
-        if until_consumed is None
-        else int(to_flag("until_consumed", until_consumed)),
-        None
-        if refuse_when_full is None
-        else int(to_flag("refuse_when_full", refuse_when_full)),
+        None if until_consumed is None else int(to_flag("until_consumed", until_consumed)),
+        None if refuse_when_full is None else int(to_flag("refuse_when_full", refuse_when_full)),
     ]
 
 
@@ -1079,9 +976,7 @@ def topic_add(
     exist_ok: if the topic exists, leave it unchanged and return False instead of raising IsTopic.
     """
     key = to_path(path)
-    settings = _settings(
-        keep, max_bytes, max_messages, until_consumed, refuse_when_full
-    )
+    settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
     body = [key, adding(exist_ok), settings, _parents(parents)]
     return Request(TOPIC_SET, body, _succeeded, places=[key])
 
@@ -1097,9 +992,7 @@ def topic_set(
 ) -> Request[None]:
     """Change the given settings of a topic; see `topic_add`. 0 removes a limit."""
     key = to_path(path)
-    settings = _settings(
-        keep, max_bytes, max_messages, until_consumed, refuse_when_full
-    )
+    settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
     return Request(TOPIC_SET, [key, CHANGE, settings], _nothing, places=[key])
 
 
@@ -1107,11 +1000,7 @@ def topic_get(path: Path) -> Request[Topic]:
     """Return the offsets, settings and consumers of a topic. Raises NotFound if it does not exist."""
     key = to_path(path)
     return Request(
-        TOPIC_GET,
-        [key],
-        lambda reply: to_topic(key, reply.body),
-        places=[key],
-        reads=True,
+        TOPIC_GET, [key], lambda reply: to_topic(key, reply.body), places=[key], reads=True
     )
 
 
@@ -1125,24 +1014,16 @@ def topic_trim(path: Path, offset: int, *, topic_id: int = 0) -> Request[int]:
 def topic_remove(path: Path, *, topic_id: int = 0) -> Request[None]:
     """Remove a topic with its messages and consumers. Raises NotFound if it does not exist, or has another id."""
     key = to_path(path)
-    return Request(
-        TOPIC_REMOVE, [key, to_number("topic_id", topic_id)], _nothing, places=[key]
-    )
+    return Request(TOPIC_REMOVE, [key, to_number("topic_id", topic_id)], _nothing, places=[key])
 
 
 def publishing(path: bytes, messages: List[Fields]) -> Request[int]:
     """The request for messages that `to_fields` has checked."""
-    return Request(
-        PUBLISH, [path, messages], lambda reply: int(reply.body), places=[path]
-    )
+    return Request(PUBLISH, [path, messages], lambda reply: int(reply.body), places=[path])
 
 
 def publish(
-    path: Path,
-    value: Optional[Text],
-    *,
-    key: Optional[Text] = None,
-    headers: Headers = (),
+    path: Path, value: Optional[Text], *, key: Optional[Text] = None, headers: Headers = ()
 ) -> Request[int]:
     """Append a message to a topic, and return its offset. `headers` is a dict, or a list of (name, value) pairs."""
     return publishing(to_path(path), [to_fields(value, key, headers)])
@@ -1173,14 +1054,10 @@ def topic_source(path: Path, source: Optional[Path]) -> Request[int]:
     """Make a topic the change feed of a key or directory, and return the offset of its next message. None ends that."""
     key, origin = to_path(path), None if source is None else to_path(source)
     places = [key] if origin is None else [key, origin]
-    return Request(
-        TOPIC_SOURCE, [key, origin], lambda reply: int(reply.body), places=places
-    )
+    return Request(TOPIC_SOURCE, [key, origin], lambda reply: int(reply.body), places=places)
 
 
-def position_set(
-    path: Path, consumer: Text, offset: int, *, topic_id: int = 0
-) -> Request[None]:
+def position_set(path: Path, consumer: Text, offset: int, *, topic_id: int = 0) -> Request[None]:
     """Create or move a consumer of a topic. `offset` is that of the next message to read.
 
     topic_id: raise NotFound if the topic has been removed and added again since it had this id.
@@ -1204,10 +1081,7 @@ def _due(delay: Optional[Duration], at: Optional[datetime]) -> List[int]:
     if (delay is None) == (at is None):
         raise TypeError("a timer needs either `delay` or `at`")
     if delay is not None:
-        if (
-            isinstance(delay, bool)
-            or not 0 <= to_seconds("delay", delay) <= _KEEP_S_MAX
-        ):
+        if isinstance(delay, bool) or not 0 <= to_seconds("delay", delay) <= _KEEP_S_MAX:
             raise ValueError(f"delay must be from 0 seconds to 100 years, not {delay}")
         return [math.ceil(to_seconds("delay", delay) * 1000), 0]
     if not isinstance(at, datetime):
@@ -1215,12 +1089,8 @@ def _due(delay: Optional[Duration], at: Optional[datetime]) -> List[int]:
     return [0, max(1, math.ceil(at.timestamp() * 1000))]
 
 
-def to_timer(
-    fields: Sequence[Any], messages: Optional[Sequence[Message]] = None
-) -> Timer:
-    timer = Timer(
-        to_text(fields[0]), fields[1], fields[2], fields[3], fields[4], messages
-    )
+def to_timer(fields: Sequence[Any], messages: Optional[Sequence[Message]] = None) -> Timer:
+    timer = Timer(to_text(fields[0]), fields[1], fields[2], fields[3], fields[4], messages)
     if len(fields) > 8:
         timer.cron, timer.zone = to_text(fields[7]), to_text(fields[8])
         timer.next_ms = fields[5] or None
@@ -1259,25 +1129,11 @@ def timer_set(
             "a schedule needs `cron` as a str, and may have the name of a `zone` as a str"
         )
     elif named is None or delay is not None or at is not None:
-        raise TypeError(
-            "a timer with `cron` needs a name, and cannot have `delay` or `at`"
-        )
+        raise TypeError("a timer with `cron` needs a name, and cannot have `delay` or `at`")
     else:
-        body = [
-            key,
-            named,
-            to_batch(messages),
-            None,
-            0,
-            mode,
-            cron.encode(),
-            (zone or "").encode(),
-        ]
+        body = [key, named, to_batch(messages), None, 0, mode, cron.encode(), (zone or "").encode()]
     return Request(
-        TIMER_SET,
-        body,
-        lambda reply: TimerSet(to_text(reply.body), reply.code == 0),
-        places=[key],
+        TIMER_SET, body, lambda reply: TimerSet(to_text(reply.body), reply.code == 0), places=[key]
     )
 
 
@@ -1297,11 +1153,7 @@ def publish_later(
 
 
 def timer_move(
-    path: Path,
-    name: Text,
-    *,
-    delay: Optional[Duration] = None,
-    at: Optional[datetime] = None,
+    path: Path, name: Text, *, delay: Optional[Duration] = None, at: Optional[datetime] = None
 ) -> Request[None]:
     """Change when a timer is due. Raises NotFound if it has fired or does not exist."""
     key = to_path(path)
@@ -1344,9 +1196,7 @@ def to_reason(reason: Reason) -> str:
     if isinstance(reason, BaseException):
         reason = f"{type(reason).__name__}: {reason}".removesuffix(": ")
     if not isinstance(reason, str):
-        raise TypeError(
-            f"reason must be a str or an exception, not {type(reason).__name__}"
-        )
+        raise TypeError(f"reason must be a str or an exception, not {type(reason).__name__}")
     data = reason.encode("utf-8", "backslashreplace")
     if len(data) > REASON_BYTES_MAX:
         data = data[: REASON_BYTES_MAX - 3] + b"..."
@@ -1375,14 +1225,10 @@ def settling(
 
 def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
     """Acknowledge a job, or a list of jobs atomically. If one is lost, NotHeld fails the whole request or transaction."""
-    listed = (
-        [jobs] if isinstance(jobs, Claimed) else to_list("jobs", jobs, Claimed, "job")
-    )
+    listed = [jobs] if isinstance(jobs, Claimed) else to_list("jobs", jobs, Claimed, "job")
     runs: Dict[Tuple[bytes, int, int], List[Claim]] = {}
     for number, claim in enumerate(sorted(job._claim for job in listed)):
-        runs.setdefault((claim.path, claim.token, claim.offset - number), []).append(
-            claim
-        )
+        runs.setdefault((claim.path, claim.token, claim.offset - number), []).append(claim)
     # An empty list would leave the transaction around it unfenced.
     if not listed or len(set(listed)) < len(listed):
         raise ValueError("jobs must contain at least one job, and none twice")
@@ -1394,9 +1240,7 @@ def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
     def read(reply: Reply) -> None:
         whole.read(reply)
 
-    return Request(
-        TRANSACTION, whole.body, read, places=whole.places, claims=whole.claims
-    )
+    return Request(TRANSACTION, whole.body, read, places=whole.places, claims=whole.claims)
 
 
 # --- sessions with client-chosen ids -----------------------------------------------------------
@@ -1409,28 +1253,20 @@ def open_session(number: int, ttl: Duration) -> Request[int]:
     open. After OutcomeUnknown, that may be the session that the earlier call opened.
     """
     body = [WISHED | to_number("number", number), to_ms(ttl)]
-    return Request(
-        SESSION_OPEN_AS, body, lambda reply: int(reply.body[0]), numbered=False
-    )
+    return Request(SESSION_OPEN_AS, body, lambda reply: int(reply.body[0]), numbered=False)
 
 
 def keep_session(session: int) -> Request[None]:
     """Restart the time to live of a session. Raises SessionUnknown if the session has ended."""
-    return Request(
-        SESSION_KEEPALIVE, [to_number("session", session)], _nothing, reads=True
-    )
+    return Request(SESSION_KEEPALIVE, [to_number("session", session)], _nothing, reads=True)
 
 
 def close_session(session: int) -> Request[None]:
     """End a session and remove the keys attached to it. Raises SessionUnknown if it had already ended."""
-    return Request(
-        SESSION_CLOSE, [to_number("session", session)], _nothing, numbered=False
-    )
+    return Request(SESSION_CLOSE, [to_number("session", session)], _nothing, numbered=False)
 
 
-def session_info(
-    session: int, *, after: Optional[bytes] = None
-) -> Request[SessionInfo]:
+def session_info(session: int, *, after: Optional[bytes] = None) -> Request[SessionInfo]:
     """Return the lifetime of a session and the paths that it owns. Raises SessionUnknown if it has ended.
 
     One result has up to a megabyte of paths. Pass its `after` to the next call to get more.
@@ -1438,13 +1274,9 @@ def session_info(
 
     def read(reply: Reply) -> SessionInfo:
         (_, ttl_ms, left_ms, owned, *_), paths, more = reply.body[:3]
-        return SessionInfo(
-            ttl_ms, left_ms, owned, [to_text(path) for path in paths], more
-        )
+        return SessionInfo(ttl_ms, left_ms, owned, [to_text(path) for path in paths], more)
 
-    return Request(
-        SESSION_GET, [to_number("session", session), after], read, reads=True
-    )
+    return Request(SESSION_GET, [to_number("session", session), after], read, reads=True)
 
 
 # --- state machines of applications --------------------------------------------------------------
@@ -1568,10 +1400,7 @@ def _as_part(request: Request[Any]) -> Request[Any]:
 
 
 def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
-    return [
-        _as_part(each)
-        for each in to_list(name, requests, Request, "do.put(path, value)")
-    ]
+    return [_as_part(each) for each in to_list(name, requests, Request, "do.put(path, value)")]
 
 
 def _item(request: Request[Any]) -> List[Any]:
@@ -1588,9 +1417,7 @@ def _result_of(request: Request[Any], reply: Reply) -> Any:
 
 
 def transaction(
-    conditions: Iterable[If],
-    then: Iterable[Request[Any]],
-    otherwise: Iterable[Request[Any]] = (),
+    conditions: Iterable[If], then: Iterable[Request[Any]], otherwise: Iterable[Request[Any]] = ()
 ) -> Request[Outcome]:
     """Run `then` if all conditions hold, and `otherwise` if they do not. The transaction is atomic and isolated.
 
@@ -1603,9 +1430,7 @@ def transaction(
     reads = all(request.reads for request in both)
 
     def read(reply: Reply) -> Outcome:
-        body = (
-            msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
-        )
+        body = msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
         succeeded, items = body[:2]
         results = [
             _result_of(request, Reply(code, reply.at, result, {}, reply.applied or not reads))
@@ -1617,11 +1442,7 @@ def transaction(
     places += [place for request in both for place in request.places]
     return Request(
         TRANSACTION,
-        [
-            [each.body for each in conditions],
-            [*map(_item, then)],
-            [*map(_item, otherwise)],
-        ],
+        [[each.body for each in conditions], [*map(_item, then)], [*map(_item, otherwise)]],
         read,
         places=places,
         reads=reads,
@@ -1681,7 +1502,5 @@ def blamed(request: Request[Any], reply: Reply) -> str:
         if isinstance(item, list) and item and item[0] == reply.code:
             if operation == TRANSACTION:
                 return f"operation {number + 1}"
-            return to_text(
-                body[0][number][0] if operation == BATCH_PUT else body[0][number]
-            )
+            return to_text(body[0][number][0] if operation == BATCH_PUT else body[0][number])
     return ""
