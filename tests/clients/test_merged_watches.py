@@ -175,6 +175,18 @@ def test_a_removal_across_groups_is_one_write(workspace):
         lib.check_equal(follower.taken[-1][-1], ["put", "app.d.n.k", "again"])
 
 
+def test_a_watch_refuses_a_later_index_of_a_removed_directorys_group(workspace):
+    node = workspace.node(groups="1,2")
+    for path in "app", "other":
+        node.ctl("mkdir", path)
+        node.ctl("move-subtree", path, "--to", "2")
+    node.ctl("rm", "-r", "--yes", "app")
+    node.ctl("put", "-p", "app.k", "earlier")
+    index = node.ctl("put", "other.k", "v", "-o", "json").record()["index"]
+    node.ctl("put", "app.k", "later")
+    node.ctl("watch", "app", "--from", str(index), "-n", "1", code=12)
+
+
 def test_a_watch_outlives_the_mounted_directory_that_it_is_on(workspace: lib.Workspace) -> None:
     node = workspace.node(groups="1,2,3")
     clients = start_clients(workspace, node)

@@ -9,10 +9,8 @@
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
-#include "transport/protocol/protocol_index.h"
 
 enum { EVENT_COST = 32 }; // Of the budget, for an event or a switch that is looked at.
-enum { NEAR = PROTOCOL_INDEX_DISTANCE / 16 }; // A commit follows its vote within so many entries.
 
 static const dtkv_mount_t *s_redirection (const dtkv_watches_t *self, const watch_part_t *part)
 {
@@ -128,22 +126,15 @@ static s_moves_t s_find_moves (dtkv_watches_t *self, const watch_part_t *part)
     return moves;
 }
 
-// Whether an index is just after one of a group's starting points. A group jumps there after its vote if
-// it loses a mount point itself.
-static bool s_follows_jump (uint32_t group, uint64_t index)
-{
-    const uint64_t lead = PROTOCOL_INDEX_DISTANCE + NEAR;
-    return index >= lead && index - protocol_index_apart (group, 0, index - lead) < NEAR;
-}
-
-// Whether an index is one that another group gave out after it had agreed to a removal.
+// Whether an index is the one after another group's vote for a removal. That group hands its watches over
+// with it. A higher one may be from any time after the commit.
 static bool s_follows_vote (const dtkv_watches_t *self, const dtkv_event_t *removal, uint64_t index)
 {
     const msgpack_slice_t tie = dtkv_history_tie_of (&self->view.mirror.history, removal->index);
     msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
     for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
-        if (member.group != self->view.group && member.paths.bytes > 0 && index > member.ticket &&
-            (index - member.ticket < NEAR || s_follows_jump (member.group, index))) {
+        if (member.group != self->view.group && member.paths.bytes > 0 &&
+            index == member.ticket + 1) {
             return true;
         }
     }
