@@ -56,6 +56,10 @@ bool feed_relay_take_errand (feed_relay_t *self, const dtkv_tap_t *tap, uint64_t
     s_take (self, tap, &task);
     dtkv_buffer_set (&self->result, errand->result.data, errand->result.bytes);
     self->errand = errand->kind;
+    self->announcements = 0;
+    for (size_t i = 0; i < tap->errand_count; i++) {
+        self->announcements += tap->errands[i].kind == DTKV_ERRAND_ANNOUNCE;
+    }
     return true;
 }
 
@@ -230,16 +234,6 @@ static int s_fail (feed_relay_t *self, const dtkv_tap_step_t *task, int code)
     return code;
 }
 
-static int s_run_handover (feed_relay_t *self, const dtkv_tap_step_t *task)
-{
-    const int code =
-        self->errand == DTKV_ERRAND_MOUNT ? s_explore (self, *task) : s_tap (self, *task, NULL);
-    if (code == 0 || code == DTKV_NOT_FOUND) {
-        return s_settle (self, task, code == 0 ? DTKV_TAP_DONE : DTKV_TAP_END, false);
-    }
-    return s_fail (self, task, code);
-}
-
 // A busy source is never without parcels or holds, so this waits only for those that it finds first.
 static int s_run_drain (feed_relay_t *self, const dtkv_tap_step_t *task)
 {
@@ -284,6 +278,7 @@ static int s_recover_part (feed_relay_t *self, dtkv_tap_step_t step)
 // Look where a group's parts are now.
 static int s_follow_parts (feed_relay_t *self, dtkv_tap_step_t step)
 {
+    const dtkv_tap_step_t asked = step;
     s_reply_t parts = {0};
     int code = s_inspect (self, step, &parts);
     msgpack_cursor_t cursor = dtkv_cursor_of (parts.step.data.data, parts.step.data.bytes);
@@ -298,12 +293,31 @@ static int s_follow_parts (feed_relay_t *self, dtkv_tap_step_t step)
         }
         dt_buffer_deinit (&part.body);
     }
+    s_reply_t again = {0}; // A part may have moved on before its group was asked.
+    code = code ? code : s_inspect (self, asked, &again);
+    if (code == 0 && dtkv_slice_compare (parts.step.data, again.step.data) != 0) {
+        code = DTKV_BUSY;
+    }
+    dt_buffer_deinit (&again.body);
     dt_buffer_deinit (&parts.body);
     return code;
 }
 
-// A tap that rests is not handed over with a part that leaves. Any group may have that part's mount point.
-static int s_find_lost_parts (feed_relay_t *self, dtkv_tap_step_t step)
+// The parts of a resting tap are followed before it wakes, so that its reload message covers them.
+static int s_prepare_waking (feed_relay_t *self, dtkv_tap_step_t step)
+{
+    s_reply_t reply = {0};
+    step.path = (msgpack_slice_t){0};
+    step.above = DTKV_ABOVE_UNCHANGED;
+    const int code = s_inspect (self, step, &reply);
+    const bool rests = reply.step.code == 1;
+    dt_buffer_deinit (&reply.body);
+    self->must_search |= rests || s_is_gone (self, step.group);
+    return code == 0 && rests ? s_follow_parts (self, step) : code;
+}
+
+static int s_visit_groups (feed_relay_t *self, dtkv_tap_step_t step,
+                           int (*visit) (feed_relay_t *, dtkv_tap_step_t))
 {
     s_reply_t own = {0};
     step.group = self->group;
@@ -311,25 +325,30 @@ static int s_find_lost_parts (feed_relay_t *self, dtkv_tap_step_t step)
     msgpack_cursor_t groups = dtkv_cursor_of (own.step.path.data, own.step.path.bytes);
     while (code == 0 && groups.rc == 0 && msgpack_cursor_left (&groups) > 0) {
         step.group = (uint32_t) msgpack_cursor_uint_max (&groups, UINT32_MAX);
-        code = s_follow_parts (self, step);
+        code = visit (self, step);
     }
     dt_buffer_deinit (&own.body);
-    self->must_search = code != 0;
     return code;
 }
 
-// The parts of a resting tap are followed before it wakes, because the next leader could not tell that it
-// has rested. The search in all groups comes afterwards, so that the tap does not wait for them.
+static int s_run_handover (feed_relay_t *self, const dtkv_tap_step_t *task)
+{
+    int code = s_prepare_waking (self, *task);
+    if (code == 0) {
+        code =
+            self->errand == DTKV_ERRAND_MOUNT ? s_explore (self, *task) : s_tap (self, *task, NULL);
+    }
+    if (code == 0 || code == DTKV_NOT_FOUND) {
+        return s_settle (self, task, code == 0 ? DTKV_TAP_DONE : DTKV_TAP_END, false);
+    }
+    return s_fail (self, task, code);
+}
+
+// A tap that rests is not handed over with a part that leaves. Any group may have that part's mount point.
+// The search comes after the tap has woken, so that it does not wait for the other groups.
 static int s_run_announcement (feed_relay_t *self, const dtkv_tap_step_t *task)
 {
-    s_reply_t reply = {0};
-    int code = self->has_ended ? 0 : s_inspect (self, *task, &reply);
-    const bool rests = reply.step.code == 1;
-    dt_buffer_deinit (&reply.body);
-    self->must_search |= rests || s_is_gone (self, task->group);
-    if (code == 0 && rests) {
-        code = s_follow_parts (self, *task);
-    }
+    int code = self->has_ended ? 0 : s_prepare_waking (self, *task);
     if (code == 0) {
         dtkv_tap_step_t step = *task;
         step.kind = self->has_ended ? DTKV_TAP_END : DTKV_TAP_INSTALL;
@@ -337,8 +356,13 @@ static int s_run_announcement (feed_relay_t *self, const dtkv_tap_step_t *task)
         code = s_call (self, task->group, step, NULL);
         code = code != 0 && s_is_gone (self, task->group) ? 0 : code;
     }
+    // No tap can begin to rest now. If a group of the feed is gone, any of them may have rested unseen.
+    if (code == 0 && self->announcements == 1 && !self->has_ended) {
+        code = s_visit_groups (self, *task, s_prepare_waking);
+    }
     if (code == 0 && self->must_search) {
-        code = s_find_lost_parts (self, *task);
+        code = s_visit_groups (self, *task, s_follow_parts);
+        self->must_search = code != 0;
     }
     // The topic's own tap cannot rest, so a part that has come to it gets its reload message here.
     code = code ? code : s_settle (self, task, DTKV_TAP_DONE, self->has_found_part);

@@ -26,10 +26,11 @@ typedef struct {
     uint64_t last_errand; // Errands take turns.
 
     // The task.
-    dt_buffer_t task;   // A dtkv_tap_step_t.
-    dt_buffer_t result; // Of an OPEN errand.
-    uint32_t errand;    // Its kind; 0 for a delivery.
-    bool has_ended;     // Of the tap.
+    dt_buffer_t task;     // A dtkv_tap_step_t.
+    dt_buffer_t result;   // Of an OPEN errand.
+    uint32_t errand;      // Its kind; 0 for a delivery.
+    size_t announcements; // Among the tap's errands, with this one.
+    bool has_ended;       // Of the tap.
     bool is_one_parcel;
     bool has_lost_topic; // The topic's group is gone.
     bool must_search;    // A tap has rested, so parts of the source may have none.

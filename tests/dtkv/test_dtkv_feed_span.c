@@ -200,6 +200,18 @@ START_TEST (a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload)
 }
 END_TEST
 
+static void s_expect_part_after_reload (void)
+{
+    dt_buffer_t lines = {0};
+    feed_world_settle (&s_world);
+    feed_world_read (&s_world, "t", &lines);
+    ck_assert_ptr_nonnull (strstr ((const char *) lines.data, "reload s -\n"));
+    s_seen = lines.bytes;
+    dt_buffer_deinit (&lines);
+    ASK (1, PUT, SUCCESS_OVERWRITE, "['s.a.b.k' '2']");
+    s_expect ("update s.a.b.k 2\n");
+}
+
 START_TEST (a_part_that_leaves_a_resting_tap_is_found_again)
 {
     ASK (1, MKDIR, SUCCESS, "['s.a.b']");
@@ -213,14 +225,63 @@ START_TEST (a_part_that_leaves_a_resting_tap_is_found_again)
     s_world.is_down[3] = s_world.is_gone[3] = false; // It stands for a new group.
     s_move (_i % 2 ? "s.a" : "s.a.b", _i < 2 ? 3 : 4);
     s_world.is_down[4] = false;
-    feed_world_settle (&s_world);
-    dt_buffer_t lines = {0};
-    feed_world_read (&s_world, "t", &lines);
-    ck_assert_ptr_nonnull (strstr ((const char *) lines.data, "reload s -\n"));
-    s_seen = lines.bytes;
-    dt_buffer_deinit (&lines);
-    ASK (1, PUT, SUCCESS_OVERWRITE, "['s.a.b.k' '2']");
-    s_expect ("update s.a.b.k 2\n");
+    s_expect_part_after_reload ();
+}
+END_TEST
+
+static int s_steps_left;
+
+// Group 2 lets its tap rest, and gives a part away.
+static void s_lose_part (void)
+{
+    ASK (1, PUT, SUCCESS, "['s.a.b.k' '1']");
+    feed_world_relay (&s_world, 2, 0, false);
+    ck_assert (feed_world_begin_move (&s_world, "s.a.b", 4));
+    feed_world_finish_move (&s_world);
+}
+
+static int s_lose_part_between_steps (feed_world_t *world, uint32_t group,
+                                      const dt_buffer_t *payload, dt_buffer_t *reply)
+{
+    if (group == 2 && s_steps_left-- == 0) {
+        world->network = NULL;
+        s_lose_part ();
+    }
+    return feed_world_apply (world, group, payload, reply);
+}
+
+// The topic moves on to group 4 and its former group is removed. Only group 2 has not heard of that.
+static void s_leave_tap_behind (void)
+{
+    ASK (1, MKDIR, SUCCESS, "['s.a.b']");
+    ASK (1, MKDIR, SUCCESS, "['s.c']");
+    s_move ("t", 3);
+    s_world.is_down[2] = true;
+    s_move ("t", 4);
+    s_world.is_down[2] = false;
+    s_world.is_down[3] = s_world.is_gone[3] = true;
+}
+
+START_TEST (a_part_that_leaves_during_the_topics_announcement_is_found_again)
+{
+    s_leave_tap_behind ();
+    s_steps_left = 1;
+    s_world.network = s_lose_part_between_steps;
+    s_expect_part_after_reload ();
+}
+END_TEST
+
+START_TEST (a_move_that_wakes_a_tap_finds_the_parts_that_have_left_it)
+{
+    s_leave_tap_behind ();
+    s_lose_part ();
+    ck_assert (feed_world_begin_move (&s_world, "s.c", 2));
+    ck_assert_int_eq (feed_world_advance (&s_world), DTKV_BUSY);
+    feed_world_relay (&s_world, 1, 0, true);
+    feed_world_finish_move (&s_world);
+    feed_world_relay (&s_world, 2, 0, false);
+    s_world.is_down[2] = true; // The announcement does not reach it.
+    s_expect_part_after_reload ();
 }
 END_TEST
 
@@ -385,6 +446,8 @@ int main (void)
                          0, 4);
     tcase_add_test (tcase, a_tap_whose_topic_is_gone_keeps_nothing_and_holds_no_move_back);
     tcase_add_loop_test (tcase, a_part_that_leaves_a_resting_tap_is_found_again, 0, 4);
+    tcase_add_test (tcase, a_part_that_leaves_during_the_topics_announcement_is_found_again);
+    tcase_add_test (tcase, a_move_that_wakes_a_tap_finds_the_parts_that_have_left_it);
     tcase_add_test (tcase, a_tap_that_hears_late_of_the_topics_new_group_adds_a_reload);
     tcase_add_test (tcase, one_client_cannot_take_all_places_with_requests_for_feeds);
     tcase_add_test (tcase, a_revived_topic_gets_a_reload);
