@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
+from test_console import Http
 
 sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
@@ -102,6 +103,27 @@ def test_a_revert_takes_no_half_of_a_transaction_that_commits_meanwhile(
             check_equal(
                 [pair for pair in pairs if len(set(store.get_many(pair))) > 1], [], "halves"
             )
+
+
+def test_a_search_shows_whole_transactions(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2", console="tcp://127.0.0.1:*")
+    node.ctl("mount", "-p", "app.m", "2")
+    console = Http(node)
+    console.get("/v1/keys/app/m/")  # Its client now knows the mount point.
+
+    def search() -> None:
+        for query in ("find=value", "match=key") * 20:
+            page = console.get(f"/v1/keys/app/?values&{query}").json()
+            first, second = (item["value"] for item in page["items"])
+            check_equal(first, second, query)
+
+    keys = ("app.key", "app.m.key")
+    with dongting.connect(node.endpoint, timeout=60) as store, ThreadPoolExecutor(1) as pool:
+        store.put_many(dict.fromkeys(keys, "value"))
+        searches = pool.submit(search)
+        for number in itertools.takewhile(lambda _: not searches.done(), itertools.count()):
+            store.put_many(dict.fromkeys(keys, f"value{number}"))
+        searches.result()
 
 
 DIFF_JS = """

@@ -111,8 +111,12 @@ static bool s_add (console_call_t *self, const s_query_t *query, const dt_list_i
 static bool s_fetch_found (console_call_t *self, const s_query_t *query, s_page_t *page)
 {
     const dt_call_options_t options = console_call_reading (self, DT_META);
-    const int code = dt_client_gather (self->client, page->paths, page->found, &options, NULL,
-                                       console_reply (self));
+    int code = dt_client_batch_get (self->client, page->paths, page->found, &options,
+                                    console_reply (self));
+    if (code == DT_SPANS_GROUPS) { // The read is stale, or the feature level is too low.
+        code = dt_client_gather (self->client, page->paths, page->found, &options, NULL,
+                                 console_reply (self));
+    }
     dt_iterator_t nodes;
     dt_batch_item_t node;
     if (!dt_code_is_success (code) || !dt_result_batch (self->result, &nodes)) {
@@ -225,9 +229,7 @@ static void s_show_page (console_call_t *self, s_query_t *query)
                         query->values && (searches || console_call_is_from_page (self)),
                         query->reveals);
     client_list_describe_mounts (list);
-    if (!searches) { // A search shows what it has found before it meets a group that is down.
-        client_list_join_groups (list);
-    }
+    client_list_join_groups (list);
     console_search_init (&query->search, query->match);
     client_list_slice (list, dt_bytes (query->after.data, query->after.bytes));
     const bool is_read = s_fill (self, query, &page, list);
