@@ -46,7 +46,7 @@ with dongting.connect(sys.argv[1]) as store:
 """
 
 ASYNCIO = """
-import asyncio, dongting.aio, signal, sys
+import asyncio, dongting.aio, signal, sys, time
 signal.signal(signal.SIGINT, signal.default_int_handler)
 async def handle(job):
     print(flush=True)
@@ -59,6 +59,15 @@ async def block(worker):
     async for job in worker:
         async with job:
             await handle(job)
+async def stuck(worker, store=None):
+    async for job in worker:
+        if store:
+            rival = asyncio.create_task(store.work(sys.argv[2], "q").next())
+            while not (await store.queue_get(sys.argv[2], "q")).waiting:
+                await asyncio.sleep(0.02)
+        print(flush=True)
+        while True:
+            time.sleep(0.02)
 async def run(worker):
     await worker.run(handle, grace=0)
 async def cancelled(work):
@@ -83,7 +92,9 @@ const handle = () => (console.log(), sleep(1e6, null, { signal }));
 const loop = async () => { for await (const job of worker) await handle(job); };
 const batches = async () => { for await (const jobs of worker.batches()) await handle(jobs); };
 const run = (options) => worker.run(handle, options);
-const closes = (name, what) => process.on(name, () => what.close().then(() => process.exit(7)));
+const deaf = (options) => worker.run(() => (console.log(), sleep(1e6)), options);
+const exit = () => process.exit(7);
+const closes = (name, what) => process.on(name, () => what.close().then(exit));
 const aborts = (name) => process.on(name, () => controller.abort());
 try {
   {};
@@ -153,6 +164,7 @@ def test_a_python_worker_that_cannot_hear_of_a_shutdown_warns(workspace: Workspa
 
 def test_no_shutdown_of_an_asyncio_task_costs_an_attempt(workspace: Workspace) -> None:
     styles = [("run(worker)", INT, 0), ("cancelled(run(worker))", USR2, 0)]
+    styles += [("stuck(worker)", TERM, -TERM), ("stuck(worker, store)", TERM, -TERM)]
     for style in "loop(worker)", "block(worker)":
         styles += [(style, TERM, -TERM), (style, INT, -INT), (f"cancelled({style})", USR2, 0)]
     try_out(workspace, ["/usr/bin/python3", "-Bc"], ASYNCIO, styles)
@@ -168,6 +180,9 @@ def test_no_shutdown_of_a_javascript_worker_costs_an_attempt(workspace: Workspac
         ("closes('SIGUSR2', store); await run()", USR2, 7),
         ("closes('SIGUSR2', worker); await run()", USR2, 7),
         ("aborts('SIGUSR2'); await run()", USR2, 0),
+        ("aborts('SIGTERM'); await run().catch(exit)", TERM, 7),
+        ("aborts('SIGTERM'); await deaf({ grace: 1 }).catch(exit)", TERM, 7),
+        ("aborts('SIGUSR2'); await deaf({ grace: 1, concurrency: 2 }).catch(exit)", USR2, 7),
         ("process.on('SIGTERM', () => worker.stop()); await run({ grace: 1 })", TERM, 0),
     ]
     try_out(workspace, ["node", "--input-type=module", "-e"], JAVASCRIPT, styles)

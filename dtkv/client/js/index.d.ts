@@ -559,7 +559,7 @@ export interface WorkOptions extends CallOptions {
 export interface RunOptions {
   /** Run up to so many handlers at once. One that passes the job timeout no longer counts. Without this option, `run` waits for each handler. */
   concurrency?: number;
-  /** Once the worker stops, running jobs get so many ms. Then they are released. Default: 0 after a signal, and no limit after `stop`. */
+  /** Once the worker stops or its `signal` is aborted, running jobs get so many ms. Then they are released. Default: 0 after SIGTERM or SIGINT, and otherwise no limit. */
   grace?: number;
 }
 

@@ -53,13 +53,10 @@ export class Worker extends ClosingIterator {
   constructor(place, paths, options) {
     super();
     const { signal } = this.#stopped;
-    const working = () =>
-      !(signal.aborted && (this.#late?.aborted ?? true)) &&
-      !options.signal?.aborted &&
-      !place.closing;
+    const working = () => !(this.#isStopping() && (this.#late?.aborted ?? true)) && !place.closing;
     this.#place = place;
     this.#options = options;
-    const inGrace = () => signal.aborted && working();
+    const inGrace = () => this.#isStopping() && working();
     const isShutDown = () => this.#isShutDown();
     const terms = { ...options, partitioned: paths.length > 1, inGrace, isShutDown };
     this.#sources = paths.map((path) => new Source(place, path, terms, working));
@@ -114,11 +111,15 @@ export class Worker extends ClosingIterator {
     const shift = { handler, late: late.signal, signalled: false, options };
     /** @type {NodeJS.Timeout | undefined} */ let timer;
     /** @type {NodeJS.Timeout | undefined} */ let limit;
-    const stop = (/** @type {number | undefined} */ delay) => {
-      for (const worker of [this, ...this.#helpers]) worker.stop();
+    const beginGrace = (/** @type {number | undefined} */ delay) => {
       if (delay !== undefined) timer ??= setTimeout(() => late.abort(), Number(delay));
     };
-    const forget = onAbort(this.#stopped.signal, () => stop(grace));
+    const stop = (/** @type {number | undefined} */ delay) => {
+      for (const worker of [this, ...this.#helpers]) worker.stop();
+      beginGrace(delay);
+    };
+    const forgetStop = onAbort(this.#stopped.signal, () => stop(grace));
+    const forgetSignal = onAbort(this.#options.signal, () => beginGrace(grace));
     const leaveUnanswered = () => {
       warn(this.#place.client, paths[0], UNANSWERED);
       void turn().then(leave);
@@ -140,7 +141,8 @@ export class Worker extends ClosingIterator {
     late.abort();
     clearTimeout(timer);
     clearTimeout(limit);
-    forget();
+    forgetStop();
+    forgetSignal();
     if (shift.signalled) await turn(); // warnings are printed before the signal ends the process
     leave();
     for (const result of results) if (result.status === 'rejected') throw result.reason;
@@ -155,6 +157,10 @@ export class Worker extends ClosingIterator {
     this.stop();
     await Promise.all([this.#endTakes(), ...this.#helpers.map((helper) => helper.close())]);
     this.#leaveSignals?.();
+  }
+
+  #isStopping() {
+    return this.#stopped.signal.aborted || Boolean(this.#options.signal?.aborted);
   }
 
   /** Is it ended from outside? Then an unsettled job is not to blame. */
@@ -252,7 +258,7 @@ export class Worker extends ClosingIterator {
     Job.succeed(job);
     const acked = job.ack();
     // After the loss of a job, the loop may have gone on.
-    if (!job.signal.aborted && !this.#stopped.signal.aborted) this.#sources[0].takeAhead();
+    if (!job.signal.aborted && !this.#isStopping()) this.#sources[0].takeAhead();
     await acked.catch((error) => {
       // Another handler may have blocked the loop until the session ended.
       if (error.number !== codes.OUTCOME_UNKNOWN) throw error;
@@ -275,6 +281,8 @@ export class Worker extends ClosingIterator {
     this.#listenToSignals();
     const first = firstOf([this.#options.signal, signal, this.#stopped.signal]);
     try {
+      // The error of `run` may end the process, so its last jobs are given back first.
+      if (this.#isInRun && this.#options.signal?.aborted) await this.#endTakes();
       return await this.#find(count, first.signal);
     } catch (error) {
       const ended = this.#endTakes().then(() => {

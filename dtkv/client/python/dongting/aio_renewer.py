@@ -1,4 +1,7 @@
-"""Extends the leases of an asyncio store while its event loop is blocked. It has a thread, and connects only then."""
+"""Extends the leases of an asyncio store while its event loop is blocked. It has a thread, and connects only then.
+
+It also releases the jobs if a signal is about to end the process.
+"""
 
 from __future__ import annotations
 
@@ -23,15 +26,33 @@ class Renewer:
         self._connect = connect
         self._runner: Optional[sync_runner.Runner] = None
         self._ended = threading.Event()
+        self._signalled_at = FOREVER
+        self._on_released: List[Callable[[], None]] = []
         threading.Thread(target=self._main, name="dongting-renewer", daemon=True).start()
 
     def stop(self) -> None:
         self._ended.set()
 
+    def release_then(self, callback: Callable[[], None]) -> None:
+        """The process is about to end. Release all jobs, unless the event loop does. Safe in a signal handler."""
+        self._on_released.append(callback)
+        self._signalled_at = clock.now()
+
+    def _release(self) -> None:
+        log.warning("a signal ends the process, so a thread releases the jobs of the event loop")
+        # A take that still waited would be given the released jobs.
+        for take in sorted(self._engine.takes.copy(), key=lambda take: take.holding):
+            self._send(take, take.farewell(clock.now()))
+        while self._on_released:
+            self._on_released.pop()()
+
     def _main(self) -> None:
         due: Dict[Take, float] = {}
         try:
             while not self._ended.wait(LOOK_S):
+                if clock.now() > max(self._signalled_at, self._engine.kernel.now) + LOOK_S:
+                    self._release()
+                    return
                 due = {take: due.get(take, 0.0) for take in self._engine.takes.copy()}
                 for take in due:
                     now = clock.now()

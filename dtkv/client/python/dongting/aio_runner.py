@@ -146,6 +146,10 @@ class Runner(Process):
         if not self._renewer and self.is_here():
             self._renewer = Renewer(self.engine, self._connect_again)
 
+    def release_if_blocked(self, callback: Callable[[], None]) -> None:
+        if self._renewer:
+            self._renewer.release_then(callback)
+
     @contextlib.contextmanager
     def launching(
         self, handler: Callable[[T], object], to_job: Callable[[Delivery], T]

@@ -70,7 +70,7 @@ def _release_and_die(number: int) -> None:
         die(0)
     _thread.start_new_thread(die, (RELEASE_S,))  # Thread.start waits, which a handler must not
     for worker in list(left):
-        worker._post(partial(worker._core.close_then, partial(released, worker)))
+        worker._release_then(partial(released, worker))
 
 
 def _is_caught(number: int) -> bool:

@@ -337,6 +337,10 @@ class BaseWorker:
         self._core.stopped = True
         self._post(self._core.stop)
 
+    def _release_then(self, callback: Callable[[], None]) -> None:
+        """A signal is about to end the process. The callback may come twice, and in any thread."""
+        self._post(lambda: self._core.close_then(callback))
+
     def _abandon(self) -> None:
         self._core.stopped = True
         self._post(self._core.abandon)

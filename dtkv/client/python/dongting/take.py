@@ -131,6 +131,13 @@ class Take:
         head = [self._path, self._token, do.FAIL]
         return [raw(do.SETTLE, [*head, offset, 1, None, BLOCKED]) for offset in offsets]
 
+    def farewell(self, now: float) -> List[Request[Any]]:
+        """What ends the take in place of an engine that is blocked. Any thread may ask."""
+        if not (self._token and self._releases):
+            return []
+        failures = self.failures() if now >= self.timeout_at else []
+        return [*failures, raw(do.TAKE_END, [self._path, self._token])]
+
     async def read(self, wait: float) -> Reply:
         """Add the next page of jobs to `unstarted`."""
         sent, body = self._kernel.now, [self._path, self._token, self._offset, round(wait * 1000)]
