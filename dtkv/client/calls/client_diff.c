@@ -307,7 +307,7 @@ static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_grou
                    ? s_fail_lost (self, part->path, "was mounted or unmounted in between")
                    : s_send (self, part,
                              hooks ? hooks->margin_ms (hooks->user, first_group, part->group) : 0);
-    if (code == DT_UNKNOWN_GROUP) {
+    if (code == DT_UNKNOWN_GROUP && !client_result_is_hidden_outage (self->result)) {
         code = s_fail_lost (self, part->path, "has been in a group that no node knows");
     }
     if (code == DT_SUCCESS) {
