@@ -142,6 +142,52 @@ def test_the_past_outlives_a_mounted_directory(workspace: Workspace) -> None:
     check_equal(_run(node, "get c.k").lines, ["1"])
 
 
+def test_the_past_of_a_nested_mount_outlives_the_outer_one(workspace: Workspace) -> None:
+    node = workspace.node(groups="1-5")
+    stories = (
+        ("db.pool --to 5",),
+        ("db.pool --to parent",),
+        ("db --to 3",),
+        ("db --to 4", "db --to 5", "db.pool --to parent"),
+    )
+    for top, moves in zip("abcd", stories):
+        pool, key = f"{top}.db.pool", f"{top}.db.pool.size"
+        _put(node, f"{key} old")
+        _run(node, f"move-subtree {top}.db --to 2")
+        _run(node, f"move-subtree {pool} --to 3")
+        inner, outer = _put(node, f"{key} precious"), _put(node, f"{top}.web 1")
+        _put(node, f"{key} later")
+        for move in moves:
+            _run(node, f"move-subtree {top}.{move}")
+        _run(node, f"rm -r -y {top}.db")
+        for index in outer, inner:
+            check_equal(_run(node, f"get {key} --at {index}").lines, ["precious"], top)
+            check_equal(
+                _run(node, f"diff {pool} {index}").lines, [f"- {pool}.", f"- {key}\tprecious"], top
+            )
+        _put(node, f"{key} new")
+        _run(node, f"revert {pool} {outer}")
+        check_equal(_run(node, f"get {key}").lines, ["precious"], top)
+
+
+def test_a_group_keeps_the_past_of_a_path_when_it_gets_a_directory_above(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1-5")
+    for top, loss in ("a", "rm -r -y a.db.pool"), ("b", "move-subtree b.db.pool --to 3"):
+        key = f"{top}.db.pool.size"
+        _put(node, f"{key} old")
+        _run(node, f"move-subtree {top}.db.pool --to 2")
+        index = _put(node, f"{top}.web 1")
+        _run(node, f"move-subtree {top}.db --to 4")
+        _put(node, f"{key} later")
+        _run(node, loss)
+        _run(node, f"move-subtree {top} --to 2")
+        _run(node, f"rm -r -y {top}.db")
+        _run(node, f"revert {top} {index}")
+        check_equal(_run(node, f"get {key}").lines, ["old"], top)
+
+
 def test_a_divided_subtree_compares_the_entries_of_its_log(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2,3", console="tcp://127.0.0.1:*")
     _run(node, "versions app --count 9")

@@ -408,6 +408,13 @@ class Twins:
             indexes = dict(zip(self.both, mark.indexes))
             self.call("diff", lambda twin: twin.javascript("diff", path, indexes[twin]))
 
+    def look_inside(self):
+        """The past of a deep path leads through all the groups that have had a directory above it."""
+        marks = [mark for mark in self.marks if mark.path == "app"]
+        for mark in marks[:: len(marks) // 4 + 1]:
+            for path in "app.a.x", "app.a.y.mark", "app.b.x.mark":
+                self.ctl("diff", path, mark, may_refuse=True)
+
     def log(self):
         mark, path, is_foreign = self.earlier()
         self.ctl("log", path, "-n", 5)
@@ -496,6 +503,8 @@ class Twins:
             step()
             self.settle()
         self.ctl("log", self.versioned or "app")
+        self.write(None, "rm", "-ry", "app.a")
+        self.look_inside()
         for number, source in enumerate(self.sources):
             topic = f"feeds.{number}"
             fed = self.plain.feed(topic)
@@ -513,6 +522,8 @@ STORIES = (
     "app to 2; app.a to 3; mark app.a; app.a to 2; app to 1; mark app.a",
     "app.a to 2; mark app; mark app.a; app to 5; rm -ry app.a; mark app; rm -ry app",
     "app to 5; app.a to 3; txn 'then rm -r app.a' 'rm -r app'; mark app",
+    "app.a to 2; app.a.x to 3; mark app.a.x; mark app; app.a.x to 5; rm -ry app.a",
+    "app.a.x to 2; app to 4; app.a to 3; rm -ry app.a; mark app.a.x",
     "out to 2; mark out; mark app; out to 1; mark app",
 )
 

@@ -17,6 +17,7 @@
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_history_moments.h"
 #include "dtkv/core/tree/dtkv_switches.h"
+#include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/msgpack_writer.h"
 
 #define NOW UINT64_MAX
@@ -48,7 +49,7 @@ typedef struct {
     dtkv_moments_t moments;
     s_ticket_t ticket;
     const dtkv_event_t *origin; // The removal at which the part begins; or NULL.
-    bool ends_in_origin;        // The diff ends before that, so the part is empty.
+    bool ends_in_origin;        // The diff or this group's share ends there, so the part is empty.
 } s_search_t;
 
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
@@ -107,6 +108,9 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
 {
     const msgpack_slice_t after = self->request->after;
     dt_buffer_t *out = &self->part->referrals;
+    if (path.bytes == self->path.bytes && ticket.start != FROM_ARRIVAL) {
+        self->part->refers_back = true;
+    }
     if (out->bytes > self->request->bytes_max ||
         (dtkv_path_compare (path.data, path.bytes, after.data, after.bytes) < 0 &&
          !s_is_below (after, path))) {
@@ -178,18 +182,56 @@ static bool s_is_removal (const s_search_t *self, const dtkv_event_t *unmount)
     return unmount && dtkv_history_tie_of (self->view->history, unmount->index).bytes > 0;
 }
 
+// Whether there is a mount point, or the mark of a subtree that has gone, at or above a path after an event.
+static bool s_leads_away (const dtkv_event_t *event, msgpack_slice_t path)
+{
+    return s_is_below (path, dtkv_event_path (event)) && event->after_bytes > 0 &&
+           dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_MOUNT;
+}
+
+// Whether a removal has given the path to this group. A group that lost its own directory in the same write
+// has not raised its index above the mounted group's, so that index means nothing there.
+static bool s_is_heir (const s_search_t *self, const dtkv_event_t *removal)
+{
+    const dtkv_history_t *history = self->view->history;
+    const uint64_t first = dtkv_history_find (history, removal->index - 1);
+    for (uint64_t i = dtkv_history_find (history, removal->index); i > first; i--) {
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (s_leads_away (dtkv_history_at (history, i - 1), dtkv_event_path (removal))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// The index in a group's own log at which it agreed to a removal; or `otherwise` if it had no share in it.
+static uint64_t s_find_vote (const s_search_t *self, const dtkv_event_t *removal, uint32_t group,
+                             uint64_t otherwise)
+{
+    const msgpack_slice_t tie = dtkv_history_tie_of (self->view->history, removal->index);
+    msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
+    for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
+        if (member.group == group) {
+            return member.ticket;
+        }
+    }
+    return otherwise;
+}
+
 // Refer to a group that was mounted at an index. If the subtree has been removed since, it ends there.
 static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint32_t group,
                              uint64_t index, s_ticket_t ticket)
 {
     const dtkv_event_t *end = s_next_unmount (self->part, self->view, path, index);
     if (s_is_removal (self, end)) {
-        // A group that lost the part in the same write has not raised its index above the mounted group's.
-        const bool is_heir = end->index != self->part->leaving;
-        ticket.removed = is_heir ? end->index : ticket.removed;
-        // The group may have got the path again since.
-        ticket.until = ticket.start == FROM_TIME ? ticket.removed : 0;
-        if (is_heir && end->index <= self->part->to) {
+        // Referrals can lead back here. They would never end if each round lowered the ceiling.
+        const bool is_known = ticket.ceiling != 0 && end->index >= ticket.removed;
+        const bool ends_here = !is_known && s_is_heir (self, end);
+        ticket.removed = ends_here ? end->index : ticket.removed;
+        // The group may have got the path again since, or a directory above it.
+        ticket.until =
+            ticket.start == FROM_TIME ? s_find_vote (self, end, group, ticket.removed) : 0;
+        if (ends_here && end->index <= self->part->to) {
             ticket.to = 0;
             ticket.to_ms = NOW;
             ticket.ceiling = dtkv_diff_part_order (self->part, end) - 1;
@@ -199,18 +241,30 @@ static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint3
 }
 
 // An index that this group has skipped may be one of a group whose directory has been removed since. That
-// group judges it. False if there is no such group, or if the ticket has come back from it.
-static bool s_refer_to_origin (s_search_t *self, uint64_t after)
+// group judges it. False if there is no such group, or if the ticket has come back from it. The search
+// for the removal begins behind `after`.
+static bool s_refer_to_origin (s_search_t *self, uint64_t index, uint64_t after)
 {
     const s_ticket_t *ticket = &self->ticket;
     const dtkv_event_t *end = dtkv_history_next_unmount (self->view->history, self->path, after);
-    if (!s_is_removal (self, end) || (ticket->until != 0 && ticket->until <= end->index)) {
+    while (end && end->index <= index && s_is_heir (self, end)) {
+        end = dtkv_history_next_unmount (self->view->history, self->path, end->index);
+    }
+    if (!s_is_removal (self, end) ||
+        (ticket->until != 0 && ticket->until <= end->index &&
+         (s_is_heir (self, end) ||
+          ticket->until != s_find_vote (self, end, self->moments.group, 0)))) {
         return false;
     }
     dt_assert (!self->origin);
     s_ticket_t earlier = *ticket;
-    earlier.until = earlier.removed = end->index;
-    self->ends_in_origin = ticket->to != 0 && ticket->to < end->index;
+    const bool is_heir = s_is_heir (self, end);
+    if (!is_heir && ticket->removed == 0) {
+        return false;
+    }
+    earlier.removed = is_heir ? end->index : ticket->removed;
+    earlier.until = s_find_vote (self, end, dtkv_event_unmounted_group (end), earlier.removed);
+    self->ends_in_origin = !is_heir || (ticket->to != 0 && ticket->to < end->index);
     if (!self->ends_in_origin) {
         earlier.to = 0;
         earlier.to_ms = NOW;
@@ -229,8 +283,7 @@ static uint64_t s_find_leaving (const s_search_t *self)
     for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
         const dtkv_event_t *event = dtkv_history_at (history, i);
         raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (s_is_below (self->path, dtkv_event_path (event)) && event->after_bytes > 0 &&
-            dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_MOUNT) {
+        if (s_leads_away (event, self->path)) {
             return event->index;
         }
     }
@@ -272,6 +325,25 @@ static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_
     }
 }
 
+// No arrival after this index matters for the start. One that follows a departure may have brought only a
+// directory above the path, and its source knows nothing of the time before.
+static uint64_t s_find_stay_end (const s_search_t *self)
+{
+    const dtkv_switches_t *switches = self->view->switches;
+    const s_ticket_t *ticket = &self->ticket;
+    const uint64_t until = ticket->until ? ticket->until : NOW;
+    for (uint32_t i = 0; ticket->start == FROM_TIME && i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        const dtkv_moment_t moment = {moved->wall_ms, .margin_ms = self->request->scan.margin_ms};
+        if (!moved->is_arrival && moved->index < until &&
+            dtkv_moment_follows (moment, ticket->from_ms) &&
+            dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
+            return moved->index;
+        }
+    }
+    return until;
+}
+
 // The arrival that the ticket is about, or else the last one of the path; or NULL.
 static const dtkv_switch_t *s_find_arrival (const s_search_t *self)
 {
@@ -279,7 +351,7 @@ static const dtkv_switch_t *s_find_arrival (const s_search_t *self)
     const s_ticket_t *ticket = &self->ticket;
     if (ticket->start != FROM_ARRIVAL) {
         return dtkv_switches_last_arrival (switches, self->path.data, self->path.bytes,
-                                           ticket->until ? ticket->until : UINT64_MAX);
+                                           s_find_stay_end (self));
     }
     for (uint32_t i = 0; i < switches->count; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
@@ -344,13 +416,11 @@ static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, ui
     }
 }
 
-// Whether the path was behind a mount point in a directory that has arrived, and so did not come along.
-static bool s_arrived_mounted (const s_search_t *self, const dtkv_switch_t *arrival)
+// Whether the path was behind a mount point at an index. It then did not come along with an arrival there.
+static bool s_was_mounted (const s_search_t *self, uint64_t index)
 {
     const dtkv_history_t *history = self->view->history;
-    for (uint64_t i = dtkv_history_find (history, arrival->index);
-         i < history->next && dtkv_history_at (history, i)->index <= history->unmounted_index;
-         i++) {
+    for (uint64_t i = dtkv_history_find (history, index); i < history->next; i++) {
         const dtkv_event_t *event = dtkv_history_at (history, i);
         raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
         if (dtkv_event_is_of_mount (event) && s_is_below (self->path, dtkv_event_path (event))) {
@@ -367,19 +437,24 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
     const uint64_t indexes[] = {ticket->from, ticket->to};
     uint64_t *const times[] = {&ticket->from_ms, &ticket->to_ms};
     dtkv_anchor_t *const anchors[] = {&ticket->from_anchor, &ticket->to_anchor};
+    bool ends_elsewhere = false;
     for (size_t i = 2; i-- > 0 && !self->origin;) {
         if (*times[i] != 0) {
             continue;
         }
         const bool is_earlier = arrival && indexes[i] < arrival->index;
-        if ((is_earlier && s_arrived_mounted (self, arrival) &&
-             s_refer_to_origin (self, arrival->index)) ||
+        if ((is_earlier && s_was_mounted (self, arrival->index) &&
+             s_refer_to_origin (self, indexes[i], arrival->index)) ||
             (is_earlier && indexes[i] < arrival->frozen_index)) {
             continue;
         }
-        const bool is_ahead = ticket->removed != 0 && indexes[i] > self->view->applied_index;
+        const bool is_ahead = ticket->removed != 0 && (indexes[i] > self->view->applied_index ||
+                                                       (i == 0 && ticket->from > ticket->until));
         if (is_ahead || dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
-            if (s_refer_to_origin (self, indexes[i])) {
+            // Only an heir's removal has a higher index than all of the mounted group's.
+            const uint64_t after =
+                arrival && !is_earlier && ticket->removed != 0 ? arrival->index : indexes[i];
+            if (s_refer_to_origin (self, indexes[i], after)) {
                 continue;
             }
             return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
@@ -391,7 +466,15 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
         *times[i] =
             is_earlier ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
         *anchors[i] = dtkv_moments_anchor_of (&self->moments, indexes[i]);
+        if (i == 1) {
+            ends_elsewhere = s_was_mounted (self, is_earlier ? arrival->index : ticket->to);
+        }
     }
+    // The group that had the path at the end cannot compare that index with its own, so it needs the times.
+    if (ends_elsewhere && ticket->from_ms == 0) {
+        return dtkv_refuse_foreign_index (self->view->why, ticket->to);
+    }
+    ticket->to = ends_elsewhere ? 0 : ticket->to;
     return 0;
 }
 
@@ -410,9 +493,13 @@ static void s_refer_departures (const s_search_t *self)
         s_ticket_t ticket = s_below (self, FROM_ARRIVAL);
         ticket.from = moved->index;
         if (dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
-            ticket.to = self->ticket.to;
             const dtkv_event_t *back = s_next_unmount (self->part, self->view, self->path, left);
-            if (!moved->is_arrival && (left == 0 || (back && back->index < moved->index))) {
+            const bool takes_path = left == 0 || (back && back->index < moved->index);
+            // Otherwise it takes the mount point, and a removal may give the path to its group. That has
+            // not happened if the way back has led to an earlier departure.
+            const bool may_inherit = self->ticket.until == 0 || self->ticket.until >= moved->index;
+            ticket.to = takes_path ? self->ticket.to : 0;
+            if (!moved->is_arrival && (takes_path || may_inherit)) {
                 s_refer_mounted (self, self->path, moved->peer, moved->index, ticket);
             }
             left = moved->is_arrival ? 0 : moved->index;
@@ -429,12 +516,15 @@ static void s_refer_departures (const s_search_t *self)
 // The mount points that led to an enclave have vanished when its directory arrived around it.
 static void s_refer_enclaves (const s_search_t *self, const dtkv_switch_t *arrival)
 {
+    s_ticket_t ticket = s_below (self, FROM_TIME);
+    ticket.until = arrival->index; // It may have left and come again since.
     msgpack_cursor_t cursor = dtkv_cursor_of (arrival->enclaves.data, arrival->enclaves.bytes);
     while (arrival->enclaves.bytes > 0 && msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t enclave = msgpack_cursor_bytes (&cursor);
-        if (s_is_below (enclave, self->path)) {
-            s_refer (self, enclave, self->view->tree->migration.group_id,
-                     s_below (self, FROM_TIME));
+        const bool is_inside = s_is_below (enclave, self->path);
+        if (is_inside || s_is_below (self->path, enclave)) {
+            s_refer (self, is_inside ? enclave : self->path, self->view->tree->migration.group_id,
+                     ticket);
         }
     }
 }
@@ -486,9 +576,12 @@ static void s_refer_mounts (const s_search_t *self)
         raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
         const msgpack_slice_t path = dtkv_event_path (event);
         const bool is_inside = s_is_below (path, self->path);
-        if ((is_inside || (s_is_below (self->path, path) &&
-                           s_next_unmount (self->part, self->view, path, event->index))) &&
-            dtkv_event_is_of_mount (event) && event != self->origin) {
+        if (!(is_inside || s_is_below (self->path, path)) || !dtkv_event_is_of_mount (event) ||
+            event == self->origin) {
+            continue;
+        }
+        if (is_inside || (event->before_bytes > 0 && !self->part->refers_back) ||
+            s_next_unmount (self->part, self->view, path, event->index)) {
             s_refer_for_event (self, event, is_inside ? path : self->path);
         }
     }
@@ -509,6 +602,13 @@ static void s_refer_mounts (const s_search_t *self)
     }
 }
 
+// Whether another group had the path when the part began.
+static bool s_began_elsewhere (const s_search_t *self, const dtkv_switch_t *next)
+{
+    return (next && next->is_arrival && next->index <= self->part->leaving) ||
+           s_was_mounted (self, self->part->from);
+}
+
 static int s_find (s_search_t *self)
 {
     const dtkv_view_t *view = self->view;
@@ -516,12 +616,16 @@ static int s_find (s_search_t *self)
     const dtkv_switch_t *arrival = s_find_arrival (self);
     int code = self->ticket.start == FROM_INDEX ? s_date (self, arrival) : 0;
     if (self->ends_in_origin) {
-        return 0;
+        return code;
     }
     if (code == 0 && arrival && s_began_before (self, arrival)) {
         self->ticket.until = arrival->source_index;
         s_refer (self, self->path, arrival->peer, self->ticket);
         return 0;
+    }
+    if (self->origin) { // The whole subtree was here then, so the later parts need no earlier time.
+        self->ticket.from_ms = dtkv_moments_time_of (&self->moments, self->origin->index);
+        self->ticket.from_anchor = dtkv_moments_anchor_of (&self->moments, self->origin->index);
     }
     code = code ? code : s_find_from (self, arrival, &part->from);
     if (code != 0) {
@@ -547,6 +651,11 @@ static int s_find (s_search_t *self)
         code = s_find_by_time (self, end, &part->to);
     }
     s_collect_unmounts (self);
+    // What the heir has written since the removal must not be put below the ceiling.
+    const dtkv_event_t *end = s_next_unmount (part, view, self->path, self->ticket.removed);
+    if (part->ceiling != 0 && end && end->index == self->ticket.removed && end->index < part->to) {
+        part->to = end->index;
+    }
     // An end after the path has left is another group's index, which says nothing about later arrivals.
     const dtkv_switch_t *next =
         dtkv_switches_next (view->switches, self->path.data, self->path.bytes, part->from);
@@ -558,6 +667,13 @@ static int s_find (s_search_t *self)
     s_refer_mounts (self);
     if (arrival && arrival->index == part->from && self->ticket.from < arrival->index) {
         s_refer_enclaves (self, arrival);
+    }
+    // Without events or a referral, the answer would say that nothing changed in that time.
+    if (code == 0 && !part->refers_back && s_began_elsewhere (self, next)) {
+        return dtkv_refuse (view->why, PROTOCOL_REASON_BEFORE_MOVE,
+                            "the subtree has changed groups since then, and group %" PRIu32
+                            " cannot show where it was; compare a directory above it",
+                            view->tree->migration.group_id);
     }
     return code;
 }

@@ -19,6 +19,7 @@ typedef struct {
     dt_buffer_t unmounts;  // Owned: pointers to the events after `from` that ended mount points.
     dt_buffer_t referrals; // Owned: a run of [ path, group, ticket ].
     uint32_t referral_count;
+    bool refers_back; // Another part answers for the beginning of the whole path.
 } dtkv_diff_part_t;
 
 // Find the part that a request asks for. Returns 0, or a code and why. Call deinit in either case.
