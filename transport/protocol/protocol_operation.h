@@ -280,7 +280,7 @@ typedef enum {
     X (VERSIONS_LOG,      163, versions_log,      READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        PORT, "[ path, index ?, after ?, parts ? ]") \
     X (VERSIONS_DIFF,     164, versions_diff,     READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
-       PORT, "[ path, index, mode ?, after ?, parts ?, kind ?, least ?, most ? ]; mode 0, or 1 with an index above 0") \
+       PORT, "[ path, index, mode ?, after ?, parts ?, kind ?, least ?, most ?, early-ms ?, late-ms ? ]; mode 0, or 1 with an index above 0") \
     X (VERSIONS_FORGET,   165, versions_forget,   WRITE,  ADMIN,   NO,         VERSIONS, ONE,     GUARDED,     YES,    NONE,    \
        PORT, "[ path, index ?, after ?, parts ? ]", .labels = "path,from index,from path") \
     X (TRACK,             167, track,             WRITE,  WRITE,   NO,         TRACKS,   ONE,     NO,          YES,    SMALL,   \
