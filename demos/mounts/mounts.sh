@@ -20,10 +20,10 @@ tree mounts
 expect "read through the tree" "$(tree get sensors.hall.t1)" 21.5
 expect "read from group 102" "$(tree --group 102 get sensors.hall.t1)" 21.5
 
-say "It is still one tree to look at; the parts are not of one moment, and dtctl says so"
+say "It is still one tree to look at, and all its parts are of one moment"
 tree tree 2> "$place/note"
 cat "$place/note"
-grep -q "3 groups" "$place/note" || fail "nobody said where it came from"
+[ ! -s "$place/note" ] || fail "the groups were read one by one"
 
 say "One transaction changes two groups, or neither"
 tree txn 'put orders.4712 paid' 'put sensors.last 4712' > /dev/null
