@@ -449,6 +449,10 @@ class Worker(shell.BaseWorker):
             with on_shutdown(self.stop, lambda: self._post(pool.give_up)):
                 runner.wait_for_handlers(pool.run(launch))
 
+    def _release_then(self, callback: Callable[[], None]) -> None:
+        super()._release_then(callback)
+        self._store._runner.release_if_blocked(callback)
+
     def _next(self, count: int, timeout: Duration = FOREVER) -> List[Job]:
         loop_signals.add(self)
         self._core.is_caller_ended = self._store._runner.watch_caller()

@@ -178,6 +178,9 @@ class Runner(Process):
             items.extendleft(taken)
             raise
 
+    def release_if_blocked(self, callback: Callable[[], None]) -> None:
+        """No job can block the store's own thread, so that always does the release."""
+
     def watch_caller(self) -> Callable[[], bool]:
         """Returns a function that says whether another thread than the calling one has closed the store."""
         caller = threading.get_ident()
