@@ -524,6 +524,7 @@ STORIES = (
     "app to 5; app.a to 3; txn 'then rm -r app.a' 'rm -r app'; mark app",
     "app.a to 2; app.a.x to 3; mark app.a.x; mark app; app.a.x to 5; rm -ry app.a",
     "app.a.x to 2; app to 4; app.a to 3; rm -ry app.a; mark app.a.x",
+    "app.a to 2; app.b to 2; rm -ry app.a; mark app.a; mark app.b; mark app.a",
     "out to 2; mark out; mark app; out to 1; mark app",
 )
 

@@ -430,6 +430,17 @@ static bool s_was_mounted (const s_search_t *self, uint64_t index)
     return false;
 }
 
+// Whether a removal had taken the path from this group before an index. It has left a mark then.
+static bool s_was_removed (const s_search_t *self, uint64_t index)
+{
+    const dtkv_tree_t *tree = self->view->tree;
+    const dtkv_mount_t *mark = dtkv_mounts_above (&tree->mounts, self->path.data, self->path.bytes);
+    const dtkv_node_t *node =
+        mark && mark->group == 0 ? dtkv_tree_find (tree, mark->path, mark->path_bytes) : NULL;
+    return self->ticket.removed != 0 && node && dtkv_node_is_mount (node) &&
+           node->modify_index < index;
+}
+
 // Refuse the ticket's indexes if they are foreign, and date those that the group gave out itself.
 static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
 {
@@ -457,6 +468,9 @@ static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
             if (s_refer_to_origin (self, indexes[i], after)) {
                 continue;
             }
+            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
+        }
+        if (s_was_removed (self, indexes[i])) {
             return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
         }
         const bool is_strict = i == 0 && self->request->scan.margin_ms > 0;
