@@ -94,11 +94,15 @@ static int s_switch (dtkv_stepping_t *self, dtkv_departure_t *departure)
     const dtkv_path_t path = s_path (departure);
     const dtkv_handover_t handover = s_handover (departure);
     dtkv_feeds_handed_over (tree, &handover);
+    dt_buffer_t mounts = {0};
+    dtkv_switch_write_mounts (tree, dtkv_slice_of (&departure->path), &mounts);
     dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = departure->frozen_index,
                                                      .path = departure->path.data,
                                                      .path_bytes = path.bytes,
                                                      .group = group,
-                                                     .peer = departure->target});
+                                                     .peer = departure->target,
+                                                     .mounts = dtkv_slice_of (&mounts)});
+    dt_buffer_deinit (&mounts);
     dtkv_node_t *top = dtkv_tree_find (tree, path.data, path.bytes);
     dtkv_node_t *mount = s_new_mount (self, &path, group);
     dtkv_tree_record_begin (tree, path.data, path.bytes, top);

@@ -1,12 +1,9 @@
-// The indexes of a path rise across moves, so the parts before and after a move are joined exactly. A
-// subtree that was in another group all along has no index in common with this one, and is found by time.
+// A part is one stay of a path in a group (dtkv_stays.h). A diff begins with the present stay, and goes
+// back along the chain until it has found both of its indexes. From there it goes forward, and each part
+// follows all the keys that it has had: to the target of a move, and to the heir of a removal. A subtree
+// that was mounted at the start has a chain of its own, in which the ends of the diff are found by time.
 //
-// A diff begins at the group that has the path now. If the path has arrived since the start, that group
-// only refers back to the source. The group that had the path at the start then refers forward again.
-// Parts may overlap, which does no harm.
-//
-// A mounted directory that is removed comes back without a switch. Its group has the events of the removal,
-// and the group that had the mount point continues with higher indexes.
+// The indexes of a key rise along its chain, so parts may overlap. A link that is missing is a refusal.
 
 #include "dtkv/core/ops/dtkv_diff_part.h"
 
@@ -15,30 +12,41 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_history_moments.h"
-#include "dtkv/core/tree/dtkv_switches.h"
+#include "dtkv/core/tree/dtkv_stays.h"
 #include "dtkv/core/tree/dtkv_tie.h"
 #include "transport/protocol/msgpack_writer.h"
 
 #define NOW UINT64_MAX
 
+// Which stay a ticket asks for. Release 0.4.0 shares the first two numbers, and refuses the later ones.
 typedef enum {
-    FROM_INDEX,   // `from` is an index of the group that had the path then.
-    FROM_TIME,    // The part begins at `from_ms`.
-    FROM_ARRIVAL, // It begins when the path arrived, after the source had switched at `from`.
-    FROM_CREATION, // It begins when the path was created here to be mounted. Clients know this number.
-} s_start_t;
+    WAY_LAST = 1,    // The group's last one.
+    WAY_CREATED = 3, // It began in order to be mounted. Clients know this number.
+    WAY_BACK,        // It ended with the link.
+    WAY_ARRIVED,     // It began after the source had switched at the link.
+    WAY_INHERITED,   // It began with the removal that the group voted for at the link.
+} s_way_t;
+
+typedef enum {
+    CUT_TIME,    // It is found by its time and its anchor.
+    CUT_INDEX,   // A group gave out the index while it had the path.
+    CUT_OPEN,    // No group has claimed the index yet.
+    CUT_OFFERED, // A group with a mount point above the path has dated it, in case none does.
+} s_cut_kind_t;
+
+// One end of the whole diff.
+typedef struct {
+    uint64_t kind; // An s_cut_kind_t.
+    uint64_t index;
+    uint64_t time_ms; // 0 if it is not known.
+    dtkv_anchor_t anchor;
+} s_cut_t;
 
 typedef struct {
-    uint64_t start; // An s_start_t.
-    uint64_t from;
-    uint64_t to;                          // 0: the part ends at `to_ms`.
-    uint64_t from_ms, to_ms;              // The ends of the whole diff; 0 if they are not known.
-    dtkv_anchor_t from_anchor, to_anchor; // The same ends, for transactions.
-    uint64_t until; // On the way back: the index at which the path left this group.
+    uint64_t way;  // An s_way_t.
+    uint64_t link; // For WAY_CREATED: how much longer the path is than that of the mount point.
     uint64_t base;
-    uint64_t ceiling; // If the subtree was removed during the diff: the last order before that.
-    uint64_t removed; // The index of its removal in the group that has the path since; or 0.
+    s_cut_t from, to;
 } s_ticket_t;
 
 typedef struct {
@@ -48,8 +56,8 @@ typedef struct {
     msgpack_slice_t path;
     dtkv_moments_t moments;
     s_ticket_t ticket;
-    const dtkv_event_t *origin; // The removal at which the part begins; or NULL.
-    bool ends_in_origin;        // The diff or this group's share ends there, so the part is empty.
+    dtkv_stays_t stays;
+    dtkv_stay_t stay;
 } s_search_t;
 
 int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
@@ -73,28 +81,76 @@ dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path)
                             .pacer = view->tree->pacer};
 }
 
+static int s_refuse_lost (const s_search_t *self)
+{
+    if (self->request->scan.ticket.bytes == 0) {
+        return DTKV_COMPACTED;
+    }
+    return dtkv_refuse (self->view->why, DTKV_COMPACTED,
+                        "the history of group %" PRIu32 " does not reach back that far",
+                        self->view->tree->migration.group_id);
+}
+
+static int s_refuse_uncertain (const s_search_t *self)
+{
+    return dtkv_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
+                        "the clocks cannot show whether a write in group %" PRIu32
+                        " came before or after that index",
+                        self->view->tree->migration.group_id);
+}
+
+// --- tickets -------------------------------------------------------------------------------------
+
 // The fields of a ticket, in the order of its encoding.
 #define TICKET_NUMBERS(ticket)                                                                     \
     {                                                                                              \
-        &(ticket)->start, &(ticket)->from, &(ticket)->to, &(ticket)->from_ms, &(ticket)->to_ms,    \
-            &(ticket)->until, &(ticket)->base, &(ticket)->ceiling, &(ticket)->removed,             \
-            &(ticket)->from_anchor.group, &(ticket)->from_anchor.index,                            \
-            &(ticket)->to_anchor.group, &(ticket)->to_anchor.index                                 \
+        &(ticket)->way, &(ticket)->from.index, &(ticket)->to.index, &(ticket)->from.time_ms,       \
+            &(ticket)->to.time_ms, &(ticket)->link, &(ticket)->base, &(ticket)->from.kind,         \
+            &(ticket)->to.kind, &(ticket)->from.anchor.group, &(ticket)->from.anchor.index,        \
+            &(ticket)->to.anchor.group, &(ticket)->to.anchor.index                                 \
     }
 
-static bool s_read_ticket (s_ticket_t *ticket, const dtkv_scan_request_t *scan)
+static int s_read_ticket (s_search_t *self)
 {
+    const dtkv_scan_request_t *scan = &self->request->scan;
+    s_ticket_t *ticket = &self->ticket;
     if (scan->ticket.bytes == 0) {
-        *ticket = (s_ticket_t){FROM_INDEX, scan->index, scan->to_index,
-                               .to_ms = scan->to_index ? 0 : NOW};
-        return true;
+        *ticket =
+            (s_ticket_t){WAY_LAST, .from = {CUT_OPEN, .index = scan->index}, .to.time_ms = NOW};
+        if (scan->to_index != 0) {
+            ticket->to = (s_cut_t){CUT_OPEN, .index = scan->to_index};
+        }
+        return 0;
     }
     msgpack_cursor_t cursor = dtkv_cursor_of (scan->ticket.data, scan->ticket.bytes);
     uint64_t *const numbers[] = TICKET_NUMBERS (ticket);
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
-    return msgpack_cursor_finished (&cursor) && ticket->start <= FROM_CREATION;
+    if (!msgpack_cursor_finished (&cursor) || ticket->way > WAY_INHERITED) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    const bool is_shared = (ticket->way == WAY_LAST || ticket->way == WAY_CREATED) &&
+                           ticket->from.kind == CUT_TIME && ticket->to.kind == CUT_TIME;
+    return is_shared || ticket->way >= WAY_BACK
+               ? 0
+               : dtkv_refuse (
+                     self->view->why, PROTOCOL_REASON_BEFORE_MOVE,
+                     "the subtree has changed groups since then, and one of them is led by "
+                     "an older node; finish the upgrade first");
+}
+
+static s_cut_t s_by_time (s_cut_t cut)
+{
+    return (s_cut_t){CUT_TIME, .time_ms = cut.time_ms, .anchor = cut.anchor};
+}
+
+static s_ticket_t s_ticket_to (const s_search_t *self, s_way_t way, uint64_t link)
+{
+    const s_ticket_t *own = &self->ticket;
+    return way < WAY_BACK
+               ? (s_ticket_t){way, link, own->base, s_by_time (own->from), s_by_time (own->to)}
+               : (s_ticket_t){way, link, own->base, own->from, own->to};
 }
 
 static bool s_is_below (msgpack_slice_t path, msgpack_slice_t top)
@@ -108,9 +164,6 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
 {
     const msgpack_slice_t after = self->request->after;
     dt_buffer_t *out = &self->part->referrals;
-    if (path.bytes == self->path.bytes && ticket.start != FROM_ARRIVAL) {
-        self->part->refers_back = true;
-    }
     if (out->bytes > self->request->bytes_max ||
         (dtkv_path_compare (path.data, path.bytes, after.data, after.bytes) < 0 &&
          !s_is_below (after, path))) {
@@ -129,192 +182,177 @@ static void s_refer (const s_search_t *self, msgpack_slice_t path, uint32_t grou
     self->part->referral_count++;
 }
 
-// A ticket for a subtree below the path, which ends at the same time as this part.
-static s_ticket_t s_below (const s_search_t *self, s_start_t start)
+// --- the stay ------------------------------------------------------------------------------------
+
+static bool s_is_kind (const dtkv_turn_t *turn, dtkv_turn_kind_t kind)
 {
-    const s_ticket_t *own = &self->ticket;
-    return (s_ticket_t){start,
-                        .from_ms = own->from_ms,
-                        .to_ms = own->to_ms,
-                        .from_anchor = own->from_anchor,
-                        .to_anchor = own->to_anchor,
-                        .base = own->base,
-                        .ceiling = own->ceiling,
-                        .removed = own->removed};
+    return turn && turn->kind == kind;
 }
 
-// --- removed mount points ------------------------------------------------------------------------
-
-static void s_collect_unmounts (const s_search_t *self)
+// The mount point or mark that redirects the path now; or NULL.
+static const dtkv_mount_t *s_redirection (const s_search_t *self)
 {
-    dt_assert (self->part->unmounts.bytes == 0); // s_next_unmount relies on their order.
-    const dtkv_history_t *history = self->view->history;
-    for (uint64_t i = dtkv_history_find (history, self->part->from);
-         i < history->next && dtkv_history_at (history, i)->index <= history->unmounted_index;
-         i++) {
-        const dtkv_event_t *event = dtkv_history_at (history, i);
-        const msgpack_slice_t path = dtkv_event_path (event);
-        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (dtkv_event_unmounted_group (event) &&
-            (s_is_below (path, self->path) || s_is_below (self->path, path))) {
-            dt_buffer_append (&self->part->unmounts, &event, sizeof (const dtkv_event_t *));
-        }
+    return dtkv_mounts_above (&self->view->tree->mounts, self->path.data, self->path.bytes);
+}
+
+static bool s_is_asked_for (const s_search_t *self, const dtkv_turn_t *turn)
+{
+    switch (self->ticket.way) {
+    case WAY_ARRIVED:
+        return turn->kind == DTKV_TURN_ARRIVED && turn->peer_link == self->ticket.link;
+    case WAY_INHERITED:
+        return turn->kind == DTKV_TURN_INHERITED && turn->link == self->ticket.link;
+    case WAY_BACK:
+        return dtkv_turn_is_loss (turn) && turn->link == self->ticket.link;
+    default:
+        return dtkv_turn_is_loss (turn) && s_redirection (self);
     }
 }
 
-// The first of those events that is at or above a path, from an index on; or NULL.
-static const dtkv_event_t *s_next_unmount (const dtkv_diff_part_t *part, const dtkv_view_t *view,
-                                           msgpack_slice_t path, uint64_t index)
-{
-    const dtkv_event_t *const *events = (const dtkv_event_t *const *) part->unmounts.data;
-    for (size_t i = 0; i < part->unmounts.bytes / sizeof (const dtkv_event_t *); i++) {
-        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
-        if (events[i]->index >= index && s_is_below (path, dtkv_event_path (events[i]))) {
-            return events[i];
-        }
-    }
-    return NULL;
-}
-
-// Unlike an unmount, a removal is a transaction with the mounted group.
-static bool s_is_removal (const s_search_t *self, const dtkv_event_t *unmount)
-{
-    return unmount && dtkv_history_tie_of (self->view->history, unmount->index).bytes > 0;
-}
-
-// Whether there is a mount point, or the mark of a subtree that has gone, at or above a path after an event.
-static bool s_leads_away (const dtkv_event_t *event, msgpack_slice_t path)
-{
-    return s_is_below (path, dtkv_event_path (event)) && event->after_bytes > 0 &&
-           dtkv_image_flags (dtkv_event_after (event), event->after_bytes) & DTKV_NODE_MOUNT;
-}
-
-// Whether a removal has given the path to this group. A group that lost its own directory in the same write
-// has not raised its index above the mounted group's, so that index means nothing there.
-static bool s_is_heir (const s_search_t *self, const dtkv_event_t *removal)
+static int s_find_creation (s_search_t *self)
 {
     const dtkv_history_t *history = self->view->history;
-    const uint64_t first = dtkv_history_find (history, removal->index - 1);
-    for (uint64_t i = dtkv_history_find (history, removal->index); i > first; i--) {
+    for (uint64_t position = history->next; position > history->first; position--) {
+        const dtkv_event_t *event = dtkv_history_at (history, position - 1);
         raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (s_leads_away (dtkv_history_at (history, i - 1), dtkv_event_path (removal))) {
-            return false;
+        if (event->before_bytes == 0 && event->path_bytes + self->ticket.link == self->path.bytes &&
+            s_is_below (self->path, dtkv_event_path (event)) && !dtkv_event_is_of_mount (event)) {
+            self->stay.end = dtkv_stays_at (&self->stays, event->index).end;
+            self->ticket.from = (s_cut_t){CUT_INDEX, .index = event->index - 1};
+            return 0;
         }
     }
-    return true;
+    return s_refuse_lost (self);
 }
 
-// The index in a group's own log at which it agreed to a removal; or `otherwise` if it had no share in it.
-static uint64_t s_find_vote (const s_search_t *self, const dtkv_event_t *removal, uint32_t group,
-                             uint64_t otherwise)
+// Whether the group has yet to carry out the transaction that it voted for at the link.
+static bool s_is_to_commit (const s_search_t *self)
 {
-    const msgpack_slice_t tie = dtkv_history_tie_of (self->view->history, removal->index);
-    msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
-    for (dtkv_tie_member_t member; dtkv_tie_next (&cursor, &member);) {
-        if (member.group == group) {
-            return member.ticket;
+    const dtkv_hold_t *hold;
+    for (size_t at = 0; (hold = dtkv_holds_at (&self->view->tree->holds, at)); at++) {
+        if (hold->ticket == self->ticket.link) {
+            return hold->state != DTKV_HOLD_DECIDED;
         }
     }
-    return otherwise;
+    return false;
 }
 
-// Refer to a group that was mounted at an index. If the subtree has been removed since, it ends there.
-static void s_refer_mounted (const s_search_t *self, msgpack_slice_t path, uint32_t group,
-                             uint64_t index, s_ticket_t ticket)
-{
-    const dtkv_event_t *end = s_next_unmount (self->part, self->view, path, index);
-    if (s_is_removal (self, end)) {
-        // Referrals can lead back here. They would never end if each round lowered the ceiling.
-        const bool is_known = ticket.ceiling != 0 && end->index >= ticket.removed;
-        const bool ends_here = !is_known && s_is_heir (self, end);
-        ticket.removed = ends_here ? end->index : ticket.removed;
-        // The group may have got the path again since, or a directory above it.
-        ticket.until =
-            ticket.start == FROM_TIME ? s_find_vote (self, end, group, ticket.removed) : 0;
-        if (ends_here && end->index <= self->part->to) {
-            ticket.to = 0;
-            ticket.to_ms = NOW;
-            ticket.ceiling = dtkv_diff_part_order (self->part, end) - 1;
-        }
-    }
-    s_refer (self, path, group, ticket);
-}
-
-// An index that this group has skipped may be one of a group whose directory has been removed since. That
-// group judges it. False if there is no such group, or if the ticket has come back from it. The search
-// for the removal begins behind `after`.
-static bool s_refer_to_origin (s_search_t *self, uint64_t index, uint64_t after)
+// Returns 0 or a refusal. The stay has no beginning if the group was asked as an heir, and is none.
+static int s_find_stay (s_search_t *self)
 {
     const s_ticket_t *ticket = &self->ticket;
-    const dtkv_event_t *end = dtkv_history_next_unmount (self->view->history, self->path, after);
-    while (end && end->index <= index && s_is_heir (self, end)) {
-        end = dtkv_history_next_unmount (self->view->history, self->path, end->index);
+    const dtkv_tree_t *tree = self->view->tree;
+    if (ticket->way == WAY_CREATED) {
+        return s_find_creation (self);
     }
-    if (!s_is_removal (self, end) ||
-        (ticket->until != 0 && ticket->until <= end->index &&
-         (s_is_heir (self, end) ||
-          ticket->until != s_find_vote (self, end, self->moments.group, 0)))) {
-        return false;
-    }
-    dt_assert (!self->origin);
-    s_ticket_t earlier = *ticket;
-    const bool is_heir = s_is_heir (self, end);
-    if (!is_heir && ticket->removed == 0) {
-        return false;
-    }
-    earlier.removed = is_heir ? end->index : ticket->removed;
-    earlier.until = s_find_vote (self, end, dtkv_event_unmounted_group (end), earlier.removed);
-    self->ends_in_origin = !is_heir || (ticket->to != 0 && ticket->to < end->index);
-    if (!self->ends_in_origin) {
-        earlier.to = 0;
-        earlier.to_ms = NOW;
-        earlier.ceiling = dtkv_diff_part_order (self->part, end) - 1;
-    }
-    s_refer (self, self->path, dtkv_event_unmounted_group (end), earlier);
-    self->origin = end;
-    self->ticket.from = end->index - 1;
-    return true;
-}
-
-// The first entry of the part after which this group no longer had the path; or else NOW.
-static uint64_t s_find_leaving (const s_search_t *self)
-{
-    const dtkv_history_t *history = self->view->history;
-    for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
-        const dtkv_event_t *event = dtkv_history_at (history, i);
-        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (s_leads_away (event, self->path)) {
-            return event->index;
+    for (size_t i = self->stays.count; i-- > 0;) {
+        const dtkv_turn_t *turn = &self->stays.turns[i];
+        if (s_is_asked_for (self, turn)) {
+            self->stay = dtkv_stays_at (&self->stays, turn->index - dtkv_turn_is_loss (turn));
+            return 0;
         }
     }
-    return NOW;
+    // The other group may have switched or committed just now.
+    const bool is_arriving = tree->migration.arrival.attempt != 0 && s_redirection (self) &&
+                             s_is_below (self->path, dtkv_slice_of (&tree->hidden.path));
+    if (ticket->way == WAY_LAST) {
+        self->stay = dtkv_stays_at (&self->stays, NOW);
+        return is_arriving ? DTKV_BUSY : 0;
+    }
+    if (ticket->way == WAY_ARRIVED) {
+        return is_arriving ? DTKV_BUSY : s_refuse_lost (self);
+    }
+    if (s_is_to_commit (self)) {
+        return DTKV_BUSY;
+    }
+    const bool is_whole = self->view->history->bytes_max &&
+                          ticket->link > dtkv_history_complete_after (self->view->history);
+    return ticket->way == WAY_INHERITED && is_whole ? 0 : s_refuse_lost (self);
 }
 
 // --- the ends of the part ------------------------------------------------------------------------
 
-static int s_refuse_lost (const s_search_t *self)
+// Note the time of an index of this group. False if a transaction may be on either side of it.
+static bool s_date (const s_search_t *self, s_cut_t *cut)
 {
-    return dtkv_refuse (self->view->why, DTKV_COMPACTED,
-                        "the history of group %" PRIu32 " does not reach back that far",
-                        self->view->tree->migration.group_id);
+    const bool is_strict = cut == &self->ticket.from && self->request->scan.margin_ms > 0;
+    const bool is_certain = !dtkv_moments_straddle (&self->moments, cut->index, is_strict);
+    cut->time_ms = is_certain ? dtkv_moments_time_of (&self->moments, cut->index) : 0;
+    cut->anchor = dtkv_moments_anchor_of (&self->moments, cut->index);
+    return is_certain;
 }
 
-static int s_refuse_uncertain (const s_search_t *self)
+// A removed directory has no index of its own for the state before the removal. So the indexes of the
+// groups that had a mount point above it count too.
+static void s_offer (const s_search_t *self, s_cut_t *cut, const dtkv_turn_t *removal)
 {
-    return dtkv_refuse (self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
-                        "the clocks cannot show whether a write in group %" PRIu32
-                        " came before or after that index",
-                        self->view->tree->migration.group_id);
+    const dtkv_switches_t *switches = self->view->switches;
+    const dtkv_switch_t *arrival =
+        dtkv_switches_last_arrival (switches, self->path.data, self->path.bytes, removal->index);
+    if (cut->kind == CUT_OPEN && cut->index < removal->index &&
+        cut->index >=
+            dtkv_most (dtkv_history_oldest (self->view->history), arrival ? arrival->index : 0) &&
+        !dtkv_switches_is_foreign (switches, NULL, cut->index)) {
+        cut->kind = CUT_OFFERED;
+        (void) s_date (self, cut);
+    }
 }
 
-static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_t *index)
+// Claim an index if it is from this stay. One that is lower is left to the earlier stays.
+static int s_claim (const s_search_t *self, s_cut_t *cut)
 {
-    if (moment.time_ms == 0) {
+    const dtkv_turn_t *begin = self->stay.begin, *end = self->stay.end;
+    const dtkv_switch_t *arrival = s_is_kind (begin, DTKV_TURN_ARRIVED) ? begin->moved : NULL;
+    if (cut->kind < CUT_OPEN ||
+        (begin && cut->index < (arrival ? arrival->frozen_index : begin->index))) {
+        return 0;
+    }
+    const uint64_t index = dtkv_most (cut->index, begin ? begin->index : 0);
+    const bool is_foreign = (end && index > end->index) ||
+                            dtkv_switches_is_foreign (self->view->switches, arrival, cut->index);
+    if (is_foreign || index < dtkv_history_oldest (self->view->history)) {
+        if (cut->kind == CUT_OFFERED) {
+            *cut = s_by_time (*cut);
+            return 0;
+        }
+        return is_foreign ? dtkv_refuse_foreign_index (self->view->why, cut->index)
+                          : s_refuse_lost (self);
+    }
+    *cut = (s_cut_t){CUT_INDEX, .index = index};
+    if (!s_date (self, cut)) {
+        return s_refuse_uncertain (self);
+    }
+    if (end && index < end->index) { // The path did not change between a vote and its commit.
+        cut->index = dtkv_least (index, end->link);
+    } else if (end && end->kind == DTKV_TURN_REMOVED) { // The heir has its share at another index.
+        *cut = s_by_time (*cut);
+    }
+    return 0;
+}
+
+// Find a cut in this group's log, but not behind the stay. `since` is the lowest index that matters, or NOW.
+static int s_locate (const s_search_t *self, const s_cut_t *cut, uint64_t since, uint64_t *index)
+{
+    const dtkv_turn_t *end = self->stay.end;
+    *index = end ? end->index : self->view->applied_index;
+    if (cut->kind == CUT_INDEX) {
+        *index = end && cut->index > end->link ? end->index : cut->index;
+        return 0;
+    }
+    if (cut->time_ms == NOW) {
+        return 0;
+    }
+    if (cut->time_ms == 0) {
         return dtkv_refuse (
             self->view->why, PROTOCOL_REASON_FOREIGN_INDEX,
             "the history no longer shows the time of that index, or the clock has been set back");
     }
-    moment.margin_ms = self->request->scan.margin_ms;
+    const dtkv_moment_t moment = {cut->time_ms,
+                                  cut->anchor,
+                                  self->request->scan.margin_ms,
+                                  .is_bounded = since != NOW,
+                                  .since = since != NOW ? since : 0,
+                                  .until = *index};
     switch (dtkv_moments_find (&self->moments, moment, index)) {
     case DTKV_MOMENT_LOST:
         return s_refuse_lost (self);
@@ -325,371 +363,230 @@ static int s_find_by_time (const s_search_t *self, dtkv_moment_t moment, uint64_
     }
 }
 
-// No arrival after this index matters for the start. One that follows a departure may have brought only a
-// directory above the path, and its source knows nothing of the time before.
-static uint64_t s_find_stay_end (const s_search_t *self)
-{
-    const dtkv_switches_t *switches = self->view->switches;
-    const s_ticket_t *ticket = &self->ticket;
-    const uint64_t until = ticket->until ? ticket->until : NOW;
-    for (uint32_t i = 0; ticket->start == FROM_TIME && i < switches->count; i++) {
-        const dtkv_switch_t *moved = &switches->items[i];
-        const dtkv_moment_t moment = {moved->wall_ms, .margin_ms = self->request->scan.margin_ms};
-        if (!moved->is_arrival && moved->index < until &&
-            dtkv_moment_follows (moment, ticket->from_ms) &&
-            dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
-            return moved->index;
-        }
-    }
-    return until;
-}
-
-// The arrival that the ticket is about, or else the last one of the path; or NULL.
-static const dtkv_switch_t *s_find_arrival (const s_search_t *self)
-{
-    const dtkv_switches_t *switches = self->view->switches;
-    const s_ticket_t *ticket = &self->ticket;
-    if (ticket->start != FROM_ARRIVAL) {
-        return dtkv_switches_last_arrival (switches, self->path.data, self->path.bytes,
-                                           s_find_stay_end (self));
-    }
-    for (uint32_t i = 0; i < switches->count; i++) {
-        const dtkv_switch_t *moved = &switches->items[i];
-        if (moved->is_arrival && moved->source_index == ticket->from &&
-            s_is_below (self->path, (msgpack_slice_t){moved->path, moved->path_bytes})) {
-            return moved;
-        }
-    }
-    return NULL;
-}
-
-static bool s_began_before (const s_search_t *self, const dtkv_switch_t *arrival)
-{
-    const s_ticket_t *ticket = &self->ticket;
-    const dtkv_moment_t moment = {ticket->from_ms, .margin_ms = self->request->scan.margin_ms};
-    return ticket->start == FROM_INDEX
-               ? ticket->from < arrival->frozen_index
-               : ticket->start == FROM_TIME && !dtkv_moment_follows (moment, arrival->wall_ms);
-}
-
-static int s_find_creation (const s_search_t *self, uint64_t *from)
-{
-    const dtkv_history_t *history = self->view->history;
-    for (uint64_t position = history->next; position > history->first; position--) {
-        const dtkv_event_t *event = dtkv_history_at (history, position - 1);
-        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (event->before_bytes == 0 && event->path_bytes == self->path.bytes &&
-            s_is_below (dtkv_event_path (event), self->path) && !dtkv_event_is_of_mount (event)) {
-            *from = event->index - 1;
-            return 0;
-        }
-    }
-    return s_refuse_lost (self);
-}
-
-static int s_find_from (const s_search_t *self, const dtkv_switch_t *arrival, uint64_t *from)
-{
-    const s_ticket_t *ticket = &self->ticket;
-    const dtkv_tree_t *tree = self->view->tree;
-    const msgpack_slice_t hidden = {tree->hidden.path.data, tree->hidden.path.bytes};
-    switch (ticket->start) {
-    case FROM_TIME:
-        // The part must include the departure, which refers forward again.
-        return s_find_by_time (self,
-                               (dtkv_moment_t){ticket->from_ms, ticket->from_anchor,
-                                               .until = ticket->until ? ticket->until - 1 : 0},
-                               from);
-    case FROM_CREATION:
-        return s_find_creation (self, from);
-    case FROM_ARRIVAL:
-        if (!arrival) { // The source may have switched just now.
-            return tree->migration.arrival.attempt != 0 && s_is_below (self->path, hidden)
-                       ? DTKV_BUSY
-                       : s_refuse_lost (self);
-        }
-        *from = arrival->index;
-        return 0;
-    default:
-        dt_assert (ticket->start == FROM_INDEX);
-        *from = arrival && ticket->from < arrival->index ? arrival->index : ticket->from;
-        return 0;
-    }
-}
-
-// Whether the path was behind a mount point at an index. It then did not come along with an arrival there.
-static bool s_was_mounted (const s_search_t *self, uint64_t index)
-{
-    const dtkv_history_t *history = self->view->history;
-    for (uint64_t i = dtkv_history_find (history, index); i < history->next; i++) {
-        const dtkv_event_t *event = dtkv_history_at (history, i);
-        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
-        if (dtkv_event_is_of_mount (event) && s_is_below (self->path, dtkv_event_path (event))) {
-            return dtkv_image_group (dtkv_event_before (event), event->before_bytes) != 0;
-        }
-    }
-    return false;
-}
-
-// Whether a removal had taken the path from this group before an index. It has left a mark then.
-static bool s_was_removed (const s_search_t *self, uint64_t index)
-{
-    const dtkv_tree_t *tree = self->view->tree;
-    const dtkv_mount_t *mark = dtkv_mounts_above (&tree->mounts, self->path.data, self->path.bytes);
-    const dtkv_node_t *node =
-        mark && mark->group == 0 ? dtkv_tree_find (tree, mark->path, mark->path_bytes) : NULL;
-    return self->ticket.removed != 0 && node && dtkv_node_is_mount (node) &&
-           node->modify_index < index;
-}
-
-// Refuse the ticket's indexes if they are foreign, and date those that the group gave out itself.
-static int s_date (s_search_t *self, const dtkv_switch_t *arrival)
-{
-    s_ticket_t *ticket = &self->ticket;
-    const uint64_t indexes[] = {ticket->from, ticket->to};
-    uint64_t *const times[] = {&ticket->from_ms, &ticket->to_ms};
-    dtkv_anchor_t *const anchors[] = {&ticket->from_anchor, &ticket->to_anchor};
-    bool ends_elsewhere = false;
-    for (size_t i = 2; i-- > 0 && !self->origin;) {
-        if (*times[i] != 0) {
-            continue;
-        }
-        const bool is_earlier = arrival && indexes[i] < arrival->index;
-        if ((is_earlier && s_was_mounted (self, arrival->index) &&
-             s_refer_to_origin (self, indexes[i], arrival->index)) ||
-            (is_earlier && indexes[i] < arrival->frozen_index)) {
-            continue;
-        }
-        const bool is_ahead = ticket->removed != 0 && (indexes[i] > self->view->applied_index ||
-                                                       (i == 0 && ticket->from > ticket->until));
-        if (is_ahead || dtkv_switches_is_foreign (self->view->switches, arrival, indexes[i])) {
-            // Only an heir's removal has a higher index than all of the mounted group's.
-            const uint64_t after =
-                arrival && !is_earlier && ticket->removed != 0 ? arrival->index : indexes[i];
-            if (s_refer_to_origin (self, indexes[i], after)) {
-                continue;
-            }
-            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
-        }
-        if (s_was_removed (self, indexes[i])) {
-            return dtkv_refuse_foreign_index (self->view->why, indexes[i]);
-        }
-        const bool is_strict = i == 0 && self->request->scan.margin_ms > 0;
-        if (dtkv_moments_straddle (&self->moments, indexes[i], is_strict)) {
-            return s_refuse_uncertain (self);
-        }
-        *times[i] =
-            is_earlier ? arrival->wall_ms : dtkv_moments_time_of (&self->moments, indexes[i]);
-        *anchors[i] = dtkv_moments_anchor_of (&self->moments, indexes[i]);
-        if (i == 1) {
-            ends_elsewhere = s_was_mounted (self, is_earlier ? arrival->index : ticket->to);
-        }
-    }
-    // The group that had the path at the end cannot compare that index with its own, so it needs the times.
-    if (ends_elsewhere && ticket->from_ms == 0) {
-        return dtkv_refuse_foreign_index (self->view->why, ticket->to);
-    }
-    ticket->to = ends_elsewhere ? 0 : ticket->to;
-    return 0;
-}
-
 // --- the other parts -----------------------------------------------------------------------------
 
-static void s_refer_departures (const s_search_t *self)
+// Refer to the stay before a turn.
+static void s_refer_back (s_search_t *self, const dtkv_turn_t *turn)
 {
-    const dtkv_switches_t *switches = self->view->switches;
-    uint64_t left = 0; // A directory that leaves after the path does not take it along.
-    for (uint32_t i = 0; i < switches->count; i++) {
-        const dtkv_switch_t *moved = &switches->items[i];
-        if (moved->index <= self->part->from ||
-            (self->part->ceiling != 0 && moved->index > self->part->to)) {
-            continue;
+    s_cut_t *from = &self->ticket.from, *to = &self->ticket.to;
+    const dtkv_turn_t *own = dtkv_turn_is_loss (turn) && turn != self->stay.end ? turn : NULL;
+    if (!own && !turn->moved) {
+        s_offer (self, from, turn);
+        s_offer (self, to, turn);
+        // A group that got the path by a mount does not know where it was before.
+        const dtkv_turn_t *mount = dtkv_stays_at (&self->stays, turn->index - 1).begin;
+        if (s_is_kind (mount, DTKV_TURN_MOUNTED) && from->kind != CUT_OPEN &&
+            (from->anchor.group == self->moments.group
+                 ? from->anchor.index < mount->index
+                 : from->time_ms < dtkv_event_time_ms (mount->event))) {
+            own = mount;
         }
-        s_ticket_t ticket = s_below (self, FROM_ARRIVAL);
-        ticket.from = moved->index;
-        if (dtkv_switch_covers (moved, self->path.data, self->path.bytes)) {
-            const dtkv_event_t *back = s_next_unmount (self->part, self->view, self->path, left);
-            const bool takes_path = left == 0 || (back && back->index < moved->index);
-            // Otherwise it takes the mount point, and a removal may give the path to its group. That has
-            // not happened if the way back has led to an earlier departure.
-            const bool may_inherit = self->ticket.until == 0 || self->ticket.until >= moved->index;
-            ticket.to = takes_path ? self->ticket.to : 0;
-            if (!moved->is_arrival && (takes_path || may_inherit)) {
-                s_refer_mounted (self, self->path, moved->peer, moved->index, ticket);
-            }
-            left = moved->is_arrival ? 0 : moved->index;
-        } else if (!moved->is_arrival &&
-                   dtkv_switch_is_below (moved, self->path.data, self->path.bytes)) {
-            // A part that is empty may still have taken mount points along.
-            ticket.to = moved->index > self->part->to ? moved->index : 0;
-            s_refer_mounted (self, (msgpack_slice_t){moved->path, moved->path_bytes}, moved->peer,
-                             moved->index, ticket);
+    }
+    if (own) { // A mount does not keep the indexes rising.
+        *to = to->kind == CUT_INDEX ? s_by_time (*to) : *to;
+        *from = from->kind == CUT_INDEX ? s_by_time (*from) : *from;
+    }
+    const uint32_t group = own ? self->moments.group : turn->peer;
+    s_refer (self, self->path, turn->kind == DTKV_TURN_UNMOUNTED ? 0 : group,
+             s_ticket_to (self, WAY_BACK, own ? own->link : turn->peer_link));
+}
+
+// Refer to the group that a plain `mount` has given a path. Its orders cannot be compared after a move.
+static void s_refer_created (const s_search_t *self, msgpack_slice_t path,
+                             const dtkv_event_t *mount)
+{
+    s_ticket_t ticket = s_ticket_to (self, WAY_CREATED, path.bytes - mount->path_bytes);
+    ticket.base += mount->index;
+    const bool has_moved =
+        dtkv_switches_next (self->view->switches, path.data, path.bytes, mount->index);
+    s_refer (self, path,
+             has_moved ? 0 : dtkv_image_group (dtkv_event_after (mount), mount->after_bytes),
+             ticket);
+}
+
+// The heir is one of the groups that have changed a directory above the path in the same transaction.
+static void s_refer_heirs (const s_search_t *self)
+{
+    const msgpack_slice_t tie = dtkv_history_tie_of (self->view->history, self->stay.end->index);
+    msgpack_cursor_t members = dtkv_cursor_of (tie.data, tie.bytes);
+    for (dtkv_tie_member_t member; dtkv_tie_next (&members, &member);) {
+        msgpack_cursor_t paths = dtkv_cursor_of (member.paths.data, member.paths.bytes);
+        bool is_above = false;
+        while (!is_above && paths.rc == 0 && msgpack_cursor_left (&paths) > 0) {
+            is_above = s_is_below (self->path, msgpack_cursor_bytes (&paths));
+        }
+        if (is_above && member.group != self->moments.group) {
+            s_refer (self, self->path, member.group,
+                     s_ticket_to (self, WAY_INHERITED, member.ticket));
         }
     }
 }
 
-// The mount points that led to an enclave have vanished when its directory arrived around it.
-static void s_refer_enclaves (const s_search_t *self, const dtkv_switch_t *arrival)
+// Whether keys that left at an index may have changed elsewhere during the diff. Only writes are placed
+// in time with certainty, so an end that was found by time rules nothing out.
+static bool s_may_go_on (const s_search_t *self, uint64_t index)
 {
-    s_ticket_t ticket = s_below (self, FROM_TIME);
-    ticket.until = arrival->index; // It may have left and come again since.
-    msgpack_cursor_t cursor = dtkv_cursor_of (arrival->enclaves.data, arrival->enclaves.bytes);
-    while (arrival->enclaves.bytes > 0 && msgpack_cursor_left (&cursor) > 0) {
-        const msgpack_slice_t enclave = msgpack_cursor_bytes (&cursor);
-        const bool is_inside = s_is_below (enclave, self->path);
-        if (is_inside || s_is_below (self->path, enclave)) {
-            s_refer (self, is_inside ? enclave : self->path, self->view->tree->migration.group_id,
-                     ticket);
-        }
+    return index <= self->part->to || self->ticket.to.kind == CUT_TIME;
+}
+
+static void s_refer_forward (const s_search_t *self, const dtkv_turn_t *end)
+{
+    if (!s_may_go_on (self, end->index)) {
+        return;
+    }
+    if (end->kind == DTKV_TURN_DEPARTED) {
+        s_refer (self, self->path, end->peer, s_ticket_to (self, WAY_ARRIVED, end->link));
+    } else if (end->kind == DTKV_TURN_REMOVED) {
+        s_refer_heirs (self);
+    } else if (end->kind != DTKV_TURN_MOUNTED || end->index <= self->part->from) {
+        s_refer (self, self->path, 0, self->ticket);
+    } else if (end->index <= self->part->to) {
+        s_refer_created (self, self->path, end->event);
     }
 }
 
-// Whether a mount point may have been there when the diff began.
-static bool s_is_old (const s_search_t *self, msgpack_slice_t path, uint64_t modify_index)
+// Refer to a subtree if it was mounted at the index `start`.
+static void s_refer_mounted (const s_search_t *self, dtkv_switch_mount_t mount, uint64_t start)
 {
-    if (modify_index <= self->part->from) {
-        return true;
-    }
-    const dtkv_switch_t *next =
-        dtkv_switches_next (self->view->switches, path.data, path.bytes, modify_index);
-    return next && next->is_arrival && next->path_bytes < path.bytes; // It came with its directory.
-}
-
-// `path` is that of the event, or that of the part if the event is above it.
-static void s_refer_for_event (const s_search_t *self, const dtkv_event_t *event,
-                               msgpack_slice_t path)
-{
-    const uint32_t before = dtkv_image_group (dtkv_event_before (event), event->before_bytes);
-    const uint32_t after = dtkv_image_group (dtkv_event_after (event), event->after_bytes);
-    if (before &&
-        s_is_old (self, dtkv_event_path (event),
-                  dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes))) {
-        s_refer_mounted (self, path, before, event->index, s_below (self, FROM_TIME));
-        if (after) { // A mount point is changed a little later than its subtree moves on.
-            s_refer_mounted (self, path, after, event->index, s_below (self, FROM_TIME));
-        }
-    }
-    const bool mounts = after && event->before_bytes == 0;
-    const bool unmounts = before && event->after_bytes == 0 && !s_is_removal (self, event);
-    if ((mounts || unmounts) && event->index <= self->part->to) {
-        // Unlike a move, these do not keep the indexes of the path rising.
-        s_ticket_t ticket = s_below (self, FROM_CREATION);
-        ticket.base += event->index;
-        const bool has_moved =
-            dtkv_switches_next (self->view->switches, path.data, path.bytes, event->index);
-        s_refer_mounted (self, path, has_moved ? 0 : after, event->index, ticket);
+    raft_pacer_charge (self->moments.pacer, DTKV_COST_ITEM_NS);
+    if (mount.group != 0 && mount.modify_index <= start && s_is_below (mount.path, self->path)) {
+        s_refer (self, mount.path, mount.group, s_ticket_to (self, WAY_LAST, 0));
     }
 }
 
-static void s_refer_mounts (const s_search_t *self)
+// A mount point that was there at the start has changed since, has left in a directory, or is still there.
+// The next three functions take these cases in turn. `start` is 0 if an earlier part has done so.
+static void s_refer_for_events (const s_search_t *self, uint64_t start, uint64_t after,
+                                uint64_t last)
 {
     const dtkv_history_t *history = self->view->history;
-    const dtkv_tree_t *tree = self->view->tree;
-    const dt_ranked_t *mounts = &tree->mounts.items;
-    for (uint64_t i = dtkv_history_find (history, self->part->from); i < history->next; i++) {
-        const dtkv_event_t *event = dtkv_history_at (history, i);
-        raft_pacer_charge (tree->pacer, DTKV_COST_VISIT_NS);
-        const msgpack_slice_t path = dtkv_event_path (event);
-        const bool is_inside = s_is_below (path, self->path);
-        if (!(is_inside || s_is_below (self->path, path)) || !dtkv_event_is_of_mount (event) ||
-            event == self->origin) {
+    size_t at = 0;
+    for (const dtkv_event_t *event; (event = dtkv_history_next_of_mount (history, &at));) {
+        dtkv_switch_mount_t mount = {
+            dtkv_event_path (event),
+            .group = dtkv_image_group (dtkv_event_before (event), event->before_bytes)};
+        raft_pacer_charge (self->moments.pacer, DTKV_COST_VISIT_NS);
+        if (event->index <= after || event->index > last || mount.path.bytes == self->path.bytes ||
+            !s_is_below (mount.path, self->path)) {
             continue;
         }
-        if (is_inside || (event->before_bytes > 0 && !self->part->refers_back) ||
-            s_next_unmount (self->part, self->view, path, event->index)) {
-            s_refer_for_event (self, event, is_inside ? path : self->path);
+        if (mount.group != 0) {
+            mount.modify_index =
+                dtkv_image_modify_index (dtkv_event_before (event), event->before_bytes);
+            s_refer_mounted (self, mount, start);
+            mount.group = dtkv_image_group (dtkv_event_after (event), event->after_bytes);
+            s_refer_mounted (self, mount, start); // A repair may lead it elsewhere without a move.
         }
-    }
-    const size_t end = dtkv_by_path_end (mounts, self->path.data, self->path.bytes);
-    for (size_t i = dtkv_by_path_before (mounts, self->path.data, self->path.bytes); i < end; i++) {
-        const dtkv_mount_t *mount = dt_ranked_at (mounts, i);
-        const msgpack_slice_t path = {mount->path, mount->path_bytes};
-        raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
-        if (mount->group == 0) {
-            continue;
-        }
-        const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
-        dt_assert (node);
-        dt_assert (dtkv_node_is_mount (node));
-        if (s_is_old (self, path, node->modify_index)) {
-            s_refer (self, path, mount->group, s_below (self, FROM_TIME));
+        if (event->index <= self->part->to &&
+            (dtkv_event_mounts (event) || dtkv_event_unmounts (history, event))) {
+            s_refer_created (self, mount.path, event);
         }
     }
 }
 
-// Whether another group had the path when the part began.
-static bool s_began_elsewhere (const s_search_t *self, const dtkv_switch_t *next)
+static void s_refer_for_departures (const s_search_t *self, uint64_t start, uint64_t after,
+                                    uint64_t last)
 {
-    return (next && next->is_arrival && next->index <= self->part->leaving) ||
-           s_was_mounted (self, self->part->from);
+    const dtkv_switches_t *switches = self->view->switches;
+    for (uint32_t i = 0; i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        if (moved->is_arrival || moved->index <= after || moved->index > last) {
+            continue;
+        }
+        msgpack_cursor_t cursor = dtkv_cursor_of (moved->mounts.data, moved->mounts.bytes);
+        for (dtkv_switch_mount_t mount; dtkv_switch_next_mount (&cursor, &mount);) {
+            s_refer_mounted (self, mount, start);
+        }
+        if (dtkv_switch_is_below (moved, self->path.data, self->path.bytes) &&
+            s_may_go_on (self, moved->index)) {
+            s_ticket_t ticket = s_ticket_to (self, WAY_ARRIVED, moved->index);
+            ticket.to = s_by_time (ticket.to);
+            s_refer (self, (msgpack_slice_t){moved->path, moved->path_bytes}, moved->peer, ticket);
+        }
+    }
+}
+
+static void s_refer_for_tree (const s_search_t *self, uint64_t start)
+{
+    const dtkv_tree_t *tree = self->view->tree;
+    const dt_ranked_t *mounts = &tree->mounts.items;
+    const size_t end = dtkv_by_path_end (mounts, self->path.data, self->path.bytes);
+    for (size_t i = dtkv_by_path_before (mounts, self->path.data, self->path.bytes); i < end; i++) {
+        s_refer_mounted (self, dtkv_switch_mount_at (tree, i), start);
+    }
+}
+
+// --- the part ------------------------------------------------------------------------------------
+
+// Whether the path had left before the part began, by a turn that the history has lost.
+static bool s_had_left (const s_search_t *self)
+{
+    const dtkv_mount_t *mark = self->stay.end ? NULL : s_redirection (self);
+    const dtkv_node_t *node =
+        mark ? dtkv_tree_find (self->view->tree, mark->path, mark->path_bytes) : NULL;
+    return mark && (!node || mark->group != 0 || node->modify_index <= self->part->from);
+}
+
+// Answer for the stay from the index `start` on, which may be before it.
+static int s_answer (s_search_t *self, uint64_t start)
+{
+    const dtkv_history_t *history = self->view->history;
+    const dtkv_turn_t *begin = self->stay.begin, *end = self->stay.end;
+    dtkv_diff_part_t *part = self->part;
+    const bool is_later = begin && start < begin->index;
+    // The write that removes a directory may put new keys in its place.
+    part->from = is_later ? begin->index - (begin->kind == DTKV_TURN_INHERITED) : start;
+    part->base = self->ticket.base;
+    part->ceiling = end ? end->link : NOW;
+    if (!history->bytes_max || part->from < dtkv_history_oldest (history) || s_had_left (self)) {
+        return s_refuse_lost (self);
+    }
+    const int code = s_locate (self, &self->ticket.to, part->from, &part->to);
+    if (code != 0) {
+        return code;
+    }
+    // The directory has been made again since that mount, or the heir's index is not above the removal's.
+    if ((self->ticket.way == WAY_CREATED && part->to <= part->from) ||
+        (is_later && begin->index <= begin->peer_link)) {
+        return s_refuse_uncertain (self);
+    }
+    const uint64_t last = end ? end->index : NOW, after = dtkv_least (part->from, last - 1);
+    s_refer_for_events (self, is_later ? 0 : after, after, last);
+    s_refer_for_departures (self, is_later ? 0 : after, after, last);
+    if (end) {
+        s_refer_forward (self, end);
+    } else if (!is_later) {
+        s_refer_for_tree (self, after);
+    }
+    return 0;
 }
 
 static int s_find (s_search_t *self)
 {
-    const dtkv_view_t *view = self->view;
-    dtkv_diff_part_t *part = self->part;
-    const dtkv_switch_t *arrival = s_find_arrival (self);
-    int code = self->ticket.start == FROM_INDEX ? s_date (self, arrival) : 0;
-    if (self->ends_in_origin) {
+    s_ticket_t *ticket = &self->ticket;
+    int code = s_find_stay (self);
+    const dtkv_turn_t *begin = self->stay.begin;
+    if (code != 0 || (ticket->way == WAY_INHERITED && !begin)) {
         return code;
     }
-    if (code == 0 && arrival && s_began_before (self, arrival)) {
-        self->ticket.until = arrival->source_index;
-        s_refer (self, self->path, arrival->peer, self->ticket);
+    const bool may_go_back = ticket->way == WAY_LAST || ticket->way == WAY_BACK;
+    if (may_go_back && s_is_kind (self->stay.end, DTKV_TURN_PASSED)) {
+        s_refer_back (self, self->stay.end);
         return 0;
     }
-    if (self->origin) { // The whole subtree was here then, so the later parts need no earlier time.
-        self->ticket.from_ms = dtkv_moments_time_of (&self->moments, self->origin->index);
-        self->ticket.from_anchor = dtkv_moments_anchor_of (&self->moments, self->origin->index);
+    code = s_claim (self, &ticket->to);
+    code = code ? code : s_claim (self, &ticket->from);
+    uint64_t start = 0;
+    if (code == 0 && ticket->from.kind < CUT_OPEN && ticket->to.kind < CUT_OPEN) {
+        const bool is_whole =
+            begin && begin->index > dtkv_history_complete_after (self->view->history);
+        code = s_locate (self, &ticket->from, is_whole ? begin->index - 1 : NOW, &start);
     }
-    code = code ? code : s_find_from (self, arrival, &part->from);
-    if (code != 0) {
-        return code;
+    if (code == 0 && may_go_back && begin && start < begin->index) {
+        s_refer_back (self, begin);
+        return 0;
     }
-    part->to = self->ticket.to ? self->ticket.to : view->applied_index;
-    const uint64_t oldest = dtkv_history_oldest (view->history);
-    const bool is_first = self->request->scan.ticket.bytes == 0;
-    if (!view->history->bytes_max || part->from < oldest || (is_first && part->to < oldest)) {
-        return is_first ? DTKV_COMPACTED : s_refuse_lost (self);
-    }
-    part->leaving = !is_first || view->switches->count ? s_find_leaving (self) : NOW;
-    if (self->ticket.start == FROM_ARRIVAL && self->ticket.to != 0 && part->to < part->leaving &&
-        (part->to > view->applied_index ||
-         dtkv_switches_is_foreign (view->switches, arrival, part->to))) {
-        return dtkv_refuse_foreign_index (view->why, part->to);
-    }
-    if (part->ceiling != 0) {
-        part->to = part->leaving < view->applied_index ? part->leaving : view->applied_index;
-    } else if (self->ticket.to == 0 && self->ticket.to_ms != NOW) {
-        const dtkv_moment_t end = {self->ticket.to_ms, self->ticket.to_anchor, .is_end = true,
-                                   .since = part->from};
-        code = s_find_by_time (self, end, &part->to);
-    }
-    s_collect_unmounts (self);
-    // What the heir has written since the removal must not be put below the ceiling.
-    const dtkv_event_t *end = s_next_unmount (part, view, self->path, self->ticket.removed);
-    if (part->ceiling != 0 && end && end->index == self->ticket.removed && end->index < part->to) {
-        part->to = end->index;
-    }
-    // An end after the path has left is another group's index, which says nothing about later arrivals.
-    const dtkv_switch_t *next =
-        dtkv_switches_next (view->switches, self->path.data, self->path.bytes, part->from);
-    if (next && !next->is_arrival && next->index < self->ticket.to &&
-        !s_next_unmount (part, view, self->path, next->index)) {
-        part->to = next->index;
-    }
-    s_refer_departures (self);
-    s_refer_mounts (self);
-    if (arrival && arrival->index == part->from && self->ticket.from < arrival->index) {
-        s_refer_enclaves (self, arrival);
-    }
-    // Without events or a referral, the answer would say that nothing changed in that time.
-    if (code == 0 && !part->refers_back && s_began_elsewhere (self, next)) {
-        return dtkv_refuse (view->why, PROTOCOL_REASON_BEFORE_MOVE,
-                            "the subtree has changed groups since then, and group %" PRIu32
-                            " cannot show where it was; compare a directory above it",
-                            view->tree->migration.group_id);
-    }
-    return code;
+    return code ? code : s_answer (self, start);
 }
 
 int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
@@ -698,12 +595,10 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
     const msgpack_slice_t path = {request->path.data, request->path.bytes};
     s_search_t search = {self, view, request, path, .moments = dtkv_view_moments (view, path)};
     *self = (dtkv_diff_part_t){0};
-    if (!s_read_ticket (&search.ticket, &request->scan)) {
-        return DTKV_CLIENT_REQ_ERROR;
-    }
-    self->base = search.ticket.base;
-    self->ceiling = search.ticket.ceiling;
-    const int code = s_find (&search);
+    dtkv_stays_init (&search.stays, &search.moments, view->switches);
+    int code = s_read_ticket (&search);
+    code = code ? code : s_find (&search);
+    dtkv_stays_deinit (&search.stays);
     dt_assert ((self->referral_count == 0) == (self->referrals.bytes == 0));
     return code == 0 && self->referrals.bytes > request->bytes_max
                ? dtkv_refuse (view->why, PROTOCOL_REASON_REPLY_TOO_LARGE,
@@ -714,39 +609,10 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
 
 void dtkv_diff_part_deinit (dtkv_diff_part_t *self)
 {
-    dt_buffer_deinit (&self->unmounts);
     dt_buffer_deinit (&self->referrals);
 }
 
 uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t *event)
 {
-    const uint64_t order = self->base + event->index;
-    return self->ceiling != 0 && order > self->ceiling ? self->ceiling : order;
-}
-
-bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
-                           const dtkv_event_t *event)
-{
-    const dtkv_switches_t *switches = view->switches;
-    bool is_here = !dtkv_event_is_of_mount (event);
-    if (!is_here || switches->count == 0) {
-        return is_here;
-    }
-    raft_pacer_charge (view->tree->pacer, (uint64_t) switches->count * DTKV_COST_VISIT_NS);
-    for (uint32_t i = 0; i < switches->count; i++) {
-        const dtkv_switch_t *moved = &switches->items[i];
-        if (event->index <= self->leaving && moved->index > self->leaving) {
-            break;
-        }
-        if (moved->index > self->from &&
-            dtkv_switch_covers (moved, event->path, event->path_bytes)) {
-            if (moved->index >= event->index) {
-                return is_here && !moved->is_arrival;
-            }
-            const dtkv_event_t *back =
-                s_next_unmount (self, view, dtkv_event_path (event), moved->index);
-            is_here = moved->is_arrival || (back && back->index <= event->index);
-        }
-    }
-    return is_here;
+    return self->base + dtkv_least (event->index, self->ceiling);
 }

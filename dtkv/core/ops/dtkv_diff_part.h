@@ -14,12 +14,9 @@ typedef struct {
     uint64_t from, to; // The events after `from` and up to `to` belong to the part.
     // Added to their indexes, this orders them among the events of the same key in other parts.
     uint64_t base;
-    uint64_t leaving;      // The group had the path from `from` up to this entry.
-    uint64_t ceiling;      // If it is not 0, none of those sums may be higher.
-    dt_buffer_t unmounts;  // Owned: pointers to the events after `from` that ended mount points.
+    uint64_t ceiling;      // No index counts for more. The next stay begins above it.
     dt_buffer_t referrals; // Owned: a run of [ path, group, ticket ].
     uint32_t referral_count;
-    bool refers_back; // Another part answers for the beginning of the whole path.
 } dtkv_diff_part_t;
 
 // Find the part that a request asks for. Returns 0, or a code and why. Call deinit in either case.
@@ -30,10 +27,6 @@ void dtkv_diff_part_deinit (dtkv_diff_part_t *self);
 
 // The number that orders an event among those of the same key in other parts.
 uint64_t dtkv_diff_part_order (const dtkv_diff_part_t *self, const dtkv_event_t *event);
-
-// Whether an event of the part changed data. The others made or removed mount points, or prepared a move.
-bool dtkv_diff_part_shows (const dtkv_diff_part_t *self, const dtkv_view_t *view,
-                           const dtkv_event_t *event);
 
 // What a view has for placing the writes of a subtree in time.
 dtkv_moments_t dtkv_view_moments (const dtkv_view_t *view, msgpack_slice_t path);

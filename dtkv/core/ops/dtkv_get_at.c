@@ -66,7 +66,7 @@ static s_changes_t s_collect (const dtkv_view_t *view, const dtkv_request_t *req
                                 request->path.bytes) &&
             dtkv_path_compare (event->path, event->path_bytes, request->after.data,
                                request->after.bytes) > 0 &&
-            (!request->scan.ticket.data || dtkv_diff_part_shows (part, view, event))) {
+            (!request->scan.ticket.data || !dtkv_event_is_of_mount (event))) {
             changes.events[changes.count++].event = event;
         }
     }

@@ -178,6 +178,7 @@ void dtkv_history_deinit (dtkv_history_t *self)
     s_free_chunks (self);
     free (self->events);
     dt_buffer_deinit (&self->record);
+    dt_buffer_deinit (&self->of_mounts);
     dtkv_gap_deinit (&self->gap);
     *self = (dtkv_history_t){0};
 }
@@ -291,6 +292,27 @@ static __attribute__ ((noinline)) size_t s_hold_large (dtkv_history_t *self, uin
     return large_bytes;
 }
 
+static bool s_is_mount (const uint8_t *image, size_t bytes)
+{
+    return bytes > 0 && (dtkv_image_flags (image, bytes) & DTKV_NODE_MOUNT);
+}
+
+// Forget the positions of dropped events. The oldest ones go when they have become half of all.
+static void s_prune_mounts (dtkv_history_t *self)
+{
+    uint64_t *positions = (uint64_t *) self->of_mounts.data;
+    size_t count = self->of_mounts.bytes / sizeof *positions;
+    while (count > 0 && positions[count - 1] >= self->next) {
+        count--;
+    }
+    const size_t half = count / 2;
+    if (half > 0 && positions[half - 1] < self->first) {
+        count -= half;
+        memmove (positions, positions + half, count * sizeof *positions);
+    }
+    self->of_mounts.bytes = count * sizeof *positions;
+}
+
 // It is inlined, so that an event without a tie does not pay for ties.
 static inline __attribute__ ((always_inline)) size_t
 s_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after, msgpack_slice_t tie)
@@ -303,10 +325,14 @@ s_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after, msgpack_s
     s_add_image (self, after);
     const uint32_t after_bytes = (uint32_t) (self->record.bytes - sizeof (dtkv_event_t)) -
                                  self->path_bytes - self->before_bytes;
-    if (after_bytes == 0 &&
-        dtkv_image_group (self->record.data + sizeof (dtkv_event_t) + self->path_bytes,
-                          self->before_bytes)) {
-        self->unmounted_index = index;
+    const uint8_t *before = self->record.data + sizeof (dtkv_event_t) + self->path_bytes;
+    if (s_is_mount (before, self->before_bytes) ||
+        s_is_mount (before + self->before_bytes, after_bytes)) {
+        s_prune_mounts (self);
+        dt_buffer_append (&self->of_mounts, &self->next, sizeof self->next);
+        if (after_bytes == 0 && dtkv_image_group (before, self->before_bytes)) {
+            self->unmounted_index = index;
+        }
     }
     const size_t large_bytes = dtkv_image_is_large (self->record.bytes, self->is_compact)
                                    ? s_hold_large (self, after_bytes)
@@ -495,6 +521,7 @@ void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)
     dt_assert (!self->recording);
     dt_assert (events > 0);
     self->next -= events;
+    s_prune_mounts (self);
     dt_assert (!dtkv_history_is_deferred (self, self->next));
     if (self->next < self->backlog.next) {
         s_end_backlog (self);
@@ -694,11 +721,6 @@ uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes)
     return (uint32_t) msgpack_cursor_uint (&cursor);
 }
 
-static bool s_is_mount (const uint8_t *image, size_t bytes)
-{
-    return bytes > 0 && (dtkv_image_flags (image, bytes) & DTKV_NODE_MOUNT);
-}
-
 uint32_t dtkv_image_group (const uint8_t *image, size_t bytes)
 {
     if (!s_is_mount (image, bytes)) {
@@ -717,6 +739,18 @@ bool dtkv_event_is_of_mount (const dtkv_event_t *self)
 {
     return s_is_mount (dtkv_event_before (self), self->before_bytes) ||
            s_is_mount (dtkv_event_after (self), self->after_bytes);
+}
+
+const dtkv_event_t *dtkv_history_next_of_mount (const dtkv_history_t *self, size_t *at)
+{
+    const uint64_t *positions = (const uint64_t *) self->of_mounts.data;
+    while (*at < self->of_mounts.bytes / sizeof *positions) {
+        const uint64_t position = positions[(*at)++];
+        if (position >= self->first) {
+            return dtkv_history_at (self, position);
+        }
+    }
+    return NULL;
 }
 
 const dtkv_event_t *dtkv_history_next_unmount (const dtkv_history_t *self, msgpack_slice_t path,

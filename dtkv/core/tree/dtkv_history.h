@@ -99,6 +99,7 @@ typedef struct {
     dtkv_gap_t gap;               // and that gap. A mirror does not have it.
     uint64_t tied_index;          // The last entry that has a tie; 0: none has.
     uint64_t unmounted_index;     // No later entry has ended a mount point. Not in a mirror.
+    dt_buffer_t of_mounts;        // The positions of the events of mount points. Not in a mirror.
     uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
@@ -281,6 +282,9 @@ static inline msgpack_slice_t dtkv_event_path (const dtkv_event_t *self)
 
 // Whether there is a mount point before or after the event.
 bool dtkv_event_is_of_mount (const dtkv_event_t *self);
+
+// Walk through those events, oldest first. `*at` begins as 0. Returns NULL after the last one.
+const dtkv_event_t *dtkv_history_next_of_mount (const dtkv_history_t *self, size_t *at);
 
 // The group of the mount point that an unmount or a removal has ended with this event; otherwise 0.
 static inline uint32_t dtkv_event_unmounted_group (const dtkv_event_t *self)

@@ -221,7 +221,7 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
 {
     const dtkv_history_t *history = self->history;
     const uint64_t lowest =
-        moment.is_end ? moment.since + 1 : dtkv_history_complete_after (history);
+        moment.is_bounded ? moment.since + 1 : dtkv_history_complete_after (history);
     uint64_t found = moment.until ? moment.until : self->applied_index;
     if (moment.anchor.group == self->group) { // The referrals have led back to the index's group.
         *index = dtkv_most (dtkv_least (found, moment.anchor.index), moment.since);
@@ -229,7 +229,7 @@ dtkv_moment_outcome_t dtkv_moments_find (const dtkv_moments_t *self, dtkv_moment
                                                           : DTKV_MOMENT_FOUND;
     }
     uint64_t position = dtkv_history_find (history, found);
-    bool is_reached = moment.is_end;
+    bool is_reached = moment.is_bounded;
     uint64_t doubt = UINT64_MAX; // The earliest vote of the writes that cannot be placed so far.
     while (position > history->first && dtkv_history_at (history, position - 1)->index >= lowest) {
         const s_entry_t entry = s_read_back (self, &position);

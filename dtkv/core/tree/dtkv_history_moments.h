@@ -38,8 +38,8 @@ typedef struct {
     uint64_t time_ms;
     dtkv_anchor_t anchor; // The transactions that were decided up to here are before the moment.
     uint64_t margin_ms; // A write that is nearer than this to the time cannot be placed; 0 means 1.
-    bool is_end;
-    uint64_t since; // For an end: the index of the start.
+    bool is_bounded; // The search stops at `since`, so the history need not reach back to the time.
+    uint64_t since;
     uint64_t until; // Later entries are ignored; 0: none are.
 } dtkv_moment_t;
 

@@ -5,12 +5,48 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_index.h"
+
+dtkv_switch_mount_t dtkv_switch_mount_at (const dtkv_tree_t *tree, size_t at)
+{
+    const dtkv_mount_t *mount = dtkv_mounts_at (&tree->mounts, at);
+    const dtkv_node_t *node = dtkv_tree_find (tree, mount->path, mount->path_bytes);
+    dt_assert (node || mount->group == 0);
+    return (dtkv_switch_mount_t){
+        {mount->path, mount->path_bytes}, mount->group, node ? node->modify_index : 0};
+}
+
+void dtkv_switch_write_mounts (const dtkv_tree_t *tree, msgpack_slice_t top, dt_buffer_t *run)
+{
+    const dt_ranked_t *mounts = &tree->mounts.items;
+    const size_t end = dtkv_by_path_end (mounts, top.data, top.bytes);
+    for (size_t i = dtkv_by_path_before (mounts, top.data, top.bytes); i < end; i++) {
+        const dtkv_switch_mount_t mount = dtkv_switch_mount_at (tree, i);
+        msgpack_write_bin (run, mount.path.data, (uint32_t) mount.path.bytes);
+        msgpack_write_uint (run, mount.group);
+        msgpack_write_uint (run, mount.modify_index);
+    }
+}
+
+bool dtkv_switch_next_mount (msgpack_cursor_t *run, dtkv_switch_mount_t *mount)
+{
+    if (msgpack_cursor_left (run) == 0) {
+        return false;
+    }
+    mount->path = msgpack_cursor_bytes (run);
+    mount->group = (uint32_t) msgpack_cursor_uint (run);
+    mount->modify_index = msgpack_cursor_uint (run);
+    dt_assert (run->rc == 0);
+    return true;
+}
 
 static void s_release (dtkv_switch_t *item)
 {
     free (item->path);
     free ((void *) item->enclaves.data);
+    free ((void *) item->mounts.data);
 }
 
 void dtkv_switches_deinit (dtkv_switches_t *self)
@@ -61,6 +97,8 @@ void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint6
     self->items[kept].path = dt_memdup (added->path, added->path_bytes);
     self->items[kept].enclaves.data =
         added->enclaves.bytes > 0 ? dt_memdup (added->enclaves.data, added->enclaves.bytes) : NULL;
+    self->items[kept].mounts.data =
+        added->mounts.bytes > 0 ? dt_memdup (added->mounts.data, added->mounts.bytes) : NULL;
     self->count = kept + 1;
 }
 

@@ -24,7 +24,23 @@ typedef struct {
     uint32_t peer;  // The source of an arrival, or the target of a departure.
     bool is_arrival;
     msgpack_slice_t enclaves; // Owned: the parts that were here before (dtkv_borders_write).
+    msgpack_slice_t mounts;   // Owned: the mount points that left with it, without an event.
 } dtkv_switch_t;
+
+typedef struct {
+    msgpack_slice_t path;
+    uint32_t group;
+    uint64_t modify_index;
+} dtkv_switch_mount_t;
+
+struct dtkv_tree;
+
+// The mount point at a position of a tree's index.
+dtkv_switch_mount_t dtkv_switch_mount_at (const struct dtkv_tree *tree, size_t at);
+
+// Write the `mounts` of a subtree that is about to leave, and read one of them. False at their end.
+void dtkv_switch_write_mounts (const struct dtkv_tree *tree, msgpack_slice_t top, dt_buffer_t *run);
+bool dtkv_switch_next_mount (msgpack_cursor_t *run, dtkv_switch_mount_t *mount);
 
 // The group has never given out the indexes between these two.
 typedef struct {

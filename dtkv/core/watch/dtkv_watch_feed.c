@@ -124,7 +124,9 @@ static void s_add_switches (dtkv_watch_block_t *block, const dtkv_switches_t *sw
 {
     block->switches = dt_zalloc (1, sizeof *block->switches);
     for (uint32_t i = 0; i < switches->count; i++) {
-        dtkv_switches_add (block->switches, &switches->items[i], 0);
+        dtkv_switch_t moved = switches->items[i];
+        moved.mounts.bytes = 0; // Only a diff needs them.
+        dtkv_switches_add (block->switches, &moved, 0);
         block->bytes += sizeof *switches->items + switches->items[i].path_bytes +
                         switches->items[i].enclaves.bytes;
     }
