@@ -166,6 +166,13 @@ add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 900)
 set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 900 COST 100)
 set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 1800)
 
+foreach (name e2e_nested_past nested_past_long)
+    add_test (NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B
+                                   ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_past.py ${CMAKE_BINARY_DIR})
+    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 900)
+endforeach ()
+set_tests_properties (nested_past_long PROPERTIES LABELS "e2e;sharded" ENVIRONMENT DT_STORIES=150)
+
 # Configuration and queues again, with every directory mounted and moving.
 function (sharded_run name script)
     add_test (NAME sharded_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
