@@ -526,6 +526,7 @@ STORIES = (
     "app.a.x to 2; app to 4; app.a to 3; rm -ry app.a; mark app.a.x",
     "app.a to 2; app.b to 2; rm -ry app.a; mark app.a; mark app.b; mark app.a",
     "out to 2; mark out; mark app; out to 1; mark app",
+    "app.a.x to 2; mark app; app.a to 4; rm -ry app.a.x; app to 2",
 )
 
 

@@ -102,6 +102,25 @@ typedef struct {
     bool has_left;                // There is a departure.
 } s_moves_t;
 
+// Whether a part that was in this group ended before an entry, because its mounted directory was removed.
+// That leaves a mount point, but no switch.
+static bool s_has_ended (dtkv_watches_t *self, const watch_part_t *part, uint64_t before)
+{
+    const dtkv_history_t *history = &self->view.mirror.history;
+    const uint64_t end = part->group != 0 ? dtkv_history_find (history, before - 1) : 0;
+    for (uint64_t at = dtkv_history_find (history, part->index); at < end; at++) {
+        const dtkv_event_t *event = dtkv_history_at (history, at);
+        watch_spend (self, EVENT_COST);
+        if (event->before_bytes == 0 && watch_event_has_mount (event) &&
+            dtkv_path_is_below (part->path.data, part->path.bytes, event->path,
+                                event->path_bytes) &&
+            dtkv_history_tie_of (history, event->index).bytes > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // A directory above the part may have moved while the part was a mount point in it, and the indexes of
 // that move say nothing about the part. So a switch at the part's own path counts most.
 static s_moves_t s_find_moves (dtkv_watches_t *self, const watch_part_t *part)
@@ -117,7 +136,8 @@ static s_moves_t s_find_moves (dtkv_watches_t *self, const watch_part_t *part)
         const bool is_exact = part->is_own && dtkv_switch_translates (moved, part->index);
         if (is_exact ||
             (moved->is_arrival && moved->frozen_index <= part->index &&
-             (moved->path_bytes == part->path.bytes || (part->is_own && !moves.has_left)))) {
+             (moved->path_bytes == part->path.bytes ||
+              (part->is_own && !moves.has_left && !s_has_ended (self, part, moved->index))))) {
             moves.arrival = moved;
         }
         moves.has_left |= !moved->is_arrival;
