@@ -1,8 +1,10 @@
 // Single steps of transactions across groups: those that come late, twice or out of order do no harm.
 
 #include <check.h>
+#include <stdlib.h>
 
 #include "base/dt_level.h"
+#include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
@@ -571,6 +573,25 @@ START_TEST (a_table_that_is_empty_cut_or_ahead_or_repeats_an_id_is_refused)
 }
 END_TEST
 
+START_TEST (a_table_is_not_read_beyond_the_memory_that_a_group_can_have_used)
+{
+    dtkv_holds_t holds = {0};
+    dt_buffer_t bytes = {0};
+    const size_t large = DTKV_HOLDS_ENCODED_MAX;
+    uint8_t *body = dt_zalloc (1, large);
+    dtkv_holds_put (&holds, &(dtkv_hold_t){.id = 1, .ticket = 5, .body = {body, large}});
+    free (body);
+    dtkv_holds_put (&holds, &(dtkv_hold_t){.id = 2, .ticket = 6});
+    dtkv_holds_write (&holds, &bytes);
+    dtkv_holds_clear (&holds);
+    ck_assert (!dtkv_holds_read (&holds, &(msgpack_slice_t){bytes.data, bytes.bytes}, 10));
+    ck_assert_ptr_nonnull (dtkv_holds_find (&holds, 1));
+    ck_assert_ptr_null (dtkv_holds_find (&holds, 2));
+    dt_buffer_deinit (&bytes);
+    dtkv_holds_deinit (&holds);
+}
+END_TEST
+
 START_TEST (a_failed_item_without_a_veto_blocks_the_decision_instead_of_failing_the_batch)
 {
     cross_world_send (s_world, 1,
@@ -628,6 +649,7 @@ int main (void)
     tcase_add_test (tcase, a_hold_is_found_among_many_and_hides_nothing_from_operators);
     tcase_add_test (tcase, a_decision_ties_its_own_entry_to_the_vote);
     tcase_add_test (tcase, only_a_vote_for_a_write_has_a_stamp_and_the_decision_is_not_before_it);
+    tcase_add_test (tcase, a_table_is_not_read_beyond_the_memory_that_a_group_can_have_used);
     tcase_add_loop_test (tcase, a_table_that_is_empty_cut_or_ahead_or_repeats_an_id_is_refused, 0,
                          5);
     tcase_add_test (tcase,

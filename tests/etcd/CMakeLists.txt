@@ -34,6 +34,9 @@ dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_retention SOURCES test_etcd_retention.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_api dt_base)
 dt_test (test_etcd_txn_check SOURCES test_etcd_txn_check.c LINK dt_etcd_store dt_etcd_net)
+dt_test (test_etcd_lease_shares LINK dt_protocol dt_base dt_etcd_messages
+         SOURCES test_etcd_lease_shares.c ${PROJECT_SOURCE_DIR}/dtkv/etcd/store/etcd_lease_shares.c
+                 ${PROJECT_SOURCE_DIR}/dtkv/etcd/rpc/etcd_shares.c)
 dt_test (test_etcd_teams SOURCES test_etcd_teams.c LINK dt_etcd_api dt_etcd_fake dt_node_fixture)
 if (TARGET dt_service_etcd)
     dt_fuzz (fuzz_etcd_db SOURCES fuzz_etcd_db.c LINK dt_etcd_db)

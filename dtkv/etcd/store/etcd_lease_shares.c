@@ -74,7 +74,7 @@ static size_t s_compact (s_shares_t *self)
     }
     size_t kept = 0;
     for (size_t i = 0; i < count; i++) {
-        if (held[i].owner && i + 1 < count && held[i + 1].id == held[i].id) {
+        if (i + 1 < count && held[i + 1].id == held[i].id) {
             s_release (self, &held[i].owner);
         }
         held[kept] = held[i];
