@@ -96,8 +96,8 @@
        "Maximum number of unanswered requests on this node. Further requests are answered with BUSY.", \
        .low = 1, .high = 10000000, .is_live = true) \
     X (uint64_t, client_in_flight_max, "client-in-flight-max", NUMBER, "0", \
-       "Maximum number of unanswered requests per client. All connections of a principal count as one " \
-       "client. Without access rules, each client key does, or each connection that has none. 0: only " \
+       "Maximum number of unanswered requests per client. A client is a client key, or a connection " \
+       "that has none. To limit a principal, use dtctl limit. 0: only " \
        "in-flight-max applies.", .high = 10000000, .is_live = true) \
     X (uint64_t, client_writes_max, "client-writes-max", NUMBER, "0", \
        "Maximum number of writes per second for each client. Further writes are answered with BUSY. 0: " \

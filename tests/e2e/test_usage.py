@@ -126,7 +126,7 @@ def test_a_principal_has_its_own_rates(workspace: lib.Workspace) -> None:
     check_equal(refusals(client, 50, dongting.PUT, ["alice", b"1"]), [])
 
 
-def test_all_keys_of_a_principal_have_one_rate(workspace: lib.Workspace) -> None:
+def test_a_setting_limits_each_key_and_a_limit_all_together(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     first, second = guarded.add("alice", "all alice"), os.path.join(workspace.path, "second.key")
     guarded.run("key", "new", second, "--cluster", guarded.cluster_key)
@@ -137,6 +137,10 @@ def test_all_keys_of_a_principal_have_one_rate(workspace: lib.Workspace) -> None
     for _ in range(3):
         one.send(dongting.GET, ["alice"], {MIN_INDEX: 1 << 40})
     one.ping()
+    check_equal(len(refusals(one, 1, dongting.GET, ["alice"])), 1)
+    for _ in range(2):
+        check_equal(len(refusals(other, 4, dongting.GET, ["alice"])), 1)
+    guarded.admin("limit", "set", "alice", "in-flight", "3")
     check_equal(len(refusals(other, 1, dongting.GET, ["alice"])), 1)
     check_equal(refusals(other, 50, TAKE_EXTEND, ["alice.topic.queue", 1]), [])
     rows = guarded.ask(second, "usage", "--own", "-o", "json").records()

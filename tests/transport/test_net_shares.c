@@ -42,7 +42,7 @@ static bool s_take (uint64_t client, bool write, int64_t now_ns)
 
 static void s_give_back (uint64_t client, uint64_t requests)
 {
-    net_common_give_back (&s_common, &(net_use_t){client, NET_CLASS_WORK, requests, 0});
+    net_common_give_back (&s_common, &(net_use_t){client, NET_CLASS_WORK, .amount = requests});
 }
 
 // How many requests are admitted, if each is answered at once or if none is.
@@ -50,7 +50,8 @@ static uint64_t s_flood (net_applicant_t who, net_class_t of_class, bool is_answ
 {
     uint64_t count = 0;
     for (; s_take_as (who, of_class); count++) {
-        net_common_give_back (&s_common, &(net_use_t){who.owner, of_class, is_answered, 0});
+        net_common_give_back (&s_common,
+                              &(net_use_t){who.owner, of_class, is_answered, .key = who.key});
     }
     return count;
 }
@@ -224,6 +225,17 @@ START_TEST (a_used_up_credit_stops_takes_but_no_read)
 }
 END_TEST
 
+START_TEST (each_key_of_a_principal_has_the_rate_of_the_setting)
+{
+    s_begin ((net_share_limits_t){.writes_max = 10});
+    for (uint64_t key = 2; key < 5; key++) {
+        const net_applicant_t host = {.owner = 1, .is_write = true, .key = key};
+        ck_assert_uint_eq (s_flood (host, NET_CLASS_WORK, true), 10);
+    }
+    net_common_deinit (&s_common);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_shares");
@@ -238,6 +250,7 @@ int main (void)
     tcase_add_test (tcase, takes_get_a_third_of_a_rate_and_one_place_beside_a_flood);
     tcase_add_test (tcase, the_share_of_kept_replies_is_the_released_one);
     tcase_add_test (tcase, a_used_up_credit_stops_takes_but_no_read);
+    tcase_add_test (tcase, each_key_of_a_principal_has_the_rate_of_the_setting);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -25,8 +25,9 @@ void net_take_back (net_t *self, const net_client_t *client, uint64_t bytes, con
 {
     const net_class_t of_class = client->terms.of_class;
     dt_assert (of_class <= NET_CLASS_WORK);
-    net_common_give_back (
-        self->common, &(net_use_t){client->owner, of_class, net_class_amount (of_class, 0), bytes});
+    net_common_give_back (self->common,
+                          &(net_use_t){client->owner, of_class, net_class_amount (of_class, 0),
+                                       bytes, net_client_key (client)});
     s_refuse_busy (self, client, self->request->id, why);
 }
 
@@ -67,6 +68,7 @@ bool net_admit (net_t *self, net_served_t *group, uint16_t kind, net_client_t *c
     const bool is_limited = client->who != ZAP_ADMINISTRATOR && net_common_limits (self->common);
     client->owner = net_client_owner (client);
     net_applicant_t who = s_applicant (self, client, request);
+    who.key = is_limited ? net_client_key (client) : 0;
     who.is_write = kind == NET_WRITE && is_limited;
     if (kind != NET_ADMIN && s_set_aside (self, client, request, &who)) {
         self->aside++;

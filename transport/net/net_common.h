@@ -101,6 +101,7 @@ typedef struct {
     bool is_on_credit; // As in net_claim_t.
     bool has_turn;     // Likewise.
     dt_buffer_t *why;  // A refusal of work or of bytes appends its text here, with a NUL.
+    uint64_t key;      // See net_client_key. 0: the owner stands for it.
 } net_applicant_t;
 
 // Count a request in the pool of a class, unless its owner is at a limit there.

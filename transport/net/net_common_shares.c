@@ -73,6 +73,12 @@ static net_rate_t s_rate (const net_common_t *self, const net_applicant_t *who)
     return (net_rate_t){NET_CLASS_WORK, own ? own : self->settings.writes_max, 0};
 }
 
+// A principal's own limit is for all its client keys together, and the node's setting for each of them.
+static uint64_t s_limited (const net_applicant_t *who, protocol_pool_t pool)
+{
+    return who->key == 0 || s_own_limit (who->account, pool) > 0 ? who->owner : who->key;
+}
+
 // These two return false.
 static bool s_refuse (const net_applicant_t *who, const char *text)
 {
@@ -104,15 +110,17 @@ static bool s_admits_work (net_common_t *self, const net_applicant_t *who, int64
 {
     const uint64_t own = s_own_limit (who->account, PROTOCOL_POOL_IN_FLIGHT);
     const uint64_t most = own ? own : self->settings.in_flight_max;
-    const uint64_t used = net_shares_find (&self->shares, who->owner)->amounts[NET_CLASS_WORK];
+    const uint64_t used = net_shares_find (&self->shares, s_limited (who, PROTOCOL_POOL_IN_FLIGHT))
+                              ->amounts[NET_CLASS_WORK];
     if (most > 0 && used >= most + who->has_turn) {
         return s_refuse_by_limit (
             who, PROTOCOL_POOL_IN_FLIGHT,
             "this client has too many requests in flight on this node (client-in-flight-max)");
     }
     const net_rate_t rate = s_rate (self, who);
-    return !who->is_write || net_shares_pay (&self->shares, who->owner, &rate, now_ns) ||
-           (who->has_turn && s_pays_turn (self, who->owner, rate, now_ns)) ||
+    const uint64_t payer = s_limited (who, PROTOCOL_POOL_WRITES);
+    return !who->is_write || net_shares_pay (&self->shares, payer, &rate, now_ns) ||
+           (who->has_turn && s_pays_turn (self, payer, rate, now_ns)) ||
            s_refuse_by_limit (who, PROTOCOL_POOL_WRITES,
                               "this client has exceeded its rate limit for writes on this node "
                               "(client-writes-max)");
@@ -134,12 +142,14 @@ static bool s_admits_aside (net_common_t *self, const net_applicant_t *who, cons
         rate.writes_max += use->of_class == NET_CLASS_RENEWAL ? RENEWALS_MORE : RELEASES_MORE;
     }
     return (fits || (used == 0 && use->amount <= UPKEEP_ASSURED)) &&
-           (!who->is_write || net_shares_pay (&self->shares, who->owner, &rate, now_ns));
+           (!who->is_write ||
+            net_shares_pay (&self->shares, s_limited (who, PROTOCOL_POOL_WRITES), &rate, now_ns));
 }
 
 bool net_common_take (net_common_t *self, const net_applicant_t *who, net_class_t of_class)
 {
-    const net_use_t use = {who->owner, of_class, net_class_amount (of_class, who->body_bytes), 0};
+    const net_use_t use = {who->owner, of_class, net_class_amount (of_class, who->body_bytes),
+                           .key = of_class == NET_CLASS_WORK ? who->key : 0};
     const int64_t now_ns = self->env->now_ns (self->env);
     pthread_mutex_lock (&self->lock);
     const bool is_admitted = of_class == NET_CLASS_WORK ? s_admits_work (self, who, now_ns)

@@ -12,9 +12,11 @@
 
 uint64_t net_client_owner (const net_client_t *client)
 {
-    if (client->owner) {
-        return client->owner;
-    }
+    return client->owner ? client->owner : net_client_key (client);
+}
+
+uint64_t net_client_key (const net_client_t *client)
+{
     return client->who
                ? client->who
                : dt_hash64 (client->route.data, transport_route_connection_bytes (&client->route),
@@ -316,10 +318,11 @@ static __attribute__ ((noinline)) void s_refund (net_replies_t *self, const net_
 {
     const net_client_t *client = &requests->clients[request->client];
     const net_class_t of_class = client->terms.of_class;
+    const uint64_t key = of_class == NET_CLASS_WORK ? net_client_key (client) : 0;
     net_refund_t *refund = s_last_refund (self);
     if (!refund || refund->use.owner != client->owner || refund->use.of_class != of_class ||
-        refund->window != request->weight.window) {
-        const net_refund_t next = {.use = {.owner = client->owner, .of_class = of_class},
+        refund->use.key != key || refund->window != request->weight.window) {
+        const net_refund_t next = {.use = {.owner = client->owner, .of_class = of_class, .key = key},
                                    .window = request->weight.window};
         dt_buffer_append (&self->refunds, &next, sizeof next);
         refund = s_last_refund (self);

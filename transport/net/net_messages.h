@@ -62,6 +62,9 @@ typedef struct {
 // it is the client key if the connection proved one, and otherwise the connection. Never 0.
 uint64_t net_client_owner (const net_client_t *client);
 
+// The same as if there were no access rules. The node's settings limit the rates of this one.
+uint64_t net_client_key (const net_client_t *client);
+
 // In whose turn its reads run. Those that overtake have a turn of their own.
 static inline uint64_t net_client_turn (const net_client_t *client)
 {

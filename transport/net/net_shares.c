@@ -87,6 +87,9 @@ void net_shares_add (net_shares_t *self, const net_use_t *use, int64_t now_ns)
     share->bytes += use->bytes;
     self->all.amounts[use->of_class] += use->amount;
     self->all.bytes += use->bytes;
+    if (use->key != 0 && use->key != use->owner) {
+        s_share (self, use->key, now_ns)->amounts[use->of_class] += use->amount;
+    }
 }
 
 static void s_subtract (uint64_t *own, uint64_t *all, uint64_t amount)
@@ -102,6 +105,10 @@ void net_shares_remove (net_shares_t *self, const net_use_t *use)
         net_share_t *share = s_slot (self, use->owner);
         s_subtract (&share->amounts[use->of_class], &self->all.amounts[use->of_class], use->amount);
         s_subtract (&share->bytes, &self->all.bytes, use->bytes);
+    }
+    if (self->capacity > 0 && use->key != 0 && use->key != use->owner) {
+        uint64_t *amount = &s_slot (self, use->key)->amounts[use->of_class];
+        *amount -= use->amount < *amount ? use->amount : *amount;
     }
 }
 

@@ -37,6 +37,8 @@ typedef struct {
     net_class_t of_class;
     uint64_t amount;
     uint64_t bytes;
+    uint64_t
+        key; // If it is neither 0 nor the owner, the amount counts for this client key as well.
 } net_use_t;
 
 void net_shares_deinit (net_shares_t *self);
