@@ -264,5 +264,15 @@ def test_publishers_creators_and_workers_need_nothing_else(workspace: Workspace)
     guarded.admin("access", "check", "web", "write", "m.a", code=DENIED)
 
 
+def test_the_limit_on_keys_that_bytes_imply_is_shown_when_it_is_near(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("quota", "set", "t", "--bytes", "1MiB", "--warn", "1")
+    check_equal(guarded.admin("quota", "show", "-o", "json").record()["keys_max"], None)
+    names = workspace.file("t.env", "".join(f"K{number}=\n" for number in range(400)))
+    guarded.admin("apply", names, "--to", "t")
+    shown = guarded.admin("quota", "show", "-o", "json").record()
+    check_equal((shown["state"], shown["keys_max"], shown["disk_max"]), ("near", 32768, None))
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -35,7 +35,7 @@ static void s_show (dtctl_t *self, const admin_quota_row_t *row)
     const dt_bytes_t path = quota->path.bytes ? quota->path : dt_bytes (".", 1);
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
     dtctl_output_simple (self->out, "\t%s", admin_quota_state (quota));
-    s_simple_use (self, "keys", quota->keys, quota->limits.keys_max);
+    s_simple_use (self, "keys", quota->keys, quota->keys_max);
     s_simple_use (self, "bytes", quota->bytes, quota->limits.bytes_max);
     dtctl_output_simple (self->out, " warn=%u%%", quota->limits.warn_percent);
     const bool has_disk = quota->limits.disk_max != PROTOCOL_QUOTA_NONE;
@@ -47,7 +47,7 @@ static void s_show (dtctl_t *self, const admin_quota_row_t *row)
     dtctl_output_bytes (self->out, "path", path.data, path.bytes);
     dtctl_output_text (self->out, "state", admin_quota_state (quota));
     dtctl_output_number (self->out, "keys", quota->keys);
-    s_record_max (self, "keys_max", quota->limits.keys_max);
+    s_record_max (self, "keys_max", quota->keys_max);
     dtctl_output_number (self->out, "bytes", quota->bytes);
     s_record_max (self, "bytes_max", quota->limits.bytes_max);
     dtctl_output_number (self->out, "warn", quota->limits.warn_percent);

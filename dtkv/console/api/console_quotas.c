@@ -14,11 +14,11 @@ static json_t *s_show_quota (const admin_quota_row_t *row)
     const admin_quota_t *quota = &row->quota;
     json_t *self = console_json_key (quota->path, true);
     json_object_update_new (
-        self, json_pack ("{s:s, s:I, s:o, s:I, s:o, s:I}", "state", admin_quota_state (quota),
-                         "keys", (json_int_t) quota->keys, "keys_max",
-                         s_show_max (quota->limits.keys_max), "bytes", (json_int_t) quota->bytes,
-                         "bytes_max", s_show_max (quota->limits.bytes_max), "warn",
-                         (json_int_t) quota->limits.warn_percent));
+        self,
+        json_pack ("{s:s, s:I, s:o, s:I, s:o, s:I}", "state", admin_quota_state (quota), "keys",
+                   (json_int_t) quota->keys, "keys_max", s_show_max (quota->keys_max), "bytes",
+                   (json_int_t) quota->bytes, "bytes_max", s_show_max (quota->limits.bytes_max),
+                   "warn", (json_int_t) quota->limits.warn_percent));
     json_object_set_new (self, "group", json_integer (row->group));
     if (quota->limits.disk_max != PROTOCOL_QUOTA_NONE) {
         json_object_set_new (self, "disk", json_integer ((json_int_t) quota->disk));

@@ -12,12 +12,14 @@ static void s_write_max (uint64_t most, dt_buffer_t *reply)
     }
 }
 
-// [ path, keys, keys-max, bytes, bytes-max, warn, disk ?, disk-max ? ]
+// [ path, keys, keys-max, bytes, bytes-max, warn, disk ?, disk-max ?, team-keys-max ? ]
 static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buffer_t *reply)
 {
     const dtkv_used_t used = dtkv_quota_used (quota, view->tree);
-    const bool has_disk = quota->limits.disk_max != PROTOCOL_QUOTA_NONE;
-    msgpack_write_array (reply, has_disk ? 8 : 6);
+    const uint64_t keys_max = dtkv_quota_binding_keys_max (quota, view->tree, used.keys);
+    const bool is_implied = keys_max != quota->limits.keys_max;
+    const bool has_disk = is_implied || quota->limits.disk_max != PROTOCOL_QUOTA_NONE;
+    msgpack_write_array (reply, has_disk ? 8 + is_implied : 6);
     msgpack_write_bin (reply, quota->path, quota->path_bytes);
     msgpack_write_uint (reply, used.keys);
     s_write_max (quota->limits.keys_max, reply);
@@ -26,7 +28,10 @@ static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buff
     msgpack_write_uint (reply, quota->limits.warn_percent);
     if (has_disk) {
         msgpack_write_uint (reply, used.disk);
-        msgpack_write_uint (reply, quota->limits.disk_max);
+        s_write_max (quota->limits.disk_max, reply);
+    }
+    if (is_implied) {
+        msgpack_write_uint (reply, keys_max);
     }
 }
 

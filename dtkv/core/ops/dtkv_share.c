@@ -25,8 +25,6 @@ enum {
                PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_OPERATE | PROTOCOL_RIGHT_PUBLISH,
     SESSIONS_PART = 10, // A principal has no more than this part of all sessions,
     READERS_PART = 10,  // and all readers together this part of the leases.
-    BYTES_PER_KEY = 32,
-    KEYS_ASSURED = 32768,
 };
 
 enum { SHOWN_BYTES = 200, PAGE_PRINCIPALS = 1000 };
@@ -262,9 +260,8 @@ static int s_judge_memory (const dtkv_context_t *self, protocol_pool_t pool,
 
 int dtkv_share_judge_keys (const dtkv_context_t *self, const dtkv_quota_t *quota, uint64_t keys)
 {
-    const uint64_t limit = dtkv_most (quota->limits.bytes_max / BYTES_PER_KEY, KEYS_ASSURED);
-    return keys > limit && quota->limits.keys_max == PROTOCOL_QUOTA_NONE &&
-                   dtkv_share_applies (self)
+    const uint64_t limit = dtkv_quota_team_keys_max (quota);
+    return keys > limit && dtkv_share_applies (self)
                ? s_refuse_implied (self, quota, limit, "keys; give it --keys to allow more")
                : 0;
 }

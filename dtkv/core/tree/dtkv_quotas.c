@@ -180,6 +180,29 @@ dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const dtkv_tree_t *tree)
     return dtkv_used_add (used, dtkv_quota_elsewhere (self, tree));
 }
 
+uint64_t dtkv_quota_team_keys_max (const dtkv_quota_t *self)
+{
+    enum { BYTES_PER_KEY = 32, KEYS_ASSURED = 32768 };
+    return self->limits.keys_max == PROTOCOL_QUOTA_NONE
+               ? dtkv_most (self->limits.bytes_max / BYTES_PER_KEY, KEYS_ASSURED)
+               : PROTOCOL_QUOTA_NONE;
+}
+
+static bool s_has_teams (const dtkv_tree_t *tree)
+{
+    return tree->has_shares && tree->access->in_force;
+}
+
+uint64_t dtkv_quota_binding_keys_max (const dtkv_quota_t *self, const dtkv_tree_t *tree,
+                                      uint64_t keys)
+{
+    const protocol_quota_t implied = {dtkv_quota_team_keys_max (self), PROTOCOL_QUOTA_NONE,
+                                      self->limits.warn_percent, PROTOCOL_QUOTA_NONE};
+    return s_has_teams (tree) && protocol_quota_is_near (&implied, keys, 0, 0)
+               ? implied.keys_max
+               : self->limits.keys_max;
+}
+
 static uint32_t s_percent (uint64_t used, uint64_t max)
 {
     double percent = max == PROTOCOL_QUOTA_NONE ? 0 : 100.0 * (double) used / (double) (max | !max);
@@ -204,12 +227,14 @@ static void s_store (dt_ranked_t *list, dtkv_quota_t *quota)
 static dtkv_quota_t s_measured (const dtkv_quota_t *quota, const dtkv_tree_t *tree)
 {
     const dtkv_used_t used = dtkv_quota_used (quota, tree);
-    const protocol_quota_t *limits = &quota->limits;
+    protocol_quota_t limits = quota->limits;
+    limits.keys_max = dtkv_quota_binding_keys_max (quota, tree, used.keys);
     dtkv_quota_t measured = *quota;
-    measured.percent = (uint32_t) dtkv_most (s_percent (used.keys, limits->keys_max),
-                                             dtkv_most (s_percent (used.bytes, limits->bytes_max),
-                                                        s_percent (used.disk, limits->disk_max)));
-    measured.is_near = protocol_quota_is_near (limits, used.keys, used.bytes, used.disk);
+    measured.percent = (uint32_t) dtkv_most (s_percent (used.keys, limits.keys_max),
+                                             dtkv_most (s_percent (used.bytes, limits.bytes_max),
+                                                        s_percent (used.disk, limits.disk_max)));
+    measured.is_near = protocol_quota_is_near (&limits, used.keys, used.bytes, used.disk);
+    measured.has_teams = s_has_teams (tree);
     measured.has_keys = used.keys > 0;
     return measured;
 }
@@ -575,8 +600,10 @@ void dtkv_quotas_check (const dtkv_tree_t *tree)
         dt_assert (s_position (&self->items, quota) == i);
         dt_assert (quota->spans == s_spans (quota, tree));
         dt_assert (quota->bound || quota->stale_at != 0 || self->has_many);
-        const dtkv_quota_t now =
-            quota->bound || quota->stale_at != 0 ? *quota : s_measured (quota, tree);
+        const bool has_other_rules = quota->has_teams != s_has_teams (tree);
+        const dtkv_quota_t now = quota->bound || quota->stale_at != 0 || has_other_rules
+                                     ? *quota
+                                     : s_measured (quota, tree);
         s_check_figures (&self->items, i, s_figures (&now));
         near += now.is_near;
     }

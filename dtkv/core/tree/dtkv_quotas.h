@@ -39,6 +39,7 @@ struct dtkv_quota {
     uint32_t stale_at;  // 1 + its position in `stale`, or 0.
     uint32_t percent;   // This and the next two are as it was last measured.
     bool is_near;
+    bool has_teams; // The limits for teams applied.
     bool has_keys;
 };
 
@@ -123,5 +124,12 @@ void dtkv_quotas_renew (struct dtkv_tree *tree);
 
 // Assert that the index is what a recount gives, unless a renewal is due.
 void dtkv_quotas_check (const struct dtkv_tree *tree);
+
+// The limit on a team's keys that a quota implies if it limits only bytes; or PROTOCOL_QUOTA_NONE.
+uint64_t dtkv_quota_team_keys_max (const dtkv_quota_t *self);
+
+// The limit on keys to report beside a usage. That is the implied one if it applies and is near.
+uint64_t dtkv_quota_binding_keys_max (const dtkv_quota_t *self, const struct dtkv_tree *tree,
+                                      uint64_t keys);
 
 #endif // DTKV_QUOTAS_H

@@ -82,7 +82,8 @@ bool admin_page_next_quota (admin_page_t *self, admin_quota_t *quota)
     const bool has_disk = elements >= 8;
     quota->disk = has_disk ? msgpack_cursor_uint (cursor) : 0;
     quota->limits.disk_max = has_disk ? s_read_max (cursor) : PROTOCOL_QUOTA_NONE;
-    return s_end (self, elements, has_disk ? 8 : 6);
+    quota->keys_max = elements >= 9 ? s_read_max (cursor) : quota->limits.keys_max;
+    return s_end (self, elements, elements >= 9 ? 9 : has_disk ? 8 : 6);
 }
 
 bool admin_page_next_session (admin_page_t *self, admin_session_t *session)
@@ -231,10 +232,11 @@ int admin_session_find (admin_session_t *self, dt_client_t *client,
 
 const char *admin_quota_state (const admin_quota_t *self)
 {
-    const protocol_quota_t *limits = &self->limits;
-    if (self->keys >= limits->keys_max || self->bytes >= limits->bytes_max ||
-        self->disk >= limits->disk_max) {
+    protocol_quota_t limits = self->limits;
+    limits.keys_max = self->keys_max;
+    if (self->keys >= limits.keys_max || self->bytes >= limits.bytes_max ||
+        self->disk >= limits.disk_max) {
         return "full";
     }
-    return protocol_quota_is_near (limits, self->keys, self->bytes, self->disk) ? "near" : "ok";
+    return protocol_quota_is_near (&limits, self->keys, self->bytes, self->disk) ? "near" : "ok";
 }

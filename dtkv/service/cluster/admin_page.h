@@ -26,7 +26,8 @@ typedef struct {
     dt_bytes_t path;
     uint64_t keys, bytes; // that are used
     protocol_quota_t limits;
-    uint64_t disk; // Bytes of messages. It is known only if the quota limits them.
+    uint64_t disk;     // Bytes of messages. It is known only if the quota limits them.
+    uint64_t keys_max; // To be shown: as in `limits`, or what the limit on bytes implies for teams.
 } admin_quota_t;
 
 typedef struct {

@@ -35,7 +35,7 @@ bool admin_usage_each_quota_at (dt_client_t *client, dt_bytes_t path, uint32_t r
     for (size_t i = 0; i < found.count; i++) {
         const admin_quota_t *quota = &found.rows[i].quota;
         const protocol_usage_t limits[] = {
-            {.pool = PROTOCOL_POOL_KEYS, .used = quota->keys, .limit = quota->limits.keys_max},
+            {.pool = PROTOCOL_POOL_KEYS, .used = quota->keys, .limit = quota->keys_max},
             {.pool = PROTOCOL_POOL_BYTES, .used = quota->bytes, .limit = quota->limits.bytes_max},
             {.pool = PROTOCOL_POOL_DISK, .used = quota->disk, .limit = quota->limits.disk_max},
         };
