@@ -315,6 +315,10 @@ int dtkv_store_apply_crossing (dtkv_store_t *store, const dt_entry_t *entry, dt_
         self.verdict.kind = DTKV_VERDICT_EXCEEDS;
         self.verdict.vote.bytes = self.verdict.findings.bytes = 0;
     }
+    if ((self.step.flags & DTKV_CROSS_UNIQUE) && self.verdict.kind == DTKV_VERDICT_VOTED &&
+        dtkv_store_is_ambiguous (store, &self.step)) {
+        self.verdict.kind = DTKV_VERDICT_AMBIGUOUS; // The same holds here.
+    }
     dtkv_verdict_write (&self.verdict, body);
     if (store->history.bytes_max > 0 && self.step.kind != DTKV_CROSS_ASK) {
         s_keep_tie (&self);

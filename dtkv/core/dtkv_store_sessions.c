@@ -263,6 +263,22 @@ int dtkv_store_receive_caller (dtkv_store_t *self, dtkv_caller_t *caller,
     return code;
 }
 
+static bool s_has_assigned (const dtkv_store_t *self, uint64_t id)
+{
+    return id != 0 && id < DTKV_SESSION_CLIENT_CHOSEN &&
+           dtkv_sessions_find (&self->sessions, id, self->cluster_time_ms);
+}
+
+bool dtkv_store_is_ambiguous (const dtkv_store_t *self, const dtkv_cross_step_t *step)
+{
+    bool is_ambiguous = step->session_seq == 0 && s_has_assigned (self, step->session_id);
+    msgpack_cursor_t cursor = dtkv_cursor_of (step->sessions.data, step->sessions.bytes);
+    for (dtkv_guest_t named; dtkv_guest_next (&named, &cursor);) {
+        is_ambiguous |= named.id != step->session_id && s_has_assigned (self, named.id);
+    }
+    return is_ambiguous && step->home != self->group_id;
+}
+
 int dtkv_store_identify_owner (dtkv_store_t *self, const dtkv_caller_t *caller)
 {
     dt_assert (caller->unidentified);

@@ -34,6 +34,10 @@ bool dtkv_store_confirm (dtkv_store_t *self, const dtkv_cross_step_t *step,
 int dtkv_store_receive_caller (dtkv_store_t *self, dtkv_caller_t *caller,
                                const dtkv_cross_step_t *step, const dtkv_request_t *request);
 
+// Whether a session that the program has named might also be one of this group, as it was up to 0.3.0.
+// Groups that have no index ranges of their own assign the same ids.
+bool dtkv_store_is_ambiguous (const dtkv_store_t *self, const dtkv_cross_step_t *step);
+
 // Have the leader find out whose the caller's `unidentified` session is. Returns DTKV_BUSY.
 int dtkv_store_identify_owner (dtkv_store_t *self, const dtkv_caller_t *caller);
 

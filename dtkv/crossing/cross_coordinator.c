@@ -247,6 +247,7 @@ static void s_prepare (cross_coordinator_t *self, cross_transaction_t *transacti
     dtkv_cross_step_t step = cross_transaction_step (self, transaction, DTKV_CROSS_PREPARE);
     step.round = ++part->round;
     step.flags |= transaction->is_ordered || transaction->count == 2 ? DTKV_CROSS_WAITS : 0;
+    step.flags |= step.flags & DTKV_CROSS_SESSIONS_HERE ? DTKV_CROSS_UNIQUE : 0;
     if (transaction->is_whole) {
         step.flags |= DTKV_CROSS_ONLY_HOLDS;
     } else {
@@ -687,6 +688,14 @@ static void s_on_prepared (cross_coordinator_t *self, cross_transaction_t *trans
     } else if (verdict->kind == DTKV_VERDICT_EXCEEDS) {
         part->state = QUEUED; // It has a hold.
         cross_transaction_postpone (self, transaction);
+    } else if (verdict->kind == DTKV_VERDICT_AMBIGUOUS) {
+        part->state = QUEUED;
+        s_refuse (self, transaction,
+                  (net_answer_t){.code = DTKV_SPANS_GROUPS,
+                                 .text =
+                                     "the session id is ambiguous, because the path's group has a "
+                                     "session with that id too; to use that one, name its group "
+                                     "(dtctl --group), and otherwise open a new session"});
     } else if (verdict->kind == DTKV_VERDICT_VOTED &&
                cross_transaction_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = dtkv_slice_of (&part->outcome);

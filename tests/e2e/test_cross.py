@@ -157,5 +157,24 @@ def test_a_diff_up_to_the_present_has_whole_transactions_or_warns(workspace: Wor
         check_equal((ran.text.count("value"), ran.err), (2, ""))
 
 
+def test_an_id_that_two_groups_have_assigned_is_refused(workspace: Workspace) -> None:
+    def open_sessions(group: str) -> set[str]:
+        return {
+            node.ctl("--group", group, "session", "open", "--ttl", "1h").lines[0] for _ in range(12)
+        }
+
+    node = workspace.node(groups="1,2")
+    node.ctl("--group", "2", "put", "used", "so it keeps its indexes")
+    node.ctl("mount", "far", "2")
+    here, there = open_sessions("1"), open_sessions("2")
+    shared = min(here & there)
+    for words in ["--session", shared, "--owned"], ["--attach", shared]:
+        check("ambiguous" in node.ctl("put", *words, "far.k", "v", code=4).err, "it says why")
+    node.ctl("get", "far.k", code=3)
+    node.ctl("--group", "2", "put", "--session", shared, "--owned", "far.k", "v")
+    node.ctl("--group", "2", "session", "close", shared)
+    node.ctl("put", "--session", shared, "--owned", "far.k", "v")
+
+
 if __name__ == "__main__":
     lib.main(globals())

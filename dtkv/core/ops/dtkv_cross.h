@@ -57,6 +57,7 @@ enum {
     DTKV_CROSS_SESSIONS_HERE = 1024, // DECIDE: the request has the option sessions-here.
     DTKV_CROSS_DESCRIBED = 2048,     // `sessions` is what DESCRIBE has answered.
     DTKV_CROSS_SHORT = 1 << 16,      // READ, PREPARE: the verdict EXCEEDS replaces a long one.
+    DTKV_CROSS_UNIQUE = 1 << 17,     // PREPARE: the verdict may be AMBIGUOUS.
 
     // For a SURVEY of session_close (dtkv_store_closing.h).
     DTKV_CROSS_CHECKS = 1 << 13, // Only check that the principal may write the keys of the guests.
@@ -117,6 +118,7 @@ typedef enum {
     DTKV_VERDICT_COMMITTED, // The same, but `list` is a run of the groups and tickets to commit.
     DTKV_VERDICT_EXCEEDS,   // The request seems to exceed a quota. Another attempt has to follow.
     DTKV_VERDICT_RETURNS,   // Nothing is done until the moves in `list` have ended (dtkv_return.h).
+    DTKV_VERDICT_AMBIGUOUS, // Instead of VOTED: the id of a named session is in use here too.
     DTKV_VERDICT_KINDS,
 } dtkv_verdict_kind_t;
 
