@@ -60,6 +60,7 @@ static const s_format_t FORMATS[] = {
                  "*.scope *.device *.network *.netdev *.link *.nspawn *.container "
                  "*.service.d/*.conf *.socket.d/*.conf *.timer.d/*.conf *.slice.d/*.conf ",
         .family = CONFIG_FORMAT_INI, .sections = "Unit", .mark = PROTOCOL_MARK_SYSTEMD},
+    [CONFIG_FORMAT_PLAIN_INI] = {"plain-ini", config_ini_read, .holds = HOLDS_NULL, .files = ""},
     [CONFIG_FORMAT_JSONC] = {"jsonc", config_jsonc_read, config_json_write,
         .holds = HOLDS_ALL_TYPES | HOLDS_ANY_ROOT,
         .files = "*.jsonc tsconfig*.json *.tsconfig.json jsconfig*.json *devcontainer.json "
@@ -137,6 +138,9 @@ static config_format_t s_format_of_section (config_span_t name)
 static config_format_t s_format_of_text (config_format_t format, const char *file, const char *text)
 {
     const config_format_t named = file ? config_format_of_file (file) : CONFIG_FORMAT_NONE;
+    if (format == CONFIG_FORMAT_PLAIN_INI) {
+        return CONFIG_FORMAT_INI;
+    }
     if (FORMATS[named].family == format) {
         return named;
     }
@@ -341,22 +345,71 @@ static int s_finish (config_reader_t *reader)
     return 0;
 }
 
+// Read the text once more, into a new root.
+static int s_read_plain (config_reader_t *reader)
+{
+    reader->root = NULL;
+    reader->format = CONFIG_FORMAT_INI;
+    reader->at = reader->start;
+    reader->line = 1;
+    reader->values = 0;
+    return config_reader_add (reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY)
+               ? config_ini_read (reader)
+               : DT_ERR_INVALID;
+}
+
+// The first value at or below `one` that `other` does not have in the same way; or NULL.
+static const config_value_t *s_find_difference (const config_value_t *one,
+                                                const config_value_t *other)
+{
+    if (!other || one->type != other->type || strcmp (one->text, other->text) != 0) {
+        return one;
+    }
+    const config_value_t *found = NULL;
+    for (size_t i = 0; !found && i < one->count; i++) {
+        found =
+            s_find_difference (one->children[i], config_value_get (other, one->children[i]->name));
+    }
+    return found || one->count == other->count ? found : one;
+}
+
+// Say so if a dialect gives other values than plain INI, which is all that 0.3.0 knew.
+static int s_note_dialect (config_reader_t *reader)
+{
+    const config_reader_t read = *reader;
+    const config_options_t silent = {0};
+    reader->options = &silent;
+    const config_value_t *value =
+        s_read_plain (reader) == 0 ? s_find_difference (read.root, reader->root) : NULL;
+    config_value_destroy (&reader->root);
+    reader->root = read.root;
+    reader->format = read.format;
+    reader->options = read.options;
+    if (value) {
+        CONFIG_NOTE (
+            read.options, read.file, value->line, value,
+            "the file is read in the format %s, which gives another value here than plain INI; "
+            "--format plain-ini reads it as version 0.3.0 did",
+            FORMATS[read.format].name);
+    }
+    return reader->is_too_big ? DT_ERR_INVALID : 0;
+}
+
 // A dialect of INI that was only guessed must not refuse a file that is valid as plain INI.
 static int s_read (config_reader_t *reader, config_format_t format)
 {
     reader->format = s_format_of_text (format, reader->file, reader->at);
     const int rc = FORMATS[reader->format].read (reader);
+    if (rc == 0 && reader->options->notes && FORMATS[reader->format].mark &&
+        (format == CONFIG_FORMAT_INI || (reader->file && s_matches (reader->file, "*.ini ")))) {
+        return s_note_dialect (reader);
+    }
     if (rc == 0 || format != CONFIG_FORMAT_INI || reader->format == format || reader->is_too_big) {
         return rc;
     }
     const config_error_t first = *reader->error;
     config_value_destroy (&reader->root);
-    reader->format = format;
-    reader->at = reader->start;
-    reader->line = 1;
-    reader->values = 0;
-    if (config_reader_add (reader, NULL, CONFIG_EMPTY, CONFIG_MAP, CONFIG_EMPTY) &&
-        config_ini_read (reader) == 0) {
+    if (s_read_plain (reader) == 0) {
         return 0;
     }
     *reader->error = first;
@@ -478,10 +531,31 @@ static bool s_has_list (const config_value_t *value)
     return has_list;
 }
 
+// Say so if INI has been written with quotes or in a dialect that nothing in the store asks for.
+static void s_note_spelling (const config_options_t *options, config_format_t format,
+                             const config_value_t *document, config_span_t written)
+{
+    dt_buffer_t plain = {0};
+    config_error_t error;
+    if (options->notes && config_write (CONFIG_FORMAT_PLAIN_INI, document, &plain, &error) == 0 &&
+        config_span_compare (config_span (&plain), written) != 0) {
+        CONFIG_NOTE (options, NULL, 0, NULL,
+                     "%s%s; --format plain-ini writes the file as version 0.3.0 did",
+                     format == CONFIG_FORMAT_INI ? "some values get quotes, which Python's "
+                                                   "configparser takes for a part of the value"
+                                                 : "a section's name has selected the format ",
+                     format == CONFIG_FORMAT_INI ? "" : FORMATS[format].name);
+    }
+    dt_buffer_deinit (&plain);
+}
+
 int config_export (const config_options_t *options, config_format_t format,
                    const config_value_t *document, dt_buffer_t *out, config_error_t *error)
 {
     config_value_t *merged = NULL, *plain = NULL;
+    const bool is_guessed =
+        format == CONFIG_FORMAT_INI && !(document->marks & CONFIG_DIALECT_MARKS);
+    const size_t start = out->bytes;
     format = config_format_of_document (format, document);
     if (options->profiles && config_merge_profiles (options, document, &merged, error) != 0) {
         return DT_ERR_INVALID;
@@ -503,6 +577,9 @@ int config_export (const config_options_t *options, config_format_t format,
     const int rc = config_write (format, document, out, error);
     if (rc == 0 && format == CONFIG_FORMAT_ENV) {
         config_env_note (options, document);
+    } else if (rc == 0 && is_guessed && out->bytes > start) {
+        s_note_spelling (options, format, document,
+                         (config_span_t){(const char *) out->data + start, out->bytes - start});
     }
     config_value_destroy (&plain);
     config_value_destroy (&merged);

@@ -14,7 +14,7 @@
 
 // For help and error messages.
 #define CONFIG_FORMAT_NAMES                                                                        \
-    "json, jsonc, yaml, toml, env, properties, ini, php, mysql, systemd, consul, etcd"
+    "json, jsonc, yaml, toml, env, properties, ini, plain-ini, php, mysql, systemd, consul, etcd"
 
 // The marks by which a document remembers its dialect of INI.
 #define CONFIG_DIALECT_MARKS (PROTOCOL_MARK_PHP | PROTOCOL_MARK_MYSQL | PROTOCOL_MARK_SYSTEMD)
@@ -30,6 +30,7 @@ typedef enum {
     CONFIG_FORMAT_PHP,
     CONFIG_FORMAT_MYSQL,
     CONFIG_FORMAT_SYSTEMD,
+    CONFIG_FORMAT_PLAIN_INI, // As _INI, but it chooses no dialect and adds no quotes for one.
     CONFIG_FORMAT_JSONC,
     CONFIG_FORMAT_CONSUL,
     CONFIG_FORMAT_ETCD,

@@ -187,6 +187,7 @@ int config_ini_read (config_reader_t *reader)
 typedef struct {
     config_format_t format;
     bool knows_quotes; // the file is plain INI, and had quotes
+    bool adds_quotes;  // where other programs would see a comment
     dt_buffer_t *out;
     config_error_t *error;
 } s_writer_t;
@@ -211,7 +212,7 @@ static const char *s_quote (const s_writer_t *self, const config_value_t *value)
     }
     const bool needs_quotes = dialect->needs_quotes (value->text) ||
                               (self->knows_quotes && strpbrk (value->text, CONFIG_PHP_SPECIAL));
-    return needs_quotes && !(value->marks & PROTOCOL_MARK_BARE) ? "\"" : "";
+    return needs_quotes && self->adds_quotes && !(value->marks & PROTOCOL_MARK_BARE) ? "\"" : "";
 }
 
 static void s_spell (const s_writer_t *self, config_span_t name, const config_value_t *value,
@@ -301,7 +302,9 @@ static int s_write_entry (const s_writer_t *self, const config_value_t *entry)
 int config_ini_write (config_format_t format, const config_value_t *document, dt_buffer_t *out,
                       config_error_t *error)
 {
-    const s_writer_t self = {format, format == CONFIG_FORMAT_INI && s_has_quotes (document), out,
+    const bool is_plain = format == CONFIG_FORMAT_PLAIN_INI;
+    const s_writer_t self = {is_plain ? CONFIG_FORMAT_INI : format,
+                             format == CONFIG_FORMAT_INI && s_has_quotes (document), !is_plain, out,
                              error};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < document->count; i++) {

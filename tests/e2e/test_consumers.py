@@ -239,5 +239,24 @@ name: y
         check_equal(trip.after_put("0.name", value)[0]["name"], value)
 
 
+def test_ini_warns_where_plain_ini_differs(workspace: Workspace) -> None:
+    node = workspace.node()
+    for path, text in ("a.db.color", "[db]\ncolor = #fff\n"), ("b.Unit.c", "[Unit]\nc = #fff\n"):
+        node.ctl("put", "-p", path, "#fff")
+        check("plain-ini" in node.ctl("export", path[0], "--format", "ini").err, "a warning")
+        check_equal(node.ctl("export", path[0], "--format", "plain-ini")[1:3], (text.encode(), ""))
+    for text, name, value, warns in (
+        ('"m/s"', "ini", '"m/s"', True),
+        ('"m/s"', "plain-ini", "m/s", False),
+        ('"m/s"', "systemd", '"m/s"', False),
+        ("m/s", "ini", "m/s", False),
+    ):
+        file = workspace.file("units", f"[Unit]\nname = {text}\n")
+        ran = node.ctl("apply", file, "--format", name, "--to", "c")
+        check_equal(
+            (node.ctl("get", "c.Unit.name").lines, "plain-ini" in ran.err), ([value], warns)
+        )
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -403,8 +403,8 @@ const dtctl_command_t dtctl_command_apply = {
     "apply", DTCTL_SECTION_BACKUP, "FILE --to PATH", "make a subtree match a configuration file, atomically",
     "Compares FILE with the subtree, and writes what differs in one atomic write. FILE can also be a\n"
     "directory of files, or - for standard input. The formats are json, jsonc, yaml, toml, env,\n"
-    "properties, ini, php (php.ini), mysql (my.cnf), systemd (unit files), consul (from consul kv\n"
-    "export) and etcd (from etcdctl get -w json).\n"
+    "properties, ini, plain-ini, php (php.ini), mysql (my.cnf), systemd (unit files), consul (from\n"
+    "consul kv export) and etcd (from etcdctl get -w json).\n"
     "\n"
     "Keys that the file does not have stay unless you give --prune, but a list is always replaced as\n"
     "a whole. Temporary keys, locks and topics are left alone. If the subtree changes while apply\n"

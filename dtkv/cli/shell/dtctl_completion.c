@@ -7,7 +7,7 @@
 static const char *const s_choices[][2] = {
     {"output", "simple|table|json"},
     {"consistency", "linearizable|readindex|stale"},
-    {"format", "json|jsonc|yaml|toml|env|properties|ini|php|mysql|systemd|consul|etcd"},
+    {"format", "json|jsonc|yaml|toml|env|properties|ini|plain-ini|php|mysql|systemd|consul|etcd"},
     {"signal", "HUP|INT|QUIT|TERM|USR1|USR2"},
     {"links", "keep|follow|skip"},
     {"input", "text|raw|json"},

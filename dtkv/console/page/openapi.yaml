@@ -1252,7 +1252,7 @@ components:
           enum: [value, directory, temporary, temporary directory, lock, mount point, topic, consumer, partition count,
             feed source, timer directory, producer directory, timer, producer]
         topic: {type: boolean, description: The mount point leads to a topic.}
-        group: {type: integer, format: int64, description: 'The group that a mount point leads to. A listing gives a mounted directory no `value` or `bytes`.'}
+        group: {type: integer, format: int64, description: 'The group that a mount point leads to. Its `value` has the same number as text.'}
         bytes: {type: integer, format: int64}
         version: {type: integer, format: int64}
         index: {type: integer, format: int64, description: 'The log index of the last change, which is also the ETag.'}
@@ -1490,7 +1490,7 @@ components:
         token: {type: integer, format: int64, description: The fencing token.}
         session: {$ref: '#/components/schemas/Id'}
         lease_ms: {type: integer, format: int64}
-    Format: {type: string, enum: [json, jsonc, yaml, toml, env, properties, ini, php, mysql, systemd, consul, etcd]}
+    Format: {type: string, enum: [json, jsonc, yaml, toml, env, properties, ini, plain-ini, php, mysql, systemd, consul, etcd]}
     LogAction:
       type: object
       required: [do, index]

@@ -13,6 +13,7 @@ const FORMATS = {
   toml: { ending: 'toml', files: /\.toml$/ },
   env: { ending: 'env', files: /\.env$|^\.env\.(?!json$|ya?ml$|toml$)/ },
   properties: { ending: 'properties', files: /\.properties$/ },
+  'plain-ini': { ending: 'ini', files: /\.ini$/ },
   ini: { ending: 'ini', files: /\.ini$/ },
   php: { ending: 'php.ini', files: /(^|\.)(php|user)\.ini(-|$)/ },
   mysql: { ending: 'cnf', files: /\.cnf$|^my\.ini$/ },
