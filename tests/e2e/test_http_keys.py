@@ -33,7 +33,7 @@ def test_keep_ttl_with_if_match_does_not_bring_back_an_expired_key(workspace: Wo
     api(404, "GET keys/k")
 
 
-def test_listings_give_a_mounted_directory_no_value(workspace: Workspace) -> None:
+def test_listings_give_a_mount_points_group_also_as_its_value(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2", console=PORT)
     node.ctl("mount", "-p", "app.db", "2")
     api = Api(node)
@@ -44,7 +44,7 @@ def test_listings_give_a_mounted_directory_no_value(workspace: Workspace) -> Non
         listed["results"][0]["items"],
     ):
         fields = [entry.get(name) for name in ("kind", "group", "value", "bytes")]
-        check_equal(fields, ["mount point", 2, None, None])
+        check_equal(fields, ["mount point", 2, {"text": "2"}, 1])
 
 
 def test_a_temporary_key_is_renewed_and_expires(workspace: Workspace) -> None:

@@ -235,16 +235,17 @@ json_t *console_json_node (dt_bytes_t path, const dt_node_t *node, bool with_val
         json_object_set_new (self, "topic", json_true ());
     }
     uint32_t group;
-    if (dt_node_group (node, &group)) {
+    const bool is_mount = dt_node_group (node, &group); // Its value names the group too.
+    if (is_mount) {
         s_add_number (self, "group", group);
     }
-    if (node->has_value) {
+    if (node->has_value || is_mount) {
         s_add_number (self, "bytes", node->value.bytes);
     }
     if (node->has_meta) {
         s_add_meta (self, node, left_ms);
     }
-    if (with_value && node->has_value) {
+    if (with_value && (node->has_value || is_mount)) {
         json_object_set_new (self, "value", console_json_bytes (node->value));
     }
     return self;
