@@ -30,7 +30,10 @@ foreach (version IN LISTS versions)
     set (names backups data examples libraries mixture programs upgrade)
     set (kept_names kept surface) # These need no history.
     if (version VERSION_GREATER_EQUAL 0.2.0)
-        list (APPEND names clients gateway group_ids guarded_upgrade scripts_all subtree)
+        list (APPEND names clients gateway group_ids guarded_upgrade subtree)
+    endif ()
+    if (version VERSION_GREATER_EQUAL 0.2.0 AND version VERSION_LESS 0.4.0)
+        list (APPEND names scripts_all)
     endif ()
     if (version VERSION_LESS 0.2.0)
         list (APPEND names packages level) # what 0.1.0 does not know
@@ -62,6 +65,8 @@ set_tests_properties (released_formats PROPERTIES LABELS e2e TIMEOUT 120)
 
 # CI builds only the last release.
 list (GET versions -1 last)
+released_test (suite ${last} FIXTURES_REQUIRED released_${last} TIMEOUT 600)
+released_test (suite_all ${last} FIXTURES_REQUIRED released_${last} TIMEOUT 7200)
 get_property (tests DIRECTORY PROPERTY TESTS)
 foreach (test IN LISTS tests)
     if (test MATCHES "^released_packages_")
@@ -75,3 +80,4 @@ endforeach ()
 dt_schedule ("^released_build_" COST 1000 ALONE)
 dt_schedule ("^released_(clients|mixture|programs)_" COST 100)
 dt_schedule ("^released_(programs|scripts)_" BUSY) # these run four test files at a time
+dt_schedule ("^released_suite_" ALONE)

@@ -1,6 +1,6 @@
 """The release's own end-to-end tests pass after a complete upgrade, when all programs are today's.
 
-test_programs.py runs fewer of them, with mixtures of both versions."""
+test_programs.py runs fewer of them, with mixtures of both versions. test_suite.py runs all of the last release."""
 
 import release
 from lib import Workspace
@@ -80,10 +80,6 @@ LEFT_OUT: dict[str, dict[str, str]] = {
         "versions": "logged_reverted|not_lower|names_what_it_leaves_out|changed_its_group",
         "wire": "",
     },
-}
-LEFT_OUT["0.4.0"] = {
-    **LEFT_OUT["0.3.0"],
-    **dict.fromkeys(("cross", "http_browse", "team", "tree_reads", "types", "versions"), ""),
 }
 
 # The default limit on watches has been raised, so the test sets the old one.
@@ -189,7 +185,6 @@ CHANGED = {
         ("lock", '"different groups" in said and "guarded by the lock jobs.lock=" in', "not"),
         ("lock", '"far.k", "k", code=4)', '"far.k", "k")'),
     ],
-    "0.4.0": [SECOND_SIGNAL],
 }
 
 
