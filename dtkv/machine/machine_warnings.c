@@ -87,3 +87,20 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
         }
     }
 }
+
+void machine_warnings_of_blind_watch (void *warnings, msgpack_slice_t path)
+{
+    const machine_warnings_t *self = warnings;
+    if (!self->env) {
+        return;
+    }
+    dt_buffer_t shown = {0};
+    dt_escape (&shown, path.data, dtkv_least (path.bytes, SHOWN_BYTES), "");
+    dt_buffer_append (&shown, ".", path.bytes == 0);
+    dt_log_warn (
+        self->env, s_part,
+        "group %" PRIu32 ": a watch on %.*s does not get the changes of the subtrees that "
+        "are mounted below it; upgrade its client to 0.4.0 or later, or watch them separately",
+        self->group_id, (int) shown.bytes, (const char *) shown.data);
+    dt_buffer_deinit (&shown);
+}

@@ -29,4 +29,7 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
 void machine_warnings_of_schedule (machine_warnings_t *self, const dt_buffer_t *text,
                                    uint64_t now_ms);
 
+// See `on_blind` in dtkv_watch.h. It changes nothing, so the watch actor may call it.
+void machine_warnings_of_blind_watch (void *warnings, msgpack_slice_t path);
+
 #endif // MACHINE_WARNINGS_H

@@ -171,7 +171,7 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     }
     if (store.history_bytes_max) {
         const dtkv_watches_options_t watches = {config->watches_max, WATCH_STREAMS_MAX,
-                                                shares ? shares->watches : NULL};
+                                                .pool = shares ? shares->watches : NULL};
         dtkv_machine_let_watch (machine, &watches);
     }
     return machine;

@@ -8,6 +8,7 @@ import os
 import random
 import sys
 import threading
+import time
 from pathlib import Path
 from unittest import TestCase
 
@@ -287,6 +288,37 @@ def test_keys_that_come_or_go_without_events_are_a_gap(workspace):
     expect_gap({"app", "app.old", "app.old.k"})
     node.ctl("unmount", "--force", "app.old")
     expect_gap({"app", "app.old"})
+
+
+def test_an_index_resumes_a_watch_while_the_mounted_subtrees_are_quiet(workspace):
+    def resume():
+        for client in clients:
+            client.do("watch", path="app", name="w", after=index)
+        stream = https.Client(https.console_url(node)).open(
+            "GET", f"/v1/watch/app/?after=1.{index}"
+        )
+        ran = node.ctl("watch", "app", "--from", str(index), "-n", "1", code=None)
+        firsts = [client.changes(1)[0][:2] for client in clients]
+        return [*firsts, https.next_event(stream)[0], ran.code]
+
+    node = workspace.node(groups="1-3", console=PORT)
+    node.ctl("mount", "-p", "app.a", "2")
+    node.ctl("put", "-p", "app.a.x.k", "old")
+    node.ctl("move-subtree", "app.a.x", "--to", "3")
+    clients = start_clients(workspace, node)[1:]
+    time.sleep(0.6)  # The libraries allow for clocks that differ.
+    index = node.ctl("put", "app.k", "1", "-o", "json").record()["index"]
+    node.ctl("put", "app.k", "2")
+    lib.check_equal(resume(), [["put", "app.k"], ["put", "app.k"], "ready", 0])
+    restarting = "watch", "app", "--from", str(index), "--restart", "-w", "2s"
+    lib.check_equal(len(node.ctl(*restarting, "-n", "1").lines), 1)
+    node.ctl("put", "app.a.x.brief", "v")
+    node.ctl("rm", "app.a.x.brief")
+    for client in clients:
+        lib.check_equal(client.changes(2)[0], ["put", "app.a.x.brief", "v"])
+        client.do("unwatch", name="w")
+    lib.check_equal(resume(), [["gap"], ["gap"], "missed", 12])
+    lib.check("state app.a.x.k" in node.ctl(*restarting).text, "the state follows")
 
 
 if __name__ == "__main__":

@@ -277,14 +277,11 @@ START_TEST (an_index_alone_does_not_resume_a_watch_above_a_mount_point)
 }
 END_TEST
 
-START_TEST (a_watch_without_parts_is_told_once_of_a_mount_point_below_it)
+START_TEST (a_watch_without_parts_continues_above_a_mount_point)
 {
     s_watch (s_source, (s_wanted_t){"", 1001, 2, .resumes = true});
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['far' 2]"), DTKV_SUCCESS);
-    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1002;[[1 42 1002 43]]");
-    s_watch (s_source, (s_wanted_t){"", 1002, 2, .resumes = false});
-    ck_assert_str_eq (s_pushes (s_source), "[[1 42 1002 43]]");
-    s_watch (s_source, (s_wanted_t){"", 1002, 2, .resumes = true});
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1002;");
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['other' 2]"), DTKV_SUCCESS);
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1003;");
 }
@@ -307,7 +304,7 @@ int main (void)
     tcase_add_test (tcase, a_part_is_awaited_until_it_is_attached);
     tcase_add_test (tcase, a_stream_is_held_before_an_arrival_that_it_does_not_expect);
     tcase_add_test (tcase, an_index_alone_does_not_resume_a_watch_above_a_mount_point);
-    tcase_add_test (tcase, a_watch_without_parts_is_told_once_of_a_mount_point_below_it);
+    tcase_add_test (tcase, a_watch_without_parts_continues_above_a_mount_point);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

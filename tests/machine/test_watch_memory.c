@@ -23,7 +23,8 @@ static void s_setup (void)
     s_memory.bytes = 0;
     s_pool = watch_memory_new (&s_memory, 7);
     kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
-    s_watches = dtkv_watch_local_new (&(dtkv_watches_options_t){40, 20, s_pool}, s_kv.store);
+    s_watches =
+        dtkv_watch_local_new (&(dtkv_watches_options_t){40, 20, .pool = s_pool}, s_kv.store);
 }
 
 static void s_teardown (void)

@@ -18,7 +18,6 @@ sys.path.insert(0, sys.argv[1])
 import dongting
 with dongting.connect(sys.argv[2], timeout=60) as store:
     with store.watch("app") as watch:
-        print(*(watch.next(60).kind for _ in range(4)))
         store.put("app.k", "1")
         print(watch.next(60).path)
     with store.mirror("app") as mirror:
@@ -61,15 +60,14 @@ def python(script, source, node):
     return run([sys.executable, "-B", "-c", script, package, node.endpoint])
 
 
-def test_a_released_watch_is_told_once_and_a_released_mirror_still_follows(workspace):
+def test_a_released_watch_gets_only_new_changes_and_the_node_warns(workspace):
     node = shard(workspace.node(groups="1,2"))
-    check_equal(
-        python(WATCH, release.SOURCE, node).lines, ["missed put put complete", "app.k", "far"]
-    )
-    restarted = release.ctl(
-        node.endpoint, "watch", "app", "--restart", "-n", "1", "-w", "1s", code=4
-    )
-    check("state app.far" in restarted.text, restarted.text)
+    check_equal(python(WATCH, release.SOURCE, node).lines, ["app.k", "far"])
+    index = node.ctl("put", "app.k", "2").text.split()[-1]
+    node.ctl("put", "app.k", "3")
+    resumed = release.ctl(node.endpoint, "watch", "app", "--from", index, "-n", "1")
+    check(resumed.text.endswith("put app.k\t3\n"), resumed.text)
+    check_equal(node.log().count("a watch on app does not get the changes"), 1)
 
 
 def test_a_watch_at_a_released_node_covers_its_own_group_and_warns(workspace):

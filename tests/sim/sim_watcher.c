@@ -365,16 +365,12 @@ static void s_on_opened (sim_watchers_t *self, s_watcher_t *watcher, msgpack_cur
 static void s_on_added_one (sim_watchers_t *self, s_watcher_t *watcher, s_watch_t *watch,
                             uint64_t code, uint64_t index)
 {
-    // A watch that does not merge groups is also told when it would miss a mounted subtree.
-    // If it allows a stale answer, that may come from a node which has not reached its index.
-    const bool may_miss = watch->after < index ||
-                          (self->options.mounts && (watch->after == index || watcher->stale));
     if (code == DTKV_SUCCESS) {
         watch->added = true;
         self->counters.watches++;
         self->counters.resumed += watch->has_after && !watch->wanted.initial;
         watch_judge_added (watcher->judge, &watch->wanted, watch->has_after ? watch->after : index);
-    } else if (code == DTKV_COMPACTED && watch->has_after && may_miss) {
+    } else if (code == DTKV_COMPACTED && watch->has_after && watch->after < index) {
         watch->wanted.initial = true; // begin anew
         self->counters.lagged++;
     } else {

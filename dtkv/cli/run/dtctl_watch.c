@@ -12,6 +12,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_range.h"
 #include "dtkv/cli/run/dtctl_child.h"
@@ -19,6 +20,7 @@
 #include "dtkv/client/coordination/client_watch_cursor.h"
 #include "dtkv/client/coordination/client_watch_flow.h"
 #include "dtkv/client/wire/client_code.h"
+#include "dtkv/service/tree/document_diff.h"
 
 enum {
     S_LOOK_MS = 200,               // at signals
@@ -53,6 +55,7 @@ typedef struct {
     dt_buffer_t done;    // the same for what was dealt with, command included
     bool is_ready;  // By the last event that says so.
     bool has_noted; // That the nodes are too old.
+    bool is_trial;  // It resumes from a single index, so it stops at a gap even with --restart.
 } s_run_t;
 
 static void s_note_cursor (s_run_t *self, dt_buffer_t *cursor)
@@ -291,6 +294,32 @@ static int s_fail_gap (const dt_watch_event_t *event)
     return DTCTL_EXIT_GAP;
 }
 
+static int s_open (s_run_t *self, const char *cursor)
+{
+    dt_client_t *client = self->ctl->client;
+    dt_watch_options_t options = self->options;
+    options.restart &= !self->is_trial;
+    dt_watch_destroy (&self->watch);
+    const int code =
+        self->names.given
+            ? dt_watch_range_resume (&self->watch, client, &options, &self->names.range, cursor)
+            : dt_watch_resume (&self->watch, client, &options, cursor);
+    return code ? dtctl_fail ("watch", options.path, code, NULL) : 0;
+}
+
+// The watch may have stopped at once only because its index leaves out mounted subtrees.
+static int s_reopen (s_run_t *self, const dt_watch_event_t *gap)
+{
+    dtctl_caller_t caller = dtctl_caller (self->ctl);
+    self->is_trial = false;
+    s_note_cursor (self, &self->cursor);
+    const bool is_completed =
+        !self->has_begun && gap->code == DT_MOVED &&
+        document_diff_complete_cursor (&caller.base, self->options.path, &self->cursor);
+    return is_completed || self->options.restart ? s_open (self, (const char *) self->cursor.data)
+                                                 : s_fail_gap (gap);
+}
+
 static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
 {
     switch (event->kind) {
@@ -334,7 +363,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                                      : dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:
-        return s_fail_gap (event);
+        return self->is_trial ? s_reopen (self, event) : s_fail_gap (event);
     case DT_WATCH_ENDED:
         return dtctl_fail_watch ("watch", self->options.path, self->watch, event->code,
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
@@ -532,11 +561,10 @@ static int dtctl_watch (dtctl_t *self)
     }
     s_note_slashes (self, run.options.path);
     dtctl_catch_signals ();
-    int code = run.names.given
-                   ? dt_watch_range_resume (&run.watch, self->client, &run.options,
-                                            &run.names.range, run.from)
-                   : dt_watch_resume (&run.watch, self->client, &run.options, run.from);
-    rc = code ? dtctl_fail ("watch", run.options.path, code, NULL) : s_follow (&run);
+    run.is_trial = run.options.resume && !(run.options.filters & DT_WATCH_MOVES) &&
+                   !(run.from && strchr (run.from, ':'));
+    rc = s_open (&run, run.from);
+    rc = rc ? rc : s_follow (&run);
     dt_watch_destroy (&run.watch);
     dt_buffer_deinit (&run.value);
     dt_buffer_deinit (&run.cursor);

@@ -17,7 +17,8 @@ enum { PAGE_ITEMS = 10000, PAGE_BYTES = 1024 * 1024, REFERRALS_BYTES_MAX = 4 * 1
 
 enum { READINGS_MAX = 3 };
 
-enum { TICKET_OF_MOUNT = 3 }; // The first byte for a subtree that was mounted during the diff.
+// The first byte of a ticket for a subtree that was mounted before the diff, and during it.
+enum { TICKET_OF_OLD_MOUNT = 1, TICKET_OF_MOUNT = 3 };
 
 // A cursor begins with this if the diff ends at the present. No path does. Programs pass the index of the
 // first page as the end of the later ones, which would cut off the other groups at an earlier time.
@@ -324,21 +325,27 @@ static int s_add_part (s_diff_t *self, const s_part_t *part, uint32_t first_grou
     return DT_SUCCESS;
 }
 
+// Read the referral at an offset from a copy, because the run grows meanwhile.
+static bool s_copy_referral (const s_diff_t *self, size_t at, dt_buffer_t *copy, s_part_t *part)
+{
+    msgpack_cursor_t cursor =
+        s_open (dt_bytes (self->referrals.data + at, self->referrals.bytes - at));
+    const msgpack_slice_t encoded = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
+    dt_buffer_clear (copy);
+    dt_buffer_append (copy, encoded.data, encoded.bytes);
+    cursor = s_open (s_view (copy));
+    return s_read_referral (&cursor, part);
+}
+
 static int s_follow_referrals (s_diff_t *self)
 {
     dt_result_t *first = self->result;
     self->result = NULL;
-    dt_buffer_t referral = {0}; // A copy, because the run grows meanwhile.
+    dt_buffer_t referral = {0};
     int code = DT_SUCCESS;
     for (size_t at = 0; code == DT_SUCCESS && at < self->referrals.bytes; at += referral.bytes) {
-        msgpack_cursor_t cursor =
-            s_open (dt_bytes (self->referrals.data + at, self->referrals.bytes - at));
-        const msgpack_slice_t encoded = msgpack_cursor_object (&cursor, MSGPACK_DEPTH_MAX);
-        dt_buffer_clear (&referral);
-        dt_buffer_append (&referral, encoded.data, encoded.bytes);
-        cursor = s_open (s_view (&referral));
         s_part_t part;
-        if (!s_read_referral (&cursor, &part)) {
+        if (!s_copy_referral (self, at, &referral, &part)) {
             code = DT_MALFORMED;
         } else if (!s_is_beyond (self, part.path) && !s_is_left_out (self, part.path)) {
             code = s_add_part (self, &part, first->group);
@@ -402,6 +409,15 @@ static int s_diff (s_diff_t *self)
     return taken ? taken : s_follow_referrals (self);
 }
 
+// Free all but the result.
+static void s_deinit (s_diff_t *self)
+{
+    dt_buffer_deinit (&self->referrals);
+    dt_buffer_deinit (&self->items);
+    dt_buffer_deinit (&self->last);
+    dt_buffer_deinit (&self->left_out);
+}
+
 // Read the page once. `seen` gets its items with their indexes, if they are from the present of several groups.
 static int s_read_page (s_diff_t diff, dt_buffer_t *seen, dt_result_t **result_p)
 {
@@ -409,10 +425,7 @@ static int s_read_page (s_diff_t diff, dt_buffer_t *seen, dt_result_t **result_p
     if (code == DT_SUCCESS && diff.referrals.bytes > 0 && diff.range.to_index == 0) {
         msgpack_write_bin (seen, diff.items.data, (uint32_t) diff.items.bytes);
     }
-    dt_buffer_deinit (&diff.referrals);
-    dt_buffer_deinit (&diff.items);
-    dt_buffer_deinit (&diff.last);
-    dt_buffer_deinit (&diff.left_out);
+    s_deinit (&diff);
     dt_result_free (result_p);
     *result_p = diff.result;
     return code;
@@ -452,4 +465,62 @@ int dt_client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *r
                     const dt_call_options_t *options, dt_result_t **result_p)
 {
     return client_diff (self, path, range, options, NULL, result_p);
+}
+
+// --- quiet subtrees ------------------------------------------------------------------------------
+
+static bool s_is_in_old_mount (const s_diff_t *self, dt_bytes_t path)
+{
+    msgpack_cursor_t cursor = s_open (s_view (&self->referrals));
+    for (s_part_t part; s_read_referral (&cursor, &part);) {
+        if (part.ticket.bytes > 0 && *(const uint8_t *) part.ticket.data == TICKET_OF_OLD_MOUNT &&
+            client_path_is_within (path, part.path)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Judge the reply for a part of a mounted subtree. The last part of a path does not refer to it again.
+static bool s_take_quiet (const s_diff_t *self, const s_part_t *part, client_quiet_fn *each,
+                          void *user)
+{
+    msgpack_cursor_t cursor = client_cursor_of (self->result);
+    (void) client_cursor_enter (&cursor, 3);
+    const bool is_quiet = s_read_run (&cursor).bytes == 0;
+    client_cursor_skip (&cursor, 1);
+    msgpack_cursor_t referrals = s_open (s_read_run (&cursor));
+    for (s_part_t next; s_read_referral (&referrals, &next);) {
+        if (next.path.bytes == part->path.bytes) {
+            return is_quiet;
+        }
+    }
+    each (user, part->path, part->group, self->result->index);
+    return is_quiet;
+}
+
+bool client_diff_is_quiet (dt_client_t *client, dt_bytes_t path, uint64_t index,
+                           const dt_call_options_t *options, const client_diff_hooks_t *hooks,
+                           client_quiet_fn *each, void *user)
+{
+    s_diff_t self = {client, path, {.from_index = index, .items_max = 1}, .options = *options};
+    bool is_quiet = s_send (&self, &(s_part_t){path, options->group, dt_text ("")}, 0) == 0 &&
+                    s_take (&self) == 0;
+    const uint32_t first_group = is_quiet ? self.result->group : 0;
+    dt_buffer_t referral = {0};
+    for (size_t at = 0; is_quiet && at < self.referrals.bytes; at += referral.bytes) {
+        s_part_t part;
+        is_quiet = s_copy_referral (&self, at, &referral, &part) && part.group != 0;
+        const bool is_mounted = is_quiet && s_is_in_old_mount (&self, part.path);
+        if (is_mounted || (is_quiet && part.path.bytes == path.bytes)) {
+            is_quiet = s_send (&self, &part,
+                               hooks->margin_ms (hooks->user, first_group, part.group)) == 0 &&
+                       s_take (&self) == 0 &&
+                       (!is_mounted || s_take_quiet (&self, &part, each, user));
+        }
+    }
+    dt_buffer_deinit (&referral);
+    dt_result_free (&self.result);
+    s_deinit (&self);
+    return is_quiet;
 }

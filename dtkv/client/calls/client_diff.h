@@ -27,6 +27,15 @@ int client_diff (dt_client_t *self, dt_bytes_t path, const dt_diff_range_t *rang
                  const dt_call_options_t *options, const client_diff_hooks_t *hooks,
                  dt_result_t **result_p);
 
+// A subtree is in this group, and has not changed up to this index there.
+typedef void (client_quiet_fn) (void *user, dt_bytes_t path, uint32_t group, uint64_t index);
+
+// Whether the subtrees that were mounted below a path at an index are known not to have changed since.
+// If so, `each` has been called for all their parts. Of the hooks, only the margin is used.
+bool client_diff_is_quiet (dt_client_t *client, dt_bytes_t path, uint64_t index,
+                           const dt_call_options_t *options, const client_diff_hooks_t *hooks,
+                           client_quiet_fn *each, void *user);
+
 // Returns < 0, 0 or > 0. In the order of paths, a directory's contents follow it directly.
 int client_compare_paths (dt_bytes_t one, dt_bytes_t other);
 

@@ -20,6 +20,7 @@
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/service_json.h"
+#include "dtkv/service/tree/document_diff.h"
 
 enum {
     WINDOW_BYTES = 256 * 1024,
@@ -643,6 +644,21 @@ static bool s_is_elsewhere (console_call_t *call, uint32_t group)
                DT_MOVED;
 }
 
+// An id of 0.3.0 leaves out the mounted subtrees. Returns false after answering.
+static bool s_complete_id (console_call_t *call, const dt_watch_options_t *options, dt_buffer_t *id)
+{
+    if (id->bytes == 0 || options->depth == DT_WATCH_NODE) {
+        return true;
+    }
+    console_caller_t caller;
+    const bool is_ready = console_caller_init_without_turn (&caller, call);
+    if (is_ready) {
+        (void) document_diff_complete_cursor (&caller.base, options->path, id);
+    }
+    console_caller_deinit (&caller);
+    return is_ready;
+}
+
 void console_watch (console_call_t *call)
 {
     static const char *const parameters[] = {"after", "initial",  "depth",
@@ -655,7 +671,8 @@ void console_watch (console_call_t *call)
     if (!console_call_allows (call, parameters) || !console_call_flag (call, "names", &names) ||
         !console_call_flag (call, "initial", &initial) ||
         !console_call_flag (call, "previous", &previous) || !s_read_depth (call, &options.depth) ||
-        !s_read_id (call, &id, &top) || !console_wait_begin (call, s_start)) {
+        !s_read_id (call, &id, &top) || !s_complete_id (call, &options, &id) ||
+        !console_wait_begin (call, s_start)) {
         dt_buffer_deinit (&id);
         return;
     }

@@ -20,8 +20,8 @@
 
 // Which stay a ticket asks for. Release 0.4.0 shares the first two numbers, and refuses the later ones.
 typedef enum {
-    WAY_LAST = 1,    // The group's last one.
-    WAY_CREATED = 3, // It began in order to be mounted. Clients know this number.
+    WAY_LAST = 1,    // The group's last one. Clients know this number, and the next.
+    WAY_CREATED = 3, // It began in order to be mounted.
     WAY_BACK,        // It ended with the link.
     WAY_ARRIVED,     // It began after the source had switched at the link.
     WAY_INHERITED,   // It began with the removal that the group voted for at the link.

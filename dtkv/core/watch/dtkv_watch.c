@@ -286,24 +286,6 @@ static int s_add_parts (dtkv_watches_t *self, watch_t *watch, const watch_wanted
     return 0;
 }
 
-// A client that does not merge groups is told once that it misses the subtrees which are mounted below its
-// path. It then asks for the state, which shows the mount points. Returns 0 or COMPACTED.
-static int s_tell_of_mounts (dtkv_watches_t *self, watch_t *watch, const watch_wanted_t *wanted,
-                             s_start_t *start)
-{
-    const bool continues = wanted->resumes || start->after != wanted->after; // Here, or after a move.
-    if (!watch_turns_blind (self, watch) || wanted->initial || continues) {
-        return 0;
-    }
-    if (wanted->has_after && !wanted->follows) { // It would only come back after LAGGED.
-        start->oldest = self->view.applied;
-        return DTKV_COMPACTED;
-    }
-    watch->until = self->view.applied;
-    watch_sweep_begin (self, watch->stream, WATCH_SWEEP_MOUNTS);
-    return 0;
-}
-
 static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_wanted_t *wanted,
                       s_start_t *start)
 {
@@ -338,13 +320,13 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_
     }
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
-    code = wanted->parts.bytes > 0 ? s_add_parts (self, watch, wanted, start)
-                                   : s_tell_of_mounts (self, watch, wanted, start);
+    code = wanted->parts.bytes > 0 ? s_add_parts (self, watch, wanted, start) : 0;
     if (code) {
         watch_destroy (&self->registry, &watch);
         return code;
     }
     stream->has_had_watch = true;
+    watch_note_if_blind (self, watch);
     if (start->until) {
         watch_stop_at_switch (self, watch, start->until);
     }

@@ -76,7 +76,6 @@ struct watch {
     bool follows;           // Its client can continue it in another group.
     bool reports_moves;     // A subtree that moves below it is an event, and does not end it.
     bool pieces;            // Its window also applies within an entry. It is alone in its stream.
-    bool knows_mounts;      // Its client can tell that it lacks the subtrees mounted below it.
     bool falls_back;        // state anew when events are lost
 };
 

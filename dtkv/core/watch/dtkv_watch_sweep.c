@@ -147,9 +147,10 @@ static void s_visit_for_mounts (dtkv_watches_t *self, watch_t *watch)
         s_note_ended (watch->stream, watch, watch->stream->lag_index, DTKV_MOVED, mount,
                       has_left && !watch->paging && watch->follows);
         s_destroy (self, watch);
-    } else if (watch_turns_blind (self, watch) || watch->until != 0) {
-        watch->until = watch->until ? watch->until : self->view.applied;
+    } else if (watch->until != 0) {
         s_visit_for_loss (self, watch);
+    } else {
+        watch_note_if_blind (self, watch);
     }
 }
 

@@ -4,6 +4,7 @@
 
 #include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/calls/client_versions_parts.h"
+#include "dtkv/client/coordination/client_watch_cursor.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/service/tree/document_clocks.h"
 #include "dtkv/service/tree/document_order.h"
@@ -180,6 +181,32 @@ int document_diff_each (service_caller_t *caller, dt_bytes_t path, uint32_t flag
                         void *user)
 {
     return s_each ((s_reading_t){caller, path, flags, false, .reach = reach}, range, each, user);
+}
+
+static void s_add_part (void *parts, dt_bytes_t path, uint32_t group, uint64_t index)
+{
+    client_parts_set (parts, (client_part_t){path, group, index});
+}
+
+bool document_diff_complete_cursor (service_caller_t *caller, dt_bytes_t path, dt_buffer_t *cursor)
+{
+    s_reading_t reading = {.clocks.caller = caller};
+    const client_diff_hooks_t hooks = {s_margin_ms, .user = &reading};
+    const dt_call_options_t options = caller->options (caller, DT_KEYS_ONLY);
+    client_parts_t parts = {0};
+    const bool is_completed = client_cursor_read (&parts, path, (const char *) cursor->data) &&
+                              parts.count == 1 &&
+                              client_diff_is_quiet (caller->client, path, parts.items->index,
+                                                    &options, &hooks, s_add_part, &parts) &&
+                              parts.count > 1;
+    if (is_completed) {
+        dt_buffer_clear (cursor);
+        client_cursor_write (parts.items, parts.count, cursor);
+        dt_buffer_append (cursor, "", 1);
+    }
+    client_parts_deinit (&parts);
+    document_clocks_deinit (&reading.clocks);
+    return is_completed;
 }
 
 // --- between two kept states ---------------------------------------------------------------------

@@ -37,6 +37,10 @@ int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_
 // Note each subtree that was left out. Returns false if there is one.
 bool document_reach_say (const document_reach_t *self, service_caller_t *caller);
 
+// A watch's cursor with a single index says nothing about the subtrees that were mounted below the path then.
+// If there are some, and none has changed since, add them and return true. The cursor ends with a zero.
+bool document_diff_complete_cursor (service_caller_t *caller, dt_bytes_t path, dt_buffer_t *cursor);
+
 // Not failures: the versions cannot answer, but the node's history may.
 enum {
     DOCUMENT_NONE_KEPT = -1, // The path keeps no versions.

@@ -4,8 +4,10 @@ import { Buffer } from 'node:buffer';
 import { isDeepStrictEqual } from 'node:util';
 import { DongtingError, codes } from './errors.js';
 import * as protocol from './protocol.js';
-import { toText } from './wire.js';
+import { encode, exact, toBytes, toText } from './wire.js';
 
+/** @import { Core } from './core.js' */
+/** @import { Parts } from './watch_cursor.js' */
 /** @import { Operation } from './operation.js' */
 /** @typedef {{ path?: Uint8Array, group?: number, ticket?: Uint8Array }} Part without a ticket, as nodes up to 0.3.0 know it */
 /** @typedef {{ body: any[], show: (items: any[]) => any[] }} Page `show` makes items what users see */
@@ -13,7 +15,10 @@ import { toText } from './wire.js';
 
 const [CREATED, REMOVED, CHANGED] = [1, 2, 3];
 const READINGS_MAX = 3;
-const TICKET_OF_MOUNT = 3; // The first byte for a subtree that was mounted during the diff.
+const TICKET_OF_MOUNT = 3; // The first byte for a subtree that was mounted during the diff,
+const TICKET_OF_OLD_MOUNT = 1; // and before it.
+const CLOCKS_APART_MS = 500; // A write that is so near to an index may have come after it.
+const QUIET_MS = 5000; // for a group to show that a mounted subtree has not changed
 
 /**
  * The operation for a page of one part.
@@ -134,4 +139,44 @@ export async function* diffPages(ask, warn) {
     yield page.show(referrals.length ? await steady(ask, after, warn) : items);
     after = referrals.length ? null : next;
   }
+}
+
+/**
+ * Find where the subtrees are now that were mounted below a path at an index. `done` gets none if one may have changed.
+ * @param {Core} core @param {string} top @param {number} index @param {(quiet: Parts) => void} done
+ */
+export function quietParts(core, top, index, done) {
+  /** @type {Parts} */ const quiet = new Map();
+  /** @type {Map<string, { path: string, group?: number, ticket: Uint8Array, isMounted: boolean }>} */
+  const parts = new Map([['', { path: top, ticket: new Uint8Array(), isMounted: false }]]);
+  const waiting = parts.values();
+  const askNext = () => {
+    const part = waiting.next().value;
+    if (!part) return done(quiet);
+    const { path, group, ticket } = part;
+    const range = [toBytes(path), group ? 0 : index, 0];
+    core.submit({
+      operation: protocol.DIFF,
+      body: encode([...range, protocol.KEYS_ONLY, 1, null, ticket, CLOCKS_APART_MS]),
+      paths: group ? [] : [top],
+      group,
+      timeout: QUIET_MS,
+      done: (_, reply) => {
+        if (!reply || reply.code || (part.isMounted && reply.body[0].length))
+          return done(new Map());
+        let isLast = part.isMounted;
+        for (const [bytes, group, ticket] of reply.body[2]) {
+          if (!group) return done(new Map());
+          const isMounted = part.isMounted || ticket[0] === TICKET_OF_OLD_MOUNT;
+          const next = { path: toText(bytes), group, ticket, isMounted };
+          isLast &&= next.path !== path;
+          if (isMounted || next.path === top)
+            parts.set(`${group} ${[...ticket]} ${next.path}`, next);
+        }
+        if (group && isLast) quiet.set(path, { group, index: exact(reply.index) });
+        askNext();
+      },
+    });
+  };
+  askNext();
 }

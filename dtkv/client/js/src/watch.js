@@ -6,12 +6,13 @@
 // A small state is held back until it is complete. A large state is told as it comes. If it has to begin again, it is
 // taken back with `missed`, because the next state would not say what has gone meanwhile.
 
+import { quietParts } from './past.js';
 import { parseCursor } from './watch_cursor.js';
 import { Merge } from './watch_merge.js';
 import { Stream } from './watch_stream.js';
 
 /** @import { Core } from './core.js' */
-/** @import { Position } from './watch_cursor.js' */
+/** @import { Part, Position } from './watch_cursor.js' */
 /** @import { Lane, News, Piece } from './watch_merge.js' */
 
 const WAITING_MAX = 1000; // events; the node is told to go on below that
@@ -42,6 +43,8 @@ export class Watch {
   /** @type {Map<Lane, Stream>} */ #streams = new Map();
   /** @type {number | undefined} */ #index; // everything up to here was dealt with
   /** @type {number | undefined} */ #reached; // everything up to here has come
+  // A single index says nothing about mounted subtrees. They are looked at if the node refuses it.
+  /** @type {Part | undefined} */ #bare;
   #at = 0; // of the events
   /** @type {Event[]} */ #events = [];
   /** @type {Event[]} */ #held = []; // the beginning of a state
@@ -74,6 +77,7 @@ export class Watch {
     this.filters = filters;
     this.moves = moves;
     this.wake = wake;
+    this.#bare = parts?.size === 1 && !moves ? parts.get(path) : undefined;
     this.merge = new Merge(path, parts, initial);
     this.#index = this.#reached = this.merge.position()?.index();
     this.#matchStreams();
@@ -161,9 +165,27 @@ export class Watch {
 
   /** A stream cannot continue, so all begin again. @param {Cause} cause */
   miss(cause) {
+    const bare = this.#bare;
+    this.#bare = undefined;
+    if (bare && cause === 'moved' && !this.served) {
+      this.#resumeBesideMounts(bare);
+      return;
+    }
     this.#takeBack(cause);
     this.merge.restart();
     this.advance();
+  }
+
+  /** @param {Part} top */
+  #resumeBesideMounts(top) {
+    for (const stream of this.#streams.values()) stream.close();
+    quietParts(this.core, this.path, top.index ?? 0, (quiet) => {
+      this.#streams.clear();
+      if (quiet.size) {
+        this.merge = new Merge(this.path, new Map([[this.path, top], ...quiet]), false);
+        this.advance();
+      } else if (!this.over) this.miss('moved');
+    });
   }
 
   /** A new state is to come. Say so if the user has anything that it replaces. @param {Cause} why */

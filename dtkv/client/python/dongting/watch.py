@@ -8,6 +8,7 @@ A small state is collected and given as a whole. A large state is given as it co
 """
 
 from collections import deque
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Callable, Deque, Dict, List, Optional, Sequence, Union
 
 from . import codes
@@ -16,6 +17,7 @@ from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, log
 from .names import Path
 from .operations import Range, to_ends, to_path, to_text
+from .past import quiet_parts
 from .watch_cursor import Part, Parts, Position, parse_cursor
 from .watch_merge import FINDING, STATE_END, Lane, Merge
 from .watch_stream import Change as Change, Stream  # noqa: PLC0414  programs import it from here
@@ -25,6 +27,7 @@ if TYPE_CHECKING:
 
 STATE_HELD = 4 << 20  # bytes of a state that are held back until it is complete
 CHANGE_BYTES = 400  # of memory for a change, without its path and value
+QUIET_S = 5.0  # for a group to show that a mounted subtree has not changed
 IN_DOUBT = "a transaction is in doubt, because the group that decides it does not answer"
 
 
@@ -85,6 +88,8 @@ class Watch:
         if moves and parts and len(parts) > 1:
             raise ValueError("a watch with `moves` cannot resume from a cursor of several groups")
         self.merge = Merge(self.path, parts, initial)
+        # A single index says nothing about mounted subtrees. They are looked at if the node refuses it.
+        self._bare = parts[self.path] if parts and len(parts) == 1 and not moves else None
         self._engine = engine
         self._ready: Promise[None] = Promise(engine.kernel)
         self._missed = ""  # why the state that is to come has to begin with "missed", if it has to
@@ -195,6 +200,12 @@ class Watch:
 
     def miss(self, cause: str) -> None:
         """A stream cannot continue, so all begin again."""
+        bare, self._bare = self._bare, None
+        if bare and cause == "moved" and not self.has_begun:
+            for stream in self._streams.values():
+                stream.close()
+            self._engine.kernel.background(self._resume_beside_mounts(bare))
+            return
         self._missed = cause if self.merge.is_live() else self._missed
         self._state = None if self.merge.phase == FINDING else State()
         self.merge.restart()
@@ -224,6 +235,18 @@ class Watch:
         self.notify()
 
     # --- inside ---
+
+    async def _resume_beside_mounts(self, top: Part) -> None:
+        quiet: Parts = {}
+        with suppress(DongtingError):
+            options = self._engine.options(QUIET_S)
+            quiet = await quiet_parts(self._engine, options, self.path, top.at or 0)
+        self._streams.clear()
+        if quiet:
+            self.merge = Merge(self.path, {self.path: top, **quiet}, False)
+            self.advance()
+        else:
+            self.miss("moved")
 
     def _taken(self) -> Optional[Position]:
         # Read this first: the engine's thread may be adding changes, and then moves it on.
