@@ -162,16 +162,18 @@ export function quietParts(core, top, index, done) {
       group,
       timeout: QUIET_MS,
       done: (_, reply) => {
-        if (!reply || reply.code || (part.isMounted && reply.body[0].length))
+        if (!reply || reply.code || (part.isMounted && reply.body[0].length)) {
           return done(new Map());
+        }
         let isLast = part.isMounted;
         for (const [bytes, group, ticket] of reply.body[2]) {
           if (!group) return done(new Map());
           const isMounted = part.isMounted || ticket[0] === TICKET_OF_OLD_MOUNT;
           const next = { path: toText(bytes), group, ticket, isMounted };
           isLast &&= next.path !== path;
-          if (isMounted || next.path === top)
+          if (isMounted || next.path === top) {
             parts.set(`${group} ${[...ticket]} ${next.path}`, next);
+          }
         }
         if (group && isLast) quiet.set(path, { group, index: exact(reply.index) });
         askNext();
