@@ -49,7 +49,7 @@ static int s_refuse_to_come (const dtkv_store_t *self)
 {
     return dtkv_refuse (self->why, DTKV_CLIENT_REQ_ERROR,
                         "the index is in the future, or belongs to another group than this path; "
-                        "use an index from a read or write at this path");
+                        "use an index from a write at this path");
 }
 
 // Refuse a read of the past at an index that another group has given out. Returns 0 or the code.

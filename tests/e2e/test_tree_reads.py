@@ -4,6 +4,7 @@ import os
 
 import lib
 from lib import Node, Ran, Workspace, check, check_equal
+from test_access import Guarded
 from test_backup_moves import MOUNT, _call
 from test_console import Http
 
@@ -253,6 +254,45 @@ def test_a_listing_describes_what_a_mount_point_leads_to(workspace: Workspace) -
         check_equal(items[0][field], index)
     _says(listed, "1 mount points show their own metadata")
     check_equal(page["unanswered"], 1)
+
+
+def test_a_mount_gives_a_range_of_indexes_or_warns(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    for group in "23":
+        guarded.admin("group", "add", group)
+        rules = "--group", group, "ls", "@access"
+        lib.until(
+            lambda rules=rules: guarded.admin(*rules, code=None).code == 0, "rules are copied"
+        )
+    check_equal(guarded.admin("mount", "new", "2").err, "")
+    check(int(guarded.admin("put", "new.k", "v").text.split()[-1]) > 1 << 24, "it has jumped")
+    guarded.admin("--group", "3", "put", "other", "v")
+    _says(guarded.admin("mount", "used", "3"), "count the same indexes")
+
+
+def test_a_mount_brings_back_nothing_that_has_left_the_group(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    for line in "put -p a.c.e.gone v", "move-subtree a.c.e --to 2", "rm -ry a.c":
+        _run(node, line)
+    index = _run(node, "put a.k v").text.split()[-1]
+    _says(_run(node, "mount a.c 2", 4), "move-subtree")
+    _run(node, "--group 2 unmount a.c.e")
+    _run(node, "mount a.c 2")
+    check("gone" not in _run(node, f"diff a {index}", 1).text, "the key was gone by then")
+
+
+def test_kept_versions_say_what_only_the_time_or_another_group_knows(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    for line in "versions a --count 2", "mkdir -p a.m", "move-subtree a.m --to 2":
+        _run(node, line)
+    node.ctl("txn", "then put a.k 1", "put a.m.k 1")
+    check_equal(_run(node, "log a").err, "")
+    for value in "234":
+        _run(node, f"put a.m.k {value}")
+    _says(_run(node, "log a"), "may lack changes")
+    index = _run(node, "put a.k 2").text.split()[-1]
+    _run(node, "put a.m.k 5")
+    _says(_run(node, f"revert a {index}"), "time of the last write")
 
 
 if __name__ == "__main__":

@@ -82,6 +82,7 @@ asyncio.run(main())
 """
 
 JAVASCRIPT = """
+import { execSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from './dtkv/client/js/src/index.js';
 const store = await connect(process.argv[1]);
@@ -91,6 +92,7 @@ const worker = store.work(process.argv[2], 'q', { batch: 2, signal });
 const handle = () => (console.log(), sleep(1e6, null, { signal }));
 const loop = async () => { for await (const job of worker) await handle(job); };
 const batches = async () => { for await (const jobs of worker.batches()) await handle(jobs); };
+const child = async (jobs) => { for await (const _ of jobs) execSync('kill $PPID $$'); };
 const run = (options) => worker.run(handle, options);
 const deaf = (options) => worker.run(() => (console.log(), sleep(1e6)), options);
 const exit = () => process.exit(7);
@@ -174,6 +176,8 @@ def test_no_shutdown_of_a_javascript_worker_costs_an_attempt(workspace: Workspac
     styles = [
         ("await loop()", TERM, -TERM),
         ("await batches()", INT, -INT),
+        ("await child(worker).catch(() => sleep(1e6))", TERM, -TERM),
+        ("await child(worker.batches()).catch(() => sleep(1e6))", TERM, -TERM),
         ("closes('SIGTERM', store); await loop()", TERM, 7),
         ("closes('SIGTERM', worker); await loop()", TERM, 7),
         ("aborts('SIGUSR2'); await loop()", USR2, 0),

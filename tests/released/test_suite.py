@@ -16,7 +16,16 @@ import release
 from lib import ROOT, check, check_equal, run
 
 REASONS = ("wrong", "refused")
-PACKAGES = ("python/dongting", "js/src", "js/index.d.ts", "js/package.json", "js/package-lock.json")
+
+# The parts of the product that tests take from the source.
+SHIPPED = (
+    "client/python/dongting",
+    "client/js/src",
+    "client/js/index.d.ts",
+    "client/js/package.json",
+    "client/js/package-lock.json",
+    "console/page",
+)
 SAMPLE = "^(e2e_(http_keys|types|dtctl_typed|tree_reads)|python_store|demo_kv_transaction)$"
 
 # These test the release's own files: they build its source, check its manual, or compare it with earlier releases.
@@ -39,9 +48,9 @@ def prepare(workspace):
     source, listed = pathlib.Path(workspace.path, "source"), pathlib.Path(workspace.path, "listed")
     os.chmod(workspace.path, 0o755)  # Some tests run programs as another user.
     run(["cp", "-r", release.SOURCE, source])
-    for part in PACKAGES:
-        run(["rm", "-r", source / "dtkv/client" / part])
-        run(["cp", "-r", f"{ROOT}/dtkv/client/{part}", source / "dtkv/client" / part])
+    for part in SHIPPED:
+        run(["rm", "-r", source / "dtkv" / part])
+        run(["cp", "-r", f"{ROOT}/dtkv/{part}", source / "dtkv" / part])
     shutil.rmtree(source / "build", ignore_errors=True)
     (source / "build").symlink_to(f"{ROOT}/build")  # It has the tools that tests need.
     run(["cmake", "--preset", "test", "-B", listed], cwd=source, wait_s=300)

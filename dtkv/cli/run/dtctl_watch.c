@@ -262,7 +262,7 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
     return rc;
 }
 
-static int s_fail_gap (const dt_watch_event_t *event)
+static int s_fail_gap (const s_run_t *self, const dt_watch_event_t *event)
 {
     dt_buffer_t why = {0};
     if (event->code == DT_MOVED) {
@@ -287,7 +287,7 @@ static int s_fail_gap (const dt_watch_event_t *event)
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": %.*s; give --restart to watch from the current state instead%s",
                     event->index, (int) why.bytes, (const char *) why.data,
-                    event->code == DT_MOVED
+                    event->code == DT_MOVED && !self->from
                         ? ". To resume a watch over several groups, save what --cursor prints"
                         : "");
     dt_buffer_deinit (&why);
@@ -317,7 +317,7 @@ static int s_reopen (s_run_t *self, const dt_watch_event_t *gap)
         !self->has_begun && gap->code == DT_MOVED &&
         document_diff_complete_cursor (&caller.base, self->options.path, &self->cursor);
     return is_completed || self->options.restart ? s_open (self, (const char *) self->cursor.data)
-                                                 : s_fail_gap (gap);
+                                                 : s_fail_gap (self, gap);
 }
 
 static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
@@ -363,7 +363,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                                      : dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:
-        return self->is_trial ? s_reopen (self, event) : s_fail_gap (event);
+        return self->is_trial ? s_reopen (self, event) : s_fail_gap (self, event);
     case DT_WATCH_ENDED:
         return dtctl_fail_watch ("watch", self->options.path, self->watch, event->code,
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");

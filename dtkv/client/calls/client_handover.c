@@ -87,20 +87,40 @@ static bool s_has_level (const client_handover_t *self, const dt_call_options_t 
     return level >= DT_LEVEL_CORRECTIONS;
 }
 
-void client_handover_separate (const client_handover_t *self, uint64_t from_index)
+// Whether the root has never had another child than the copy of the access rules.
+static bool s_is_unused (const client_handover_t *self, dt_call_options_t options)
 {
-    dt_call_options_t options = s_options (self, self->to);
+    const bool has_rules =
+        dt_client_get (self->client, dt_text ("@access"), &options, NULL) == DT_SUCCESS;
     options.flags = DT_META;
     dt_result_t *result = NULL;
     dt_node_t root;
     const bool is_unused =
         dt_client_get (self->client, dt_text (""), &options, &result) == DT_SUCCESS &&
-        dt_result_node (result, &root) && root.meta.child_version == 0;
-    const uint64_t index =
-        is_unused ? protocol_index_apart (self->to, result->index, from_index) : 0;
-    options.flags = 0;
-    if (is_unused && index > result->index && s_has_level (self, &options)) {
-        (void) dt_client_raise_index (self->client, index, &options, NULL);
-    }
+        dt_result_node (result, &root) && root.meta.child_version <= has_rules;
     dt_result_free (&result);
+    return is_unused;
+}
+
+void client_handover_separate (const client_handover_t *self, uint64_t from_index,
+                               char warning[CLIENT_HANDOVER_WARNING_BYTES])
+{
+    const dt_call_options_t options = s_options (self, self->to);
+    uint64_t present = 0;
+    if (s_read_index (self, &options, &present) != DT_SUCCESS) {
+        return;
+    }
+    const uint64_t index = protocol_index_apart (self->to, present, from_index);
+    if (index <= present || !s_has_level (self, &options) ||
+        (s_is_unused (self, options) &&
+         dt_client_raise_index (self->client, index, &options, NULL) == DT_SUCCESS) ||
+        protocol_index_is_far (from_index, present)) {
+        return;
+    }
+    snprintf (warning, CLIENT_HANDOVER_WARNING_BYTES,
+              "groups %" PRIu32 " and %" PRIu32
+              " count the same indexes, so diff, revert and watch may take "
+              "one for the other. To prevent that, run dtctl --group %" PRIu32
+              " raise-index %" PRIu64 ", which discards that group's history",
+              self->from, self->to, self->to, index);
 }

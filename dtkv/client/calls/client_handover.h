@@ -35,7 +35,8 @@ void client_handover_raise (const client_handover_t *self,
                             char warning[CLIENT_HANDOVER_WARNING_BYTES]);
 
 // If `to` is still empty, give it a range of indexes above `from_index` (ADR 0094). It has no history to
-// lose then. This is only a safeguard against mistakes, so the mount does not depend on its success.
-void client_handover_separate (const client_handover_t *self, uint64_t from_index);
+// lose then. The mount does not depend on that, but `warning` is set if the two ranges stay near.
+void client_handover_separate (const client_handover_t *self, uint64_t from_index,
+                               char warning[CLIENT_HANDOVER_WARNING_BYTES]);
 
 #endif // CLIENT_HANDOVER_H

@@ -11,6 +11,7 @@
 #include "dtkv/client/calls/client_handover.h"
 #include "dtkv/client/calls/client_mount.h"
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_queue.h"
 #include "dtkv/client/dt_client_txn.h"
@@ -305,6 +306,18 @@ static bool s_takes_over (const s_mount_t *self)
             (self->result->code == DT_SUCCESS && self->result->index >= CLIENT_HANDOVER_REVIVED));
 }
 
+static bool s_has_mark_below (const s_mount_t *self, uint32_t group)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = self->options.timeout_ms};
+    client_walk_t walk = client_walk (self->client, self->path, options, CLIENT_WALK_DEPARTED);
+    bool has_mark = false;
+    while (!has_mark && client_walk_next (&walk)) {
+        has_mark = walk.group == 0;
+    }
+    (void) client_walk_end (&walk);
+    return has_mark;
+}
+
 static int s_mount (s_mount_t *self, uint32_t group)
 {
     const bool takes_over = s_takes_over (self);
@@ -324,9 +337,15 @@ static int s_mount (s_mount_t *self, uint32_t group)
                          "need to mount that group there",
                          group);
     }
+    if (!self->mounted && s_has_mark_below (self, group)) {
+        return s_refuse (self, DT_BAD_CHANGE,
+                         "a directory below this path has left group %u, which would still send "
+                         "clients away from it; create the path, and use dtctl move-subtree",
+                         group);
+    }
     if (!self->mounted) {
         const client_handover_t handover = s_handover (self, holder, group);
-        client_handover_separate (&handover, holder_index);
+        client_handover_separate (&handover, holder_index, self->warning);
     }
     code = s_prepare (self, group, &left);
     if (code) {

@@ -396,6 +396,7 @@ typedef struct {
     uint64_t
         end_stamp; // With `end_path`, the last position that all parts have covered; 0: all have ended.
     dt_buffer_t end_path;
+    uint64_t lost_stamp, split_stamp; // The highest of the parts (dtkv_versions.h).
 } s_page_t;
 
 static int s_compare (s_item_t one, s_item_t other)
@@ -475,6 +476,26 @@ static void s_merge (s_page_t *self, s_walk_t *walk)
         msgpack_cursor_fail (&walk->cursor);
     }
     s_refer (walk);
+    if (self->is_log && walk->extra >= 2 && walk->code == 0) {
+        const uint64_t lost = msgpack_cursor_uint (&walk->cursor);
+        const uint64_t split = msgpack_cursor_uint (&walk->cursor);
+        self->lost_stamp = lost > self->lost_stamp ? lost : self->lost_stamp;
+        self->split_stamp = split > self->split_stamp ? split : self->split_stamp;
+    }
+}
+
+// A group that has dropped its whole share of a write cannot mark that write as incomplete.
+static bool s_may_lack_shares (const s_page_t *self)
+{
+    dt_iterator_t items = s_items (self);
+    for (s_item_t item; self->lost_stamp != 0 && s_read_item (self, &items, &item);) {
+        const uint64_t stamp = item.stamp & ~PROTOCOL_STAMP_GIVEN;
+        if (stamp <= self->lost_stamp &&
+            (stamp <= self->split_stamp || stamp & PROTOCOL_STAMP_SPANS)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static int s_end_page (s_page_t *self, s_walk_t *walk, dt_result_t **result_p)
@@ -490,6 +511,10 @@ static int s_end_page (s_page_t *self, s_walk_t *walk, dt_result_t **result_p)
         s_write_bytes (&body, s_view (&self->end_path));
     } else {
         msgpack_write_nil (&body);
+    }
+    if (walk->code == 0 && s_may_lack_shares (self)) {
+        (walk->first ? walk->first : walk->result)->message =
+            dt_text ("older writes to several groups may lack changes that are no longer kept");
     }
     dt_buffer_deinit (&self->items);
     dt_buffer_deinit (&self->end_path);

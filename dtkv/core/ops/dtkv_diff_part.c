@@ -64,7 +64,7 @@ int dtkv_refuse_foreign_index (dt_buffer_t *why, uint64_t index)
 {
     return dtkv_refuse (why, PROTOCOL_REASON_FOREIGN_INDEX,
                         "index %" PRIu64 " belongs to another group than this path; use an index "
-                        "from a read or write at this path",
+                        "from a write at this path",
                         index);
 }
 
@@ -209,6 +209,20 @@ static bool s_is_asked_for (const s_search_t *self, const dtkv_turn_t *turn)
     }
 }
 
+// Whether a directory was created as the parent of a subtree that has arrived. Its keys have no events then.
+static bool s_has_received (const s_search_t *self, uint64_t created)
+{
+    const dtkv_switches_t *switches = self->view->switches;
+    for (uint32_t i = 0; i < switches->count; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        if (moved->index > created &&
+            dtkv_switch_is_below (moved, self->path.data, self->path.bytes)) {
+            return moved->is_arrival;
+        }
+    }
+    return false;
+}
+
 static int s_find_creation (s_search_t *self)
 {
     const dtkv_history_t *history = self->view->history;
@@ -219,7 +233,7 @@ static int s_find_creation (s_search_t *self)
             s_is_below (self->path, dtkv_event_path (event)) && !dtkv_event_is_of_mount (event)) {
             self->stay.end = dtkv_stays_at (&self->stays, event->index).end;
             self->ticket.from = (s_cut_t){CUT_INDEX, .index = event->index - 1};
-            return 0;
+            return s_has_received (self, event->index) ? s_refuse_lost (self) : 0;
         }
     }
     return s_refuse_lost (self);

@@ -156,7 +156,7 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
     }
     const bool refers = has_stamps && request->versions.parts;
     dt_buffer_append (&self.after, request->after.data, request->after.bytes);
-    msgpack_write_array (reply, refers ? 4 : 3);
+    msgpack_write_array (reply, refers ? 6 : 3);
     dtkv_page_open (&self.page, reply, DTKV_VERSIONS_STEP, view->limits->list_bytes_max);
     uint32_t steps = 0;
     while (steps < DTKV_VERSIONS_STEP && s_step (&self)) {
@@ -168,6 +168,8 @@ int dtkv_versions_log (const dtkv_view_t *view, const dtkv_request_t *request, d
                        (uint32_t) self.after.bytes);
     if (refers) {
         dtkv_versions_refer (view->tree, &request->path, reply);
+        msgpack_write_uint (reply, self.scope.lost_stamp);
+        msgpack_write_uint (reply, self.scope.split_stamp);
     }
     dt_buffer_deinit (&self.after);
     dt_buffer_deinit (&self.key);

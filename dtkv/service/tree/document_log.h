@@ -18,6 +18,7 @@ typedef struct {
     dt_versions_cursor_t cursor; // Where the next page begins. It may be set between pages.
     uint64_t stamp;              // Of the write that `each` is given (client_version_next).
     bool is_kept;                // The path keeps versions.
+    bool has_noted;              // The message of a page has been passed on.
     bool has_more;               // Another page follows, and `each` has not stopped the reading.
     dt_result_t *result; // The last page, into which the cursor points. The caller frees it.
 } document_log_t;

@@ -310,6 +310,11 @@ int document_typed_log_page (document_typed_log_t *self)
     self->secrets.top = log->path;
     self->is_stopped = false;
     rc = rc ? rc : document_log_page (log);
+    if (rc == 0 && log->is_kept && log->result->message.bytes > 0 && !log->has_noted) {
+        const dt_bytes_t text = log->result->message;
+        service_note (log->caller, "%.*s", (int) text.bytes, (const char *) text.data);
+        log->has_noted = true;
+    }
     if (rc == 0 && !log->has_more && !self->is_stopped && s_finish_write (self)) {
         (void) s_show_own (self, 0);
     }

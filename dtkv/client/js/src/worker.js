@@ -87,7 +87,7 @@ export class Worker extends ClosingIterator {
     try {
       for (let jobs; (jobs = await this.#next(Infinity)).length;) yield jobs;
     } finally {
-      await this.close();
+      await this.return();
     }
   }
 
@@ -150,6 +150,17 @@ export class Worker extends ClosingIterator {
 
   stop() {
     this.#stopped.abort();
+  }
+
+  /** A loop may have been left because a signal has ended its child process. */
+  async return() {
+    await this.#hearSignals();
+    return super.return();
+  }
+
+  /** A signal that is pending arrives within a whole turn of the event loop. */
+  async #hearSignals() {
+    await turn().then(() => turn());
   }
 
   async close() {
@@ -269,7 +280,7 @@ export class Worker extends ClosingIterator {
   /** The signal that stops the worker may also have stopped what the handler needs. @param {Shift} shift @param {unknown} error */
   async #isShuttingDown(shift, error) {
     const { signal } = this.#stopped;
-    await turn().then(() => turn()); // a signal that is pending arrives within a whole turn of the loop
+    await this.#hearSignals();
     if (isOfShutdown(error)) await pause(SIGNAL_MS, signal).catch(() => {});
     return (shift.signalled && signal.aborted) || this.#isShutDown();
   }
