@@ -78,11 +78,15 @@ static int s_expand (s_env_t *self, const s_reference_t *reference)
     if (reference->sign == '+' || (reference->sign == '-' && !is_set)) {
         return is_set == (reference->sign == '+') ? s_append_unquoted (self, reference->word) : 0;
     }
+    // Anything else may be the rest of a password with a dollar sign.
+    const bool is_shown =
+        reference->name.data[-1] == '{' ||
+        (reader->text.bytes == 0 && !name[strspn (name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_")]);
     if (!is_set) {
         return CONFIG_SYNTAX (reader,
                               "%s has no value; set it above, give a default as in ${%s:-}, or put "
                               "the text in single quotes",
-                              name, name);
+                              is_shown ? name : "the variable after '$'", is_shown ? name : "NAME");
     }
     const size_t bytes = strlen (text);
     self->expansion_bytes += bytes;

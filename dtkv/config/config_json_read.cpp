@@ -220,9 +220,8 @@ class s_json_t {
             return DT_ERR_INVALID;
         }
         if (message.find ("- invalid literal") != std::string_view::npos) {
-            return CONFIG_SYNTAX (reader,
-                                  "%.*s is not valid in JSON; names and texts need double quotes",
-                                  config_shown (strcspn (reader->at, SPACE ",:[]{}")), reader->at);
+            // The word may be a password, so it is not shown.
+            return CONFIG_SYNTAX (reader, "a word is not valid in JSON; names and texts need double quotes");
         }
         // Leave out the position and the quotation, which describe the shortened input.
         message = message.substr (0, message.find ("; last read"));

@@ -232,3 +232,25 @@ bool service_path_read (dt_buffer_t *path, const char *text, bool *directory)
     dt_buffer_deinit (&once);
     return is_valid;
 }
+
+const char *service_json_error (const json_error_t *error)
+{
+    switch (json_error_code (error)) {
+    case json_error_duplicate_key:  // It quotes a name.
+    case json_error_stack_overflow: // It quotes a bracket.
+        return error->text;
+    case json_error_premature_end_of_input:
+        return "the JSON text ends too early";
+    case json_error_end_of_input_expected:
+        return "there is more text after the JSON value";
+    case json_error_invalid_utf8:
+        return "the JSON text is not UTF-8";
+    case json_error_null_character:
+    case json_error_null_byte_in_key:
+        return "\\u0000 is not allowed here";
+    case json_error_numeric_overflow:
+        return "a number is too large";
+    default:
+        return "invalid JSON syntax";
+    }
+}

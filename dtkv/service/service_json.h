@@ -43,6 +43,9 @@ bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
 bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
                         service_problem_t *problem);
 
+// Why a text could not be parsed. Unlike jansson's own words, this quotes no value, which may be a secret.
+const char *service_json_error (const json_error_t *error);
+
 // The most memory that jansson takes to parse a text, which need not be valid.
 size_t service_json_cost (const void *text, size_t bytes);
 

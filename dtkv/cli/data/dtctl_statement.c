@@ -9,6 +9,7 @@
 #include "dtkv/cli/text/dtctl_row.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cli/text/dtctl_words.h"
+#include "dtkv/service/service_json.h"
 #include "dtkv/service/topic/topic_rules.h"
 #include "dtkv/service/txn/txn_json.h"
 
@@ -296,7 +297,7 @@ static bool s_add (txn_t *txn, txn_statement_t *item, service_problem_t *problem
         json_t *json =
             json_loadb (text.data, text.bytes, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
         good = json ? topic_batch_read (&item->batch, json, problem)
-                    : service_json_fail (problem, "--messages needs JSON: %s", error.text);
+                    : service_json_fail (problem, "--messages needs JSON: %s", service_json_error (&error));
         json_decref (json);
     }
     if (good) {
@@ -346,7 +347,7 @@ static int s_parse_json (dtctl_statements_t *self, const dt_buffer_t *text,
     if (!root) {
         problem->line = error.line > 0 ? (uint64_t) error.line : 1;
         problem->column = error.column > 0 ? (size_t) error.column : 1;
-        snprintf (problem->problem, sizeof problem->problem, "%s", error.text);
+        snprintf (problem->problem, sizeof problem->problem, "%s", service_json_error (&error));
         return DT_ERR_INVALID;
     }
     txn_reader_t reader = {.txn = &self->txn, .native = TXN_SPELLING_VERB};

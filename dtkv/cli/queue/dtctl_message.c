@@ -6,6 +6,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/service_json.h"
 
 void dtctl_message_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil)
 {
@@ -175,7 +176,8 @@ bool dtctl_message_parse (dtctl_message_t *self, dt_bytes_t line)
     json_t *root =
         json_loadb (line.data, line.bytes, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (!root) {
-        (void) snprintf (self->problem, sizeof self->problem, "invalid JSON: %s", error.text);
+        (void) snprintf (self->problem, sizeof self->problem, "invalid JSON: %s",
+                         service_json_error (&error));
         return false;
     }
     // Decoding never lengthens text, so the buffer does not move under the parts that point into it.

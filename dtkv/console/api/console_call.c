@@ -13,6 +13,7 @@
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_node.h"
+#include "dtkv/service/service_json.h"
 #include "dtkv/service/topic/topic_rules.h"
 #include "transport/protocol/protocol_code.h"
 
@@ -165,7 +166,8 @@ bool console_call_json (console_call_t *self, size_t flags, json_t **body)
     }
     *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
                         JSON_REJECT_DUPLICATES | flags, &error);
-    return *body || console_invalid (self, "line %d: %s", error.line, error.text);
+    return *body || console_invalid (self, "line %d: %s (column %d)", error.line,
+                                     service_json_error (&error), error.column);
 }
 
 bool console_call_has_path (console_call_t *self)
