@@ -333,6 +333,7 @@ typedef struct {
     uint64_t from_index;
     document_diff_fn *each;
     void *user;
+    bool ends_early; // The later values are of the past too.
 } s_masking_t;
 
 static dt_bytes_t *s_value (bool exists, dt_node_t *node)
@@ -348,8 +349,8 @@ static int s_mask (void *user, const dt_diff_item_t *item)
     dt_bytes_t *after = s_value (shown.has_after, &shown.after);
     if (before || after) {
         document_secrets_recall (&self->secrets, self->from_index);
-        if (!after) {
-            document_secrets_recall_removed (&self->secrets, shown.path);
+        if (before || self->ends_early) {
+            document_secrets_recall_key (&self->secrets, shown.path, !after);
         }
         document_secrets_mask (&self->secrets, shown.path, before, after);
     }
@@ -360,7 +361,11 @@ int document_diff_each_known (service_caller_t *caller, dt_bytes_t path, uint32_
                               dt_diff_range_t *range, document_reach_t *reach,
                               document_diff_fn *each, void *user)
 {
-    s_masking_t masking = {{.lookup.caller = caller, .top = path}, range->from_index, each, user};
+    s_masking_t masking = {{.lookup.caller = caller, .top = path},
+                           range->from_index,
+                           each,
+                           user,
+                           range->to_index != 0};
     const int rc = s_each_known (caller, path, flags, range, reach, s_mask, &masking);
     document_secrets_deinit (&masking.secrets);
     return rc;

@@ -24,6 +24,7 @@ void document_lookup_deinit (document_lookup_t *self)
     json_decref (self->directories);
     json_decref (self->waiting);
     json_decref (self->orders);
+    json_decref (self->denied);
 }
 
 static json_t *s_names (document_lookup_t *self, dt_bytes_t prefix)
@@ -121,6 +122,9 @@ static void s_read (document_lookup_t *self, dt_bytes_t prefix)
         code = s_ask (self, &path, 1, &result);
         const bool exists = code == DT_SUCCESS && dt_result_node (result, &node);
         document_lookup_give (self, prefix, exists ? node.value : dt_bytes (NULL, 0));
+        if (code == DT_DENIED && part == 0) {
+            document_map_set (&self->denied, prefix, json_true ());
+        }
     }
     if (service_may_pass (code)) {
         document_map_set (&self->directories, prefix, json_null ());

@@ -18,6 +18,7 @@ typedef struct {
     size_t cost;     // The memory of the secret names.
     bool reads_orders;
     json_t *orders; // Owned. For each prefix with an order, a map of its first 1,000 names.
+    json_t *denied; // Owned: the prefixes whose types the caller may not read.
 } document_lookup_t;
 
 void document_lookup_deinit (document_lookup_t *self);

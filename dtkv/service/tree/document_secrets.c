@@ -1,5 +1,8 @@
 #include "dtkv/service/tree/document_secrets.h"
 
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_repeats.h"
@@ -16,11 +19,14 @@ void document_secrets_deinit (document_secrets_t *self)
     json_decref (self->places);
     json_decref (self->removed);
     json_decref (self->watched);
-    dt_buffer_deinit (&self->types_path);
+    json_decref (self->unmarked);
+    json_decref (self->changed);
     dt_buffer_deinit (&self->mark);
-    for (size_t i = 0; i < DOCUMENT_SECRETS_SCOPES; i++) {
+    for (size_t i = 0; i < json_object_size (self->scouted); i++) {
         dt_result_free (&self->scouts[i].result);
     }
+    free (self->scouts);
+    json_decref (self->scouted);
 }
 
 // Step from a prefix to that of the directory above. False at the root.
@@ -206,7 +212,9 @@ bool document_secrets_has (document_secrets_t *self, dt_bytes_t path)
 void document_secrets_mask (document_secrets_t *self, dt_bytes_t path, dt_bytes_t *one,
                             dt_bytes_t *other)
 {
-    if ((one || other) && !self->lookup.caller->reveals && document_secrets_has (self, path)) {
+    if ((one || other) && !self->lookup.caller->reveals &&
+        (document_secrets_has (self, path) ||
+         document_map_get (self->lookup.denied, document_prefix (path)))) {
         *(one ? one : other) = *(other ? other : one) = dt_text (s_mask);
     }
 }
@@ -230,95 +238,190 @@ static void s_remember (document_secrets_t *self, json_t **map, dt_bytes_t path)
     self->cost += document_map_get (*map, path) ? 0 : CONFIG_COST_TYPES_NAME + path.bytes;
     self->is_blind |= self->cost > document_retypes_cost_max (self->lookup.caller->room);
     if (!self->is_blind) {
-        document_map_set (map, path, json_true ());
+        document_map_set (map, path, json_integer ((json_int_t) self->index));
     }
 }
 
 typedef struct {
-    document_secrets_t *secrets;
+    json_t *paths;
     dt_bytes_t prefix;
     dt_buffer_t path; // Scratch space.
 } s_part_t;
 
-static void s_note_mark (void *user, protocol_type_t member, const void *name, size_t bytes)
+static void s_add_mark (void *user, protocol_type_t member, const void *name, size_t bytes)
 {
     s_part_t *self = user;
     if (protocol_type_mark (member) == PROTOCOL_MARK_SECRET) {
         const dt_bytes_t path =
             document_types_subject (&self->path, self->prefix, dt_bytes (name, bytes));
-        s_remember (self->secrets, &self->secrets->marked,
-                    path.bytes > self->prefix.bytes ? path : self->prefix);
+        document_map_set (&self->paths, path.bytes > self->prefix.bytes ? path : self->prefix,
+                          json_true ());
     }
 }
 
-static void s_note_part (document_secrets_t *self, dt_bytes_t path, dt_bytes_t value)
+// The paths that a value of a `%types` key marks, as a map that the caller frees.
+static json_t *s_marks_of (dt_bytes_t path, dt_bytes_t value)
 {
-    s_part_t part = {self, document_prefix (path), {0}};
+    s_part_t part = {.prefix = document_prefix (path)};
     if (value.bytes > 0) {
-        (void) protocol_types_read (value.data, value.bytes, s_note_mark, &part);
+        (void) protocol_types_read (value.data, value.bytes, s_add_mark, &part);
     }
     dt_buffer_deinit (&part.path);
+    return part.paths;
 }
 
-// Note the marks that a `%types` key had at an index. Returns a code.
-static int s_note_part_at (document_secrets_t *self, dt_bytes_t path, uint64_t index)
+// The name in `unmarked` for a path and the present write.
+static dt_bytes_t s_in_write (const document_secrets_t *self, dt_bytes_t path, dt_buffer_t *name)
+{
+    dt_buffer_clear (name);
+    dt_buffer_append (name, &self->index, sizeof self->index);
+    dt_buffer_append (name, path.data, path.bytes);
+    return dt_bytes (name->data, name->bytes);
+}
+
+static void s_note_part (document_secrets_t *self, dt_bytes_t path, dt_bytes_t before,
+                         dt_bytes_t after)
+{
+    json_t *had = s_marks_of (path, before), *has = had ? s_marks_of (path, after) : NULL;
+    dt_buffer_t name = {0};
+    for (void *at = json_object_iter (had); at; at = json_object_iter_next (had, at)) {
+        s_remember (self, &self->marked, document_map_name (at));
+        if (!document_map_get (has, document_map_name (at))) {
+            s_remember (self, &self->unmarked, s_in_write (self, document_map_name (at), &name));
+        }
+    }
+    dt_buffer_deinit (&name);
+    json_decref (had);
+    json_decref (has);
+}
+
+// Whether a map has a path, or a directory above it. The first `skipped` bytes are not a part of the path.
+static bool s_has_above (const json_t *map, dt_bytes_t name, size_t skipped)
+{
+    for (size_t bytes = skipped + 1; bytes < name.bytes; bytes++) {
+        if (((const char *) name.data)[bytes - 1] == '.' &&
+            document_map_get (map, dt_bytes (name.data, bytes))) {
+            return true;
+        }
+    }
+    return document_map_get (map, name) != NULL;
+}
+
+// A key that has lost its mark and its value in one write was replaced, which counts as a removal.
+static void s_end_write (document_secrets_t *self)
+{
+    dt_buffer_t name = {0};
+    json_t *changed = self->changed;
+    for (void *at = json_object_iter (changed); at; at = json_object_iter_next (changed, at)) {
+        if (s_has_above (self->unmarked, s_in_write (self, document_map_name (at), &name),
+                         sizeof self->index)) {
+            s_remember (self, &self->removed, document_map_name (at));
+        }
+    }
+    json_object_clear (changed);
+    dt_buffer_deinit (&name);
+}
+
+static void s_assume_secret (document_secrets_t *self, dt_bytes_t path)
+{
+    s_remember (self, &self->marked, path);
+    s_remember (self, &self->removed, path);
+}
+
+// Note the marks that the `%types` keys of a directory had at an index. False if they are not known.
+static bool s_note_parts_at (document_secrets_t *self, dt_bytes_t prefix, uint64_t index)
 {
     service_caller_t *caller = self->lookup.caller;
-    const dt_call_options_t options = caller->options (caller, 0);
-    dt_result_t *result = NULL;
-    dt_node_t node;
-    const int code = dt_client_get_at (caller->client, path, index, &options, &result);
-    if (code == DT_SUCCESS && dt_result_node (result, &node)) {
-        s_note_part (self, path, node.value);
+    dt_buffer_t buffer = {0};
+    int code = DT_SUCCESS;
+    for (size_t part = 0; code == DT_SUCCESS; part++) {
+        const dt_call_options_t options = caller->options (caller, 0);
+        const dt_bytes_t path = document_types_path (&buffer, prefix, part);
+        dt_result_t *result = NULL;
+        dt_node_t node;
+        code = dt_client_get_at (caller->client, path, index, &options, &result);
+        if (code == DT_SUCCESS && dt_result_node (result, &node)) {
+            s_note_part (self, path, node.value, node.value);
+        }
+        dt_result_free (&result);
     }
     self->is_blind |= service_may_pass (code);
-    dt_result_free (&result);
-    return code;
+    dt_buffer_deinit (&buffer);
+    return code == DT_NOT_FOUND;
 }
 
 void document_secrets_recall_at (document_secrets_t *self, dt_bytes_t path, uint64_t index)
 {
-    dt_buffer_t buffer = {0};
     dt_bytes_t prefix = document_prefix (path);
     s_remember (self, &self->removed, path);
     // A prefix among the removed paths says that its directory has been read.
     for (bool more = true; more && !document_map_get (self->removed, prefix);
          more = s_ascend (&prefix)) {
-        for (size_t part = 0;
-             s_note_part_at (self, document_types_path (&buffer, prefix, part), index) == 0;) {
-            part++;
-        }
+        (void) s_note_parts_at (self, prefix, index);
         s_remember (self, &self->removed, prefix);
     }
-    dt_buffer_deinit (&buffer);
+}
+
+// The marks above the top of a subtree that keeps versions are only in the history.
+static void s_note_removed_top (document_secrets_t *self, const dt_version_t *version)
+{
+    const bool are_kept_beside = self->scouts[0].is_kept;
+    document_secrets_recall_at (self, self->top, version->index - 1);
+    if (version->before.kind == DT_STATE_KEY && !are_kept_beside &&
+        !s_note_parts_at (self, document_prefix (self->top), version->index - 1)) {
+        s_assume_secret (self, self->top);
+    }
 }
 
 // The newest write comes first, so all that has become of a moved key is known by now.
+static void s_note_rename (document_secrets_t *self, const dt_version_t *version)
+{
+    if (document_secrets_has (self, version->path)) {
+        s_assume_secret (self, version->moved_from);
+    } else if (!s_has_above (self->marked, version->path, 0) &&
+               document_secrets_has (self, version->moved_from)) {
+        s_assume_secret (self, version->path); // The node has not carried the mark.
+    }
+}
+
 static bool s_note_version (void *user, const dt_version_t *version)
 {
     document_secrets_t *self = user;
+    if (version->index != self->index) {
+        s_end_write (self);
+        self->index = version->index;
+    }
     if (document_is_types (version->path)) {
-        s_note_part (self, version->path, version->before.value);
+        s_note_part (self, version->path, version->before.value, version->after.value);
     } else if (version->after.kind != version->before.kind &&
                version->before.kind != DT_STATE_ABSENT) {
         s_remember (self, &self->removed, version->path);
+        if (version->after.kind == DT_STATE_ABSENT && version->path.bytes == self->top.bytes) {
+            s_note_removed_top (self, version);
+        }
+    } else if (version->before.kind == DT_STATE_KEY) {
+        document_map_set (&self->changed, version->path, json_true ());
     }
-    if (version->moved_from.bytes > 0 && document_secrets_has (self, version->path)) {
-        s_remember (self, &self->marked, version->moved_from);
+    if (version->moved_from.bytes > 0) {
+        s_note_rename (self, version);
     }
     return !self->is_blind;
 }
 
 void document_secrets_recall_event (document_secrets_t *self, dt_iterator_t changes)
 {
+    const dt_bytes_t none = {0};
     for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
         if (document_is_types (change.path)) {
-            s_note_part (self, change.path,
-                         change.has_previous ? change.previous.value : dt_bytes (NULL, 0));
+            s_note_part (self, change.path, change.has_previous ? change.previous.value : none,
+                         change.has_node ? change.node.value : none);
         } else if (change.removed) {
             s_remember (self, &self->removed, change.path);
+        } else if (change.has_previous) {
+            document_map_set (&self->changed, change.path, json_true ());
         }
     }
+    s_end_write (self);
 }
 
 // Read the node's history from *after to `until`. True if it begins later, at the new *after.
@@ -341,6 +444,7 @@ static bool s_watch (document_secrets_t *self, dt_bytes_t path, uint32_t filters
         if (code == DT_SUCCESS && event.kind == DT_WATCH_READY) {
             dt_watch_ask (watch);
         } else if (code == DT_SUCCESS && event.kind == DT_WATCH_CHANGES) {
+            self->index = event.index;
             document_secrets_recall_event (self, event.changes);
         }
         more = code == DT_SUCCESS && (tells ? event.index < until : event.kind == DT_WATCH_READY);
@@ -359,15 +463,17 @@ typedef struct {
     uint32_t flags; // Of the node, if it exists.
     uint32_t group; // That has the path.
     uint64_t index; // The present one of that group.
+    size_t bytes;   // Of its value.
 } s_found_t;
 
 static s_found_t s_find (service_caller_t *caller, dt_bytes_t path)
 {
     const dt_call_options_t options = caller->options (caller, 0);
     dt_result_t *result = NULL;
-    dt_node_t node;
+    dt_node_t node = {0};
     s_found_t found = {.code = dt_client_get (caller->client, path, &options, &result)};
     found.flags = found.code == DT_SUCCESS && dt_result_node (result, &node) ? node.flags : 0;
+    found.bytes = node.value.bytes;
     found.group = result ? result->group : 0;
     found.index = result ? result->index : 0;
     dt_result_free (&result);
@@ -384,42 +490,124 @@ static void s_read_history (document_secrets_t *self, dt_bytes_t path, uint32_t 
     }
 }
 
-// A watch over several groups does not say when it has reached the present in the mounted ones.
-void document_secrets_recall_removed (document_secrets_t *self, dt_bytes_t path)
+// A watch does not reach the keys of a mounted directory that was removed, but a diff does.
+static void s_read_removed_directory (document_secrets_t *self, dt_bytes_t path, uint64_t index)
+{
+    service_caller_t *caller = self->lookup.caller;
+    dt_diff_range_t range = {.from_index = index - 1};
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    for (bool more = true; more; more = range.after.bytes > 0) {
+        const dt_call_options_t options = caller->options (caller, 0);
+        dt_result_t *previous = result;
+        const int code = dt_client_diff (caller->client, path, &range, &options, &result);
+        const bool is_first = previous == NULL;
+        dt_result_free (&previous);
+        if (code != DT_SUCCESS || !dt_result_diff (result, &items, &range.after)) {
+            self->is_blind |= !is_first;
+            break;
+        }
+        for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
+            if (item.has_before && document_is_types (item.path)) {
+                s_note_part (self, item.path, item.before.value, item.before.value);
+            } else if (item.has_before) {
+                s_remember (self, &self->removed, item.path);
+            }
+        }
+    }
+    dt_result_free (&result);
+}
+
+// True the first time that it is asked about a name, up to a limit.
+static bool s_is_unread (document_secrets_t *self, dt_bytes_t name)
 {
     enum { DIRECTORIES_MAX = 1000 };
-    const dt_bytes_t directory = document_directory (document_prefix (path));
-    if (self->has_begun && !self->scouts[0].is_kept &&
-        !document_map_get (self->watched, directory) &&
-        json_object_size (self->watched) < DIRECTORIES_MAX) {
-        document_map_set (&self->watched, directory, json_true ());
-        const s_found_t found = s_find (self->lookup.caller, directory);
-        if (self->is_divided || found.group != self->group) {
-            s_read_history (self, directory, DT_WATCH_MOVES, 0, found.index);
+    if (document_map_get (self->watched, name) ||
+        json_object_size (self->watched) >= DIRECTORIES_MAX) {
+        return false;
+    }
+    document_map_set (&self->watched, name, json_true ());
+    return true;
+}
+
+static bool s_is_kept (const document_secrets_t *self)
+{
+    return self->scouts[json_object_size (self->scouted) - 1].is_kept;
+}
+
+// A watch over several groups does not say when it has reached the present in the mounted ones.
+void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone)
+{
+    if (!self->scouts || document_is_types (path) ||
+        (s_is_kept (self) && (!is_gone || document_map_get (self->removed, path)))) {
+        return;
+    }
+    if (s_is_unread (self, s_parent (path))) {
+        const s_found_t found = s_find (self->lookup.caller, s_parent (path));
+        if (self->is_divided || found.group != self->group || s_is_kept (self)) {
+            s_read_history (self, s_parent (path), DT_WATCH_MOVES, 0, found.index);
         }
+    }
+    for (dt_bytes_t prefix = document_prefix (path);
+         prefix.bytes > 0 && !document_map_get (self->removed, path); (void) s_ascend (&prefix)) {
+        const json_t *index = document_map_get (self->removed, document_directory (prefix));
+        if (index && s_is_unread (self, prefix)) {
+            s_read_removed_directory (self, document_directory (prefix),
+                                      (uint64_t) json_integer_value (index));
+        }
+    }
+    if (is_gone && !document_map_get (self->removed, path)) {
+        s_assume_secret (self, path);
     }
 }
 
+// A short part is the last one. After a long one, there may have been another.
+static void s_scout_parts (document_secrets_t *self, dt_bytes_t prefix)
+{
+    enum { LONG_BYTES = 512 };
+    dt_buffer_t buffer = {0};
+    s_found_t found = {.bytes = LONG_BYTES};
+    for (size_t part = 0; found.bytes >= LONG_BYTES || found.bytes == strlen ("{}"); part++) {
+        const dt_bytes_t path = document_types_path (&buffer, prefix, part);
+        found = s_find (self->lookup.caller, path);
+        if (found.code != DT_DENIED) {
+            document_map_set (&self->scouted, path, json_boolean (found.group == self->group));
+        }
+    }
+    dt_buffer_deinit (&buffer);
+}
+
+// The scouts read the `%types` keys beside and above the view, the nearest directory above it if it no
+// longer exists, and then the view itself.
 static void s_begin (document_secrets_t *self)
 {
     service_caller_t *caller = self->lookup.caller;
-    dt_bytes_t paths[DOCUMENT_SECRETS_SCOPES] = {
-        self->top, document_types_path (&self->types_path, document_prefix (self->top), 0),
-        self->top};
     s_found_t found = s_find (caller, self->top);
     self->group = found.group;
-    while (found.code == DT_NOT_FOUND && paths[2].bytes > 0) {
-        paths[2] = document_directory (document_prefix (paths[2]));
-        found = s_find (caller, paths[2]);
+    self->is_key = !(found.flags & DT_NODE_DIRECTORY);
+    dt_bytes_t prefix = document_prefix (self->top);
+    for (bool more = prefix.bytes > 0 || self->is_key; more;
+         more = s_ascend (&prefix) && prefix.bytes > 0) {
+        s_scout_parts (self, prefix);
     }
-    const bool is_gone = paths[2].bytes < self->top.bytes;
-    const size_t count = is_gone ? 3 : found.flags & DT_NODE_DIRECTORY ? 1 : 2;
-    for (size_t i = 0; i < count; i++) {
-        self->scouts[i] = (document_log_t){
-            caller,          paths[i], s_note_version, self, .is_silent = true, .stamp = UINT64_MAX,
-            .has_more = true};
+    dt_bytes_t nearest = self->top;
+    while (found.code == DT_NOT_FOUND && nearest.bytes > 0) {
+        nearest = s_parent (nearest);
+        found = s_find (caller, nearest);
     }
-    self->has_begun = true;
+    document_map_set (&self->scouted, nearest, json_true ());
+    document_map_set (&self->scouted, self->top, json_true ());
+    json_t *paths = self->scouted;
+    document_log_t *scout = self->scouts = dt_zalloc (json_object_size (paths), sizeof *scout);
+    for (void *at = json_object_iter (paths); at; at = json_object_iter_next (paths, at)) {
+        *scout++ = (document_log_t){caller,
+                                    document_map_name (at),
+                                    s_note_version,
+                                    self,
+                                    .is_silent = true,
+                                    .stamp = UINT64_MAX,
+                                    .has_more = true};
+    }
 }
 
 void document_secrets_recall (document_secrets_t *self, uint64_t since)
@@ -427,16 +615,25 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
     if (self->lookup.caller->reveals) {
         return;
     }
-    if (!self->has_begun) {
+    if (!self->scouts) {
         s_begin (self);
     }
-    for (size_t i = 0; i < DOCUMENT_SECRETS_SCOPES && self->scouts[i].caller; i++) {
-        document_log_t *scout = &self->scouts[i];
-        while (scout->has_more && scout->stamp >= since) {
+    const size_t count = json_object_size (self->scouted);
+    for (document_log_t *scout = self->scouts; scout < self->scouts + count; scout++) {
+        // A key's page may reach far back, and the marks beside it must be known by then.
+        const bool is_beside =
+            document_is_types (scout->path) && self->is_key &&
+            document_prefix (scout->path).bytes == document_prefix (self->top).bytes;
+        const uint64_t until = is_beside ? 0 : since;
+        while (scout->has_more && scout->stamp >= until) {
             self->is_blind |= service_may_pass (document_log_page (scout));
         }
-        if (!scout->is_kept && !self->scouts[0].is_kept && !self->has_watched) {
-            s_read_history (self, scout->path, 0, since, s_find (scout->caller, scout->path).index);
+        s_end_write (self);
+    }
+    for (size_t i = 0; i < count && !s_is_kept (self) && !self->has_watched; i++) {
+        const dt_bytes_t path = self->scouts[i].path;
+        if (json_is_true (document_map_get (self->scouted, path))) {
+            s_read_history (self, path, 0, since, s_find (self->lookup.caller, path).index);
         }
     }
     self->has_watched = true;

@@ -1,17 +1,14 @@
 // document_secrets - decides which values are masked (ADR 0105).
 //
 // A path is secret if it or a directory above it has the mark, or the same place in another item of a
-// list. In a view of the past it is also secret if it had the mark when it was removed, or if it was
-// renamed to a secret path. If no node says whether a path is secret, it counts as one.
+// list. In a view of the past it is also secret if it had the mark when it was removed or replaced, or if
+// it was renamed to or from a secret path. If no node says whether a path is secret, it counts as one.
 
 #ifndef DOCUMENT_SECRETS_H
 #define DOCUMENT_SECRETS_H
 
 #include "dtkv/service/tree/document_log.h"
 #include "dtkv/service/tree/document_lookup.h"
-
-// The path of the view, its `%types`, and the nearest directory above it if it no longer exists.
-enum { DOCUMENT_SECRETS_SCOPES = 3 };
 
 enum { DOCUMENT_SECRETS_ITEMS_MAX = 1000 }; // Of a list. Beyond it, apply marks what it changes.
 
@@ -21,15 +18,20 @@ typedef struct {
     dt_bytes_t top;           // Borrowed. The view shows paths at and below it.
     json_t *marked;           // Owned: the paths that had the mark, directories with a final dot.
     json_t *places;           // Owned: for a path without one of its indexes, whether it is secret.
-    json_t *removed;          // Owned: the paths that were removed.
-    document_log_t scouts[DOCUMENT_SECRETS_SCOPES]; // They read ahead of the view.
-    dt_buffer_t types_path;                         // The path of one of them.
-    bool has_begun, has_watched;
+    json_t *removed;          // Owned: the paths that were removed or replaced, each with an index.
+    json_t
+        *unmarked; // Owned: the same paths as in `marked`, each with the writes that took its mark.
+    json_t *changed; // Owned: the keys that got another value in the write that is being read.
+    uint64_t index;  // Of that write.
+    document_log_t *scouts; // Owned. They read ahead of the view. The last one has `top`.
+    json_t *scouted;        // Owned: their paths, each with whether it is in the group of `top`.
+    bool has_watched;
+    bool is_key;      // `top` is not a directory now.
     bool is_divided;  // The history could not be read in one piece, because of mount points.
-    json_t *watched;  // Owned: the directories that document_secrets_recall_removed has seen.
+    json_t *watched;  // Owned: the directories that document_secrets_recall_key has seen.
     uint32_t group;   // That has `top`.
     bool is_blind;    // The past could not be read.
-    size_t cost;      // The memory of both maps.
+    size_t cost;      // The memory of the maps.
     dt_buffer_t mark; // The path whose mark was found last, a directory with a final dot.
 } document_secrets_t;
 
@@ -59,16 +61,17 @@ bool document_secrets_had (document_secrets_t *self, dt_bytes_t path, uint64_t i
 // of that time are shown. Without kept versions, only the first call counts.
 void document_secrets_recall (document_secrets_t *self, uint64_t since);
 
-// After that, for a key that was removed: if the history is in several groups, read that of its own.
-void document_secrets_recall_removed (document_secrets_t *self, dt_bytes_t path);
+// After that, for a key whose earlier value is shown: if the history is in several groups, read that of its
+// own. A key that `is_gone` counts as secret if its removal cannot be found.
+void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone);
 
 // For showing a watch, whose keys may be gone by now: learn from the changes of one event, and which
 // marks a path had at an index.
 void document_secrets_recall_event (document_secrets_t *self, dt_iterator_t changes);
 void document_secrets_recall_at (document_secrets_t *self, dt_bytes_t path, uint64_t index);
 
-// Replace both values of a key by the mask if it is secret, unless the caller reveals them. A value may
-// be NULL.
+// Replace both values of a key by the mask if it is secret, or if the caller may not read the marks beside it,
+// unless the caller reveals them. A value may be NULL.
 void document_secrets_mask (document_secrets_t *self, dt_bytes_t path, dt_bytes_t *one,
                             dt_bytes_t *other);
 
