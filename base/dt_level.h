@@ -31,6 +31,7 @@
 //        queues with parked keys, turns, rates and jitter, and job_cancel;
 //        change feeds that span groups;
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
+//    12  splices of `%types` in removals and kept versions, and moves that carry an inherited secret mark
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -65,7 +66,9 @@ enum {
     DT_LEVEL_IMPORTED_VERSIONS = 11,
     DT_LEVEL_CORRECTIONS = 11,
     DT_LEVEL_LARGE_RULES = 11,
-    DT_LEVEL = 11, // of this version
+    DT_LEVEL_SPLICES = 12,
+    DT_LEVEL_INHERITED_MARKS = 12,
+    DT_LEVEL = 12, // of this version
 };
 
 #endif // DT_LEVEL_H

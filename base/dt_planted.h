@@ -293,6 +293,7 @@
     X (TYPE_OUTLIVES_KEY, "type-outlives-key", "a removed key leaves its type behind")             \
     X (BACKLOG_STARTS_OVER, "backlog-starts-over", "a deferred removal repeats its first key")     \
     X (TYPE_STAYS_BEHIND, "type-stays-behind", "a moved key becomes text")                         \
+    X (MARK_STAYS_BEHIND, "mark-stays-behind", "a key leaves a secret directory without a mark")   \
     X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")       \
     X (BACKUP_WITHOUT_PAUSE, "backup-without-pause",                                               \
        "a backup saves each group at its own moment, although transactions span them")             \

@@ -38,7 +38,7 @@ bool dt_utf8_is_valid (const void *data, size_t bytes)
 {
     const uint8_t *place = data;
     while (bytes > 0) {
-        size_t length = dt_utf8_length (place, bytes);
+        size_t length = *place < 0x80 ? 1 : dt_utf8_length (place, bytes);
         if (length == 0) {
             return false;
         }

@@ -12,7 +12,7 @@ set (request_path
     dtkv/core/tree/dtkv_digest.c dtkv/core/tree/dtkv_history.c dtkv/core/tree/dtkv_history_dates.c
     dtkv/core/tree/dtkv_node.c dtkv/core/tree/dtkv_pack.c dtkv/core/tree/dtkv_path.c dtkv/core/tree/dtkv_recording.c
     dtkv/core/tree/dtkv_tree.c dtkv/core/tree/dtkv_tree_digest.c
-    dtkv/machine/dtkv_machine.c dtkv/machine/machine_warnings.c dtkv/machine/rules_board.c)
+    dtkv/machine/dtkv_machine.c dtkv/machine/machine_removals.c dtkv/machine/machine_warnings.c dtkv/machine/rules_board.c)
 
 # The objects also have ordinary code, which all other programs and the shared libraries link.
 set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core

@@ -4,6 +4,7 @@
 
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_crossing.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_return.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_spread.h"
@@ -141,6 +142,33 @@ static bool s_is_refused (const s_decision_t *decision)
 {
     return dtkv_split_refusal (&decision->split, decision->votes, decision->parts) <
            decision->parts;
+}
+
+static void s_list_unmarked (void *context, const dtkv_place_t *place)
+{
+    dtkv_crossing_t *self = context;
+    const dtkv_mounts_t *mounts = &self->store->tree.mounts;
+    const dtkv_request_t *move = place->request;
+    if (dtkv_piece_role (place->operation, move) == DTKV_PIECE_ARRIVAL &&
+        dtkv_mounts_above (mounts, move->path.data, move->path.bytes) &&
+        dtkv_mounts_above (mounts, move->to.data, move->to.bytes) &&
+        dtkv_piece_is_unmarked (move) &&
+        dtkv_types_leaves_secret (dtkv_store_types (self->store), move)) {
+        msgpack_write_bin (&self->list, move->path.data, move->path.bytes);
+    }
+}
+
+// Whether the coordinator must first mark some cargoes (dtkv_piece_mark). The verdict lists their sources.
+static bool s_lacks_marks (dtkv_crossing_t *self, const dtkv_spread_t *spread)
+{
+    dtkv_request_t request;
+    const size_t listed = self->list.bytes;
+    if (self->store->agreed.carries_marks && spread->findings.bytes > 0 &&
+        dtkv_request_decode (&request, spread->operation, spread->body.data, spread->body.bytes,
+                             &DTKV_LIMITS_WIDEST) == 0) {
+        dtkv_visit (spread->operation, &request, &DTKV_LIMITS_WIDEST, s_list_unmarked, self);
+    }
+    return self->list.bytes > listed;
 }
 
 // Whether all votes are there for the outcome.
@@ -392,6 +420,8 @@ int dtkv_crossing_decide (dtkv_crossing_t *self, dt_buffer_t *reply)
         code = dtkv_answer_nil (reply, DTKV_CLIENT_REQ_ERROR);
     } else if (decision.is_misplaced || s_belongs_elsewhere (self, &decision, &request)) {
         code = s_redirect (self, &request, reply);
+    } else if (s_lacks_marks (self, &decision.spread)) {
+        code = dtkv_crossing_postpone (self, DTKV_VERDICT_BLOCKED, reply);
     } else {
         code = s_conclude (self, &decision, reply);
     }

@@ -29,6 +29,8 @@ static void s_follow_level (dtkv_store_t *self)
     dtkv_tree_t *tree = &self->tree;
     s_follow_rights (self);
     tree->has_shares = self->agreed.has_corrections; // They came with the same level.
+    tree->splices_types = self->agreed.splices_types;
+    self->types.carries_marks = self->agreed.carries_marks;
     dtkv_quotas_follow (tree, self->agreed.quotas, self->agreed.large_removals);
     tree->rules = self->agreed.has_corrections ? &self->access : NULL;
     dtkv_store_renew_quotas (self);
@@ -60,6 +62,8 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
     self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
     self->agreed.has_corrections = level >= DT_LEVEL_CORRECTIONS;
+    self->agreed.splices_types = level >= DT_LEVEL_SPLICES;
+    self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
     s_follow_level (self);
 }
 

@@ -18,6 +18,7 @@
 #include "base/dt_by_id.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_meters.h"
+#include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_spread.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
@@ -80,6 +81,7 @@ static void s_free (void *argument)
     dt_buffer_deinit (&transaction->kept_body);
     dt_buffer_deinit (&transaction->sessions);
     dt_buffer_deinit (&transaction->mounted);
+    dtkv_rows_deinit (&transaction->secret_sources);
     if (transaction->request) {
         net_requests_free (transaction->request);
     }
@@ -349,7 +351,13 @@ static void s_rewrite (cross_coordinator_t *self, cross_transaction_t *transacti
     dt_buffer_clear (&spread->findings);
     for (size_t at = 0; at < transaction->count; at++) {
         const dt_buffer_t *findings = &transaction->parts[at].findings;
-        dt_buffer_append (&spread->findings, findings->data, findings->bytes);
+        // The home marks its own cargoes, and checks that they are unchanged.
+        if (at > 0 && transaction->secret_sources.bytes > 0) {
+            dtkv_piece_mark (dtkv_slice_of (findings), &transaction->secret_sources,
+                             &spread->findings);
+        } else {
+            dt_buffer_append (&spread->findings, findings->data, findings->bytes);
+        }
     }
     dtkv_split_deinit (&transaction->split);
     transaction->gives_up = !s_split (self, transaction, NULL);
@@ -591,6 +599,15 @@ static void s_learn (cross_coordinator_t *self, cross_transaction_t *transaction
     transaction->is_spanning |= is_home && heard->kind == DTKV_CROSS_DECIDE;
 }
 
+static void s_note_secret_sources (cross_transaction_t *transaction, msgpack_slice_t list)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (list.data, list.bytes);
+    for (msgpack_slice_t path; (path = msgpack_cursor_bytes (&cursor)).bytes > 0 &&
+                               path.bytes <= DTKV_KEY_BYTES_CEILING;) {
+        dtkv_rows_put (&transaction->secret_sources, path, (dtkv_row_value_t){0});
+    }
+}
+
 bool cross_transaction_follow (cross_coordinator_t *self, cross_transaction_t *transaction,
                                const cross_heard_t *heard)
 {
@@ -602,6 +619,7 @@ bool cross_transaction_follow (cross_coordinator_t *self, cross_transaction_t *t
         transaction->is_strict &= transaction->is_ordered;
     } else if (kind == DTKV_VERDICT_BLOCKED) {
         transaction->is_ordered = true;
+        s_note_secret_sources (transaction, heard->verdict->list);
     } else if (kind == DTKV_VERDICT_EXCEEDS) {
         // Strict parts do not count what the others free, so the sum must first fail with new figures.
         transaction->is_ordered = true;

@@ -5,6 +5,7 @@
 
 #include "base/dt_by_id.h"
 #include "dtkv/core/ops/dtkv_spread.h"
+#include "dtkv/core/tree/dtkv_rows.h"
 #include "dtkv/crossing/cross_coordinator.h"
 #include "dtkv/crossing/cross_listing.h"
 #include "dtkv/crossing/cross_survey.h"
@@ -52,6 +53,7 @@ typedef struct {
     uint32_t ticks;
     uint32_t unanswered;            // Parts that have not answered their READ, CHECK or COMMIT.
     bool has_conflict, is_too_long; // Of the present round of a read.
+    dtkv_rows_t secret_sources;     // For dtkv_piece_mark, as the home has listed them.
     dt_buffer_t mounted;            // Of a read: a run of the paths that are given to other groups.
     bool has_lost_commit;
     uint64_t since, mounts;

@@ -20,6 +20,7 @@
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/machine_history.h"
+#include "dtkv/machine/machine_removals.h"
 #include "dtkv/machine/machine_warnings.h"
 #include "dtkv/machine/session_machine.h"
 #include "dtkv/machine/watch_feed.h"
@@ -59,6 +60,7 @@ typedef struct {
     dtkv_zones_t zones;            // Every store made here gets them.
     uint64_t latest_wall_ms;       // Of the entries since the last DTKV_REWIND.
     bool may_be_ahead;             // A schedule may be ahead of the clock.
+    machine_removals_t removals;   // Other threads read it.
 } s_machine_t;
 
 static s_machine_t *s_of (dt_machine_t *machine)
@@ -199,6 +201,7 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
     }
     rules_reader_note (&s_of (self)->rules, s_of (self)->store, entry);
     s_count_memory (s_of (self), dtkv_store_memory (s_of (self)->store), MEMORY_STEP);
+    machine_removals_follow (&s_of (self)->removals, dtkv_store_tree (s_of (self)->store));
     return code;
 }
 
@@ -347,6 +350,7 @@ static int s_restore_finish (dt_machine_t *self)
         s_follow_limits (machine);
         rules_reader_note (&machine->rules, store, NULL);
         s_count_memory (machine, dtkv_store_memory (store), 1);
+        machine_removals_follow (&machine->removals, dtkv_store_tree (store));
     }
     return rc;
 }
@@ -735,6 +739,12 @@ void dtkv_machine_tell_limits (const dt_machine_t *self, protocol_limits_t *told
 uint64_t dtkv_machine_transaction_ms_max (const dt_machine_t *self)
 {
     return dtkv_machine_is (self) ? s_limits_now (self)->transaction_ms_max : 0;
+}
+
+const machine_removals_t *dtkv_machine_removals (const dt_machine_t *self)
+{
+    static const machine_removals_t none;
+    return dtkv_machine_is (self) ? &s_of_const (self)->removals : &none;
 }
 
 void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told)

@@ -72,6 +72,9 @@ void dtkv_machine_tell_limits (const dt_machine_t *self, protocol_limits_t *told
 // Its transaction-work-max in ms; any thread. 0 if it has none, or is another kind of machine.
 uint64_t dtkv_machine_transaction_ms_max (const dt_machine_t *self);
 
+// What a machine of any kind knows about expensive removals (machine_removals.h). Any thread.
+const struct machine_removals *dtkv_machine_removals (const dt_machine_t *self);
+
 // The limits of a store as told in hello; the node adds its own.
 void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 

@@ -9,6 +9,7 @@
 #include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/machine/machine_removals.h"
 #include "dtkv/machine/session_machine.h"
 #include "dtkv/node/node_zones.h"
 #include "transport/protocol/protocol_settings.h"
@@ -232,14 +233,26 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
 static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body,
                              size_t bytes, uint64_t own_work_ms)
 {
-    const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
+    dtkv_work_t work = dtkv_work_of (operation, body, bytes);
     uint64_t us = DTKV_COST_OPERATION_NS * (uint64_t) work.items / 1000;
     if (work.is_open_ended) {
         us += 1 + 1000 * dtkv_work_limit (dtkv_machine_transaction_ms_max (machine),
                                          work.scans ? own_work_ms : 0);
+    } else if (machine_removals_may_be_slow (dtkv_machine_removals (machine), operation,
+                                             (msgpack_slice_t){body, bytes})) {
+        work.is_open_ended = true;
+        us++;
     }
     return (net_weight_t){.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX,
                           .is_open_ended = work.is_open_ended};
+}
+
+static int s_judge (const void *machine, const net_request_t *write, bool is_memory_full,
+                    const char **text)
+{
+    return machine_removals_judge (dtkv_machine_removals (machine), write->operation,
+                                   (msgpack_slice_t){write->body, write->body_bytes},
+                                   is_memory_full, text);
 }
 
 static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)
@@ -278,6 +291,7 @@ const raft_machine_talk_t node_machine_talk = {
     .why = s_why,
     .limits = s_limits,
     .weigh = s_weigh,
+    .judge = s_judge,
     .tell_pacer = s_tell_pacer,
     .orphans = s_orphans,
     .wants_rules = dtkv_machine_wants_rules,

@@ -129,6 +129,22 @@ static bool s_is_content (void *argument, const net_request_t *request)
     return wanted->needs (request->operation, request->body, request->body_bytes) >= wanted->room;
 }
 
+static void s_let_machine_judge (raft_group_t *self, net_requests_t *requests, bool is_memory_full)
+{
+    uint32_t kept = 0;
+    for (uint32_t at = 0; at < requests->count; at++) {
+        const char *text = NULL;
+        const int rc = self->options.judge (self->options.judged_machine, &requests->items[at],
+                                            is_memory_full, &text);
+        if (rc != 0) {
+            raft_group_refuse (self, requests, at, at + 1, rc, text);
+        } else if (kept++ != at) {
+            requests->items[kept - 1] = requests->items[at];
+        }
+    }
+    requests->count = kept;
+}
+
 // A batch is refused or taken whole. Where there is not room for everything, those writes of it
 // that there is room for go on their own.
 static void s_propose (raft_group_t *self, net_requests_t *requests)
@@ -144,6 +160,11 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
     }
     raft_group_refuse_large_rules (self, requests);
     raft_group_admit (self, requests);
+    raft_bound_t bound;
+    raft_core_bound (self->core, &bound);
+    if (self->options.judge && self->leader == self->options.node_id) {
+        s_let_machine_judge (self, requests, bound.rc == DT_ERR_NO_MEMORY);
+    }
     if (self->options.relay.divert && self->leader == self->options.node_id) {
         self->options.relay.divert (self->options.relay.argument, requests);
     }
@@ -152,8 +173,6 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
         net_requests_free (requests);
         return;
     }
-    raft_bound_t bound;
-    raft_core_bound (self->core, &bound);
     bound.room = bound.is_read_only ? RAFT_ROOM_NONE : bound.room;
     if (bound.room != RAFT_ROOM_ANY && self->options.needs) {
         s_wanted_t wanted = {self->options.needs, bound.room};

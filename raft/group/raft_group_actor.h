@@ -19,6 +19,7 @@
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
 #include "raft/group/raft_veto.h"
+#include "raft/machine/raft_judge.h"
 #include "raft/machine/raft_topic_gate.h"
 #include "raft/ttl/raft_times.h"
 #include "storage/node/disk_reserve.h"
@@ -77,6 +78,8 @@ typedef struct {
     raft_measures_t *measures;     // borrowed: of the node; NULL: nobody asks
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
+    raft_judge_fn *judge;          // NULL if the machine refuses nothing in advance.
+    const void *judged_machine;    // Borrowed, for `judge`.
     net_guard_t guard;             // of the node
     raft_admission_t admission;    // of the node
     raft_relay_t relay;            // of the node

@@ -10,6 +10,7 @@
 #include "raft/machine/dt_machine.h"
 #include "raft/machine/raft_feed.h"
 #include "raft/machine/raft_history.h"
+#include "raft/machine/raft_judge.h"
 #include "raft/machine/raft_pacer.h"
 #include "raft/machine/raft_relay.h"
 #include "raft/machine/raft_takes.h"
@@ -45,6 +46,8 @@ typedef struct {
     void (*take_time) (dt_machine_t *machine, uint64_t work_ns);
     // The work that a write is expected to cause.
     net_weigh_fn *weigh;
+    // Whether a write may enter the log.
+    raft_judge_fn *judge;
     // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.
     uint32_t (*orphans) (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
     // Whether a change of the access rules could end something now, so that it cannot wait for a write.

@@ -157,6 +157,8 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.closes_orphans = options->talk.orphans != NULL;
     wanted.snapshot_after_entries = options->snapshot_after_entries;
     wanted.needs = options->needs;
+    wanted.judge = options->talk.judge;
+    wanted.judged_machine = group->machine;
     wanted.topic_gate = self->topic_gate;
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;

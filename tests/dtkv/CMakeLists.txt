@@ -172,3 +172,4 @@ dt_fuzz (fuzz_dtkv_watch SOURCES fuzz_dtkv_watch.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_apply SOURCES fuzz_dtkv_apply.c LINK dt_kv_model PkgConfig::JANSSON)
 dt_fuzz (fuzz_dtkv_restore SOURCES fuzz_dtkv_restore.c LINK dt_kv_model)
 
+dt_test (test_dtkv_splices SOURCES test_dtkv_splices.c LINK dt_dtkv dt_kv_model)

@@ -14,6 +14,7 @@
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_##operation, body), DTKV_##code)
 #define BOTH                 "{\"number\":[\"x\",\"y\"]}"
 #define NUMBER(n)            "{\"number\":[\"" n "\"]}"
+#define SECRET(n)            "{\"secret\":[\"" n "\"]}"
 #define ORDER(first, second) "{\"order\":[\"" first "\",\"" second "\"]}"
 
 static kv_fixture_t s_kv;
@@ -95,6 +96,12 @@ static const struct {
     {"{\"number\":[\"x\"],\"secret\":[\".\",\"x\"],\"bare\":[\"x\"]}", PROTOCOL_MOVE, 0, "['a.x' 'b.k' 1]", "{\"secret\":[\".\"]}", "{\"number\":[\"k\"],\"secret\":[\"k\"],\"bare\":[\"k\"]}"},
     {"{\"quoted\":[\"t\"]}", PROTOCOL_REMOVE, 0, "['a.t']", "-", "-"},
     {"{\"secret\":[\".\",\"t\"]}", PROTOCOL_RANGE_REMOVE, 0, "['a' nil nil]", "{\"secret\":[\".\"]}", "-"},
+    // What leaves a secret directory, or replaces a secret key, is marked.
+    {SECRET ("."), PROTOCOL_MOVE, 0, "['a.t' 'b.k' 1]", SECRET ("."), SECRET ("k")},
+    {SECRET ("."), PROTOCOL_MOVE, 0, "['a.t' 'a.k']", SECRET ("."), "-"},
+    {SECRET ("."), PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.t' 'a.d.e.t' 1]] [87 ['a.d.e' 'b']]]]", SECRET ("."), SECRET (".")},
+    {SECRET ("t"), PROTOCOL_TRANSACTION, 0, "[[] [[70 ['a.t']] [87 ['a.x' 'a.t']]]]", SECRET ("t"), "-"},
+    {SECRET ("t"), PROTOCOL_TRANSACTION, 0, "[[] [[87 ['a.t' 'b.k' 1]] [6 ['a.t' '1']]]]", SECRET ("t"), SECRET ("k")},
     // A name keeps its place in the order while it is in the directory.
     {ORDER ("y", "x"), PROTOCOL_MOVE, 0, "['a.y' 'a.z']", ORDER ("z", "x"), "-"},
     {ORDER ("y", "x"), PROTOCOL_MOVE, 0, "['a.y' 'b.k' 1]", "{\"order\":[\"x\"]}", "-"},
@@ -125,6 +132,16 @@ START_TEST (types_follow_their_keys)
     s_put ("next", ""); // Nothing is left over for the next entry.
     ck_assert_str_eq (s_value ("a.%types"), s_cases[_i].a);
     ck_assert_str_eq (s_value ("b.%types"), s_cases[_i].b);
+}
+END_TEST
+
+START_TEST (level_11_adds_no_marks)
+{
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_INHERITED_MARKS - 1);
+    s_put ("a.%types", "{\"secret\":[\".\",\"x\"]}");
+    EXPECT (TRANSACTION, SUCCESS, "[[] [[87 ['a.t' 'b.k' 1]] [70 ['a.x']] [6 ['a.x' '1']]]]");
+    ck_assert_str_eq (s_value ("a.%types"), SECRET ("."));
+    ck_assert_str_eq (s_value ("b.%types"), "-");
 }
 END_TEST
 
@@ -204,9 +221,11 @@ START_TEST (one_write_reads_a_bounded_amount_of_types)
 }
 END_TEST
 
-// The names take far more memory than their text. A part has 90,000 of them.
+// The names take far more memory than their text. A part has 90,000 of them. From level 12 on, a
+// removal keeps none.
 START_TEST (one_write_keeps_a_bounded_number_of_names)
 {
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_SPLICES - 1);
     dt_buffer_t text = {0};
     char path[32];
     for (int part = 0; part < 3; part++) {
@@ -383,6 +402,7 @@ int main (void)
     tcase_add_test (tcase, a_lower_level_and_a_tracked_directory_leave_types_alone);
     tcase_add_test (tcase, a_key_that_ends_takes_its_type_along);
     tcase_add_test (tcase, a_directory_with_only_valid_types_is_empty);
+    tcase_add_test (tcase, level_11_adds_no_marks);
     tcase_add_test (tcase, a_type_needs_space);
     tcase_add_test (tcase, a_range_is_removed_around_the_types);
     tcase_add_test (tcase, children_that_are_moved_one_by_one_keep_their_types);

@@ -110,6 +110,8 @@ def test_a_greedy_team_does_not_harm_a_modest_one(workspace: lib.Workspace) -> N
     _check_operations(stage.greedy)
     _check_routes(stage.greedy)
     _check_hoarding(stage.greedy)
+    kept = stage.greedy.kept_bytes_per_request
+    check(0 < kept < 4096, f"each small request has made the node keep {kept} bytes")
 
 
 if __name__ == "__main__":

@@ -36,7 +36,7 @@ def test_a_group_that_is_added_after_the_upgrade_leaves_the_way_back(workspace: 
     node.ctl("group", "add", "8")
     levels = [row["level"] for row in node.ctl("level", "show", "-o", "json").records()]
     check_equal(levels, [node.ctl("status", "-o", "json").record()["level_known"]] * 3)
-    check_equal(_oldest_version(node), "0.4.0", "the first release that knows the level")
+    check_equal(_oldest_version(node), "0.5.0", "the first release that knows the level")
 
 
 @BELOW_LEVEL_11

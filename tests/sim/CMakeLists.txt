@@ -154,7 +154,7 @@ set (store_bugs snapshot-without-sessions retry-happens-again lock-granted-twice
                 ack-before-sync skip-directory-sync no-crc-chain retry-sync)
 sim_preset (all SAMPLE 16 MANY 50 LONG 2000 OPTIONS --once --cover PLANTED version-rename-misread jobs-not-charged
     time-forgotten revived-takes-old old-address-wins restored-follows-empty
-    topic-restore-loses-jobs imported-version-lost type-outlives-key type-stays-behind)
+    topic-restore-loses-jobs imported-version-lost type-outlives-key type-stays-behind mark-stays-behind)
 sim_preset (store SAMPLE 100 MANY 600 LONG 50000 OPTIONS --cover PLANTED version-rename-misread jobs-not-charged
     feed-outlives-right timer-outlives-right take-outlives-right job-outlives-right lock-outlives-right
     backlog-starts-over)

@@ -1,5 +1,6 @@
 // A type belongs to its key: a key that stays keeps it, a moved key takes it along, and a removed key
 // leaves none behind. An entry that names a `%types` key may do as it likes.
+// A key that leaves a secret directory becomes secret itself.
 //
 // This reads the generator's lists of types by itself, so it shares no code with the node.
 
@@ -19,6 +20,7 @@ typedef struct {
     char type;                // The last letter of its name.
     uint64_t create_index;    // Of the key.
     uint64_t directory_index; // The modify index of its directory.
+    bool inherits_mark;
 } s_key_t;
 
 static const dtkv_node_t *s_find (const dtkv_tree_t *tree, const char *path, size_t bytes)
@@ -51,9 +53,28 @@ static char s_type (const dtkv_tree_t *tree, const char *path)
     if (!strstr (text, "\":[\"") && !strstr (text, "\"later\"")) {
         return 0;
     }
+    char *marks = strstr (text, "\"secret\":["); // This member comes last.
+    if (marks) {
+        *marks = '\0';
+    }
     snprintf (name, sizeof name, "\"%s\"", path + bytes + 1);
     char *listed = strstr (text, name);
     return listed ? ((char *) memrchr (text, '[', (size_t) (listed - text)))[-3] : '-';
+}
+
+// Whether the directory of a path lists a name as secret.
+static bool s_is_marked (const dtkv_tree_t *tree, const char *path, const char *name)
+{
+    char text[TEXT_BYTES], quoted[PATH_BYTES + 8];
+    snprintf (text, sizeof text, "%.*s.%%types", (int) s_parent_bytes (path), path);
+    const dtkv_node_t *types = s_find (tree, text, strlen (text));
+    if (!types) {
+        return false;
+    }
+    snprintf (text, sizeof text, "%.*s", (int) types->value_bytes, dtkv_node_value (types));
+    snprintf (quoted, sizeof quoted, "\"%s\"", name);
+    const char *marks = strstr (text, "\"secret\":[");
+    return marks && strstr (marks, quoted);
 }
 
 static void s_collect (dt_buffer_t *keys, const dtkv_tree_t *tree)
@@ -70,6 +91,7 @@ static void s_collect (dt_buffer_t *keys, const dtkv_tree_t *tree)
         memcpy (key.path, walk.path.data, walk.path.bytes);
         key.type = s_type (tree, key.path);
         if (key.type && key.type != '-') {
+            key.inherits_mark = s_is_marked (tree, key.path, ".");
             dt_buffer_append (keys, &key, sizeof key);
         }
     }
@@ -101,6 +123,11 @@ static void s_check (sim_all_t *all, const dtkv_tree_t *tree, const dt_entry_t *
         char to[PATH_BYTES] = {0};
         memcpy (to, move.to.data, move.to.bytes);
         s_expect (all, tree, to, key->type);
+        const bool has_left = strncmp (to, key->path, s_parent_bytes (key->path) + 1) != 0;
+        if (key->inherits_mark && has_left && s_type (tree, to) &&
+            !s_is_marked (tree, to, to + s_parent_bytes (to) + 1)) {
+            sim_fail (all, "'%s' has left a secret directory without a mark", to);
+        }
     }
     // A transaction can move another key here.
     const bool is_simple =

@@ -288,7 +288,8 @@ bool sim_generator_write_word (sim_generator_t *self, sim_word_t word)
         static const char *const types[] = {
             "{\"number\":[\"connection_timeout_ms\",\"port\",\"x\"],\"null\":[\"password\",\"url\"]"
             "}",
-            "{\"list\":true,\"boolean\":[\"host\",\"hostname\",\"port\"],\"later\":{}}"};
+            "{\"list\":true,\"boolean\":[\"host\",\"hostname\",\"port\"],\"later\":{},\"secret\":["
+            "\".\"]}"};
         msgpack_write_text (body, PICK (self, types));
     } else if (sim_word_is (word, "bytes")) {
         s_write_filled (self, "restored ", sim_generator_below (self, 3000));

@@ -55,11 +55,13 @@ static bool s_one_of (s_input_t *in, const char *set)
     return in->left > 0 && *in->place && strchr (set, *in->place) && s_next (in);
 }
 
-static bool s_word (s_input_t *in, const char *word)
+static inline bool s_word (s_input_t *in, const char *word)
 {
-    size_t bytes = strlen (word);
-    if (in->left < bytes || memcmp (in->place, word, bytes) != 0) {
-        return false;
+    size_t bytes = 0;
+    for (; word[bytes]; bytes++) {
+        if (bytes == in->left || in->place[bytes] != (uint8_t) word[bytes]) {
+            return false;
+        }
     }
     in->place += bytes;
     in->left -= bytes;
@@ -173,13 +175,13 @@ void protocol_types_append_segment (dt_buffer_t *path, size_t part)
     dt_buffer_printf (path, "%s%.0zu", PROTOCOL_TYPES_SEGMENT, part ? part + 1 : 0);
 }
 
-static void s_blanks (s_input_t *in)
+static inline void s_blanks (s_input_t *in)
 {
     while (in->left > 0 && *in->place <= ' ' && s_one_of (in, " \t\r\n")) {
     }
 }
 
-static bool s_token (s_input_t *in, const char *word)
+static inline bool s_token (s_input_t *in, const char *word)
 {
     s_blanks (in);
     return s_word (in, word);
@@ -214,10 +216,11 @@ static bool s_characters (s_input_t *in, dt_buffer_t *out)
         return s_unicode (in, out);
     }
     if (!s_word (in, "\\")) {
-        const uint8_t *start = in->place;
-        while (in->left > 0 && *in->place >= ' ' && *in->place != '"' && *in->place != '\\') {
-            s_next (in);
+        const uint8_t *start = in->place, *end = start + in->left, *at = start;
+        while (at < end && *at >= ' ' && *at != '"' && *at != '\\') {
+            at++;
         }
+        *in = (s_input_t){at, (size_t) (end - at)};
         dt_buffer_append (out, start, (size_t) (in->place - start));
         return in->place > start;
     }
@@ -501,6 +504,9 @@ void protocol_types_quote (dt_buffer_t *out, const void *text, size_t bytes)
     for (size_t length; bytes > 0; at += length, bytes -= length) {
         length = *at < 0x80 ? 1 : dt_utf8_length (at, bytes);
         dt_assert (length > 0);
+        if (*at > '"' && *at < 0x7F && *at != '\\') {
+            continue;
+        }
         const int32_t code = *at == '"' || *at == '\\' ? *at : protocol_types_control (at, length);
         if (code < 0) {
             continue;
@@ -660,4 +666,42 @@ void protocol_types_write (const protocol_types_t *table, size_t bytes_max, bool
     dt_buffer_deinit (&names);
     dt_buffer_deinit (&quoted);
     dt_buffer_deinit (&self.text);
+}
+
+typedef struct {
+    s_writer_t writer; // Only its `text` and `open` are used.
+    protocol_types_drops_fn *drops;
+    void *user;
+    bool has_dropped;
+} s_cutter_t;
+
+static void s_copy_name (void *user, protocol_type_t member, const void *name, size_t bytes)
+{
+    s_cutter_t *self = user;
+    s_writer_t *writer = &self->writer;
+    if (member == PROTOCOL_TYPE_OTHER || member == PROTOCOL_TYPE_LIST) {
+        const bool is_list = member == PROTOCOL_TYPE_LIST;
+        dt_buffer_printf (&writer->text, "%s,%s", writer->open ? "]" : "",
+                          is_list ? "\"list\":true" : "");
+        dt_buffer_append (&writer->text, name, is_list ? 0 : bytes);
+        writer->open = PROTOCOL_TYPE_TEXT;
+    } else if (self->drops (self->user, member, name, bytes)) {
+        self->has_dropped = true;
+    } else {
+        s_write_name (writer, member, &(dt_buffer_t){0});
+        protocol_types_quote (&writer->text, name, bytes);
+    }
+}
+
+bool protocol_types_cut (const void *json, size_t bytes, protocol_types_drops_fn *drops, void *user,
+                         dt_buffer_t *out)
+{
+    dt_assert (out->bytes == 0);
+    (void) dt_buffer_reserve (out, bytes);
+    s_cutter_t self = {.writer.text = *out, .drops = drops, .user = user};
+    const bool is_valid = protocol_types_read (json, bytes, s_copy_name, &self);
+    *out = self.writer.text;
+    dt_buffer_printf (out, "%s}", self.writer.open ? "]" : out->bytes ? "" : "{");
+    out->data[0] = '{';
+    return is_valid && self.has_dropped;
 }

@@ -169,4 +169,11 @@ typedef void (protocol_types_part_fn) (void *user, size_t part, const void *json
 void protocol_types_write (const protocol_types_t *self, size_t bytes_max, bool is_whole,
                            protocol_types_part_fn *each, void *user);
 
+// Put one part into the empty `out`, without the names for which `drops` returns true. If nothing
+// remains, that is `{}`. False if the part is malformed or loses no name.
+typedef bool (protocol_types_drops_fn) (void *user, protocol_type_t member, const void *name,
+                                        size_t bytes);
+bool protocol_types_cut (const void *json, size_t bytes, protocol_types_drops_fn *drops, void *user,
+                         dt_buffer_t *out);
+
 #endif // PROTOCOL_TYPES_H

@@ -4,6 +4,7 @@
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "storage/storage_bytes.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -161,7 +162,8 @@ static bool s_write_row (dtkv_versions_export_t *self, msgpack_slice_t key, dt_b
     const dtkv_row_t *row = dtkv_rows_get (&self->versions->rows, key);
     dtkv_row_t *absent = row ? NULL : dtkv_node_new_value (key.data, key.bytes, NULL, 0);
     const dtkv_row_t *shown = row ? row : absent;
-    msgpack_write_uint (out, key.data[0]);
+    const bool is_spliced = key.data[0] == 'V' && dtkv_state_is_spliced (dtkv_state_of_row (shown));
+    msgpack_write_uint (out, is_spliced ? 'P' : key.data[0]);
     msgpack_write_uint (out, dtkv_versions_row_index (shown));
     s_write_bin (out, dtkv_versions_row_path (shown, &self->key));
     msgpack_write_bool (out, row != NULL);
@@ -362,7 +364,15 @@ static bool s_take_row (const dtkv_stepping_t *stepping, const dtkv_scope_t *sen
                         dtkv_scope_t *scope, msgpack_cursor_t *cursor, dt_buffer_t *buffer)
 {
     dtkv_versions_t *versions = stepping->mover->tree->versions;
-    const uint64_t kind = msgpack_cursor_uint (cursor);
+    uint64_t kind = msgpack_cursor_uint (cursor);
+    if (kind == 'P' && versions->tree->splices_types) {
+        kind = 'V';
+    } else if (kind == 'P') { // It is refused below, as release 0.4.0 does.
+        (void) dtkv_refuse (stepping->context.why, 0,
+                            "the subtree's kept versions need feature level %d in the target; run "
+                            "dtctl level raise",
+                            DT_LEVEL_SPLICES);
+    }
     if (kind == END_OF_ROWS) {
         return false;
     }

@@ -11,6 +11,8 @@
 //     for each other row: 'V' or 'W', the index, the path, whether the row exists, its words and data
 //     0
 //
+// A V row with a splice is sent as 'P', so that a target below feature level 12 refuses it.
+//
 // A part of a subtree that keeps versions (ADR 0099) travels as a scope at the moved path. Each of its V
 // rows comes with its two W rows, and takes them along when it goes. If the target has a scope above the
 // path, the rows join that scope.

@@ -11,6 +11,7 @@
 
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_rows.h"
 
 // Of the findings of a request. They travel in one log entry, beside the request and its replies.
 enum { DTKV_FINDINGS_BYTES_MAX = 3 * 1024 * 1024 };
@@ -46,6 +47,12 @@ int dtkv_piece_remove_topic (dtkv_context_t *context, const dtkv_request_t *requ
 
 // Carry out a piece of a move.
 int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request);
+
+// A move between two mounted groups may leave a secret directory that only the home knows of. The home
+// then has the coordinator mark the cargo. The first function says whether an arrival's cargo lacks the
+// mark. The second appends findings to `out`, and marks the cargoes whose paths are keys of `sources`.
+bool dtkv_piece_is_unmarked (const dtkv_request_t *arrival);
+void dtkv_piece_mark (msgpack_slice_t findings, const dtkv_rows_t *sources, dt_buffer_t *out);
 
 // What it shares with a move within one group: 0, or why a node cannot be moved; and why none can be
 // moved to a path, apart from its parent.

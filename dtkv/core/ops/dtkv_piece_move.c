@@ -12,12 +12,14 @@
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/protocol_types.h"
 
 typedef struct {
     msgpack_slice_t path, value;
     bool is_directory;
     uint64_t version;
     uint32_t type;
+    const uint8_t *type_at; // Where the cargo has it.
 } s_key_t;
 
 // --- leaving ---------------------------------------------------------------------------------------
@@ -97,7 +99,7 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
                                          : DTKV_DIR_EXISTS;
     }
     if (code == 0 && node) {
-        const uint32_t type = dtkv_types_depart (context->types, &context->change, node, from);
+        const uint32_t type = dtkv_types_depart (context->types, &context->change, node, request);
         code = context->part->is_promised ? 0 : s_report_cargo (context, request, node, type);
         if (s_is_refusal (code)) {
             return dtkv_reply_nil (context, DTKV_SUCCESS);
@@ -115,6 +117,7 @@ static s_key_t s_read_key (msgpack_cursor_t *cargo)
     key.is_directory = msgpack_cursor_take_nil (cargo);
     key.value = key.is_directory ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cargo);
     key.version = msgpack_cursor_uint (cargo);
+    key.type_at = cargo->place;
     key.type = (uint32_t) msgpack_cursor_uint_max (cargo, UINT16_MAX);
     return key;
 }
@@ -163,19 +166,12 @@ static int s_unload (dtkv_context_t *context, const dtkv_request_t *request, con
         return DTKV_BATCH_TOO_LARGE;
     }
     context->removals_left--;
-    const bool is_top = key->path.bytes == from->bytes;
     dtkv_buffer_set (whole, request->to.data, request->to.bytes);
     dt_buffer_append (whole, key->path.data + from->bytes, key->path.bytes - from->bytes);
     raft_pacer_charge (context->tree->pacer, dtkv_cost_of_item (whole->bytes + key->value.bytes));
     dtkv_path_t path;
     int code = dtkv_path_parse (&path, whole->data, whole->bytes, context->limits);
-    code = code ? code : s_create (context, key, &path, request->flags & PROTOCOL_FLAG_PARENTS);
-    if (code != 0 || !is_top || key->is_directory) {
-        return code;
-    }
-    // The `%types` keys beside the path are not held, so they may have filled up since the vote.
-    code = dtkv_types_arrive (context->types, &path, key->type);
-    return context->part->is_promised ? 0 : code;
+    return code ? code : s_create (context, key, &path, request->flags & PROTOCOL_FLAG_PARENTS);
 }
 
 // There is no cargo while the source has not voted.
@@ -187,10 +183,17 @@ static int s_arrive (dtkv_context_t *context, const dtkv_request_t *request)
     int code = request->piece.cargo.bytes == 0 ? DTKV_NOT_FOUND
                                                : dtkv_move_judge_target (context, &request->to);
     code = code ? code : s_find_refusal (cargo);
+    uint32_t type = 0;
     while (code == 0 && msgpack_cursor_left (&cargo) > 0) {
         const s_key_t key = s_read_key (&cargo);
         code = cargo.rc ? DTKV_CLIENT_REQ_ERROR : s_unload (context, request, &key, &whole);
+        type = key.path.bytes == request->path.bytes ? key.type : type;
         context->body->bytes = reply_at;
+    }
+    if (code == 0) {
+        // The `%types` keys beside the path are not held, so they may have filled up since the vote.
+        code = dtkv_types_arrive (context->types, &context->change, request, type);
+        code = context->part->is_promised ? 0 : code;
     }
     if (code == 0) {
         dtkv_versions_note_move (context->tree->versions, &request->path, &request->to);
@@ -203,4 +206,40 @@ int dtkv_piece_move (dtkv_context_t *context, const dtkv_request_t *request)
 {
     return request->piece.role == DTKV_PIECE_ARRIVAL ? s_arrive (context, request)
                                                      : s_depart (context, request);
+}
+
+// --- marks that only the home knows ----------------------------------------------------------------
+
+// As dtkv_types_depart would have returned it with the secret mark.
+static uint32_t s_marked (uint32_t type)
+{
+    return 1 + ((type ? type - 1 : 0) | protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET));
+}
+
+bool dtkv_piece_is_unmarked (const dtkv_request_t *arrival)
+{
+    msgpack_cursor_t cargo = dtkv_cursor_of (arrival->piece.cargo.data, arrival->piece.cargo.bytes);
+    const s_key_t top = s_read_key (&cargo);
+    return cargo.rc == 0 && top.path.bytes == arrival->path.bytes &&
+           top.type != s_marked (top.type);
+}
+
+void dtkv_piece_mark (msgpack_slice_t findings, const dtkv_rows_t *sources, dt_buffer_t *out)
+{
+    dt_buffer_t marked = {0};
+    msgpack_cursor_t cursor = dtkv_cursor_of (findings.data, findings.bytes);
+    while (msgpack_cursor_left (&cursor) > 0 && cursor.rc == 0) {
+        msgpack_write_uint (out, msgpack_cursor_uint (&cursor));
+        msgpack_slice_t finding = msgpack_cursor_bytes (&cursor);
+        msgpack_cursor_t cargo = dtkv_cursor_of (finding.data, finding.bytes);
+        const s_key_t top = s_read_key (&cargo);
+        if (cargo.rc == 0 && dtkv_rows_get (sources, top.path)) {
+            dtkv_buffer_set (&marked, finding.data, (size_t) (top.type_at - finding.data));
+            msgpack_write_uint (&marked, s_marked (top.type));
+            dt_buffer_append (&marked, cargo.place, msgpack_cursor_left (&cargo));
+            finding = dtkv_slice_of (&marked);
+        }
+        msgpack_write_bin (out, finding.data, (uint32_t) finding.bytes);
+    }
+    dt_buffer_deinit (&marked);
 }

@@ -20,6 +20,17 @@ enum {
     NS_PER_BYTE = 4,
 };
 
+#define SECRET protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET)
+
+// What an entry knows about the types of one directory.
+typedef struct {
+    protocol_types_t table;
+    // Not 0: the directory had so many parts, which were not read. The table then lists the names that the
+    // entry has removed: all of them in its order, and those of keys also as nulls.
+    size_t unread_parts;
+    protocol_types_t secrets; // Lists the secret keys that have gone, once the types are read.
+} s_open_t;
+
 static void s_charge (dtkv_types_t *self, uint64_t work)
 {
     self->work += work;
@@ -68,31 +79,31 @@ static msgpack_slice_t s_prefix (dt_buffer_t *buffer, const uint8_t *path, size_
     return (msgpack_slice_t){buffer->data, buffer->bytes};
 }
 
-static protocol_types_t *s_table (const dtkv_row_t *row)
+static s_open_t *s_of_row (const dtkv_row_t *row)
 {
-    protocol_types_t *table;
-    memcpy (&table, dtkv_row_data (row, 0).data, sizeof (protocol_types_t *));
-    return table;
+    s_open_t *open;
+    memcpy (&open, dtkv_row_data (row, 0).data, sizeof (s_open_t *));
+    return open;
 }
 
-static void s_keep (dtkv_types_t *self, const dt_buffer_t *key, protocol_types_t *table)
+static void s_keep (dtkv_types_t *self, const dt_buffer_t *key, s_open_t *open)
 {
     self->work += key->bytes;
     dtkv_rows_put (&self->open, (msgpack_slice_t){key->data, key->bytes},
-                   (dtkv_row_value_t){.data = {(uint8_t *) &table, sizeof (protocol_types_t *)}});
+                   (dtkv_row_value_t){.data = {(uint8_t *) &open, sizeof (s_open_t *)}});
 }
 
 static void s_close (dtkv_types_t *self, const dtkv_row_t *row)
 {
-    protocol_types_t *table = s_table (row);
-    protocol_types_deinit (table);
-    free (table);
+    s_open_t *open = s_of_row (row);
+    protocol_types_deinit (&open->table);
+    protocol_types_deinit (&open->secrets);
+    free (open);
     dtkv_rows_remove (&self->open, row);
 }
 
-static protocol_types_t *s_read (dtkv_types_t *self, const dtkv_directory_t *directory)
+static void s_read (dtkv_types_t *self, const dtkv_directory_t *directory, protocol_types_t *table)
 {
-    protocol_types_t *table = dt_zalloc (1, sizeof *table);
     const dtkv_node_t *part;
     table->count_max = NAMES_MAX;
     s_charge (self, DIRECTORY_WORK);
@@ -103,7 +114,6 @@ static protocol_types_t *s_read (dtkv_types_t *self, const dtkv_directory_t *dir
         s_charge (self, part->value_bytes);
     }
     self->work += table->count * NAME_WORK;
-    return table;
 }
 
 // Only the etcd gateway tracks a directory, and for its clients `%types` is a key like any other.
@@ -113,12 +123,71 @@ static bool s_has_types (const dtkv_types_t *self, const uint8_t *path, size_t b
            dtkv_tracks_find (self->tree->tracks, protocol_changed_id (path, bytes)).index == 0;
 }
 
-// The types of the directory with the first `bytes` of a path, which need not exist yet. NULL if they are
-// left alone, or if there are none and `adds` is false.
-static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *directory,
-                                 const uint8_t *path, size_t bytes, bool adds)
+// A name keeps its place in the order if the same entry uses it again, as when a key becomes a directory.
+static void s_leave_order (protocol_types_t *table, const uint8_t *name, size_t bytes)
 {
-    if (!self || (!adds && self->open.bytes == 0 && !s_part (directory, 0))) {
+    protocol_types_item_t *item = table ? protocol_types_find (table, name, bytes) : NULL;
+    if (item && item->rank > 0) {
+        item->is_removed = true;
+    }
+}
+
+// Take a key that goes out of types that have been read. Accepts NULL.
+static void s_unlist (const dtkv_types_t *self, s_open_t *open, const uint8_t *name, size_t bytes)
+{
+    if (!open || !protocol_types_is_editable (&open->table, 0, self->limits->value_bytes_max)) {
+        return;
+    }
+    if (self->carries_marks && protocol_types_traits (&open->table, name, bytes) & SECRET) {
+        protocol_types_append (&open->secrets, name, bytes);
+    }
+    protocol_types_set_traits (&open->table, name, bytes, 0);
+}
+
+// The number of a directory's parts if removed names are to be cut out of them, and otherwise 0.
+static size_t s_count_large_parts (dtkv_types_t *self, const dtkv_directory_t *directory)
+{
+    protocol_types_t size = {0}; // Only its figures are set.
+    for (const dtkv_node_t *part; (part = s_part (directory, size.parts.bytes));) {
+        size.parts.bytes++;
+        size.read_bytes += part->value_bytes;
+        if (part->flags != 0 || protocol_types_is_too_large (&size)) {
+            return 0;
+        }
+    }
+    if (size.read_bytes < DTKV_TYPES_LARGE_BYTES) {
+        return 0;
+    }
+    self->work += DIRECTORY_WORK + size.read_bytes;
+    return size.parts.bytes;
+}
+
+// Read the types after all, and repeat the removals in them.
+static void s_catch_up (dtkv_types_t *self, const dtkv_directory_t *directory, s_open_t *open)
+{
+    protocol_types_t removed = open->table;
+    *open = (s_open_t){0};
+    s_read (self, directory, &open->table);
+    const bool is_editable =
+        protocol_types_is_editable (&open->table, 0, self->limits->value_bytes_max);
+    for (size_t i = 0; is_editable && i < removed.count; i++) {
+        const uint8_t *name = protocol_types_name (&removed, i);
+        s_leave_order (&open->table, name, removed.items[i].bytes);
+        if (removed.items[i].type == PROTOCOL_TYPE_NULL) {
+            s_unlist (self, open, name, removed.items[i].bytes);
+        }
+    }
+    protocol_types_deinit (&removed);
+}
+
+typedef enum { S_TO_REMOVE, S_TO_READ, S_TO_ADD } s_purpose_t;
+
+// For the directory with the first `bytes` of a path, which need not exist yet. NULL if it cannot have
+// types, or has none and is not to get any.
+static s_open_t *s_find (dtkv_types_t *self, const dtkv_directory_t *directory, const uint8_t *path,
+                         size_t bytes, s_purpose_t purpose)
+{
+    if (!self || (purpose != S_TO_ADD && self->open.bytes == 0 && !s_part (directory, 0))) {
         return NULL;
     }
     if (!s_has_types (self, path, bytes)) {
@@ -128,14 +197,31 @@ static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *dir
     s_prefix (&key, path, bytes);
     protocol_types_append_segment (&key, 0);
     const dtkv_row_t *row = dtkv_rows_get (&self->open, (msgpack_slice_t){key.data, key.bytes});
-    protocol_types_t *table = row ? s_table (row) : NULL;
-    if (!table && (adds || s_part (directory, 0))) {
-        table = s_read (self, directory);
-        s_keep (self, &key, table);
+    s_open_t *open = row ? s_of_row (row) : NULL;
+    if (!open && (purpose == S_TO_ADD || s_part (directory, 0))) {
+        open = dt_zalloc (1, sizeof *open);
+        if (purpose == S_TO_REMOVE && self->tree->splices_types) {
+            open->unread_parts = s_count_large_parts (self, directory);
+        }
+        if (open->unread_parts == 0) {
+            s_read (self, directory, &open->table);
+        }
+        s_keep (self, &key, open);
+    } else if (open && open->unread_parts > 0 && purpose != S_TO_REMOVE) {
+        s_catch_up (self, directory, open);
     }
     dt_buffer_deinit (&key);
-    return table && protocol_types_is_editable (table, 0, self->limits->value_bytes_max) ? table
-                                                                                         : NULL;
+    return open;
+}
+
+// As s_find, but the types have been read, and it is also NULL if they are left alone.
+static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *directory,
+                                 const uint8_t *path, size_t bytes, bool adds)
+{
+    s_open_t *open = s_find (self, directory, path, bytes, adds ? S_TO_ADD : S_TO_READ);
+    return open && protocol_types_is_editable (&open->table, 0, self->limits->value_bytes_max)
+               ? &open->table
+               : NULL;
 }
 
 bool dtkv_types_are_all (dtkv_types_t *self, const dtkv_directory_t *directory,
@@ -167,12 +253,12 @@ static void s_follow (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_pa
             s_close (self, row);
             continue;
         }
-        protocol_types_t *table = s_table (row);
+        s_open_t *open = s_of_row (row);
         s_prefix (&key, to->data, to->bytes);
         dt_buffer_append (&key, dtkv_row_key (row).data + prefix.bytes,
                           row->name_bytes - prefix.bytes);
         dtkv_rows_remove (&self->open, row);
-        s_keep (self, &key, table);
+        s_keep (self, &key, open);
     }
     dt_buffer_deinit (&buffer);
     dt_buffer_deinit (&key);
@@ -198,23 +284,59 @@ static void s_set (dtkv_types_t *self, const dtkv_directory_t *parent, const dtk
     }
 }
 
-// A name keeps its place in the order if the same entry uses it again, as when a key becomes a directory.
-static void s_leave_order (protocol_types_t *table, const uint8_t *name, size_t bytes)
+// The secret mark if a move leaves a directory of this group that has it, and otherwise 0.
+static protocol_traits_t s_inherited (dtkv_types_t *self, const dtkv_path_t *from,
+                                      const dtkv_path_t *to)
 {
-    protocol_types_item_t *item = table ? protocol_types_find (table, name, bytes) : NULL;
-    if (item && item->rank > 0) {
-        item->is_removed = true;
+    if (!self || !self->carries_marks || dt_planted (DT_PLANTED_MARK_STAYS_BEHIND)) {
+        return 0;
+    }
+    for (dtkv_path_t above = dtkv_path_parent (from);
+         !dtkv_path_is_below (to->data, to->bytes, above.data, above.bytes);
+         above = dtkv_path_parent (&above)) {
+        const s_open_t *open = s_find (self, s_directory (self, above.data, above.bytes),
+                                       above.data, above.bytes, S_TO_READ);
+        if (open && protocol_types_traits (&open->table, PROTOCOL_TYPES_SELF, 1) & SECRET) {
+            return SECRET;
+        }
+    }
+    return 0;
+}
+
+bool dtkv_types_leaves_secret (dtkv_types_t *self, const dtkv_request_t *move)
+{
+    return s_inherited (self, &move->path, &move->to) != 0;
+}
+
+// Mark a name as secret. Accepts NULL.
+static void s_mark (protocol_types_t *table, const void *name, size_t bytes)
+{
+    if (table) {
+        const protocol_traits_t traits = protocol_types_traits (table, name, bytes);
+        protocol_types_set_traits (table, name, bytes, traits | SECRET);
     }
 }
 
 void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
 {
-    s_leave_order (s_open (self, node->parent, path->data, path->parent_bytes, false),
-                   dtkv_node_name (node), node->name_bytes);
+    const uint8_t *name = dtkv_node_name (node);
+    const bool loses_type =
+        !dtkv_node_is_directory (node) && !dt_planted (DT_PLANTED_TYPE_OUTLIVES_KEY);
+    s_open_t *open = s_find (self, node->parent, path->data, path->parent_bytes, S_TO_REMOVE);
+    if (open && open->unread_parts > 0) {
+        protocol_types_append (&open->table, name, node->name_bytes);
+        if (loses_type) {
+            protocol_types_set (&open->table, name, node->name_bytes, PROTOCOL_TYPE_NULL);
+        }
+    } else if (open) {
+        s_leave_order (s_open (self, node->parent, path->data, path->parent_bytes, false), name,
+                       node->name_bytes);
+        if (loses_type) {
+            s_unlist (self, open, name, node->name_bytes);
+        }
+    }
     if (dtkv_node_is_directory (node)) {
         s_follow (self, path, NULL);
-    } else if (!dt_planted (DT_PLANTED_TYPE_OUTLIVES_KEY)) {
-        s_set (self, node->parent, path, PROTOCOL_TYPE_TEXT);
     }
 }
 
@@ -263,6 +385,7 @@ void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *direct
                               const dtkv_path_t *path, const dtkv_range_t *range)
 {
     protocol_types_t *table = s_open (self, directory, path->data, path->bytes, false);
+    s_open_t *open = s_find (self, directory, path->data, path->bytes, S_TO_READ);
     // A range that includes `%types` also clears the types of keys that were gone before.
     const bool clears = dtkv_range_has (range, s_names.from.data, s_names.from.bytes);
     for (size_t i = 0; table && i < table->count; i++) {
@@ -270,7 +393,7 @@ void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *direct
         const size_t bytes = table->items[i].bytes;
         if (dtkv_range_has (range, name, bytes) && !(bytes == 1 && *name == *PROTOCOL_TYPES_SELF) &&
             (clears || s_child (directory, name, bytes))) {
-            protocol_types_set_traits (table, name, bytes, 0);
+            s_unlist (self, open, name, bytes);
             s_leave_order (table, name, bytes);
         }
         s_charge (self, bytes + 1);
@@ -296,9 +419,18 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
     if (dtkv_types_is_exhausted (self)) {
         return DTKV_BATCH_TOO_LARGE;
     }
-    const protocol_traits_t traits = s_get (self, node, load->from);
+    const protocol_traits_t traits =
+        s_get (self, node, load->from) | s_inherited (self, load->from, to);
     if (traits == 0) {
         return 0;
+    }
+    if (dtkv_node_is_directory (node)) {
+        load->nodes += !s_part (dtkv_node_directory (node), 0);
+        load->bytes += strlen (PROTOCOL_TYPES_SEGMENT "{'secret':['.']}");
+        return to->bytes + 1 + SEGMENT_BYTES > self->limits->key_bytes_max ||
+                       to->depth >= self->limits->depth_max
+                   ? DTKV_KEY_TOO_LONG
+                   : 0;
     }
     const dtkv_directory_t *parent = s_directory (self, to->data, to->parent_bytes);
     const protocol_type_t type = protocol_traits_type (traits);
@@ -325,16 +457,22 @@ void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_pa
         protocol_types_is_editable (table, name_bytes, self->limits->value_bytes_max)) {
         protocol_types_set_rank (table, dtkv_path_name (to), name_bytes, rank);
     }
+    const protocol_traits_t mark = s_inherited (self, from, to);
     if (dtkv_node_is_directory (node)) {
+        if (mark && s_has_types (self, to->data, to->bytes)) {
+            s_mark (s_open (self, dtkv_node_directory (node), from->data, from->bytes, true),
+                    PROTOCOL_TYPES_SELF, 1);
+        }
         s_follow (self, from, to);
         return;
     }
-    const protocol_traits_t traits = s_get (self, node, from);
+    const protocol_traits_t traits = s_get (self, node, from) | mark;
     // A client that moves all children one by one has moved `%types` first, so that stays as it is.
     if (traits == 0 && (!self || !s_part (node->parent, 0))) {
         return;
     }
-    s_set (self, node->parent, from, PROTOCOL_TYPE_TEXT);
+    s_unlist (self, s_find (self, node->parent, from->data, from->parent_bytes, S_TO_READ),
+              dtkv_node_name (node), node->name_bytes);
     s_set (self, parent, to,
            dt_planted (DT_PLANTED_TYPE_STAYS_BEHIND) ? PROTOCOL_TYPE_TEXT : traits);
 }
@@ -343,8 +481,9 @@ typedef struct {
     dtkv_types_t *types;
     const dtkv_change_t *change;
     dtkv_directory_t *directory;
-    msgpack_slice_t path; // Of the directory.
-    dt_buffer_t part;     // Scratch space.
+    msgpack_slice_t path;            // Of the directory.
+    dt_buffer_t part;                // Scratch space.
+    const protocol_types_t *removed; // The names that are cut out, as in s_open_t.
 } s_settling_t;
 
 static void s_store (void *user, size_t part, const void *json, size_t bytes)
@@ -375,15 +514,15 @@ static void s_store (void *user, size_t part, const void *json, size_t bytes)
 }
 
 // Whether the entry has left the directory's parts as they were.
-static bool s_is_untouched (const s_settling_t *self, const protocol_types_t *table)
+static bool s_is_untouched (const s_settling_t *self, size_t parts)
 {
     size_t count = 0;
     for (const dtkv_node_t *part; (part = s_part (self->directory, count)); count++) {
-        if (part->modify_index == self->change->index || count == table->parts.bytes) {
+        if (part->modify_index == self->change->index || count == parts) {
             return false;
         }
     }
-    return count == table->parts.bytes;
+    return count == parts;
 }
 
 static void s_settle_order (const dtkv_directory_t *directory, protocol_types_t *table)
@@ -396,18 +535,93 @@ static void s_settle_order (const dtkv_directory_t *directory, protocol_types_t 
     }
 }
 
+static bool s_has_key (const dtkv_directory_t *directory, const void *name, size_t bytes)
+{
+    const dtkv_node_t *node = s_child (directory, name, bytes);
+    return node && !dtkv_node_is_directory (node);
+}
+
+// A key that the entry has put in the place of a secret one is secret too.
+static void s_settle_secrets (const dtkv_directory_t *directory, s_open_t *open)
+{
+    for (size_t i = 0; i < open->secrets.count; i++) {
+        const uint8_t *name = protocol_types_name (&open->secrets, i);
+        if (s_has_key (directory, name, open->secrets.items[i].bytes)) {
+            s_mark (&open->table, name, open->secrets.items[i].bytes);
+        }
+    }
+}
+
+static bool s_drops (void *user, protocol_type_t member, const void *name, size_t bytes)
+{
+    const s_settling_t *self = user;
+    const protocol_types_item_t *item = protocol_types_find (self->removed, name, bytes);
+    if (item && protocol_type_mark (member) == PROTOCOL_MARK_SECRET &&
+        s_has_key (self->directory, name, bytes)) {
+        return false; // As in s_settle_secrets.
+    }
+    return item && (member == PROTOCOL_TYPE_ORDER ? !s_child (self->directory, name, bytes)
+                                                  : item->type == PROTOCOL_TYPE_NULL);
+}
+
+// Searching a part for a few names is much faster than reading it. An escape could hide one.
+static bool s_may_list (const dtkv_node_t *part, const protocol_types_t *names)
+{
+    enum { SEARCHES_MAX = 4 };
+    const uint8_t *json = dtkv_node_value (part);
+    bool may = names->count > SEARCHES_MAX || memchr (json, '\\', part->value_bytes);
+    for (size_t i = 0; !may && i < names->count; i++) {
+        may =
+            memmem (json, part->value_bytes, protocol_types_name (names, i), names->items[i].bytes);
+    }
+    return may;
+}
+
+// Readers stop at the first part that is missing, so only the last ones are removed when they are empty.
+static void s_cut (s_settling_t *self, const s_open_t *open)
+{
+    dt_buffer_t rest = {0};
+    bool is_last = true;
+    self->removed = &open->table;
+    for (size_t at = open->unread_parts; at-- > 0;) {
+        const dtkv_node_t *part = s_part (self->directory, at);
+        dt_assert (part);
+        dt_buffer_clear (&rest);
+        raft_pacer_charge (self->types->tree->pacer, part->value_bytes);
+        const bool is_cut =
+            s_may_list (part, self->removed) &&
+            protocol_types_cut (dtkv_node_value (part), part->value_bytes, s_drops, self, &rest) &&
+            rest.bytes <= self->types->limits->value_bytes_max;
+        const msgpack_slice_t json =
+            is_cut ? (msgpack_slice_t){rest.data, rest.bytes}
+                   : (msgpack_slice_t){dtkv_node_value (part), part->value_bytes};
+        is_last &= dtkv_bytes_compare (json.data, json.bytes, (const uint8_t *) "{}", 2) == 0;
+        if (is_cut || is_last) {
+            s_store (self, at, rest.data, is_last ? 0 : rest.bytes);
+        }
+    }
+    dt_buffer_deinit (&rest);
+}
+
 // Write the types of the directories whose children's paths begin with a prefix.
 static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_slice_t prefix)
 {
     s_settling_t settling = {.types = self, .change = change};
     for (const dtkv_row_t *row; (row = dtkv_rows_from (&self->open, prefix, prefix.bytes));) {
-        protocol_types_t *table = s_table (row);
+        s_open_t *open = s_of_row (row);
+        protocol_types_t *table = &open->table;
         const size_t prefix_bytes = row->name_bytes - strlen (PROTOCOL_TYPES_SEGMENT);
         settling.path =
             (msgpack_slice_t){dtkv_row_key (row).data, prefix_bytes - (prefix_bytes > 0)};
         settling.directory = s_directory (self, settling.path.data, settling.path.bytes);
         s_settle_order (settling.directory, table);
-        if (table->has_changed && settling.directory && s_is_untouched (&settling, table)) {
+        s_settle_secrets (settling.directory, open);
+        const size_t parts = open->unread_parts ? open->unread_parts : table->parts.bytes;
+        const bool writes =
+            table->has_changed && settling.directory && s_is_untouched (&settling, parts);
+        if (writes && open->unread_parts > 0) {
+            s_cut (&settling, open);
+        } else if (writes) {
             protocol_types_write (table, self->limits->value_bytes_max, false, s_store, &settling);
         }
         s_close (self, row);
@@ -416,24 +630,54 @@ static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_s
 }
 
 uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
-                            const dtkv_node_t *node, const dtkv_path_t *path)
+                            const dtkv_node_t *node, const dtkv_request_t *move)
 {
+    const dtkv_path_t *path = &move->path;
     if (self && self->open.bytes > 0 && dtkv_node_is_directory (node)) {
         dt_buffer_t buffer = {0};
         s_settle (self, change, s_prefix (&buffer, path->data, path->bytes));
         dt_buffer_deinit (&buffer);
     }
-    if (!self || node->flags != 0 || !s_part (node->parent, 0)) {
+    const protocol_traits_t mark = s_inherited (self, path, &move->to);
+    if (!mark && (!self || node->flags != 0 || !s_part (node->parent, 0))) {
         return 0;
     }
-    return 1 + s_get (self, node, path); // As in dtkv_types_move, text is set too.
+    return 1 + (s_get (self, node, path) | mark); // As in dtkv_types_move, text is set too.
 }
 
-int dtkv_types_arrive (dtkv_types_t *self, const dtkv_path_t *path, uint32_t departed)
+// The entry itself has created the directory's parts, so they would be left alone at its end.
+static void s_mark_at_once (s_settling_t settling)
 {
-    const protocol_traits_t traits = departed - 1;
-    if (!self || departed == 0 || protocol_traits_type (traits) > PROTOCOL_TYPE_LIST ||
+    const size_t bytes_max = settling.types->limits->value_bytes_max;
+    protocol_types_t table = {0};
+    s_read (settling.types, settling.directory, &table);
+    s_mark (&table, PROTOCOL_TYPES_SELF, 1);
+    if (table.has_changed && protocol_types_is_editable (&table, 0, bytes_max)) {
+        protocol_types_write (&table, bytes_max, false, s_store, &settling);
+    }
+    protocol_types_deinit (&table);
+    dt_buffer_deinit (&settling.part);
+}
+
+int dtkv_types_arrive (dtkv_types_t *self, const dtkv_change_t *change, const dtkv_request_t *move,
+                       uint32_t departed)
+{
+    const dtkv_path_t *path = &move->to;
+    // This group may have the directories above the source's mount point.
+    const protocol_traits_t traits =
+        (departed ? departed - 1 : 0) | s_inherited (self, &move->path, path);
+    if (!self || (departed == 0 && traits == 0) ||
+        protocol_traits_type (traits) > PROTOCOL_TYPE_LIST ||
         protocol_traits_marks (traits) >> PROTOCOL_MARKS_COUNT) {
+        return 0;
+    }
+    dtkv_directory_t *directory = s_directory (self, path->data, path->bytes);
+    if (directory) {
+        if (self->carries_marks && traits == SECRET &&
+            s_has_types (self, path->data, path->bytes)) {
+            s_mark_at_once (
+                (s_settling_t){self, change, directory, .path = {path->data, path->bytes}});
+        }
         return 0;
     }
     const dtkv_directory_t *parent = s_directory (self, path->data, path->parent_bytes);

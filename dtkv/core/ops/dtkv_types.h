@@ -4,6 +4,9 @@
 // them in memory. They are written when the entry has succeeded, unless the entry has itself written or
 // removed one of that directory's `%types` keys.
 //
+// From level 12 on (ADR 0117), an entry that only removes keys from a directory with large types does not
+// read those. It cuts the names out of the parts that list them.
+//
 // Below feature level 11 there is no such object, so all functions but the last two accept NULL.
 
 #ifndef DTKV_TYPES_H
@@ -12,12 +15,13 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/tree/dtkv_rows.h"
 
-// Set the first two fields. The others are zero between entries.
+// Set the first three fields. The others are zero between entries.
 typedef struct dtkv_types {
     dtkv_tree_t *tree;
     const dtkv_limits_t *limits;
-    dtkv_rows_t open; // The types that the entry has read, by the path of their first part.
-    uint64_t work;    // About how many bytes of them it has gone through, or keeps.
+    bool carries_marks; // As in dtkv_agreed_t.
+    dtkv_rows_t open;   // The types that the entry has read, by the path of their first part.
+    uint64_t work;      // About how many bytes of them it has gone through, or keeps.
 } dtkv_types_t;
 
 // Whether the entry has read so many types that it must not move or remove anything more.
@@ -48,12 +52,16 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
                       const dtkv_directory_t *parent, const dtkv_path_t *to);
 
-// For a move between groups. The first returns the type of a key that is about to leave. For a directory,
-// it writes the changed types at and below it. The second sets the type of a key that has arrived, and
-// returns 0 or why that cannot be stored.
+// Whether a move leaves a directory of this group that is marked as secret. Never below level 12.
+bool dtkv_types_leaves_secret (dtkv_types_t *self, const dtkv_request_t *move);
+
+// For a move between groups. The first returns the type and marks of a node that is about to leave. For a
+// directory, it writes the changed types at and below it. The second sets them when the node has arrived
+// with all below it, and returns 0 or why they cannot be stored.
 uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
-                            const dtkv_node_t *node, const dtkv_path_t *path);
-int dtkv_types_arrive (dtkv_types_t *self, const dtkv_path_t *path, uint32_t departed);
+                            const dtkv_node_t *node, const dtkv_request_t *move);
+int dtkv_types_arrive (dtkv_types_t *self, const dtkv_change_t *change, const dtkv_request_t *move,
+                       uint32_t departed);
 
 // One of these ends an entry whose `work` is not 0: write the changed types, or forget them.
 void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change);

@@ -11,6 +11,7 @@
 #include "dtkv/core/ops/dtkv_versions_order.h"
 #include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_switches.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -110,10 +111,11 @@ static void s_write_item (dt_buffer_t *out, msgpack_slice_t path, dtkv_state_t b
 }
 
 // Append an item if the path has to go back. Returns 0, or why it cannot.
-static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *out)
+static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t scratch[2],
+                      dt_buffer_t *out)
 {
     const dtkv_tree_t *tree = self->view->tree;
-    const dtkv_state_t before = dtkv_state_at (tree, &self->scope, path, self->index);
+    dtkv_state_t before = dtkv_state_at (tree, &self->scope, path, self->index);
     const bool is_in_write = before.kind == DTKV_STATE_UNKNOWN
                                  ? !self->is_write_whole
                                  : self->has_write && before.until_index == self->index + 1;
@@ -136,6 +138,7 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
         return 0;
     }
     const dtkv_node_t *node = dtkv_tree_find (tree, path.data, path.bytes);
+    before = dtkv_splices_resolve (tree->versions, path, before, &scratch[0]);
     if (before.kind >= DTKV_STATE_ERASED) {
         if (!self->reports_lost) {
             return s_refuse_lost (self, path, before);
@@ -149,8 +152,9 @@ static int s_compare (const s_diff_t *self, msgpack_slice_t path, dt_buffer_t *o
         (before.kind == DTKV_STATE_ABSENT && s_must_stay (tree, node, path))) {
         return 0;
     }
-    const dtkv_state_t after =
+    dtkv_state_t after =
         self->is_undo ? dtkv_state_at (tree, &self->scope, path, self->index + 1) : now;
+    after = dtkv_splices_resolve (tree->versions, path, after, &scratch[1]);
     if (!dtkv_state_equals (after, now) && !(self->merges_types && dtkv_versions_is_types (path))) {
         return dtkv_versions_refuse (self->view->why, DTKV_CAS_MISMATCH, path,
                                      " was changed again at %s; undo the later changes first",
@@ -169,7 +173,7 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
             ? dtkv_versions_seek (versions, top.bytes, request->after, UINT64_MAX, false)
             : dtkv_versions_seek (versions, top.bytes, top, 0, false);
     const dtkv_row_t *done = NULL;
-    dt_buffer_t buffer = {0};
+    dt_buffer_t buffer = {0}, scratch[2] = {0};
     dtkv_page_t page;
     int code = 0;
     const bool refers = request->versions.parts && dtkv_scope_has_stamps (&self->scope);
@@ -178,7 +182,7 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
     for (uint32_t i = 0; row && i < DTKV_VERSIONS_STEP; i++) {
         const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
         const size_t start = reply->bytes;
-        code = s_compare (self, path, reply);
+        code = s_compare (self, path, scratch, reply);
         if (code || (reply->bytes > start && !dtkv_page_keep (&page, start))) {
             break;
         }
@@ -197,6 +201,8 @@ static int s_write_page (const s_diff_t *self, const dtkv_request_t *request, dt
         dtkv_versions_refer (self->view->tree, &request->path, reply);
     }
     dt_buffer_deinit (&buffer);
+    dt_buffer_deinit (&scratch[0]);
+    dt_buffer_deinit (&scratch[1]);
     return code;
 }
 
@@ -315,13 +321,16 @@ bool dtkv_versions_get_at (const dtkv_tree_t *tree, const dtkv_request_t *reques
         (dtkv_scope_has_stamps (&scope) && index > scope.first.index)) {
         return false;
     }
-    const dtkv_state_t state = dtkv_state_at (
-        tree, &scope, (msgpack_slice_t){request->path.data, request->path.bytes}, index);
+    const msgpack_slice_t path = {request->path.data, request->path.bytes};
+    dt_buffer_t value = {0};
+    const dtkv_state_t state = dtkv_splices_resolve (
+        tree->versions, path, dtkv_state_at (tree, &scope, path, index), &value);
     if (state.kind == DTKV_STATE_KEY) {
         msgpack_write_array (reply, 2);
         msgpack_write_uint (reply, 0);
         msgpack_write_bin (reply, state.value.data, (uint32_t) state.value.bytes);
     }
+    dt_buffer_deinit (&value);
     return state.kind == DTKV_STATE_KEY;
 }
 

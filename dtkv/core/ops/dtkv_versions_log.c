@@ -4,6 +4,7 @@
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_versions_ops.h"
 #include "dtkv/core/ops/dtkv_versions_order.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "transport/protocol/msgpack_writer.h"
 
 typedef struct {
@@ -18,13 +19,17 @@ typedef struct {
     dt_buffer_t path;  // Likewise.
 } s_log_t;
 
-static void s_write_state (dt_buffer_t *out, dtkv_state_t state)
+static void s_write_state (const s_log_t *self, msgpack_slice_t path, dtkv_state_t state)
 {
+    dt_buffer_t *out = self->page.reply;
+    dt_buffer_t value = {0};
+    state = dtkv_splices_resolve (self->tree->versions, path, state, &value);
     if (state.kind == DTKV_STATE_KEY) {
         msgpack_write_bin (out, state.value.data, (uint32_t) state.value.bytes);
     } else {
         msgpack_write_uint (out, state.kind);
     }
+    dt_buffer_deinit (&value);
 }
 
 static void s_pass (s_log_t *self, msgpack_slice_t path)
@@ -65,10 +70,11 @@ static bool s_add (s_log_t *self, const dtkv_row_t *write, const dtkv_row_t *cha
     msgpack_write_bin (out, text.data + name_bytes, (uint32_t) text.bytes - name_bytes);
     msgpack_write_bool (out, dtkv_row_word (write, DTKV_WRITE_EXTENT) == DTKV_EXTENT_ALL);
     msgpack_write_bin (out, path.data, (uint32_t) path.bytes);
-    s_write_state (out, version ? dtkv_state_of_row (version) : unknown);
-    s_write_state (out, after.kind == DTKV_STATE_KEY
-                            ? dtkv_state_at (self->tree, &self->scope, path, self->index)
-                            : after);
+    s_write_state (self, path, version ? dtkv_state_of_row (version) : unknown);
+    s_write_state (self, path,
+                   after.kind == DTKV_STATE_KEY
+                       ? dtkv_state_at (self->tree, &self->scope, path, self->index)
+                       : after);
     const msgpack_slice_t source =
         change ? dtkv_row_data (change, DTKV_CHANGE_WORDS) : (msgpack_slice_t){0};
     msgpack_write_bin (out, source.bytes ? source.data : path.data, (uint32_t) source.bytes);

@@ -11,6 +11,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_page.h"
 #include "dtkv/core/ops/dtkv_share.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_index.h"
@@ -340,7 +341,8 @@ int dtkv_versions_forget (dtkv_context_t *self, const dtkv_request_t *request)
         const dtkv_row_t *next =
             dtkv_rows_after (&versions->rows, dtkv_row_key (row), top.bytes + 2);
         const msgpack_slice_t path = dtkv_versions_row_path (row, &buffer);
-        if (dtkv_row_word (row, DTKV_VERSION_KIND) == DTKV_STATE_KEY &&
+        const dtkv_state_t state = dtkv_state_of_row (row);
+        if ((state.kind == DTKV_STATE_KEY || dtkv_state_is_spliced (state)) &&
             !dtkv_versions_is_away (versions, path)) {
             dtkv_versions_disturb (versions, path, self->change.index);
             const uint64_t words[] = {DTKV_STATE_ERASED, dtkv_row_word (row, DTKV_VERSION_SINCE),

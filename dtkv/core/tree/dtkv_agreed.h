@@ -27,6 +27,9 @@ typedef struct {
     // The group's level corrects results of older versions: a refused lock leaves nothing behind, an
     // empty one can be removed, and put_temp honours KEEP_TTL. It is kept in the same way.
     bool has_corrections;
+    // The group's level has the two changes of ADR 0117. They are kept in the same way.
+    bool splices_types;
+    bool carries_marks;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

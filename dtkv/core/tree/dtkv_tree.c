@@ -13,6 +13,7 @@
 #include "dtkv/core/tree/dtkv_versions.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_types.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
 enum {
@@ -230,10 +231,18 @@ static inline void s_note_change (dtkv_tree_t *self, const uint8_t *path, size_t
     }
 }
 
+static inline void s_note_value (dtkv_tree_t *self, const dtkv_node_t *node, size_t value_bytes)
+{
+    if (__builtin_expect (value_bytes >= DTKV_TYPES_LARGE_BYTES, 0)) {
+        self->had_large_types |= protocol_types_is_segment (dtkv_node_name (node), node->name_bytes);
+    }
+}
+
 // Enter one node in table, digest and counts.
 static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
 {
     dtkv_table_insert (&self->table, s_hash (self, path, path_bytes), node);
+    s_note_value (self, node, node->value_bytes);
     dtkv_tree_digest_add (self, node, path, path_bytes);
     s_note_change (self, path, path_bytes);
     if (dtkv_node_is_directory (node)) {
@@ -353,6 +362,7 @@ void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *p
 {
     dt_assert (!dtkv_node_is_directory (old));
     s_note_change (self, path, path_bytes);
+    s_note_value (self, node, node->value_bytes);
     s_unindex (self, old);
     dtkv_table_replace (&self->table, s_hash (self, path, path_bytes), old, node);
     dtkv_tree_digest_drop (self, old);
@@ -552,6 +562,7 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
     }
     s_stamp (self, node, change);
     if (value_bytes != old_bytes) {
+        s_note_value (self, node, value_bytes);
         dtkv_directory_count (node->parent, 0, value_bytes - old_bytes);
         if (node->tally) {
             node->parent->children.tallies->items[node->tally].bytes += value_bytes - old_bytes;

@@ -102,7 +102,11 @@ typedef struct dtkv_tree {
     const dtkv_access_t *access; // Borrowed from the store: the rules in this tree.
     const struct dtkv_sessions *sessions; // Likewise, for dtkv_owner.h.
     bool has_shares;             // The group's level has shares of what it stores (ADR 0082).
+    bool splices_types;          // As in dtkv_agreed_t.
+    bool had_large_types;        // Since it was loaded: a `%types` key of DTKV_TYPES_LARGE_BYTES.
 } dtkv_tree_t;
+
+enum { DTKV_TYPES_LARGE_BYTES = 4096 }; // FROZEN: it also decides how a removal rewrites the key.
 
 // The bytes of the copies of jobs at and below a directory, as far as quotas count them.
 static inline uint64_t dtkv_tree_copied (const dtkv_tree_t *self, const dtkv_directory_t *directory)

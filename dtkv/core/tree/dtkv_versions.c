@@ -35,6 +35,7 @@ void dtkv_versions_destroy (dtkv_versions_t **self_p)
         dtkv_versions_discard (self);
         dtkv_rows_deinit (&self->rows);
         dtkv_rows_deinit (&self->by_index);
+        dtkv_rows_deinit (&self->costly);
         free (self);
     }
 }
@@ -315,6 +316,9 @@ void dtkv_scope_store (dtkv_versions_t *self, const dtkv_scope_t *scope)
     const bool stays = dtkv_scope_is_on (scope) || scope->bytes > 0;
     s_note_usage (self, scope);
     s_observe (self, scope, (msgpack_slice_t){0}, !stays);
+    if (!dtkv_scope_is_on (scope)) {
+        dtkv_rows_remove (&self->costly, dtkv_rows_get (&self->costly, dtkv_scope_top (scope)));
+    }
     if (stays) {
         dtkv_rows_put (
             &self->rows, key,

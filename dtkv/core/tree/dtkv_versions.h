@@ -5,7 +5,7 @@
 //
 //     key                         words                           data
 //     S path                      those of dtkv_scope_t
-//     V path 0 0 index            DTKV_VERSION_...                the value
+//     V path 0 0 index            DTKV_VERSION_...                the value, or a splice (dtkv_splices.h)
 //     W scope-id ~index           DTKV_WRITE_...                  the writer's name, the message
 //     W scope-id ~index path 0    DTKV_CHANGE_...                 the path it was moved from, if any
 //     T scope-id ~0               1 in the pass over `%types`     the V key at which trimming continues
@@ -137,6 +137,11 @@ typedef struct dtkv_versions {
 
     // Since the rows were loaded, they have had a rename that release 0.3.0 cannot load.
     bool had_long_rename;
+
+    // The paths of the scopes in which a removal may take far more space than it frees, because they have
+    // kept a version of a long `%types` key; and a count of such versions. Neither is replicated.
+    dtkv_rows_t costly;
+    uint64_t costly_versions;
 
     // These are about the current entry.
     dtkv_rows_t touched; // The state that each path had before it, under its V key for index 0.

@@ -5,10 +5,11 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
-enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS };
+enum { VERSION_NS = 4 * DTKV_COST_ITEM_NS, COSTLY_TYPES_BYTES = 1024 };
 
 // Whether the entry may touch `count` more nodes. Otherwise it leaves a gap in this scope.
 static bool s_admit (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t count)
@@ -239,6 +240,11 @@ static bool s_add_version (s_settling_t *self, msgpack_slice_t path, dtkv_state_
     self->scope.versions++;
     uint64_t change[DTKV_CHANGE_WORDS] = {after.kind};
     if (dtkv_versions_is_types (path)) {
+        if (before.value.bytes >= COSTLY_TYPES_BYTES) {
+            dtkv_rows_put (&versions->costly, dtkv_scope_top (&self->scope), (dtkv_row_value_t){0});
+            versions->costly_versions++;
+        }
+        dtkv_splices_add (versions, &self->scope, dtkv_rows_get (&versions->rows, key));
         change[DTKV_CHANGE_SWEEP_INDEX] = dtkv_versions_sweep_types (
             versions, &self->scope, path, words[DTKV_VERSION_SINCE], &self->steps);
     } else if (words[DTKV_VERSION_NUMBER] >= self->scope.count) {

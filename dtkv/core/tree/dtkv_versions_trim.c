@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_splices.h"
 #include "dtkv/core/tree/dtkv_stamps.h"
 
 enum {
@@ -138,6 +139,7 @@ static uint64_t s_sweep_one (dtkv_versions_t *self, dtkv_scope_t *scope, msgpack
     index = dtkv_versions_row_index (version);
     if (!s_is_needed (self, scope, (msgpack_slice_t){path.data, (size_t) (dot - path.data)},
                       version, steps)) {
+        *steps += dtkv_splices_release (self, scope, path, version);
         dtkv_versions_drop (self, scope, path, index, true);
     }
     return index + 1;

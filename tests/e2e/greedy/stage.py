@@ -107,6 +107,8 @@ class Stage:
         yield "every operation"
         self.greedy.call_every_route(is_thorough=floods > 1)
         yield "every route"
+        self.greedy.combine_features()
+        yield "combined features"
         self.greedy.prepare_flood()
         self.greedy.hoard()
         yield "hoarding"

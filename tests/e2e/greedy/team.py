@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import json
 import random
 import socket
 from collections import Counter, defaultdict
@@ -33,6 +34,7 @@ from greedy.scene import (
 from greedy.table import CODE_NAMES, OPERATIONS
 
 DEAF_CONNECTIONS = 12
+COMBINED_KEYS = 3000
 Outcomes = dict[tuple[str, str], str]  # By the request's name and its shape.
 
 
@@ -59,6 +61,7 @@ class GreedyTeam:
         self.contained: dict[str, Counter[str]] = defaultdict(Counter)
         self.over_http: Outcomes = {}
         self.refusals: dict[str, str] = {}  # What ended each kind of hoarding.
+        self.kept_bytes_per_request = 0  # Of combine_features, with what they caused later.
         self._watchers: list[socket.socket] = []
         self._frames: list[bytes] = []
         self._calls: list[bytes] = []
@@ -116,6 +119,36 @@ class GreedyTeam:
             with self._scene(shape) as scene, self.web.connect() as peer:
                 peer.sendall(self.web.encode(web.Call(title, scene)))
                 self.over_http[title, shape] = hear(peer)
+
+    def combine_features(self) -> None:
+        """Types, marks, an order, versions, a feed and a watch on one directory. Its keys then go
+        in every way, some of them only after the requests have been answered."""
+        must, top, feed = self.port.must, f"{HOME}.combined", f"{HOME}.combined-feed"
+        names = [f"{number:036}" for number in range(COMBINED_KEYS)]
+        paths = [f"{top}.{name}" for name in names]
+        must("batch_put", [[path, b"true"] for path in paths[200:]], PARENTS)
+        types = {"boolean": names, "order": names[::-1], "secret": names[::9]}
+        must("put", f"{top}.%types", json.dumps(types, separators=(",", ":")))
+        must("versions_set", top, 0, HOUR_MS)
+        must("topic_set", feed, 0, FEED_SETTINGS)
+        must("topic_source", feed, top)
+        watcher = self._connect()
+        watcher.must("watch_add", watcher.must("watch_open").body[1], [[0, top]])
+        requests = [
+            ("put_temp", [path, b"true", 100 + 5 * i]) for i, path in enumerate(paths[:200])
+        ]
+        requests += [("remove", [path]) for path in paths[200:400]]
+        requests += [("move", [path, f"{path}-moved"]) for path in paths[400:450]]
+        requests += [("range_remove", [top, name, f"{name}!"]) for name in names[450:500]]
+        requests += [("batch_remove", [[paths[i], paths[-i]]]) for i in range(500, 550)]
+        for number in [self.port.post(*request) for request in requests]:
+            lib.check_equal(CODE_NAMES[self.port.wait(number).code], "SUCCESS")
+        lib.until(lambda: self.port.wait(self.port.post("get", [paths[199]])).code, "keys expire")
+        self.kept_bytes_per_request = must("versions_list", top).body[0][0][5] // len(requests)
+        watcher.close()
+        must("topic_remove", feed)
+        must("versions_set", top, 0, 0)
+        must("remove", top, dongting.RECURSIVE)
 
     def prepare_flood(self) -> None:
         """Make the requests now, because there is no space for their scenes after hoarding."""
