@@ -163,10 +163,8 @@ static void s_answer (console_call_t *call, const s_history_t *self)
     console_masks_init (&masks, call, true, self->reveals);
     for (size_t i = json_array_size (self->items); i-- > 0;) {
         const bool is_gone = json_object_get (json_array_get (self->items, i), "removed");
-        if (is_gone || i + 1 < json_array_size (self->items)) {
-            document_secrets_recall (&masks.secrets, 0);
-            document_secrets_recall_key (&masks.secrets, console_call_path (call), is_gone);
-        }
+        document_secrets_recall (&masks.secrets, 0);
+        document_secrets_recall_key (&masks.secrets, console_call_path (call), is_gone);
         (void) console_mask (&masks, console_call_path (call), json_array_get (self->items, i));
         const json_t *writer = json_object_get (json_array_get (self->items, i), "writer");
         access_find_writer (names, json_string_value (writer), call->client,
