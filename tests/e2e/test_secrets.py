@@ -79,6 +79,8 @@ def test_the_secrets_of_a_removed_mount_are_masked(workspace):
         shown = run(node, f"diff {path} {index}")
         check_masked(shown, path)
         check("shown" in shown.text, shown)
+    run(node, "put -p s.db.a new")
+    check_masked(run(node, f"diff s {index}"), "a key that has come again")
 
 
 def test_a_client_that_may_not_read_the_marks_gets_masks(workspace):

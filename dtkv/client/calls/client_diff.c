@@ -239,7 +239,9 @@ static int s_send (s_diff_t *self, const s_part_t *part, uint64_t margin_ms)
         client_as_path (part->path),
         client_as_number (is_first ? self->range.from_index : 0),
         client_as_number (is_first ? self->range.to_index : 0),
-        client_as_number (self->options.flags),
+        client_as_number (self->hooks && self->hooks->marks
+                              ? PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES
+                              : self->options.flags),
         client_as_number (self->range.items_max),
         client_nil_if (self->range.after.bytes == 0, client_as_bytes (self->range.after)),
         client_as_bytes (part->ticket),
@@ -268,7 +270,11 @@ static int s_take (s_diff_t *self)
 {
     msgpack_cursor_t cursor = client_cursor_of (self->result);
     const bool has_referrals = client_cursor_enter (&cursor, 2) > 0;
-    const dt_bytes_t items = s_read_run (&cursor);
+    dt_bytes_t items = s_read_run (&cursor);
+    if (self->hooks && self->hooks->marks) {
+        self->hooks->marks (self->hooks->user, self->result);
+        items.bytes = 0;
+    }
     const dt_bytes_t next = client_cursor_value (&cursor);
     msgpack_cursor_t referrals = s_open (has_referrals ? s_read_run (&cursor) : dt_bytes (NULL, 0));
     dt_buffer_t *known = &self->referrals;

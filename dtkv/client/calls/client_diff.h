@@ -15,6 +15,9 @@ typedef struct {
     // Fail instead of leaving a subtree out because the order of its writes is uncertain. The caller checks
     // that the present has not changed meanwhile.
     bool is_exact;
+    // If this is set, each group is asked for the secret marks of the past instead (PROTOCOL.md). This gets
+    // their replies, and only the cursor of the merged page has a meaning.
+    void (*marks) (void *user, const dt_result_t *reply);
 } client_diff_hooks_t;
 
 // The message of a page that has succeeded, but is not of one moment.

@@ -9,6 +9,7 @@
 #include "dtkv/core/tree/dtkv_event_order.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_types.h"
 
 static bool s_is_at (const dtkv_event_t *event, const dtkv_path_t *path)
 {
@@ -44,6 +45,8 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
 }
 
 // --- diff ----------------------------------------------------------------------------------------
+
+enum { ONLY_MARKS = PROTOCOL_FLAG_PREVIOUS | PROTOCOL_FLAG_NO_VALUES };
 
 // Events of a subtree in order of path and time.
 typedef struct {
@@ -93,11 +96,60 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
     }
 }
 
+static void s_add_secret (void *table, protocol_type_t member, const void *name, size_t bytes)
+{
+    if (protocol_type_mark (member) == PROTOCOL_MARK_SECRET) {
+        protocol_types_set_traits (table, name, bytes,
+                                   protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET));
+    }
+}
+
+// Write an item with all names that one `%types` key listed as secret before any of its changes. If there
+// are too many, it marks the directory. False if there are none.
+static bool s_write_marks (const dtkv_view_t *view, s_changes_t changes, dt_buffer_t *out)
+{
+    protocol_types_t table = {0};
+    for (size_t i = 0; i < changes.count && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; i++) {
+        const dtkv_event_t *event = changes.events[i].event;
+        msgpack_cursor_t image = dtkv_cursor_of (dtkv_event_before (event), event->before_bytes);
+        (void) msgpack_cursor_array (&image);
+        (void) msgpack_cursor_uint (&image);
+        const msgpack_slice_t json = msgpack_cursor_bytes (&image);
+        if (json.bytes > 0) {
+            (void) protocol_types_read (json.data, json.bytes, s_add_secret, &table);
+        }
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS + 4 * json.bytes);
+    }
+    dt_buffer_t json = {0};
+    dt_buffer_printf (&json, "{\"secret\":[%s",
+                      table.names.bytes > PROTOCOL_TYPES_PART_BYTES ? "\".\"" : "");
+    for (size_t i = 0; i < table.count && table.names.bytes <= PROTOCOL_TYPES_PART_BYTES; i++) {
+        dt_buffer_append (&json, ",", i > 0);
+        protocol_types_quote (&json, protocol_types_name (&table, i), table.items[i].bytes);
+    }
+    dt_buffer_printf (&json, "]}");
+    const bool has_marks = table.count > 0;
+    if (has_marks) {
+        msgpack_write_array (out, 4);
+        msgpack_write_uint (out, DTKV_DIFF_REMOVED);
+        msgpack_write_bin (out, changes.events->event->path, changes.events->event->path_bytes);
+        msgpack_write_array (out, 2);
+        msgpack_write_uint (out, 0);
+        msgpack_write_bin (out, json.data, (uint32_t) json.bytes);
+        msgpack_write_nil (out);
+    }
+    dt_buffer_deinit (&json);
+    protocol_types_deinit (&table);
+    return has_marks;
+}
+
 static void s_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     request->scan.index = msgpack_cursor_uint (&decoder->cursor);
     request->scan.to_index = dtkv_decoder_optional (decoder, UINT64_MAX);
-    request->flags = (uint32_t) dtkv_decoder_optional (decoder, DTKV_FLAGS_ALL);
+    request->flags = (uint32_t) dtkv_decoder_optional (decoder, ONLY_MARKS);
+    dtkv_require (&decoder->cursor,
+                  request->flags <= DTKV_FLAGS_ALL || request->flags == ONLY_MARKS);
     request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
     request->bytes_max = decoder->limits->list_bytes_max;
     dtkv_decoder_after (decoder, request);
@@ -122,7 +174,10 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         const dtkv_event_t *first = changes.events[i].event;
         const dtkv_event_t *last = changes.events[end - 1].event;
         raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
-        if (first->before_bytes || last->after_bytes || is_merged) {
+        if (request->flags == ONLY_MARKS) {
+            count += protocol_types_is_path (first->path, first->path_bytes) &&
+                     s_write_marks (view, (s_changes_t){changes.events + i, end - i}, &items);
+        } else if (first->before_bytes || last->after_bytes || is_merged) {
             s_write_change (&items, first, last, request->flags, is_merged ? part : NULL);
             count++;
         }

@@ -105,7 +105,8 @@ static int s_page (s_reading_t *self, dt_diff_range_t *range, dt_result_t **resu
     service_caller_t *caller = self->caller;
     const dt_bytes_t path = self->path;
     const dt_call_options_t options = caller->options (caller, self->flags);
-    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self, self->reach->is_exact};
+    const client_diff_hooks_t hooks = {s_margin_ms, s_leave_out, self,
+                                       .is_exact = self->reach->is_exact};
     dt_result_t *previous = *result_p;
     const bool is_backwards =
         self->may_use_kept && range->to_index && range->to_index < range->from_index;

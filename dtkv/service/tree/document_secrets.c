@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_diff.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/config/config_cost.h"
 #include "dtkv/config/config_repeats.h"
@@ -238,7 +239,7 @@ static void s_remember (document_secrets_t *self, json_t **map, dt_bytes_t path)
     self->cost += document_map_get (*map, path) ? 0 : CONFIG_COST_TYPES_NAME + path.bytes;
     self->is_blind |= self->cost > document_retypes_cost_max (self->lookup.caller->room);
     if (!self->is_blind) {
-        document_map_set (map, path, json_integer ((json_int_t) self->index));
+        document_map_set (map, path, json_true ());
     }
 }
 
@@ -490,44 +491,80 @@ static void s_read_history (document_secrets_t *self, dt_bytes_t path, uint32_t 
     }
 }
 
-// A watch does not reach the keys of a mounted directory that was removed, but a diff does.
-static void s_read_removed_directory (document_secrets_t *self, dt_bytes_t path, uint64_t index)
+typedef struct {
+    document_secrets_t *secrets;
+    bool has_reply; // An older node gives none.
+    bool is_malformed;
+} s_asking_t;
+
+static void s_take_marks (void *user, const dt_result_t *reply)
 {
-    service_caller_t *caller = self->lookup.caller;
-    dt_diff_range_t range = {.from_index = index - 1};
-    dt_result_t *result = NULL;
-    dt_iterator_t items;
-    for (bool more = true; more; more = range.after.bytes > 0) {
-        const dt_call_options_t options = caller->options (caller, 0);
-        dt_result_t *previous = result;
-        const int code = dt_client_diff (caller->client, path, &range, &options, &result);
-        const bool is_first = previous == NULL;
-        dt_result_free (&previous);
-        if (code != DT_SUCCESS || !dt_result_diff (result, &items, &range.after)) {
-            self->is_blind |= !is_first;
-            break;
-        }
-        for (dt_diff_item_t item; dt_diff_item_next (&items, &item);) {
-            if (item.has_before && document_is_types (item.path)) {
-                s_note_part (self, item.path, item.before.value, item.before.value);
-            } else if (item.has_before) {
-                s_remember (self, &self->removed, item.path);
-            }
-        }
+    s_asking_t *self = user;
+    dt_iterator_t items = {0};
+    self->has_reply = true;
+    self->is_malformed |= !dt_result_diff (reply, &items, NULL);
+    for (dt_diff_item_t item; !self->is_malformed && dt_diff_item_next (&items, &item);) {
+        s_note_part (self->secrets, item.path, item.before.value, item.before.value);
     }
-    dt_result_free (&result);
+    self->is_malformed |= items.malformed;
 }
 
-// True the first time that it is asked about a name, up to a limit.
-static bool s_is_unread (document_secrets_t *self, dt_bytes_t name)
+static uint64_t s_no_margin (void *user, uint32_t first_group, uint32_t group)
 {
-    enum { DIRECTORIES_MAX = 1000 };
-    if (document_map_get (self->watched, name) ||
-        json_object_size (self->watched) >= DIRECTORIES_MAX) {
-        return false;
+    (void) user, (void) first_group, (void) group;
+    return 0;
+}
+
+// What was removed from a subtree whose marks are not known counts as secret.
+static void s_leave_out (void *user, dt_bytes_t path, int code, dt_bytes_t why)
+{
+    (void) code, (void) why;
+    const s_asking_t *self = user;
+    dt_buffer_t buffer = {0};
+    s_remember (self->secrets, &self->secrets->marked, document_own_prefix (&buffer, path));
+    dt_buffer_deinit (&buffer);
+}
+
+// Note all marks since the start of the view. Unlike a watch, this reaches the groups that no longer have
+// the path. False if they are not known.
+static bool s_ask_for_marks (document_secrets_t *self, dt_bytes_t path)
+{
+    service_caller_t *caller = self->lookup.caller;
+    s_asking_t asking = {.secrets = self};
+    const client_diff_hooks_t hooks = {s_no_margin, s_leave_out, &asking, .marks = s_take_marks};
+    dt_diff_range_t range = {.from_index = self->since};
+    dt_result_t *result = NULL;
+    bool is_known;
+    do {
+        const dt_call_options_t options = caller->options (caller, 0);
+        dt_result_t *previous = result;
+        dt_iterator_t items;
+        is_known = client_diff (caller->client, path, &range, &options, &hooks, &result) == 0 &&
+                   dt_result_diff (result, &items, &range.after) && asking.has_reply &&
+                   !asking.is_malformed;
+        dt_result_free (&previous);
+    } while (is_known && range.after.bytes > 0);
+    dt_result_free (&result);
+    return is_known;
+}
+
+// For a key whose removal neither the kept versions nor a watch have shown.
+static void s_note_unseen_removal (document_secrets_t *self, dt_bytes_t path)
+{
+    for (size_t i = 0; !self->has_asked && i < json_object_size (self->scouted); i++) {
+        const dt_bytes_t asked = self->scouts[i].path;
+        const bool is_types = document_is_types (asked);
+        const bool is_needed =
+            !is_types || document_prefix (asked).bytes == document_prefix (path).bytes;
+        if (is_types || asked.bytes == self->top.bytes) {
+            self->lacks_marks |= !s_ask_for_marks (self, asked) && is_needed;
+        }
     }
-    document_map_set (&self->watched, name, json_true ());
-    return true;
+    self->has_asked = true;
+    s_remember (self, &self->removed, path);
+    if (self->lacks_marks) {
+        s_assume_secret (self, path);
+    }
 }
 
 static bool s_is_kept (const document_secrets_t *self)
@@ -542,22 +579,20 @@ void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, boo
         (s_is_kept (self) && (!is_gone || document_map_get (self->removed, path)))) {
         return;
     }
-    if (s_is_unread (self, s_parent (path))) {
+    enum { DIRECTORIES_MAX = 1000 };
+    if (!document_map_get (self->watched, s_parent (path)) &&
+        json_object_size (self->watched) < DIRECTORIES_MAX) {
+        document_map_set (&self->watched, s_parent (path), json_true ());
         const s_found_t found = s_find (self->lookup.caller, s_parent (path));
         if (self->is_divided || found.group != self->group || s_is_kept (self)) {
             s_read_history (self, s_parent (path), DT_WATCH_MOVES, 0, found.index);
         }
     }
-    for (dt_bytes_t prefix = document_prefix (path);
-         prefix.bytes > 0 && !document_map_get (self->removed, path); (void) s_ascend (&prefix)) {
-        const json_t *index = document_map_get (self->removed, document_directory (prefix));
-        if (index && s_is_unread (self, prefix)) {
-            s_read_removed_directory (self, document_directory (prefix),
-                                      (uint64_t) json_integer_value (index));
-        }
+    for (dt_bytes_t above = s_parent (path); above.bytes > 0; above = s_parent (above)) {
+        is_gone |= document_map_get (self->removed, above) != NULL; // It may have come again.
     }
     if (is_gone && !document_map_get (self->removed, path)) {
-        s_assume_secret (self, path);
+        s_note_unseen_removal (self, path);
     }
 }
 
@@ -617,6 +652,7 @@ void document_secrets_recall (document_secrets_t *self, uint64_t since)
     }
     if (!self->scouts) {
         s_begin (self);
+        self->since = since;
     }
     const size_t count = json_object_size (self->scouted);
     for (document_log_t *scout = self->scouts; scout < self->scouts + count; scout++) {

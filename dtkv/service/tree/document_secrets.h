@@ -18,7 +18,7 @@ typedef struct {
     dt_bytes_t top;           // Borrowed. The view shows paths at and below it.
     json_t *marked;           // Owned: the paths that had the mark, directories with a final dot.
     json_t *places;           // Owned: for a path without one of its indexes, whether it is secret.
-    json_t *removed;          // Owned: the paths that were removed or replaced, each with an index.
+    json_t *removed;          // Owned: the paths that were removed or replaced.
     json_t
         *unmarked; // Owned: the same paths as in `marked`, each with the writes that took its mark.
     json_t *changed; // Owned: the keys that got another value in the write that is being read.
@@ -26,7 +26,9 @@ typedef struct {
     document_log_t *scouts; // Owned. They read ahead of the view. The last one has `top`.
     json_t *scouted;        // Owned: their paths, each with whether it is in the group of `top`.
     bool has_watched;
-    bool is_key;      // `top` is not a directory now.
+    uint64_t since;              // The index at which the view begins.
+    bool has_asked, lacks_marks; // The groups were asked for the marks since then; and did not say.
+    bool is_key;                 // `top` is not a directory now.
     bool is_divided;  // The history could not be read in one piece, because of mount points.
     json_t *watched;  // Owned: the directories that document_secrets_recall_key has seen.
     uint32_t group;   // That has `top`.
@@ -62,7 +64,7 @@ bool document_secrets_had (document_secrets_t *self, dt_bytes_t path, uint64_t i
 void document_secrets_recall (document_secrets_t *self, uint64_t since);
 
 // After that, for a key whose earlier value is shown: if the history is in several groups, read that of its
-// own. A key that `is_gone` counts as secret if its removal cannot be found.
+// own. A key that `is_gone` counts as secret if its marks cannot be found.
 void document_secrets_recall_key (document_secrets_t *self, dt_bytes_t path, bool is_gone);
 
 // For showing a watch, whose keys may be gone by now: learn from the changes of one event, and which
