@@ -281,7 +281,7 @@ def test_a_mount_brings_back_nothing_that_has_left_the_group(workspace: Workspac
     check("gone" not in _run(node, f"diff a {index}", 1).text, "the key was gone by then")
 
 
-def test_kept_versions_say_what_only_the_time_or_another_group_knows(workspace: Workspace) -> None:
+def test_a_log_says_if_a_group_has_dropped_its_share_of_a_write(workspace: Workspace) -> None:
     node = workspace.node(groups="1,2")
     for line in "versions a --count 2", "mkdir -p a.m", "move-subtree a.m --to 2":
         _run(node, line)
@@ -290,9 +290,6 @@ def test_kept_versions_say_what_only_the_time_or_another_group_knows(workspace: 
     for value in "234":
         _run(node, f"put a.m.k {value}")
     _says(_run(node, "log a"), "may lack changes")
-    index = _run(node, "put a.k 2").text.split()[-1]
-    _run(node, "put a.m.k 5")
-    _says(_run(node, f"revert a {index}"), "time of the last write")
 
 
 if __name__ == "__main__":

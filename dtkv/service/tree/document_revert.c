@@ -361,9 +361,6 @@ static int s_collect (document_revert_t *self)
         rc = document_revert_moves_restore (self);
     }
     rc = rc == 0 ? document_revert_types_finish (self) : rc;
-    if (rc == 0 && self->count > 0 && !diff.is_undo && !self->knows_mounts) {
-        s_find_mounts (self);
-    }
     self->steps = self->count; // Each change has a condition.
     document_step_t step;
     for (size_t place = 0; document_revert_next_step (self, &place, &step);) {
@@ -389,6 +386,9 @@ static int s_collect_at_once (document_revert_t *self)
     int rc = s_collect (self);
     if (rc != 0 || self->count == 0 || self->options.is_undo) {
         return rc;
+    }
+    if (!self->knows_mounts) {
+        s_find_mounts (self);
     }
     const uint64_t hash = s_hash_changes (self);
     rc = self->mounts ? s_collect (self) : 0;

@@ -153,13 +153,10 @@ static bool s_may_be_move (const document_revert_t *self)
     return may_be;
 }
 
-// Only the time says which writes in a mounted subtree came after the index.
+// Without kept versions, only the time says which writes in a mounted subtree came after the index.
 static bool s_goes_by_time (const document_revert_t *self)
 {
-    if (self->is_kept) { // The index may be of any part.
-        return self->mounts && !self->options.is_undo;
-    }
-    for (size_t i = 0; self->mounts && i < self->count; i++) {
+    for (size_t i = 0; self->mounts && !self->is_kept && i < self->count; i++) {
         for (dt_bytes_t at = self->changes[i].path; at.bytes > self->options.path.bytes;
              at = document_directory (document_prefix (at))) {
             if (document_map_get (self->mounts, at)) {
