@@ -17,7 +17,7 @@ add_library (dt_client_objects OBJECT
     calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c
     calls/client_count.c calls/client_diff.c calls/client_handover.c calls/client_patch.c calls/client_send.c
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
-    calls/client_path.c calls/client_seek.c calls/client_track.c calls/client_walk.c
+    calls/client_path.c calls/client_seek.c calls/client_track.c calls/client_typed.c calls/client_walk.c
     calls/client_sync.c calls/client_temp.c calls/client_topic.c calls/client_topic_list.c calls/client_txn.c
     calls/client_publisher.c calls/client_reader.c calls/client_versions.c calls/client_versions_parts.c calls/client_work.c
     calls/client_named.c calls/client_partitioned.c calls/client_producer.c calls/client_producer_call.c calls/client_timer.c
@@ -61,7 +61,7 @@ write_basic_package_version_file (dongting-client-config-version.cmake
     COMPATIBILITY SameMajorVersion)
 install (TARGETS dongting_client EXPORT dongting-client-targets COMPONENT client
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mirror.h dt_client_mount.h dt_client_partition.h dt_client_past.h dt_client_patch.h dt_client_path.h dt_client_poll.h dt_client_producer.h dt_client_queue.h dt_client_range.h dt_client_timer.h dt_client_txn.h dt_client_versions.h dt_client_watch.h dt_client_work.h
+install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mirror.h dt_client_mount.h dt_client_partition.h dt_client_past.h dt_client_patch.h dt_client_path.h dt_client_poll.h dt_client_producer.h dt_client_queue.h dt_client_range.h dt_client_timer.h dt_client_txn.h dt_client_typed.h dt_client_versions.h dt_client_watch.h dt_client_work.h
                ${PROJECT_BINARY_DIR}/include/dtkv/client/dt_client_types.h COMPONENT client
     DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dongting)
 install (FILES ${CMAKE_CURRENT_BINARY_DIR}/dongting-client.pc COMPONENT client

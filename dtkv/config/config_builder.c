@@ -7,7 +7,7 @@
 #include "dtkv/config/config_keys.h"
 #include "dtkv/config/config_private.h"
 #include "transport/protocol/protocol_name.h"
-#include "transport/protocol/protocol_types.h"
+#include "transport/protocol/protocol_scalar.h"
 
 struct config_builder {
     config_value_t *stored; // the collected keys
@@ -82,7 +82,7 @@ static void s_apply_type (void *user, protocol_type_t type, const void *name, si
     } else if (bytes == 1 && memcmp (name, PROTOCOL_TYPES_SELF, 1) == 0) {
         directory->marks |= (uint8_t) protocol_type_mark (type);
     }
-    if (key && protocol_type_accepts (type, key->text, key->bytes)) {
+    if (key && protocol_scalar_read (type, key->text, key->bytes).data) {
         key->type = (config_type_t) type;
     }
 }
@@ -139,7 +139,10 @@ static int s_add_child (config_builder_t *self, config_value_t *value, const con
             &self->error, twin,
             "has the same name as %.100s in the same directory; remove one of them", key->name);
     }
-    config_value_t *child = config_value_new (key->type, key->text, key->bytes);
+    const protocol_scalar_t plain =
+        protocol_scalar_read ((protocol_type_t) key->type, key->text, key->bytes);
+    config_value_t *child = plain.data ? config_value_new (key->type, plain.data, plain.bytes)
+                                       : config_value_new (key->type, key->text, key->bytes);
     child->marks = key->marks;
     child->is_placed = is_map && key->is_placed;
     if (is_map) {

@@ -1,6 +1,7 @@
 // Reads what a person or a shell has written as a scalar of a known type.
 
 #include "dtkv/config/config_private.h"
+#include "transport/protocol/protocol_scalar.h"
 
 enum { TEXT_BYTES_MAX = 1024 };
 
@@ -9,8 +10,6 @@ static const struct {
     const char *words; // in lower case
     const char *stored;
 } s_words[] = {
-    {CONFIG_BOOLEAN, "true yes on t y 1 enabled", "true"},
-    {CONFIG_BOOLEAN, "false no off f n 0 disabled", "false"},
     {CONFIG_NULL, "null none nil ~", "null"},
     {CONFIG_NUMBER, "inf +inf .inf +.inf infinity +infinity", "inf"},
     {CONFIG_NUMBER, "-inf -.inf -infinity", "-inf"},
@@ -52,6 +51,11 @@ bool config_type_convert (config_type_t type, const char *text, size_t bytes, dt
     if (config_type_accepts (type, given.data, given.bytes)) {
         dt_buffer_append (out, given.data, given.bytes);
         return true;
+    }
+    if (type == CONFIG_BOOLEAN) {
+        const protocol_scalar_t plain = protocol_scalar_read (PROTOCOL_TYPE_BOOLEAN, text, bytes);
+        dt_buffer_append (out, plain.data, plain.bytes);
+        return plain.data != NULL;
     }
     char lower[TEXT_BYTES_MAX + 1] = "";
     if (given.bytes > TEXT_BYTES_MAX || memchr (given.data, 0, given.bytes)) {

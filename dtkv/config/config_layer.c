@@ -1,6 +1,7 @@
 #include "dtkv/config/config_layer.h"
 
 #include "dtkv/config/config_private.h"
+#include "transport/protocol/protocol_scalar.h"
 
 enum { S_TEXT_BYTES_MAX = 4096 }; // A search takes quadratic time.
 
@@ -81,16 +82,13 @@ static config_value_t *s_copy (s_merge_t *self, const config_value_t *value,
         (old->type != CONFIG_NUMBER && old->type != CONFIG_BOOLEAN)) {
         return config_value_copy (value);
     }
-    dt_buffer_t text = {0};
-    config_value_t *copy;
-    if (config_type_convert (old->type, value->text, value->bytes, &text)) {
-        copy = config_value_new (old->type, text.data, text.bytes);
-    } else {
-        copy = config_value_copy (value);
-        s_note_misfit (self, old);
+    const protocol_scalar_t plain =
+        protocol_scalar_read ((protocol_type_t) old->type, value->text, value->bytes);
+    if (plain.data) {
+        return config_value_new (old->type, plain.data, plain.bytes);
     }
-    dt_buffer_deinit (&text);
-    return copy;
+    s_note_misfit (self, old);
+    return config_value_copy (value);
 }
 
 static void s_merge (s_merge_t *self, config_value_t *map, const config_value_t *above,

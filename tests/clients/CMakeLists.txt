@@ -95,6 +95,12 @@ add_test (NAME clients_mirrors
           COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_mirrors.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_mirrors PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+dt_program (typed_writer SOURCES typed_writer.c LINK dt_client PkgConfig::JANSSON)
+add_dependencies (e2e_programs typed_writer)
+add_test (NAME clients_values
+          COMMAND ${deps_js} /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_values.py ${CMAKE_BINARY_DIR})
+set_tests_properties (clients_values PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 # The benchmarks need Redis, so they are a test of their own.
 set (beyond /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_beyond_cases.py ${CMAKE_BINARY_DIR})
 set (benchmarks test_the_benchmark_of_python_goes_to_its_end test_the_benchmark_of_javascript_goes_to_its_end)

@@ -14,12 +14,31 @@ static double s_now_ns (void)
     return (double) now.tv_sec * 1e9 + (double) now.tv_nsec;
 }
 
+static void s_print_key (const dt_value_t *value)
+{
+    const dt_value_type_t type = dt_value_type (value);
+    const char *text = dt_value_text (value);
+    bool flag;
+    int64_t integer;
+    double number;
+    if (type == DT_VALUE_BOOLEAN && dt_value_boolean (value, &flag)) {
+        fputs (flag ? "true" : "false", stdout);
+    } else if (type == DT_VALUE_NUMBER && dt_value_integer (value, &integer)) {
+        printf ("%lld", (long long) integer);
+    } else if (type == DT_VALUE_NUMBER && dt_value_double (value, &number)) {
+        printf ("%#.17g", number);
+    } else if (type == DT_VALUE_NULL) {
+        fputs ("null", stdout);
+    } else {
+        printf ("\"%.*s\"", (int) strcspn (text, type == DT_VALUE_DATETIME ? "\r\n" : ""), text);
+    }
+}
+
 // As JSON, if nothing needs to be escaped.
 static void s_print (const dt_value_t *value)
 {
     if (dt_value_text (value)) {
-        const char *quote = dt_value_type (value) == DT_VALUE_TEXT ? "\"" : "";
-        printf ("%s%s%s", quote, dt_value_text (value), quote);
+        s_print_key (value);
         return;
     }
     putchar ('{');

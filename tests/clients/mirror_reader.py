@@ -17,4 +17,6 @@ with dongting.connect(endpoints, key=key, timeout=60, connect_timeout=60) as sto
         began = time.monotonic_ns()
         for _ in range(int(count)):
             value = mirror.value[name] if name else mirror.value
-        print(json.dumps([(time.monotonic_ns() - began) / int(count), value]), flush=True)
+        print(
+            json.dumps([(time.monotonic_ns() - began) / int(count), value], default=str), flush=True
+        )

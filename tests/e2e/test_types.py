@@ -42,11 +42,11 @@ def test_a_put_is_read_as_the_type_of_its_key(workspace: Workspace) -> None:
     node = workspace.node(console=PORT)
     api = Documents(node)
     apply(node, {"a": True, "b": True, "c": True, "d": True, "n": 1, "t": "x"})
-    check_equal(run(node, "put s.a -", stdin=b"False\n").err, "")
+    check("is a boolean" in run(node, "put s.a -", stdin=b"False\n").err, "dtctl notes it")
     node.ctl("txn", "then put s.b off", "put s.t Off")
     run(node, "batch -", stdin=b"put s.c NO\n")
     api(200, "POST transaction", {"then": [{"do": "put", "path": "s/d", "value": "0"}]})
-    api.http.ask("PUT", "/v1/keys/s/n", b" 0x10\n")
+    api.http.ask("PUT", "/v1/keys/s/n", b"16\n")
     check_equal(exported(node), {**dict.fromkeys("abcd", False), "n": 16, "t": "Off"})
 
     check("has the type number" in run(node, "put s.n many").err, "dtctl warns")
@@ -56,11 +56,20 @@ def test_a_put_is_read_as_the_type_of_its_key(workspace: Workspace) -> None:
     api(400, "PUT keys/s/a?type=number", True)
     check_equal([exported(node)[name] for name in "an"], ["maybe", "many"])
 
+    check("converted" in run(node, "put --type number s.n 0x10").err, "a conversion is noted")
     written = index_of(run(node, "put -p --type boolean new.on yes"))
     check_equal(api(200, "GET keys/new/%25types?meta")["index"], written)
     api(201, "PUT keys/new/n?type=number", 5)
     run(node, "put --type text new.on true")
     check_equal(exported(node, "new"), {"n": 5, "on": "true"})
+
+
+def test_a_layer_keeps_a_text_that_only_resembles_a_number(workspace: Workspace) -> None:
+    node = workspace.node()
+    apply(node, {"phone": 110, "on": True})
+    apply(node, {"phone": "+4930", "on": "Off"}, to="t")
+    ran = run(node, "exec --once --env s --env t -- printenv PHONE ON")
+    check_equal(ran.lines, ["+4930", "false"])
 
 
 def test_a_put_needs_no_permission_on_the_types(workspace: Workspace) -> None:

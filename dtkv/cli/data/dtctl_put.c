@@ -556,12 +556,23 @@ static int s_take_condition (dtctl_t *self, dt_condition_t *condition)
     return 0;
 }
 
+// Read the expected value as its key's type. The write gets the time that is left.
+static void s_read_expected (dtctl_t *self, dt_bytes_t path, dt_bytes_t *value, dt_buffer_t *buffer)
+{
+    const uint64_t began_ms = dtctl_now_ms () - self->spent_ms;
+    document_lookup_t lookup = {.caller = DTCTL_CALLER (self)};
+    document_put_announce (&lookup, path);
+    *value = document_put_expected (&lookup, path, *value, buffer);
+    document_lookup_deinit (&lookup);
+    self->spent_ms = (uint32_t) (dtctl_now_ms () - began_ms);
+}
+
 static int dtctl_cas (dtctl_t *self)
 {
-    dt_condition_t condition;
+    dt_condition_t condition = {0};
     dt_bytes_t path;
     dt_bytes_t value = {0};
-    dt_buffer_t buffer = {0}, typed = {0};
+    dt_buffer_t buffer = {0}, typed = {0}, expected = {0};
     bool remove = dtctl_args_has (&self->args, "remove");
     int rc = s_take_condition (self, &condition);
     if (rc == 0 && remove &&
@@ -578,6 +589,9 @@ static int dtctl_cas (dtctl_t *self)
         rc = dtctl_take_value (self, 1, &buffer, &value);
         rc = rc ? rc : s_read_as_type (self, &(document_choice_t){0}, path, &value, &typed);
     }
+    if (rc == 0 && condition.value.bytes > 0) {
+        s_read_expected (self, path, &condition.value, &expected);
+    }
     if (rc == 0) {
         dt_call_options_t options = dtctl_write_options (self, s_flags (self));
         dt_result_t *result;
@@ -586,6 +600,7 @@ static int dtctl_cas (dtctl_t *self)
         rc = dt_code_is_success (code) ? s_done (self, path, remove ? "removed" : "set", &result)
                                        : dtctl_fail_free ("cas", path, code, &result);
     }
+    dt_buffer_deinit (&expected);
     dt_buffer_deinit (&typed);
     dt_buffer_deinit (&buffer);
     return rc;
@@ -624,8 +639,8 @@ const dtctl_command_t dtctl_command_put = {
     "A key is a path of names joined by dots, such as app.db.url. VALUE may be empty ('').\n"
     "Use - to read the value from standard input. Standard input and --file accept any bytes.\n"
     "\n"
-    "A key that has a type keeps it: False or off is stored as false in a boolean, and 0x10 as 16 in\n"
-    "a number. A value that does not fit the type is stored as it is, with a warning.\n"
+    "A key that has a type keeps it. A boolean stores False or off as false, with a note. A value that\n"
+    "does not fit the type, such as +49 in a number, is stored as it is, with a warning.\n"
     "\n"
     "If a temporary key has expired, --keep-ttl creates a permanent key in its place. To prevent\n"
     "that, add --ttl or --owned, which then apply only to a new key (from feature level 11).\n\n"

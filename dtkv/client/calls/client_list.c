@@ -15,10 +15,12 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_range.h"
+#include "dtkv/client/dt_client_typed.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_places.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/wire/client_body.h"
+#include "transport/protocol/protocol_types.h"
 
 // A listing waits so long for a mounted group, and half as long after each failure.
 enum { DESCRIBE_MS = 2000 };
@@ -50,6 +52,7 @@ struct dt_list {
     bool passes_keys;       // It comes from client_list_open.
     uint32_t patience_ms;   // For describing the next mount point; 0: that is not done.
     uint32_t undescribed;   // The mount points whose groups have not answered.
+    bool skips_types;       // See dt_list_skip_types.
     bool pauses;            // See client_list_slice.
     bool has_paused;        // It has done so after the present page.
     dt_buffer_t key_mounts; // The names of mount points that lead to a key, each after its length.
@@ -415,7 +418,7 @@ static bool s_next_of_page (dt_list_t *self, dt_list_item_t *item)
     return false;
 }
 
-int dt_list_next (dt_list_t *self, dt_list_item_t *item)
+static int s_next (dt_list_t *self, dt_list_item_t *item)
 {
     while (!self->done) {
         int code = self->below ? s_next_below (self, item) : DT_NOT_FOUND;
@@ -436,6 +439,36 @@ int dt_list_next (dt_list_t *self, dt_list_item_t *item)
         }
     }
     return DT_NOT_FOUND;
+}
+
+int dt_list_next (dt_list_t *self, dt_list_item_t *item)
+{
+    int code;
+    do {
+        code = s_next (self, item);
+    } while (code == DT_SUCCESS && self->skips_types &&
+             protocol_types_is_path (item->name.data, item->name.bytes));
+    return code;
+}
+
+void dt_list_skip_types (dt_list_t *self)
+{
+    self->skips_types = true;
+}
+
+int dt_list_count (dt_list_t *self, uint64_t *count)
+{
+    dt_list_item_t item;
+    uint64_t total = 0;
+    int code;
+    while ((code = dt_list_next (self, &item)) == DT_SUCCESS) {
+        total++;
+    }
+    if (!self->done) {
+        return code;
+    }
+    *count = total;
+    return DT_SUCCESS;
 }
 
 void client_list_slice (dt_list_t *self, dt_bytes_t after)

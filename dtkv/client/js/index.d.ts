@@ -156,6 +156,8 @@ export interface CountOptions extends ReadOptions {
   range?: Range;
   /** Read the children as they were at this index, which must be 1 or more and within the node's history. */
   at?: number;
+  /** If false, leave out the `%types` keys. A count then lists the names page by page. */
+  types?: boolean;
 }
 
 export interface ListOptions extends CountOptions {
@@ -761,6 +763,20 @@ export interface Store<V = Buffer> {
   /** Like `getText`, with a SyntaxError if the value is not JSON. Integers from 2^53 on are BigInts. */
   getJson(path: PathLike, options?: Omit<ReadOptions, 'encoding'>): Promise<any>;
   putJson(path: PathLike, value: unknown, options?: ValueOptions): Promise<Written<V>>;
+  /** Like `put`, but the same write sets the key's type or marks it as secret. */
+  putTyped(
+    path: PathLike,
+    value: Value,
+    options?: GuardOptions &
+      Pick<ValueOptions, 'ttl' | 'owned' | 'parents'> & {
+        /** Without it, the key keeps its type. A value that does not fit the given type is a TypeError. */
+        type?: 'text' | 'number' | 'boolean' | 'null' | 'datetime';
+        /** False does not remove a mark. */
+        secret?: boolean;
+      },
+  ): Promise<Written<V>>;
+  /** Marks an existing key, or a directory with all below it, so that logs, diffs and the console mask the values. */
+  markSecret(path: PathLike, options?: GuardOptions): Promise<void>;
   /** Creates a key unless its path exists, and resolves with whether it was created. */
   putIfAbsent(
     path: PathLike,
@@ -990,7 +1006,7 @@ export const op: {
   /** One page of children. `next` is null if there are no more. */
   list(
     path: PathLike,
-    options?: Omit<ListOptions, 'at'>,
+    options?: Omit<ListOptions, 'at' | 'types'>,
   ): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
   put(path: PathLike, value: Value, options?: ValueOptions): Operation<Written<any>>;
   putJson(path: PathLike, value: unknown, options?: ValueOptions): Operation<Written<any>>;

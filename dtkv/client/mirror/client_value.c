@@ -7,7 +7,7 @@
 
 #include "dtkv/client/mirror/client_view.h"
 #include "transport/protocol/protocol_name.h"
-#include "transport/protocol/protocol_types.h"
+#include "transport/protocol/protocol_scalar.h"
 
 uint64_t dt_view_index (const dt_view_t *self)
 {
@@ -75,13 +75,25 @@ const char *dt_value_text (const dt_value_t *self)
     return strlen (value.data) == value.bytes ? value.data : NULL;
 }
 
+// The plain form of a number or a boolean, or else the stored bytes.
+static dt_bytes_t s_plain (const dt_value_t *self, dt_value_type_t wanted, protocol_type_t type)
+{
+    const dt_bytes_t text = dt_value_bytes (self);
+    if (dt_value_type (self) != wanted) {
+        return text;
+    }
+    const protocol_scalar_t plain = protocol_scalar_read (type, text.data, text.bytes);
+    return dt_bytes (plain.data, plain.bytes);
+}
+
 bool dt_value_integer (const dt_value_t *self, int64_t *result)
 {
-    dt_bytes_t text = dt_value_bytes (self);
+    dt_bytes_t text = s_plain (self, DT_VALUE_NUMBER, PROTOCOL_TYPE_NUMBER);
     char *end;
     errno = 0;
     long long number = strtoll (text.data, &end, 10);
-    if (errno || *end || !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
+    if (errno || end != (const char *) text.data + text.bytes ||
+        !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
         return false;
     }
     *result = number;
@@ -90,7 +102,7 @@ bool dt_value_integer (const dt_value_t *self, int64_t *result)
 
 bool dt_value_double (const dt_value_t *self, double *result)
 {
-    dt_bytes_t text = dt_value_bytes (self);
+    dt_bytes_t text = s_plain (self, DT_VALUE_NUMBER, PROTOCOL_TYPE_NUMBER);
     // The application's locale may have a decimal comma.
     locale_t plain = newlocale (LC_ALL_MASK, "C", (locale_t) 0);
     if (!plain) {
@@ -109,7 +121,7 @@ bool dt_value_double (const dt_value_t *self, double *result)
 
 bool dt_value_boolean (const dt_value_t *self, bool *result)
 {
-    dt_bytes_t text = dt_value_bytes (self);
+    dt_bytes_t text = s_plain (self, DT_VALUE_BOOLEAN, PROTOCOL_TYPE_BOOLEAN);
     if (!protocol_type_accepts (PROTOCOL_TYPE_BOOLEAN, text.data, text.bytes)) {
         return false;
     }

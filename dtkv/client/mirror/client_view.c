@@ -5,7 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
-#include "transport/protocol/protocol_types.h"
+#include "transport/protocol/protocol_scalar.h"
 
 enum { S_SHOWN_BYTES_MAX = 360 }; // Of a path in a message, so that the cause still fits.
 
@@ -29,7 +29,7 @@ static void s_assign_type (void *user, protocol_type_t type, const void *name, s
     }
     dt_value_t *child = client_entry_child (self, dt_bytes (name, bytes));
     if (type <= PROTOCOL_TYPE_DATETIME && child && child->type == DT_VALUE_TEXT &&
-        protocol_type_accepts (type, child->entry->value.data, child->entry->value.bytes)) {
+        protocol_scalar_read (type, child->entry->value.data, child->entry->value.bytes).data) {
         child->type = types[type];
     }
 }

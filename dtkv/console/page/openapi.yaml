@@ -90,7 +90,7 @@ paths:
           in: query
           description: >-
             Give the key this type. Without it, the value is read as the key's present type, and the header
-            `Dongting-Warning` says so if it does not fit.
+            `Dongting-Warning` says so if it does not fit, or if its spelling was changed.
           schema: {type: string, enum: [text, number, boolean, 'null', datetime]}
         - {name: secret, in: query, description: Mark the key as secret., schema: {type: boolean}}
         - {$ref: '#/components/parameters/IfMatch'}

@@ -1,6 +1,5 @@
 // The types of keys, as the node reports them for each directory.
 
-import { post } from './api.js';
 import { parent } from './format.js';
 import { forgetOnSignIn, read } from './stale.js';
 
@@ -12,6 +11,11 @@ const MINUTE = String.raw`([01]\d|2[0-3]):[0-5]\d`;
 const TIME = String.raw`${MINUTE}:([0-5]\d|60)(\.\d+)?`;
 const DATE = new RegExp(`^(${TIME}|${DAY}([Tt ]${TIME}([Zz]|[-+]${MINUTE})?)?)$`);
 const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+const BOOLEAN =
+  /^[ \t\f\r\n]*(true|yes|on|t|y|1|enabled|false|no|off|f|n|0|disabled)[ \t\f\r\n]*$/i;
+
+/** A value without its final line ends, or nothing if it has several lines. @param {string} text */
+const line = (text) => /^([^\r\n]+)[\r\n]*$/.exec(text)?.[1] ?? '';
 
 /** @param {string} text */
 function isDate(text) {
@@ -22,25 +26,25 @@ function isDate(text) {
 
 /** @typedef {{ id: string, name: string, fits: (text: string) => boolean, example: string }} Type */
 
-/** By their names in the API. The rules are those of protocol_type_accepts. @type {Record<string, Type>} */
+/** By their names in the API. The rules are those of protocol_scalar_read. @type {Record<string, Type>} */
 export const TYPES = {
   number: {
     id: 'number',
     name: 'number',
-    fits: (text) => NUMBER.test(text),
+    fits: (text) => NUMBER.test(line(text)),
     example: '20 or -1.5',
   },
   boolean: {
     id: 'boolean',
     name: 'boolean',
-    fits: (text) => text === 'true' || text === 'false',
+    fits: (text) => BOOLEAN.test(text),
     example: 'true or false',
   },
-  null: { id: 'null', name: 'null', fits: (text) => text === 'null', example: 'null' },
+  null: { id: 'null', name: 'null', fits: (text) => line(text) === 'null', example: 'null' },
   datetime: {
     id: 'datetime',
     name: 'date',
-    fits: isDate,
+    fits: (text) => isDate(line(text)),
     example: '2025-01-31 or 2025-01-31T10:00:00Z',
   },
 };
@@ -85,14 +89,6 @@ export const areTypesDue = (directory) => (known.get(directory)?.dueMs ?? 0) <= 
 export function expireTypes() {
   for (const entry of known.values()) entry.dueMs = 0;
 }
-
-/** Whether the node can read a text as a type, as it reads `Off` as false. @param {Type} type @param {string} text */
-export const isReadAs = async (type, text) =>
-  type.fits(text) ||
-  post('check', { format: type.id, text }).then(
-    (answer) => answer.valid,
-    () => false,
-  );
 
 /** The directory whose `%types` keys describe an item. @param {string} path */
 export const describer = (path) => (path.endsWith('/') ? path : parent(path));

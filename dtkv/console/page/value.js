@@ -10,7 +10,7 @@ import { showHistory } from './history.js';
 import { drafts } from './kept.js';
 import { expireListings } from './listing.js';
 import { facts, fill, follow, heading, staleNotice } from './panel.js';
-import { isReadAs, loadTypes, recordedType, typeName } from './types.js';
+import { loadTypes, recordedType, typeName } from './types.js';
 
 const WHOLE_MAX = 256 * 1024; // bytes that can be edited
 
@@ -40,7 +40,7 @@ function description(node) {
 }
 
 /**
- * Write a value, and return its index.
+ * Write a value, and return its index and the node's note on it.
  * @param {string} path
  * @param {any} body
  * @param {{ index: number, kind: string } | null} over what must be there
@@ -53,17 +53,14 @@ async function write(path, body, over, type) {
     headers: over ? { 'If-Match': `"${over.index}"` } : { 'If-None-Match': '*' },
   });
   expireListings();
-  return Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
+  const index = Number((answer.headers.get('ETag') ?? '').replaceAll('"', ''));
+  return { index, note: answer.headers.get('Dongting-Warning') };
 }
 
 /** A warning if a new value would turn a typed key into text. @param {string} path @param {any} old @param {string} text */
 async function typeWarning(path, old, text) {
   const type = recordedType(path, await loadTypes(parent(path)));
-  if (
-    !type ||
-    !(old?.secret || type.fits(old?.value?.text ?? '')) ||
-    (await isReadAs(type, text))
-  ) {
+  if (!type || !(old?.secret || type.fits(old?.value?.text ?? '')) || type.fits(text)) {
     return null;
   }
   return h(
@@ -147,10 +144,10 @@ export async function showValue(panel, path, signal, onDraft) {
 
   /** @param {any} value @param {any} old */
   async function replace(value, old) {
-    const index = await write(path, value, old);
+    const { index, note } = await write(path, value, old);
     if (drafts.get(path)?.text === value) drafts.drop(path);
     await refresh();
-    undoable('Saved.', old, index);
+    undoable(note ? `Saved. ${note}.` : 'Saved.', old, index);
   }
 
   /** @param {ArrayBuffer} data @param {any} old */

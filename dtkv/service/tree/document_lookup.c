@@ -89,9 +89,8 @@ void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_
     (void) json_object_deln (self->waiting, prefix.bytes ? prefix.data : "", prefix.bytes);
 }
 
-// After the first request that a quorum has not answered, the node's own replica is asked.
-static int s_ask (document_lookup_t *self, const dt_bytes_t *paths, size_t count,
-                  dt_result_t **result_p)
+int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_t count,
+                         dt_result_t **result_p)
 {
     service_caller_t *caller = self->caller;
     const uint32_t share_ms = caller->timeout_ms / 4;
@@ -119,7 +118,7 @@ static void s_read (document_lookup_t *self, dt_bytes_t prefix)
     for (size_t part = 0; code == DT_SUCCESS && part <= PARTS_MAX; part++) {
         const dt_bytes_t path = document_types_path (&buffer, prefix, part);
         dt_node_t node;
-        code = s_ask (self, &path, 1, &result);
+        code = document_lookup_ask (self, &path, 1, &result);
         const bool exists = code == DT_SUCCESS && dt_result_node (result, &node);
         document_lookup_give (self, prefix, exists ? node.value : dt_bytes (NULL, 0));
         if (code == DT_DENIED && part == 0) {
@@ -147,7 +146,7 @@ static void s_read_some (document_lookup_t *self)
     }
     dt_result_t *result = NULL;
     dt_iterator_t items;
-    const int code = s_ask (self, paths, count, &result);
+    const int code = document_lookup_ask (self, paths, count, &result);
     const bool has_items = code == DT_SUCCESS && dt_result_batch (result, &items);
     for (size_t i = 0; i < count; i += PARTS_AHEAD) {
         const dt_bytes_t prefix = document_prefix (paths[i]);

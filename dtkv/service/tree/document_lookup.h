@@ -31,6 +31,11 @@ void document_lookup_want (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_
 bool document_lookup_get (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t name,
                           protocol_traits_t *traits);
 
+// Get one path, or several as a batch. After the first request that a quorum has not answered, the node's
+// own replica is asked. Returns a code of the client, and replaces *result_p.
+int document_lookup_ask (document_lookup_t *self, const dt_bytes_t *paths, size_t count,
+                         dt_result_t **result_p);
+
 // Take a directory for read, and add one of its parts, which may be empty.
 void document_lookup_give (document_lookup_t *self, dt_bytes_t prefix, dt_bytes_t part);
 

@@ -5,6 +5,7 @@
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_repeats.h"
 #include "dtkv/service/tree/document_marks.h"
+#include "transport/protocol/protocol_scalar.h"
 
 enum { TRIES_MAX = 16 };
 
@@ -47,14 +48,24 @@ void document_put_announce (document_lookup_t *lookup, dt_bytes_t path)
     }
 }
 
-static bool s_convert (protocol_type_t type, dt_bytes_t *value, dt_buffer_t *buffer)
+// Without data if the value is read as text.
+static dt_bytes_t s_plain (protocol_type_t type, dt_bytes_t value)
 {
-    if (type == PROTOCOL_TYPE_TEXT) {
-        return true;
-    }
-    const bool fits = config_type_convert ((config_type_t) type, value->data, value->bytes, buffer);
-    *value = fits ? dt_bytes (buffer->data, buffer->bytes) : *value;
-    return fits;
+    const protocol_scalar_t plain = protocol_scalar_read (type, value.data, value.bytes);
+    return dt_bytes (plain.data, plain.bytes);
+}
+
+static bool s_is_same (dt_bytes_t one, dt_bytes_t other)
+{
+    return one.bytes == other.bytes &&
+           (one.bytes == 0 || memcmp (one.data, other.data, one.bytes) == 0);
+}
+
+static dt_bytes_t s_keep (dt_buffer_t *buffer, dt_bytes_t value)
+{
+    dt_buffer_clear (buffer);
+    dt_buffer_append (buffer, value.data, value.bytes);
+    return dt_bytes (buffer->data, buffer->bytes);
 }
 
 static unsigned s_dialect (document_lookup_t *lookup, dt_bytes_t prefix)
@@ -136,7 +147,15 @@ dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_by
                          "(HTTP: type)");
     }
     const protocol_type_t type = protocol_traits_type (traits);
-    if (!s_convert (type, &value, buffer)) {
+    const dt_bytes_t plain = s_plain (type, value);
+    if (plain.data && !s_is_same (plain, value)) {
+        service_note_at (lookup->caller, path,
+                         type == PROTOCOL_TYPE_BOOLEAN
+                             ? "is a boolean, so the new value is stored as true or false"
+                             : "is not text, so the new value is stored without its line end");
+        return s_keep (buffer, plain);
+    }
+    if (!plain.data && type != PROTOCOL_TYPE_TEXT) {
         char why[256];
         (void) snprintf (why, sizeof why,
                          "has the type %s, but the new value is not %s, so programs will read it "
@@ -144,6 +163,30 @@ dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_by
                          protocol_type_name (type), s_examples[type]);
         service_note_at (lookup->caller, path, why);
     }
+    return value;
+}
+
+// A library stores any spelling as it is given, and the node compares bytes. So the key is read first.
+dt_bytes_t document_put_expected (document_lookup_t *lookup, dt_bytes_t path, dt_bytes_t value,
+                                  dt_buffer_t *buffer)
+{
+    protocol_traits_t traits = 0;
+    if (s_may_have_type (lookup, path)) {
+        (void) document_lookup_get (lookup, document_prefix (path), document_segment (path),
+                                    &traits);
+    }
+    const protocol_type_t type = protocol_traits_type (traits);
+    const dt_bytes_t plain = s_plain (type, value);
+    if (!plain.data || (type != PROTOCOL_TYPE_BOOLEAN && s_is_same (plain, value))) {
+        return value;
+    }
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    const bool is_found = document_lookup_ask (lookup, &path, 1, &result) == DT_SUCCESS &&
+                          dt_result_node (result, &node) &&
+                          s_is_same (s_plain (type, node.value), plain);
+    value = s_keep (buffer, is_found ? node.value : plain);
+    dt_result_free (&result);
     return value;
 }
 
@@ -162,9 +205,17 @@ int document_choice_value (const document_choice_t *self, service_caller_t *call
 {
     if (!self->sets_type) {
         *value = document_put_one (caller, path, *value, buffer);
-    } else if (!s_convert (self->type, value, buffer)) {
-        return service_refuse (caller, SERVICE_INVALID, "the value is not %s",
-                               s_examples[self->type]);
+    } else if (self->type != PROTOCOL_TYPE_TEXT) {
+        if (!config_type_convert ((config_type_t) self->type, value->data, value->bytes, buffer)) {
+            return service_refuse (caller, SERVICE_INVALID, "the value is not %s",
+                                   s_examples[self->type]);
+        }
+        const dt_bytes_t converted = dt_bytes (buffer->data, buffer->bytes);
+        if (!s_is_same (converted, *value)) {
+            service_note_at (caller, path,
+                             "gets the value converted to the chosen type, not as it was spelled");
+        }
+        *value = converted;
     }
     return 0;
 }

@@ -15,14 +15,19 @@ bool document_type_named (dt_bytes_t name, protocol_type_t *type);
 // Announce a put. All puts of one lookup are announced before the first value is asked for.
 void document_put_announce (document_lookup_t *lookup, dt_bytes_t path);
 
-// The bytes to store: the value in the form of the key's type, in `buffer`. A text keeps its bytes, and
-// so does a value that does not fit the type, with a note.
+// The bytes to store: the value, or its plain form (protocol_scalar.h) in `buffer`. There is a note if
+// they differ from the value, or if it does not fit the key's type.
 dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_bytes_t value,
                                dt_buffer_t *buffer);
 
 // Both, for a single put.
 dt_bytes_t document_put_one (service_caller_t *caller, dt_bytes_t path, dt_bytes_t value,
                              dt_buffer_t *buffer);
+
+// The bytes that a condition must compare with an announced key to find what a put of `value` has
+// stored, from any client. They may be in `buffer`.
+dt_bytes_t document_put_expected (document_lookup_t *lookup, dt_bytes_t path, dt_bytes_t value,
+                                  dt_buffer_t *buffer);
 
 // What the user has chosen for a path. A zeroed struct changes nothing.
 typedef struct {
@@ -32,7 +37,7 @@ typedef struct {
     bool is_directory;
 } document_choice_t;
 
-// As document_put_one, but a chosen type replaces the key's, and a value that does not fit is refused.
+// As document_put_one, but the value is converted to a chosen type, or refused if it does not fit.
 int document_choice_value (const document_choice_t *self, service_caller_t *caller, dt_bytes_t path,
                            dt_bytes_t *value, dt_buffer_t *buffer);
 

@@ -172,7 +172,7 @@ bool txn_writes (const txn_t *self);
 // The path that the node gets, in which the root has no bytes.
 dt_bytes_t txn_sent_path (const txn_t *self, const txn_statement_t *item);
 
-// Read the value of each put as its key's type, as document_put.h does. This leaves out the directories
+// Read the value of each put and condition as document_put.h does. This leaves out the directories
 // whose `%types` the transaction writes itself. Also find the secret values that it moves.
 void txn_read_types (txn_t *self, service_caller_t *caller);
 

@@ -95,6 +95,13 @@ static void s_read_move (s_reading_t *self, document_secrets_t *secrets, size_t 
     dt_buffer_deinit (&buffer);
 }
 
+// Whether a statement asks if one key has a value, or does not have it.
+static bool s_expects_value (const txn_statement_t *item)
+{
+    return item->verb == TXN_IF_VALUE && !txn_has (item, TXN_CHILDREN) &&
+           item->values[TXN_RELATION] <= DT_TXN_NOT_EQUAL;
+}
+
 void txn_read_types (txn_t *self, service_caller_t *caller)
 {
     s_reading_t reading = {.txn = self, .caller = caller};
@@ -107,7 +114,7 @@ void txn_read_types (txn_t *self, service_caller_t *caller)
         const dt_bytes_t path = txn_bytes (self, item, TXN_PATH);
         if (item->verb >= TXN_PUT && document_is_types (path)) {
             document_lookup_give (&lookup, document_prefix (path), dt_bytes (NULL, 0));
-        } else if (item->verb == TXN_PUT) {
+        } else if (item->verb == TXN_PUT || s_expects_value (item)) {
             document_put_announce (&lookup, s_origin (&reading, i));
         } else if (item->verb == TXN_MOVE && fits) {
             reading.has_moves = true;
@@ -116,10 +123,12 @@ void txn_read_types (txn_t *self, service_caller_t *caller)
     }
     for (size_t i = 0; i < self->count; i++) {
         txn_statement_t *item = &self->items[i];
-        if (item->verb == TXN_PUT) {
+        if (item->verb == TXN_PUT || s_expects_value (item)) {
             const dt_bytes_t given = txn_bytes (self, item, TXN_VALUE);
-            const dt_bytes_t value =
-                document_put_value (&lookup, s_origin (&reading, i), given, &buffer);
+            const dt_bytes_t path = s_origin (&reading, i);
+            const dt_bytes_t value = item->verb == TXN_PUT
+                                         ? document_put_value (&lookup, path, given, &buffer)
+                                         : document_put_expected (&lookup, path, given, &buffer);
             if (value.data != given.data) {
                 txn_set_bytes (self, item, TXN_VALUE, value);
             }

@@ -9,31 +9,60 @@ import { unescape } from './names.js';
 
 /** Text, bytes that are not UTF-8, or null for a directory. @typedef {string | Buffer | null} Stored */
 
-const KINDS = ['number', 'boolean', 'null', 'datetime'];
+export const KINDS = ['number', 'boolean', 'null', 'datetime'];
 const TYPES = /^%types([2-9]|[1-9]\d+)?$/;
 const INDEX = /^(0|[1-9]\d*)$/;
 const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+const BOOLEAN =
+  /^[ \t\f\r\n]*(?:(true|yes|on|t|y|1|enabled)|false|no|off|f|n|0|disabled)[ \t\f\r\n]*$/i;
+const MINUTE = String.raw`([01]\d|2[0-3]):[0-5]\d`;
+const TIME = String.raw`${MINUTE}:([0-5]\d|60)(\.\d+)?`;
+const DATE = new RegExp(
+  String.raw`^(${TIME}|\d{4}-\d\d-\d\d([T ]${TIME}(Z|[-+]${MINUTE})?)?)$`,
+  'i',
+);
 
 const quoted = JSON.stringify;
 
 /** For names that differ only in a decimal number. @param {string} a @param {string} b */
 const byNumber = (a, b) => a.length - b.length || (a < b ? -1 : 1);
 
+/** @param {string} path */
+export const isTypesKey = (path) => TYPES.test(path.slice(path.lastIndexOf('.') + 1));
+
+/** @param {string} text */
+function isDate(text) {
+  const day = text.slice(0, 10);
+  return DATE.test(text) && (text[2] === ':' || new Date(day).toJSON()?.startsWith(day));
+}
+
+/** By the rule of protocol_scalar.h; undefined if the value is read as text. @param {string} value @param {string} kind */
+export function plainForm(value, kind) {
+  if (kind === 'boolean') {
+    const found = BOOLEAN.exec(value);
+    return found ? String(Boolean(found[1])) : undefined;
+  }
+  const line = /^([^\r\n]+)[\r\n]*$/.exec(value)?.[1] ?? '';
+  const fits =
+    kind === 'number' ? NUMBER.test(line) : kind === 'null' ? line === 'null' : isDate(line);
+  return fits ? line : undefined;
+}
+
 /** @param {string | Buffer} value @param {string} [kind] */
 function scalar(value, kind) {
-  if (typeof value !== 'string') return value;
-  if (kind === 'null' && value === 'null') return null;
-  if (kind === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
-  if (kind !== 'number' || !NUMBER.test(value)) return value;
-  const number = Number(value.replace('inf', 'Infinity'));
-  return !Number.isSafeInteger(number) && /^-?\d+$/.test(value) ? BigInt(value) : number;
+  const plain = kind && typeof value === 'string' && plainForm(value, kind);
+  if (!plain) return value;
+  if (kind !== 'number') return kind === 'datetime' ? plain : JSON.parse(plain);
+  const number = Number(plain.replace('inf', 'Infinity'));
+  return !Number.isSafeInteger(number) && /^-?\d+$/.test(plain) ? BigInt(plain) : number;
 }
 
 /** @param {unknown} list */
-const isNames = (list = []) => Array.isArray(list) && list.every((x) => typeof x === 'string');
+export const isNames = (list = []) =>
+  Array.isArray(list) && list.every((x) => typeof x === 'string');
 
 /** @param {string} path @param {unknown} text */
-function parseTypes(path, text) {
+export function parseTypes(path, text) {
   try {
     const types = JSON.parse(typeof text === 'string' ? text : '');
     const isObject = types instanceof Object && !Array.isArray(types);

@@ -66,7 +66,11 @@ const KINDS = new Map(
   Object.entries({
     ...allOf(FLAG, [...SWITCHES, 'parents', 'values', 'count', 'mounts', 'moves']),
     ...allOf(FLAG, ['untilConsumed', 'refuseWhenFull', 'existOk', 'follow', 'keepExisting']),
-    declare: FLAG,
+    ...allOf(FLAG, ['declare', 'secret', 'types']),
+    type: [
+      "'text', 'number', 'boolean', 'null' or 'datetime'",
+      (value) => ['text', 'number', 'boolean', 'null', 'datetime'].includes(value),
+    ],
     ...allOf(FLAG, ['paused', 'orderByKey', 'fair', 'drain']),
     ...allOf(WHOLE, ['ttl', 'session', 'minIndex', 'at', 'permits', 'group']),
     after: [`${WHOLE[0]}, or a cursor`, (value) => isWhole(value) || typeof value === 'string'],

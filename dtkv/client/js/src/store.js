@@ -6,6 +6,7 @@ import { Changes } from './changes.js';
 import { Client } from './client.js';
 import { exists, getAs, putIfAbsent, putJson } from './conveniences.js';
 import { refusal } from './core.js';
+import { isTypesKey } from './document.js';
 import { DongtingError, codes } from './errors.js';
 import { Job, ack } from './job.js';
 import { KeepTtl } from './keep_ttl.js';
@@ -33,6 +34,7 @@ import { Reader } from './reader.js';
 import { BEFORE_MOVE } from './reasons.js';
 import * as timers from './timers.js';
 import * as topics from './topics.js';
+import { markSecret, putTyped } from './typed.js';
 import { encode, toText } from './wire.js';
 import { Renewer } from './renewer.js';
 import { Worker } from './worker.js';
@@ -270,6 +272,20 @@ export class Store extends WithMethods {
     return this.#run((own) => op.put(path, value, own), arguments, 2);
   }
 
+  get #typing() {
+    return { store: this, timeout: this.#timeout, valueMax: this.#client.core.valueMax };
+  }
+
+  /** @type {Interface<any>['putTyped']} */
+  async putTyped(path, value) {
+    return putTyped(this.#typing, path, value, optionsAt(arguments, 2));
+  }
+
+  /** @type {Interface<any>['markSecret']} */
+  async markSecret(path) {
+    return markSecret(this.#typing, path, optionsAt(arguments, 1));
+  }
+
   /** @type {Interface<any>['publish']} */
   publish(path, value) {
     return this.#run((own) => topics.publish(path, value, own), arguments, 2);
@@ -283,7 +299,7 @@ export class Store extends WithMethods {
   /** One page of a listing, with its index. @param {Path} path @param {ListOptions & { mounts?: boolean }} options @param {Uint8Array} [after] */
   #page(path, options, after) {
     const make = (/** @type {any} */ own) => {
-      const { read, ...operation } = op.list(path, own, after);
+      const { read, ...operation } = op.list(path, { ...own, types: undefined }, after);
       /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number, listed: any[] }>['read']} */
       const withIndex = (body, code, index, encoding) => ({
         ...read(body, code, index, encoding),
@@ -352,7 +368,7 @@ export class Store extends WithMethods {
    */
   async #acrossGroups(path, options, after) {
     const make = (/** @type {any} */ own) => {
-      const { read, ...operation } = op.list(path, own, after);
+      const { read, ...operation } = op.list(path, { ...own, types: undefined }, after);
       /** @type {Operation<ReturnType<typeof read> | undefined>['read']} */
       const ifJoined = (body, ...rest) => (body.length < 5 ? undefined : read(body, ...rest));
       return { ...operation, body: [...operation.body, true], read: ifJoined };
@@ -426,12 +442,14 @@ export class Store extends WithMethods {
   /** @type {Interface<any>['list']} */
   async *list(path) {
     const options = optionsAt(arguments, 1);
-    checkOptions('list', ownOptions(options), [...LISTING, 'limit']);
+    checkOptions('list', ownOptions(options), [...LISTING, 'limit', 'types']);
+    const { types = true } = options;
     let { limit: left = Infinity } = options;
     if (left === 0) return;
     for await (const item of options.recursive
       ? this.#descendants(path, options)
       : this.#children(path, options)) {
+      if (!types && isTypesKey(item.name)) continue;
       yield item;
       if (--left === 0) return;
     }
@@ -440,7 +458,14 @@ export class Store extends WithMethods {
   /** @type {Interface<any>['count']} */
   async count(path) {
     const options = optionsAt(arguments, 1);
-    checkOptions('count', ownOptions(options), LISTING);
+    checkOptions('count', ownOptions(options), [...LISTING, 'types']);
+    const { types = true } = options;
+    if (!types) {
+      const names = this.list(path, { ...options, values: false, meta: false, limit: undefined });
+      let total = 0;
+      while (!(await names.next()).done) total++;
+      return total;
+    }
     const whole =
       options.recursive && (await this.#acrossGroups(path, { ...options, count: true }));
     return whole ? whole.count : this.#count(path, options);
@@ -453,7 +478,7 @@ export class Store extends WithMethods {
   async #count(path, options) {
     /** @type {(own: any) => Operation<{ count: number, uncounted: number }>} */
     const make = (own) => {
-      const { read, ...operation } = op.list(path, { ...own, count: true });
+      const { read, ...operation } = op.list(path, { ...own, types: undefined, count: true });
       return {
         ...operation,
         read: (body, code, index) => ({

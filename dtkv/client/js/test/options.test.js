@@ -91,6 +91,8 @@ const calls = {
   getJson: ['k'],
   delete: ['k'],
   putJson: ['k', 1],
+  putTyped: ['k', 'v'],
+  markSecret: ['k'],
   putIfAbsent: ['k', 'v'],
   lock: ['k'],
   tryLock: ['k'],

@@ -46,6 +46,7 @@ from .shutdown import on_shutdown
 from .take import Delivery
 from .topic_listing import list_topics, producer_list, timer_list
 from .topics import Message, Published, Topic
+from .typed import mark_secret, put_typed
 from .watch import Change, Watch as WatchCore
 from .worker import BATCH_MAX, Worker as WorkerCore, work_by_priority
 from .writes import Write, Writes as WritesCore
@@ -209,6 +210,8 @@ class Store(shell.View):
     get_text = _calling(conveniences.get_text)
     get_json = _calling(conveniences.get_json)
     put_if_absent = _calling(conveniences.put_if_absent)
+    put_typed = _calling(put_typed)
+    mark_secret = _calling(mark_secret)
     mkdir = _doing(do.mkdir)
     move = _doing(do.move)
     touch = _doing(do.touch)

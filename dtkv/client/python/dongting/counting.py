@@ -3,10 +3,11 @@
 from typing import Optional
 
 from . import operations as do
+from .arguments import to_flag
 from .codes import BUSY, NOT_FOUND, PARENT_NOT_DIR
 from .engine import Engine, Options
 from .errors import error_of
-from .listing import across_groups, mounts_below
+from .listing import Listing, across_groups, mounts_below
 from .names import Path
 from .operations import LIST, Range, Request
 
@@ -33,6 +34,14 @@ async def _count_tree(engine: Engine, options: Options, path: bytes, is_mounted:
     raise error_of(BUSY, "the mount points below the path keep changing")
 
 
+async def _count_listed(listing: Listing) -> int:
+    total = 0
+    while await listing.fill():
+        total += len(listing.nodes)
+        listing.nodes.clear()
+    return total
+
+
 async def count(
     engine: Engine,
     options: Options,
@@ -41,13 +50,28 @@ async def count(
     recursive: bool = False,
     within: Optional[Range] = None,
     at: Optional[int] = None,
+    types: bool = True,
 ) -> int:
     """Return the number of keys and directories in a directory.
 
     recursive: count the whole subtree, also behind mount points.
     within, at: as for `list`.
+    types: if False, leave out the `%types` keys. The names are then listed page by page.
     """
     request = do.count(path, recursive=recursive, within=within, at=at)  # checks the arguments
+    if not to_flag("types", types):
+        return await _count_listed(
+            Listing(
+                engine,
+                options,
+                path,
+                recursive=recursive,
+                values=False,
+                within=within,
+                at=at,
+                types=False,
+            )
+        )
     if recursive:
         total = await engine.do(across_groups(request), options)
         if total is None:

@@ -15,13 +15,16 @@ from .names import unescape
 
 Keys = Dict[str, Optional[bytes]]  # by path; None is a directory
 
-_KINDS = ("number", "boolean", "null", "datetime")
-_WORDS = {("boolean", "true"): True, ("boolean", "false"): False, ("null", "null"): None}
+KINDS = ("number", "boolean", "null", "datetime")
+_BOOLEANS = {
+    **dict.fromkeys(b"true yes on t y 1 enabled".split(), True),
+    **dict.fromkeys(b"false no off f n 0 disabled".split(), False),
+}
 _TYPES = re.compile(r"%types([2-9]|[1-9][0-9]+)?")
 _INDEX = re.compile(r"0|[1-9][0-9]*")
 _NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?|-?inf|nan")
 _DATE = re.compile(r"\d{4}-\d\d-\d\d")
-_TIME = re.compile(rf"({_DATE.pattern}[T ])?(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[-+]\d\d:\d\d)?")
+_TIME = re.compile(rf"({_DATE.pattern}[T ])?(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[-+]\d\d:[0-5]\d)?")
 
 
 class FrozenDict(Dict[str, Any]):
@@ -49,26 +52,34 @@ def _moment(text: str) -> Union[date, time, str]:
     return datetime.fromisoformat(iso) if day else text if zone else time.fromisoformat(iso)
 
 
-def _scalar(data: bytes, kind: Optional[str]) -> Any:
+def is_types_key(path: str) -> bool:
+    return bool(_TYPES.fullmatch(path.rpartition(".")[2]))
+
+
+def scalar(data: bytes, kind: Optional[str]) -> Any:
+    """What a value means under a type, by the rule of protocol_scalar.h. It is str or bytes if it does not fit."""
     try:
         text = data.decode()
     except UnicodeDecodeError:
         return data
     if kind is None:
         return text
+    if kind == "boolean":
+        return _BOOLEANS.get(data.strip(b" \t\f\r\n").lower(), text)
+    plain = text.rstrip("\r\n")
     with suppress(ValueError):
-        if kind == "number" and _NUMBER.fullmatch(text):
-            return int(text) if text.lstrip("-").isdigit() else float(text)
-        if kind == "datetime":
-            return _moment(text)
-    return _WORDS.get((kind, text), text)
+        if kind == "number" and _NUMBER.fullmatch(plain):
+            return int(plain) if plain.lstrip("-").isdigit() else float(plain)
+        if kind == "datetime" and not isinstance(moment := _moment(plain), str):
+            return moment
+    return None if kind == plain == "null" else text
 
 
-def _parse_types(path: str, data: object) -> Dict[str, Any]:
+def parse_types(path: str, data: object) -> Dict[str, Any]:
     with suppress(ValueError, RecursionError):
         types = json.loads(data.decode()) if isinstance(data, bytes) else None
         if isinstance(types, dict) and isinstance(types.get("list", False), bool):
-            lists = [types.get(kind, []) for kind in _KINDS]
+            lists = [types.get(kind, []) for kind in KINDS]
             if all(isinstance(x, list) and all(isinstance(n, str) for n in x) for x in lists):
                 return types
     raise InvalidValue(f'{path!r} must be a JSON object such as {{"list":true,"number":["0"]}}')
@@ -76,7 +87,7 @@ def _parse_types(path: str, data: object) -> Dict[str, Any]:
 
 def _kinds_in(parts: List[Dict[str, Any]]) -> Dict[str, str]:
     """By segment."""
-    return {name: kind for part in parts for kind in _KINDS for name in part.get(kind, ())}
+    return {name: kind for part in parts for kind in KINDS for name in part.get(kind, ())}
 
 
 def _order_in(parts: List[Dict[str, Any]]) -> List[str]:
@@ -119,7 +130,7 @@ class _Directory:
 
     def _read_types(self, prefix: str) -> None:
         segments = sorted(sorted(filter(_TYPES.fullmatch, self.children)), key=len)
-        parts = [_parse_types(prefix + segment, self.children[segment]) for segment in segments]
+        parts = [parse_types(prefix + segment, self.children[segment]) for segment in segments]
         kinds = _kinds_in(parts)
         self.changed.update(name for name, _ in kinds.items() ^ self._kinds.items())
         self._kinds, self._is_list = kinds, any(part.get("list") for part in parts)
@@ -143,7 +154,7 @@ class _Directory:
         if isinstance(child, _Directory):
             members[name] = child.render(f"{prefix}{segment}.")
         else:
-            members[name] = _scalar(child, self._kinds.get(segment))
+            members[name] = scalar(child, self._kinds.get(segment))
         return is_new
 
 
@@ -214,5 +225,5 @@ class Document:
         if data is None:
             return self._top.render(self._prefix)
         paths = sorted(filter(self.is_types, self._keys.keys() - {self._root}))
-        kinds = _kinds_in([_parse_types(path, self._keys[path]) for path in paths])
-        return _scalar(data, kinds.get(self._segment))
+        kinds = _kinds_in([parse_types(path, self._keys[path]) for path in paths])
+        return scalar(data, kinds.get(self._segment))

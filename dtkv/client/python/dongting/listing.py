@@ -10,8 +10,9 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from . import operations as do
-from .arguments import to_number
+from .arguments import to_flag, to_number
 from .codes import CLIENT_REQ_ERROR, DENIED, MOUNT_POINT, NOT_FOUND, PARENT_NOT_DIR
+from .document import is_types_key
 from .errors import DongtingError
 from .kernel import log
 from .names import Path
@@ -90,6 +91,7 @@ class Listing:
     reverse: start with the last child.
     at: list the children as they were at this index. 0 reads the current state, with a warning.
     limit: return at most this many items.
+    types: if False, leave out the `%types` keys.
     """
 
     def __init__(
@@ -105,6 +107,7 @@ class Listing:
         reverse: bool = False,
         at: Optional[int] = None,
         limit: Optional[int] = None,
+        types: bool = True,
     ) -> None:
         self._page = partial(
             do.page,
@@ -121,6 +124,7 @@ class Listing:
         self._engine = engine
         self._options = options
         self._recursive, self._values, self._meta = recursive, values, meta
+        self._types = to_flag("types", types)
         self._is_joined = recursive  # the node includes the mounted subtrees
         self._patience = 0.0 if at else DESCRIBE_S
         self._wanted = None if limit is None else to_number("limit", limit)  # still
@@ -169,6 +173,8 @@ class Listing:
         return self._wanted != 0 and bool(self._left) and self._left[-1] is position
 
     def _take(self, nodes: List[Node]) -> None:
+        if not self._types:
+            nodes = [node for node in nodes if not is_types_key(node.path)]
         if self._wanted:
             self._wanted -= len(nodes)
         self.nodes.extend(nodes)

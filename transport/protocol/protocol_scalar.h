@@ -1,0 +1,19 @@
+// protocol_scalar - what the bytes of a key mean under its type (ADR 0118). Pure.
+//
+// Every reader in C uses this rule. tests/clients/test_values.py holds the other languages to it.
+
+#ifndef PROTOCOL_SCALAR_H
+#define PROTOCOL_SCALAR_H
+
+#include "transport/protocol/protocol_types.h"
+
+typedef struct {
+    const char *data; // Static, or the start of the value. NULL if the value is read as text.
+    size_t bytes;
+} protocol_scalar_t;
+
+// The plain form of a number, boolean, null or date, which protocol_type_accepts takes. Line ends
+// may follow the value. Only a boolean has other spellings, such as `False` and `off`.
+protocol_scalar_t protocol_scalar_read (protocol_type_t type, const void *value, size_t bytes);
+
+#endif // PROTOCOL_SCALAR_H
