@@ -216,6 +216,20 @@ def test_a_preview_writes_nothing_and_masks_secrets(workspace: lib.Workspace) ->
     check("+host ********" in shown, shown)
 
 
+def test_a_preview_sends_no_escape_codes_to_a_terminal(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    site = Site(workspace, node.endpoint)
+    site.write("in", "{{sql.host}}\n")
+    site.run("put", "shop.sql.host", "\x1b[2J")
+    check("+\x1b[2J\n" in site.run(*RENDER, "-n").text, "a pipe gets the exact diff")
+    screen, terminal = os.openpty()
+    command = [workspace.program("dtctl"), "-e", node.endpoint, *RENDER, "-n", "--cache", "none"]
+    subprocess.run(command, stdout=terminal, cwd=site.path, check=True, timeout=lib.WAIT_S)
+    os.close(terminal)
+    with open(screen, "rb") as lines:
+        check_equal(next(line for line in lines if b"[2J" in line), b"+\\x1b[2J\r\n")
+
+
 def test_layers_are_merged_and_cached(workspace: lib.Workspace) -> None:
     node = workspace.node()
     site = Site(workspace, node.endpoint)

@@ -1,30 +1,10 @@
 // dtctl_export_document - the command export --format, which prints a subtree as one document.
 
 #include <string.h>
-#include <unistd.h>
 
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/files/dtctl_load.h"
-#include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/tree/document_stored.h"
-
-// Some formats have no escapes for control characters, and those must not reach a terminal.
-static void s_print (dtctl_t *dtctl, const dt_buffer_t *text)
-{
-    dt_buffer_t shown = {0};
-    const bool is_terminal = isatty (STDOUT_FILENO);
-    for (size_t at = 0; is_terminal && at < text->bytes;) {
-        const uint8_t *line = text->data + at;
-        const uint8_t *newline = memchr (line, '\n', text->bytes - at);
-        const size_t bytes = newline ? (size_t) (newline - line) : text->bytes - at;
-        dtctl_text_controls (&shown, line, bytes);
-        dt_buffer_append (&shown, "\n", 1);
-        at += bytes + 1;
-    }
-    text = is_terminal ? &shown : text;
-    dtctl_output_simple_raw (dtctl->out, text->data, text->bytes);
-    dt_buffer_deinit (&shown);
-}
 
 static int s_write (dtctl_t *dtctl, const document_stored_t *stored, config_format_t format)
 {
@@ -40,7 +20,7 @@ static int s_write (dtctl_t *dtctl, const document_stored_t *stored, config_form
                                 .notes = &notes};
     const int rc = config_export (&options, format, document, &text, &error);
     if (rc == 0) {
-        s_print (dtctl, &text);
+        dtctl_output_simple_lines (dtctl->out, &text);
         dtctl_print_file_notes (&notes);
     } else {
         dtctl_complain ("export %s: %s", dtctl->args.arguments[0], error.text);

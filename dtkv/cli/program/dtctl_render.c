@@ -240,7 +240,7 @@ static bool s_preview_file (s_render_t *self, s_file_t *file, dtctl_preview_t pr
             dtctl_output_bytes (self->ctl->out, "diff_bytes", diff.data, diff.bytes);
         }
         dtctl_output_end (self->ctl->out);
-        dtctl_output_simple_raw (self->ctl->out, diff.data, diff.bytes);
+        dtctl_output_simple_lines (self->ctl->out, &diff);
     }
     dt_buffer_deinit (&before);
     dt_buffer_deinit (&after);

@@ -167,6 +167,22 @@ void dtctl_output_simple_raw (dtctl_output_t *self, const void *data, size_t byt
     }
 }
 
+void dtctl_output_simple_lines (dtctl_output_t *self, const dt_buffer_t *text)
+{
+    dt_buffer_t shown = {0};
+    for (size_t at = 0; self->is_terminal && at < text->bytes;) {
+        const uint8_t *line = text->data + at;
+        const uint8_t *newline = memchr (line, '\n', text->bytes - at);
+        const size_t bytes = newline ? (size_t) (newline - line) : text->bytes - at;
+        dtctl_text_controls (&shown, line, bytes);
+        dt_buffer_append (&shown, "\n", 1);
+        at += bytes + 1;
+    }
+    text = self->is_terminal ? &shown : text;
+    dtctl_output_simple_raw (self, text->data, text->bytes);
+    dt_buffer_deinit (&shown);
+}
+
 // The table
 // ----------------------------------------------------------------------------------------
 

@@ -55,6 +55,9 @@ void dtctl_output_simple_bytes (dtctl_output_t *self, const void *data, size_t b
 // The same, but layout controls (base/dt_escape.h) are escaped even if the output is not a terminal.
 void dtctl_output_simple_shown (dtctl_output_t *self, const void *data, size_t bytes);
 
+// Add lines to the simple form. On a terminal, their control characters are escaped.
+void dtctl_output_simple_lines (dtctl_output_t *self, const dt_buffer_t *text);
+
 // Add bytes to the simple form as they are.
 void dtctl_output_simple_raw (dtctl_output_t *self, const void *data, size_t bytes);
 
