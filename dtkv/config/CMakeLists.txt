@@ -8,5 +8,6 @@ dt_library (dt_config
     LINK dt_protocol dt_base PkgConfig::YAML PkgConfig::PCRE2 PkgConfig::NLOHMANN)
 
 # Separate, so that a node does not link libjq.
-dt_library (dt_template SOURCES config_jq.c config_template.cpp LINK dt_config ${DT_JQ_LIBRARY} m)
+dt_library (dt_template SOURCES config_jq.c config_jq_source.cpp config_jq_value.c config_template.cpp
+            LINK dt_config ${DT_JQ_LIBRARY} m)
 target_include_directories (dt_template SYSTEM PRIVATE ${DT_JQ_INCLUDE})

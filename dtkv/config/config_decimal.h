@@ -21,6 +21,7 @@ bool config_decimal_is_divisor (const config_value_t *number);
 bool config_decimal_is_multiple (const config_value_t *number, const config_value_t *divisor);
 
 // Append a text that is the same for equal numbers, such as 1 and 1.0, and for no others.
+// Its form is SIGNeEXPONENT.DIGITS, for SIGN * 0.DIGITS * 10^EXPONENT.
 void config_decimal_canonical (const config_value_t *number, dt_buffer_t *out);
 
 #endif // CONFIG_DECIMAL_H

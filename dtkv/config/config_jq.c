@@ -1,14 +1,9 @@
 // jq has only doubles and valid UTF-8, and gives null for what is missing. So:
 //
-// - A number that a double would change enters jq as a string: S_MARK and its digits. It becomes a
-//   number again on the way out. Text that jq would change enters as S_BINARY, and cannot get out.
-// - A null gets out only under a name that has a null in the document, or as S_MARK "null".
-// - Text that is compared or computed with a number is read as one, because `dtctl put` stores text.
-// - S_PRELUDE redefines the functions that make text, so that their input takes the same way out.
-//   jq compiles "\(x)", @sh and a + b to calls of `format` and `_plus`, so these are covered too.
-//
-// libjq cannot register functions. The prelude passes a request to `debug`, and gets the answer from
-// `input`.
+// - A number or text that jq would change enters sealed (config_jq_value.h). The number becomes a
+//   number again on the way out. The text cannot get out.
+// - A null gets out only under a name that has a null in the document, or sealed.
+// - The functions that make text send their input the same way out (config_jq_source.h).
 
 #include "dtkv/config/config_jq.h"
 
@@ -18,57 +13,12 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_text.h"
+#include "dtkv/config/config_jq_source.h"
+#include "dtkv/config/config_jq_value.h"
 #include "dtkv/config/config_private.h"
-
-#define S_MARK      "\xef\xb7\x90" // U+FDD0, which Unicode reserves for a program's internal use
-#define S_BINARY    S_MARK "?"
-#define S_EXACT_END 9007199254740992.0
 
 #define S_MISSING                                                                                  \
     "a value is missing or null; give a default with //, or allow null with | nullable"
-#define S_INEXACT "a number has too many digits to compute with; it can only be passed on unchanged"
-
-// `pair` turns the list of both operands into the one that jq's own operator gets.
-#define S_OPERATOR(name, sign, pair)                                                               \
-    "def _jq" name ": .[0] " sign " .[1];"                                                         \
-    "def " name "(a; b): b as $b | a | [., $b] | " pair " | _jq" name ";"
-
-// One line, so that the expression keeps its line numbers.
-// clang-format off
-static const char S_PRELUDE[] =
-    "def _call($f): [$f, .] | debug | input;"
-    "def _exact: if type == \"string\" and startswith(\"" S_MARK "\") then _call(\"exact\") else . end;"
-    "def nullable: (.. | nulls) |= \"" S_MARK "null\";"
-    "def tojson: _call(\"json\");"
-    "def tostring: _call(\"text\");"
-    "def fromjson: _call(\"parse\");"
-    "def _jq_tonumber: tonumber;"
-    "def tonumber: _exact | _jq_tonumber | _call(\"exact\");"
-    "def _jq_join($s): join($s);"
-    "def join($s): _call(\"plain\") | _jq_join($s);"
-    "def _jq_format($f): format($f);"
-    "def format($f): if $f == \"json\" or $f == \"text\" then _call($f) "
-        "else _call(\"plain\") | _jq_format($f) end;"
-    "def _as($to): if type == \"string\" then _call($to) else . end;"
-    "def _alike: map(type) as $types | if any(numbers) then map(_as(\"number\") | _exact) "
-        "elif $types[0] == \"boolean\" or $types[1] == \"boolean\" then map(_as(\"boolean\")) else . end;"
-    "def _terms: if (.[0] == null or .[1] == null) and map(iterables) == [] "
-        "then error(\"" S_MISSING "\") else _alike | map(_exact) end;"
-    "def _ordered: _terms | map(_as(\"number\") | _exact) as $numbers "
-        "| if ($numbers | map(type)) == [\"number\", \"number\"] then $numbers "
-        "elif (.[0] | type) == (.[1] | type) then . "
-        "else error(\"cannot compare a value of type \\(.[0] | type) with one of type \\(.[1] | type)\") end;"
-    "def _ranks(f): map([f | _as(\"number\")]);"
-    "def sort_by(f): _sort_by_impl(_ranks(f)); def sort: sort_by(.);"
-    "def min_by(f): _min_by_impl(_ranks(f)); def min: min_by(.);"
-    "def max_by(f): _max_by_impl(_ranks(f)); def max: max_by(.);"
-    S_OPERATOR ("_plus", "+", "_terms") S_OPERATOR ("_minus", "-", "_alike")
-    S_OPERATOR ("_multiply", "*", "_terms") S_OPERATOR ("_divide", "/", "_alike")
-    S_OPERATOR ("_mod", "%", "_alike") S_OPERATOR ("_equal", "==", "_alike")
-    S_OPERATOR ("_less", "<", "_ordered") S_OPERATOR ("_lesseq", "<=", "_ordered")
-    S_OPERATOR ("_greater", ">", "_ordered") S_OPERATOR ("_greatereq", ">=", "_ordered")
-    "def _notequal(a; b): _equal(a; b) | not;";
-// clang-format on
 
 struct config_jq_root {
     const config_value_t *document;
@@ -82,6 +32,7 @@ struct config_jq {
     jv message;             // The first error of the compiler, or the prelude's latest request.
     config_jq_root_t *root; // During a run.
     bool has_null_input;    // The run's input is a stored null, and not a missing value.
+    bool has_doubt;         // A condition of the run was text such as off.
 };
 
 // On the way out of jq.
@@ -93,19 +44,12 @@ typedef struct {
 
 static jv s_string (config_span_t text)
 {
-    return dt_utf8_is_valid (text.data, text.bytes) &&
-                   !memmem (text.data, text.bytes, S_MARK, strlen (S_MARK))
+    return dt_utf8_is_valid (text.data, text.bytes) && !config_jq_has_seal (text)
                ? jv_string_sized (text.data, (int) text.bytes)
-               : jv_string (S_BINARY);
+               : config_jq_seal (CONFIG_TEXT, text);
 }
 
-static config_span_t s_span (jv string)
-{
-    return (config_span_t){jv_string_value (string),
-                           (size_t) jv_string_length_bytes (jv_copy (string))};
-}
-
-static jv s_number (const config_value_t *value, const char *mark)
+static jv s_number (const config_value_t *value, bool seals)
 {
     const double number = strtod (value->text, NULL);
     size_t digits = 0;
@@ -113,17 +57,20 @@ static jv s_number (const config_value_t *value, const char *mark)
         digits += *at <= '9' && *at >= (digits ? '0' : '1');
     }
     jv shown = jv_dump_string (jv_number (number), 0);
-    const bool is_exact = fabs (number) < S_EXACT_END && (isnormal (number) || digits == 0) &&
+    const bool is_exact = fabs (number) < CONFIG_JQ_EXACT_END &&
+                          (isnormal (number) || digits == 0) &&
                           (digits <= 15 || strcmp (jv_string_value (shown), value->text) == 0);
     jv_free (shown);
-    return is_exact ? jv_number (number) : jv_string_fmt ("%s%s", mark, value->text);
+    return is_exact ? jv_number (number)
+           : seals  ? config_jq_seal (CONFIG_NUMBER, config_text (value))
+                    : jv_string (value->text);
 }
 
-static jv s_enter (config_jq_root_t *root, const config_value_t *value, const char *mark)
+static jv s_enter (config_jq_root_t *root, const config_value_t *value, bool seals)
 {
     root->has_secrets |= (value->marks & PROTOCOL_MARK_SECRET) != 0;
     if (!config_value_is_container (value)) {
-        return value->type == CONFIG_NUMBER    ? s_number (value, mark)
+        return value->type == CONFIG_NUMBER    ? s_number (value, seals)
                : value->type == CONFIG_BOOLEAN ? jv_bool (*value->text == 't')
                : value->type == CONFIG_NULL    ? jv_null ()
                                                : s_string (config_text (value));
@@ -136,7 +83,7 @@ static jv s_enter (config_jq_root_t *root, const config_value_t *value, const ch
         if (child->type == CONFIG_NULL) {
             root->null_names = jv_object_set (root->null_names, jv_copy (name), jv_true ());
         }
-        jv item = s_enter (root, child, mark);
+        jv item = s_enter (root, child, seals);
         result =
             is_map ? jv_object_set (result, jv_copy (name), item) : jv_array_append (result, item);
         jv_free (name);
@@ -152,37 +99,39 @@ static config_value_t *s_refuse (s_exit_t *self, const char *cause)
 
 static config_value_t *s_leave_string (s_exit_t *self, config_span_t text)
 {
-    const size_t bytes = strlen (S_MARK);
-    const char *mark = memmem (text.data, text.bytes, S_MARK, bytes);
-    if (!mark) {
+    if (!config_jq_has_seal (text)) {
         return config_value_new (CONFIG_TEXT, text.data, text.bytes);
     }
-    const config_type_t type = strcmp (mark + bytes, "null") ? CONFIG_NUMBER : CONFIG_NULL;
-    if (mark == text.data && config_type_accepts (type, mark + bytes, text.bytes - bytes)) {
-        return config_value_new (type, mark + bytes, text.bytes - bytes);
+    config_value_t *value = config_jq_unseal (CONFIG_NUMBER, text);
+    if (value || (value = config_jq_unseal (CONFIG_NULL, text))) {
+        return value;
     }
-    return s_refuse (self, mark[bytes] == '?'
-                               ? "a value is not UTF-8 text; print it with a plain tag"
-                               : S_INEXACT);
+    value = config_jq_unseal (CONFIG_TEXT, text);
+    const char *cause =
+        value ? "a value is not UTF-8 text; print it with a plain tag"
+              : "a long number, or a value that is not UTF-8, cannot be cut or joined";
+    config_value_destroy (&value);
+    return s_refuse (self, cause);
 }
 
 static config_value_t *s_leave_scalar (s_exit_t *self, jv value, bool may_be_null)
 {
     const jv_kind kind = jv_get_kind (value);
     if (kind == JV_KIND_STRING) {
-        return s_leave_string (self, s_span (value));
+        return s_leave_string (self, config_jq_span (value));
     }
     if (kind == JV_KIND_NULL && !may_be_null) {
         return s_refuse (self, S_MISSING);
     }
-    if (kind == JV_KIND_NUMBER && !(fabs (jv_number_value (value)) < S_EXACT_END)) {
-        return s_refuse (self, S_INEXACT);
+    if (kind == JV_KIND_NUMBER && !(fabs (jv_number_value (value)) < CONFIG_JQ_EXACT_END)) {
+        return s_refuse (self, CONFIG_JQ_INEXACT);
     }
-    jv text = jv_dump_string (jv_copy (value), 0);
-    config_value_t *result = config_value_new (kind == JV_KIND_NUMBER ? CONFIG_NUMBER
-                                               : kind == JV_KIND_NULL ? CONFIG_NULL
-                                                                      : CONFIG_BOOLEAN,
-                                               s_span (text).data, s_span (text).bytes);
+    jv text = config_jq_dump (value);
+    config_value_t *result =
+        config_value_new (kind == JV_KIND_NUMBER ? CONFIG_NUMBER
+                          : kind == JV_KIND_NULL ? CONFIG_NULL
+                                                 : CONFIG_BOOLEAN,
+                          config_jq_span (text).data, config_jq_span (text).bytes);
     jv_free (text);
     return result;
 }
@@ -192,12 +141,12 @@ static config_value_t *s_leave (s_exit_t *self, jv value, bool may_be_null, int 
 // Consumes the name and the value.
 static void s_leave_child (s_exit_t *self, config_value_t *parent, jv name, jv value, int depth)
 {
-    const config_span_t text = s_span (name);
+    const config_span_t text = config_jq_span (name);
     const size_t path_bytes = self->path.bytes;
     jv listed = jv_object_get (jv_copy (self->jq->root->null_names), jv_copy (name));
     if (!self->cause) {
         dt_buffer_printf (&self->path, parent->type == CONFIG_MAP ? ".%.100s" : "[]%s", text.data);
-        config_value_t *child = memmem (text.data, text.bytes, S_MARK, strlen (S_MARK))
+        config_value_t *child = config_jq_has_seal (text)
                                     ? s_refuse (self, "a name is not UTF-8 text")
                                     : s_leave (self, value, jv_is_valid (listed), depth + 1);
         if (child && parent->type == CONFIG_MAP) {
@@ -283,27 +232,28 @@ static jv s_parse (config_jq_t *self, const config_value_t *text)
     if (config_read (CONFIG_FORMAT_JSON, NULL, text->text, text->bytes, &parsed, &error) != 0) {
         return jv_invalid_with_msg (jv_string_fmt ("fromjson needs JSON text (%s)", error.text));
     }
-    jv result = s_enter (self->root, parsed, S_MARK);
+    jv result = s_enter (self->root, parsed, true);
     config_value_destroy (&parsed);
     return result;
 }
 
-// Text that cannot be read as this type stays as it is. Leading zeros count for nothing, as in jq.
-static jv s_convert (config_jq_t *self, config_type_t type, const config_value_t *value)
+// Answer "type", "number", "boolean" or "truth". Consumes the string, which may be sealed.
+static jv s_answer_string (config_jq_t *self, const char *function, jv string)
 {
-    size_t zeros = 0;
-    while (value->text[zeros] == '0' && config_digit (value->text[zeros + 1]) < 10) {
-        zeros++;
+    const config_span_t text = config_jq_span (string);
+    const bool asks_type = strcmp (function, "type") == 0;
+    config_value_t *value =
+        asks_type ? config_jq_unseal (CONFIG_NUMBER, text)
+                  : config_jq_read (*function == 'n' ? CONFIG_NUMBER : CONFIG_BOOLEAN, text);
+    if (strcmp (function, "truth") == 0 && !config_is_one_of (text, "false")) {
+        self->has_doubt |= value && *value->text == 'f';
+        config_value_destroy (&value);
     }
-    dt_buffer_t text = {0};
-    config_value_t *typed =
-        config_type_convert (type, value->text + zeros, value->bytes - zeros, &text)
-            ? config_value_new (type, text.data, text.bytes)
-            : NULL;
-    const bool fits = typed && (type != CONFIG_NUMBER || config_is_finite (typed));
-    jv result = s_enter (self->root, fits ? typed : value, S_MARK);
-    config_value_destroy (&typed);
-    dt_buffer_deinit (&text);
+    jv result = asks_type ? jv_string (value ? "number" : "string")
+                : value   ? s_enter (self->root, value, true)
+                          : jv_copy (string);
+    config_value_destroy (&value);
+    jv_free (string);
     return result;
 }
 
@@ -312,16 +262,15 @@ static jv s_answer (config_jq_t *self, const char *function, const config_value_
     if (strcmp (function, "parse") == 0) {
         return s_parse (self, value);
     }
-    if (strcmp (function, "number") == 0 || strcmp (function, "boolean") == 0) {
-        return s_convert (self, *function == 'n' ? CONFIG_NUMBER : CONFIG_BOOLEAN, value);
+    if (strcmp (function, "null") == 0) {
+        return config_jq_seal (CONFIG_NULL, (config_span_t){"null", 4});
     }
-    if (strcmp (function, "plain") == 0 || strcmp (function, "exact") == 0) {
-        jv result = s_enter (self->root, value, "");
-        if (*function == 'e' && jv_get_kind (result) != JV_KIND_NUMBER) {
-            jv_free (result);
-            return jv_invalid_with_msg (jv_string (S_INEXACT));
-        }
-        return result;
+    if (strcmp (function, "plain") == 0) {
+        return s_enter (self->root, value, false);
+    }
+    if (strcmp (function, "refuse") == 0) {
+        return jv_invalid_with_msg (
+            jv_string (value->type == CONFIG_NULL ? S_MISSING : CONFIG_JQ_INEXACT));
     }
     if (strcmp (function, "text") == 0 && !config_value_is_container (value)) {
         return s_string (config_text (value));
@@ -345,15 +294,25 @@ static jv s_on_input (jq_state *state, void *user)
 {
     config_jq_t *self = user;
     jv function = jv_get (jv_copy (self->message), jv_number (0));
+    jv argument = jv_get (jv_copy (self->message), jv_number (1));
+    const config_span_t name =
+        jv_get_kind (function) == JV_KIND_STRING ? config_jq_span (function) : CONFIG_EMPTY;
     jv result;
     (void) state;
-    if (jv_get_kind (function) == JV_KIND_STRING) {
-        config_value_t *value =
-            s_take (self, jv_get (jv_copy (self->message), jv_number (1)), &result);
-        result = value ? s_answer (self, jv_string_value (function), value) : result;
-        config_value_destroy (&value);
-    } else {
+    if (name.bytes == 0) {
+        jv_free (argument);
         result = jv_invalid_with_msg (jv_string ("a template has no further input"));
+    } else if (config_is_one_of (name, "find")) {
+        result = config_jq_find (argument);
+    } else if (config_is_one_of (name, "rank identity")) {
+        result = config_jq_rank (argument, *name.data == 'i');
+    } else if (config_is_one_of (name, "type number boolean truth") &&
+               jv_get_kind (argument) == JV_KIND_STRING) {
+        result = s_answer_string (self, name.data, argument);
+    } else {
+        config_value_t *value = s_take (self, argument, &result);
+        result = value ? s_answer (self, name.data, value) : result;
+        config_value_destroy (&value);
     }
     jv_free (function);
     s_on_debug (self, jv_null ());
@@ -395,8 +354,7 @@ config_jq_t *config_jq_new (const char *text, config_error_t *error)
     jq_set_debug_cb (self->state, s_on_debug, self);
     jq_set_input_cb (self->state, s_on_input, self);
     dt_buffer_t program = {0};
-    dt_buffer_printf (&program, "%s . as [$root, $name, $_first] | .[3] | (%s\n)%c", S_PRELUDE,
-                      text, 0);
+    config_jq_source (text, &program);
     if (!jq_compile (self->state, config_span (&program).data)) {
         s_on_error (self, jv_string ("invalid expression"));
         s_explain (jv_string_value (self->message), text, error);
@@ -419,7 +377,7 @@ config_jq_root_t *config_jq_root_new (const config_value_t *document)
     config_jq_root_t *self = dt_zalloc (1, sizeof *self);
     self->document = document;
     self->null_names = jv_object ();
-    self->value = s_enter (self, document, S_MARK);
+    self->value = s_enter (self, document, true);
     return self;
 }
 
@@ -448,12 +406,13 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
                                const config_value_t *item, config_error_t *error)
 {
     self->root = root;
+    self->has_doubt = false;
     self->has_null_input = input && input->type == CONFIG_NULL;
     jv arguments = jv_array_append (jv_array (), jv_copy (root->value));
     arguments = jv_array_append (arguments, item ? s_string (config_name (item)) : jv_null ());
-    arguments = jv_array_append (arguments, first ? s_enter (root, first, S_MARK) : jv_null ());
+    arguments = jv_array_append (arguments, first ? s_enter (root, first, true) : jv_null ());
     arguments = jv_array_append (arguments, input == root->document ? jv_copy (root->value)
-                                            : input                 ? s_enter (root, input, S_MARK)
+                                            : input                 ? s_enter (root, input, true)
                                                                     : jv_null ());
     jq_start (self->state, arguments, 0);
     config_value_t *results = config_value_new (CONFIG_LIST, NULL, 0);
@@ -471,4 +430,9 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
         config_value_destroy (&results);
     }
     return results;
+}
+
+bool config_jq_has_doubt (const config_jq_t *self)
+{
+    return self->has_doubt;
 }

@@ -26,4 +26,7 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
                                const config_value_t *input, const config_value_t *first,
                                const config_value_t *item, config_error_t *error);
 
+// Whether a condition of the latest run took text such as off or no as true.
+bool config_jq_has_doubt (const config_jq_t *self);
+
 #endif // CONFIG_JQ_H

@@ -1,5 +1,7 @@
 // Rendering templates.
 
+#include <stdio.h>
+
 #include "dtkv/config/config_template.h"
 #include "tests/config/documents.h"
 #include "tests/run_suite.h"
@@ -123,6 +125,77 @@ START_TEST (an_expression_gives_an_exact_result_or_an_error)
 }
 END_TEST
 
+#define BINARY "a value is not UTF-8 text; print it with a plain tag"
+#define CUT    "a long number, or a value that is not UTF-8, cannot be cut or joined"
+#define AMBIGUOUS                                                                                  \
+    "texts that are numbers can be added or joined; use tonumber to add, or join to join"
+
+// The results are the items of a JSON list. An error begins with "t:".
+static const struct {
+    const char *expression;
+    const char *results;
+} READINGS[] = {
+    {"(.f, .t) | select(.)", "[\"true\"]"},
+    {"(.f | not), ([.f] | any), ([.t, .f] | all)", "[true,false,false]"},
+    {"if .f then 1 elif .gone // .f then 2 else 3 end", "[3]"},
+    {".f or .f, .t and .f, .a + 1 == 11 and .t, \"\\(.f and .t) or\"",
+     "[false,false,true,\"false or\"]"},
+    {".t and if .t then .f else 1 end, .t and reduce .f as $x (1; $x)", "[false,false]"},
+    {"{if: 1, and: .f, end: (.f or .f)} | .and, .end", "[\"false\",false]"},
+    {"[.f, .t] | del(.[] | select(. and true))", "[[\"false\"]]"},
+    {".f // 1, .f == \"false\", .f == false, (.f | ascii_upcase)",
+     "[\"false\",true,true,\"FALSE\"]"},
+    {"\"off\" | select(.)", "[\"off\"]t:1: a condition is text such as off or no, which counts as "
+                            "true; store false, or test it with == true"},
+    {".a + .b", "t:1: " AMBIGUOUS},
+    {".\"a\" + .\"b\"", "t:1: " AMBIGUOUS},
+    {".a += .b", "t:1: " AMBIGUOUS},
+    {"[.a, .b] | add", "t:1: " AMBIGUOUS},
+    {"\"\\(.a)\\(.b)\", .a + \".\" + .b, (.a | tostring) + .b, .tel + .a",
+     "[\"1020\",\"10.20\",\"1020\",\"+4910\"]"},
+    {".a + 1e+1, .b - .a, .a * .b, .b / .a, ([.a, .b, 1] | add), (.a += 1).a",
+     "[20,10,200,2,31,11]"},
+    {"\"3\" == 3, \"10\" < \"9\", 2 * \"3\", 1.10, 1e3", "[true,false,6,1.1,1000]"},
+    {"(\"0755\", \"-07\", .tel, \" 1\") | tonumber", "[755,-7,49,1]"},
+    {"[\"1.10\", \"10\", \"9\", 9, \"1.1\", \"09\"] | unique",
+     "[[\"1.1\",\"1.10\",\"09\",\"9\",\"10\"]]"},
+    {"[\"10\", \"9\"] | sort_by([.]), [.[0]] > [.[1]]", "[[\"9\",\"10\"],true]"},
+    {"[.a] | . == [10], index(10), contains([10]), . - [10], (.[0] | IN(10))",
+     "[true,0,true,[],true]"},
+    {"[range(0; .b; .a)], [limit(\"0\"; 1)], (\"-5\" | abs)", "[[0,10],[],5]"},
+    {".ids | max, min, (.[0] | type)", "[1000000000000000001,-1000000000000000001,\"number\"]"},
+    {".ids[0] == \"999999999999999999\", .ids[0] == .ids[1]", "[true,false]"},
+    {"[0.9, .third] | max", "[0.9]"},
+    {".ids | index(10) // 0, index(\"1000000000000000000\")", "[0,2]"},
+    {"\"512M\" * 2", "t:1: cannot multiply text such as 512M; remove its unit with rtrimstr"},
+    {".ids | add", "t:1: " INEXACT},
+    {".third | length", "t:1: " INEXACT},
+    {".third[0:4]", "t:1: " CUT},
+    {"4503599627370497 * 3 % 10", "t:1: " INEXACT},
+    {".raw == \"\", (.raw | not)", "[false,false]"},
+    {".raw | length", "t:1: " BINARY},
+    {".raw | test(\"a\")", "t:1: " BINARY},
+    {".raw[1:]", "t:1: " CUT},
+    {"(\"YQ\", \"w6k=\\n\", \"\") | @base64d", "[\"a\",\"é\",\"\"]"},
+    {"\"/w==\" | @base64d", "t:1: @base64d needs the base64 form of UTF-8 text"},
+    {"\"a\\u0000\" | @sh", "t:1: @sh cannot hold a zero byte"},
+    {"[55296] | implode", "t:1: implode needs Unicode code points"},
+    {"\"é,a\" | .[:index(\",\")], ltrimstr(\"é\"), [scan(\"a\")]", "[\"é\",\",a\",[\"a\"]]"},
+};
+
+START_TEST (text_is_read_as_its_use_requires_and_never_damaged)
+{
+    char text[300];
+    snprintf (text, sizeof text, "{{ [(%s) | tojson] | \"[\\(join(\",\"))]\" }}",
+              READINGS[_i].expression);
+    s_check ("t",
+             "{a: '10', b: '20', f: 'false', t: 'true', tel: '+49', third: 0.33333333333333331,"
+             " ids: [999999999999999999, 1000000000000000001, 1000000000000000000,"
+             " -1000000000000000000, -1000000000000000001]}",
+             text, READINGS[_i].results);
+}
+END_TEST
+
 // Tasks from the manuals of consul-template and confd, with the functions that they use there.
 static const struct {
     const char *yaml;
@@ -192,6 +265,8 @@ int main (void)
                          COUNT_OF (EXPRESSIONS));
     tcase_add_loop_test (tests, the_examples_of_other_tools_can_be_ported, 0, COUNT_OF (PORTED));
     tcase_add_loop_test (tests, a_template_beyond_a_limit_is_refused, 0, COUNT_OF (LIMITS));
+    tcase_add_loop_test (tests, text_is_read_as_its_use_requires_and_never_damaged, 0,
+                         COUNT_OF (READINGS));
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -1,0 +1,296 @@
+// jq compiles "\(x)", @sh and a + b to calls of `format` and `_plus`, so definitions in front of an
+// expression can replace them like any builtin. It compiles `if`, `and` and `or` to jumps, so for
+// those, calls are inserted into the expression.
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <string>
+#include <vector>
+
+extern "C" {
+#include "dtkv/config/config_jq_source.h"
+#include "dtkv/config/config_private.h"
+}
+
+namespace {
+
+// config_jq_value.h explains sealed values. _term wraps text that may be meant as the term of a sum.
+const char BASICS[] = R"jq(
+    def _call($f): [$f, .] | debug | input;
+    def _as($f): if type == "string" then _call($f) else . end;
+    def _is_sealed: . >= "\ufdd0" and . < "\ufdf0";
+    def _type: if _is_sealed then _call("type") else type end;
+    def _unsealed: if _is_sealed then _call("refuse") else . end;
+    def _exact: if type == "number" and fabs >= 9007199254740992 then _call("refuse") else . end;
+    def _truth: _as("truth");
+    def _is_amount: _as("number") | _type == "number";
+    def _operands: if .[0] == null or .[1] == null then null | _call("refuse")
+        elif map(type) == ["number", "number"] then .
+        elif (.[0] | _is_amount) and (.[1] | _is_amount) then map(_as("number") | _unsealed)
+        else map(_unsealed) end;
+    def _term: if type == "string" then {"\ufdd0": .} else . end;
+    def _is_term: type == "object" and has("\ufdd0");
+    def _unambiguous: if all(_is_amount and .[:1] != "+") then error(
+        "texts that are numbers can be added or joined; use tonumber to add, or join to join")
+        else . end;
+    def _add($a; $b): [$a, $b] | if $b == "\ufdef" then $a | _term
+        elif ($a | _is_term) or ($b | _is_term) then map(if _is_term then .[] else . end)
+            | if map(type) == ["string", "string"] then map(_unsealed) | _unambiguous else . end
+            | _add(.[0]; .[1])
+        elif map(type) == ["string", "string"] then ($a | _unsealed) + ($b | _unsealed)
+        elif $a >= [] or $b >= [] then $a + $b
+        else _operands | .[0] + .[1] | _exact end;
+    def _find($x): [., $x] | _call("find");
+    def _same($a; $b): [$a] | _find($b) != [];
+)jq";
+
+// Compiling is slow, so a row is used only if the expression contains one of its words. A row sees
+// the definitions above it, which is why `type` and the operators come last.
+const struct {
+    std::array<const char *, 5> words;
+    const char *text;
+} DEFINITIONS[] = {
+    {{"nullable"}, R"jq(def nullable: (.. | nulls) |= (true | _call("null"));)jq"},
+    {{"tonumber", "abs"}, R"jq(
+        def tonumber: _as("number") | _unsealed | if type == "number" then _exact
+            else error("\(type) (\(tojson)) cannot be parsed as a number") end;
+        def abs: tonumber | fabs;)jq"},
+    {{"sort", "min", "max", "group_by", "unique"}, R"jq(
+        def _ranks(f): map([f] | _call("rank"));
+        def sort_by(f): _sort_by_impl(_ranks(f)); def sort: sort_by(.);
+        def min_by(f): _min_by_impl(_ranks(f)); def min: min_by(.);
+        def max_by(f): _max_by_impl(_ranks(f)); def max: max_by(.);
+        def group_by(f): _group_by_impl(map([f] | _call("identity")));
+        def unique_by(f): group_by(f) | map(.[0]); def unique: unique_by(.);)jq"},
+    {{"bsearch"}, R"jq(
+        def _bsearch($x): bsearch($x);
+        def bsearch($x): map(_call("rank")) | _bsearch($x | _call("rank"));)jq"},
+    {{"add"}, R"jq(
+        def _concatenate: add;
+        def add: map(values | _unsealed) | if any(numbers) then reduce .[] as $x (0; _add(.; $x))
+            elif length > 1 then _unambiguous | _concatenate else .[0] end;
+        def add(f): [f] | add;)jq"},
+    {{"index", "indices"}, R"jq(
+        def _indices($x): indices($x);
+        def indices($x): if type == "string" then _unsealed | explode | .[$x | _unsealed | explode]
+            elif type == "array" and $x != [] then . as $all | ($x | arrays // [.]) as $part
+                | _find($part[0]) | map(select(_same($all[.:. + ($part | length)]; $part)))
+            else _indices($x) end;
+        def index($x): indices($x)[0]; def rindex($x): indices($x)[-1];)jq"},
+    {{"contains", "inside"}, R"jq(
+        def _holds($x): . as $all | if _type != ($x | _type) then _same(.; $x)
+            elif type == "array" then all($x[]; . as $part | $all | _find($part) != []
+                or any($all[]; _holds($part)))
+            elif type == "object" then
+                all($x | keys[]; . as $key | $all | has($key) and (.[$key] | _holds($x[$key])))
+            elif _type == "string" then _unsealed | contains($x) else _same(.; $x) end;
+        def _contains($x): if _type == ($x | _type) then _holds($x)
+            else _unsealed | contains($x | _unsealed) end;
+        def contains($x): _contains($x); def inside($all): . as $x | $all | _contains($x);)jq"},
+    {{"IN"}, R"jq(
+        def IN(f; s): [s] as $all | any(f as $x | $all | _find($x); . != []);
+        def IN(s): IN(.; s);)jq"},
+    {{"implode"}, R"jq(
+        def _implode: if all(. >= 0 and . < 55296 or . > 57343 and . < 1114112) then implode
+            else error("implode needs Unicode code points") end;
+        def implode: _implode;)jq"},
+    {{"join"}, R"jq(def _join($s): join($s); def join($s): _call("plain") | _join($s);)jq"},
+    {{"\\(", "@", "format"}, R"jq(
+        def _format($f): format($f) as $result
+            | if $f == "base64d" and ($result | @base64 | rtrimstr("=") | rtrimstr("="))
+                != (tostring | sub("=[=\\s]*$"; ""))
+              then error("@base64d needs the base64 form of UTF-8 text")
+              elif ($f == "sh" or $f == "csv" or $f == "tsv" or $f == "html")
+                and any(.. | strings | explode | .[[0]]; . != [])
+              then error("@" + $f + " cannot hold a zero byte") else $result end;
+        def format($f): if $f == "json" or $f == "text" then _call($f)
+            else _call("plain") | _format($f) end;)jq"},
+    {{"json", "tostring"}, R"jq(
+        def tojson: _call("json"); def fromjson: _call("parse"); def tostring: _call("text");)jq"},
+    {{"any", "all"}, R"jq(
+        def _any(g; f): any(g; f | _truth); def any(g; f): _any(g; f);
+        def _all(g; f): all(g; f | _truth); def all(g; f): _all(g; f);
+        def any(f): any(.[]; f); def any: any(.); def all(f): all(.[]; f); def all: all(.);)jq"},
+    {{"select", "not", "while", "until", "recurse"}, R"jq(
+        def select(f): if f | _truth then . else empty end;
+        def not: if _truth then false else true end;
+        def recurse(f; c): recurse(f | select(c));
+        def _while(c; f): while(c | _truth; f); def while(c; f): _while(c; f);
+        def _until(c; f): until(c | _truth; f); def until(c; f): _until(c; f);)jq"},
+    {{"range", "limit"}, R"jq(
+        def _count: _as("number") | _unsealed;
+        def _range(a; b; c): range(a | _count; b | _count; c | _count);
+        def range(a; b; c): _range(a; b; c);
+        def _limit($n; f): if $n == 0 then empty else limit($n; f) end;
+        def limit(n; f): _limit(n | _count; f);)jq"},
+    {{"type", "numbers", "strings"}, R"jq(
+        def type: _type;
+        def numbers: select(type == "number"); def strings: select(type == "string");)jq"},
+    {{"-", "*", "/", "%"}, R"jq(
+        def _compute(a; b; f): b as $b | a | [., $b] | _operands | f | _exact;
+        def _difference: if map(type) != ["array", "array"] then .[0] - .[1]
+            else .[1] as $gone | .[0] | map(select(. as $x | $gone | _find($x) == [])) end;
+        def _product: if map(strings | select(test("^[0-9]"))) == [] then .[0] * .[1]
+            else error("cannot multiply text such as 512M; remove its unit with rtrimstr") end;
+        def _quotient: .[0] / .[1];
+        def _remainder: map(_exact) | .[0] % .[1];
+        def _minus(a; b): _compute(a; b; _difference); def _mod(a; b): _compute(a; b; _remainder);
+        def _multiply(a; b): _compute(a; b; _product);
+        def _divide(a; b): _compute(a; b; _quotient);)jq"},
+    {{"<", ">"}, R"jq(
+        def _order(a; b): b as $b | a | [., $b] | _operands
+            | if any(type == "boolean") then map(_as("boolean")) else . end | map(type) as [$s, $t]
+            | if $s != $t then error("cannot compare a value of type \($s) with one of type \($t)")
+              elif .[0] >= [] then map(_call("rank")) else . end
+            | if .[0] < .[1] then -1 elif .[0] > .[1] then 1 else 0 end;
+        def _less(a; b): _order(a; b) == -1; def _lesseq(a; b): _order(a; b) != 1;
+        def _greater(a; b): _order(a; b) == 1; def _greatereq(a; b): _order(a; b) != -1;)jq"},
+    {{"==", "!="}, "def _equal(a; b): _same(b; a); def _notequal(a; b): _same(b; a) | not;"},
+    {{"+", "\\("}, "def _plus(a; b): b as $b | _add(a; $b);"},
+};
+
+// These look into a string, so they must refuse a sealed one. Not every libjq has all of them.
+const char *const TEXT_FUNCTIONS[] = {
+    "length",      "utf8bytelength", "explode",      "ascii_downcase", "ascii_upcase",
+    "trim",        "ltrim",          "rtrim",        "trimstr(a)",     "ltrimstr(a)",
+    "rtrimstr(a)", "startswith(a)",  "endswith(a)",  "split(a)",       "split(a;b)",
+    "splits(a)",   "splits(a;b)",    "test(a)",      "test(a;b)",      "match(a)",
+    "match(a;b)",  "capture(a)",     "capture(a;b)", "scan(a)",        "scan(a;b)",
+    "sub(a;b)",    "sub(a;b;c)",     "gsub(a;b)",    "gsub(a;b;c)",
+};
+
+// An open bracket, string or `if`, and the operand that is being read in it. Here, an operand is
+// whatever binds more tightly than `and`.
+struct s_level_t {
+    std::string opener;
+    std::string before;           // the token before the opener
+    size_t start = 0;             // of the operand, in the output
+    const char *filter = nullptr; // through which the operand must go
+    bool is_text = false;         // it has a string literal or `tostring`, so its + joins
+    bool awaits_as = false;       // after `reduce` or `foreach`
+};
+
+bool s_is (const std::string &token, const char *words)
+{
+    return config_is_one_of ({token.data (), token.size ()}, words);
+}
+
+size_t s_token_bytes (const char *at, bool is_in_string)
+{
+    if (is_in_string) {
+        return *at == '\\' && at[1] ? 2 : 1;
+    }
+    if (*at == '#') {
+        return strcspn (at, "\n");
+    }
+    if (isdigit ((unsigned char) at[*at == '.'])) {
+        char *end;
+        (void) strtod (at, &end);
+        return end - at;
+    }
+    size_t bytes = config_is_in (*at, ".$@");
+    while (isalnum ((unsigned char) at[bytes]) || at[bytes] == '_') {
+        bytes++;
+    }
+    if (bytes > 0) {
+        return bytes;
+    }
+    bytes = at[0] == '/' && at[1] == '/' ? 2 : 1;
+    return bytes + (config_is_in (*at, "+-*/%<>=!|") && at[bytes] == '=');
+}
+
+void s_end_operand (s_level_t &level, std::string &out)
+{
+    if (level.filter && !(level.is_text && strcmp (level.filter, "_term") == 0)) {
+        out.insert (level.start, " (");
+        out += std::string ("|") + level.filter + ")";
+    }
+    level.filter = nullptr;
+    level.is_text = false;
+}
+
+// Append a token that neither opens nor closes a level. `next` begins the following token.
+void s_append_token (s_level_t &level, const std::string &token, char next, std::string &out)
+{
+    const bool is_logic = s_is (token, "and or");
+    if (is_logic || s_is (token, ", | ; : // = |= += -= *= /= %= //= then elif else") ||
+        (token == "as" && !level.awaits_as)) {
+        level.filter = is_logic ? "_truth" : level.filter;
+        s_end_operand (level, out);
+        out += token == "then" ? "|_truth then" : token;
+        level.start = out.size ();
+        level.filter = is_logic ? "_truth" : token == "+=" ? "_term" : nullptr;
+        return;
+    }
+    // Adding this character applies _term. The + of "\(a)\(b)" does not get it.
+    out += token == "+" && !level.is_text && next != '"' ? R"(+("\ufdef"|.[0:])+)" : token;
+    level.is_text |= token == "tostring";
+    level.awaits_as = s_is (token, "reduce foreach") || (level.awaits_as && token != "as");
+}
+
+std::string s_insert_calls (const std::string &expression)
+{
+    std::string out, last;
+    std::vector<s_level_t> levels (1);
+    for (const char *at = expression.c_str (); *at;) {
+        s_level_t &level = levels.back ();
+        const bool is_in_string = level.opener == "\"";
+        const std::string token (at, s_token_bytes (at, is_in_string));
+        at += token.size ();
+        if (is_in_string ? !s_is (token, "\" \\(") : config_is_in (token[0], " \t\r\n#")) {
+            out += token;
+            continue;
+        }
+        const char next = at[strspn (at, " \t\r\n")];
+        if (level.opener == "{" && s_is (last, "{ ,") && isalpha ((unsigned char) token[0])) {
+            out += token; // a field may be named like a keyword
+        } else if (is_in_string && token == "\"") {
+            // From 1.7 on, jq computes with two constants while it compiles, by its own rules.
+            const bool is_literal = level.before != ".";
+            const bool is_operand = config_is_in (next, "+-*/%<>=!") ||
+                                    s_is (level.before, "+ - * / % < <= > >= == !=");
+            out += is_literal && is_operand ? "\"[0:]" : "\"";
+            levels.pop_back ();
+            levels.back ().is_text |= is_literal;
+        } else if (isdigit ((unsigned char) token[0]) && config_is_in (next, "+-*/%")) {
+            out += "(" + token + "|_unsealed)"; // not a constant either
+        } else if (s_is (token, "( [ { \" \\( if")) {
+            out += token;
+            levels.push_back ({token, last, out.size ()});
+        } else if (s_is (token, ") ] } end") && levels.size () > 1) {
+            s_end_operand (level, out);
+            out += token;
+            levels.pop_back ();
+            levels.back ().is_text |= token == ")" && last == "tostring";
+        } else {
+            s_append_token (level, token, next, out);
+        }
+        last = token;
+    }
+    return out;
+}
+
+} // namespace
+
+void config_jq_source (const char *expression, dt_buffer_t *out)
+{
+    const auto is_used = [expression] (const char *word) {
+        return word && strstr (expression, word);
+    };
+    const size_t start = out->bytes;
+    config_print (out, BASICS);
+    for (const std::string call : TEXT_FUNCTIONS) {
+        if (is_used (call.substr (0, call.find ('(')).c_str ())) {
+            dt_buffer_printf (out, "def _jq_%s: %s;", call.c_str (), call.c_str ());
+            dt_buffer_printf (out, "def %s: _unsealed | _jq_%s;", call.c_str (), call.c_str ());
+        }
+    }
+    for (const auto &row : DEFINITIONS) {
+        config_print (out,
+                      std::any_of (row.words.begin (), row.words.end (), is_used) ? row.text : "");
+    }
+    std::replace (out->data + start, out->data + out->bytes, '\n', ' ');
+    dt_buffer_printf (out, " . as [$root, $name, $_first] | .[3] | %s%c",
+                      s_insert_calls (std::string ("(") + expression + "\n)").c_str (), 0);
+}
