@@ -292,5 +292,31 @@ def test_a_log_says_if_a_group_has_dropped_its_share_of_a_write(workspace: Works
     _says(_run(node, "log a"), "may lack changes")
 
 
+def test_a_removed_directory_comes_back_by_an_index_of_its_moved_parent(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1-4")
+    _run(node, "put -p a.m.k old")
+    _run(node, "move-subtree a.m --to 2")
+    index = _run(node, "put a.k v").text.split()[-1]
+    for line in "move-subtree a --to 3", "move-subtree a --to 4", "put a.m.k new", "rm -ry a.m":
+        _run(node, line)
+    _run(node, f"revert a.m {index}")
+    check_equal(_run(node, "get a.m.k").text, "old")
+
+
+def test_versions_that_went_with_a_forced_unmount_are_lost_and_not_absent(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1,2")
+    _run(node, "versions a --count 9")
+    index = _run(node, "put -p a.m.k v").text.split()[-1]
+    for line in "move-subtree a.m --to 2", "unmount --force a.m", "put a.m.k v":
+        _run(node, line)
+    _run(node, f"get --at {index} a.m.k", 1)
+    check(_run(node, f"revert a {index}", None).code != 0, "the revert is not complete")
+    check_equal(_run(node, "get a.m.k").text, "v")
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -33,7 +33,7 @@ static void s_print_write (const s_log_t *self, const dt_version_t *version)
     if (!version->is_complete) {
         dt_buffer_printf (&text, "  (%s)",
                           version->before.kind == DT_STATE_UNKNOWN
-                              ? "too large to keep"
+                              ? "too large to keep, or a forced unmount"
                               : "some changes are no longer kept");
     }
     if (version->message.bytes > 0) {

@@ -25,12 +25,13 @@ typedef enum {
     WAY_BACK,        // It ended with the link.
     WAY_ARRIVED,     // It began after the source had switched at the link.
     WAY_INHERITED,   // It began with the removal that the group voted for at the link.
+    WAY_OUTER, // None: it had a directory above the path until the link, and may know an index.
 } s_way_t;
 
 typedef enum {
     CUT_TIME,    // It is found by its time and its anchor.
     CUT_INDEX,   // A group gave out the index while it had the path.
-    CUT_OPEN,    // No group has claimed the index yet.
+    CUT_OPEN,    // No group has claimed the index yet. The anchor, if any, says whom to ask last.
     CUT_OFFERED, // A group with a mount point above the path has dated it, in case none does.
 } s_cut_kind_t;
 
@@ -127,7 +128,7 @@ static int s_read_ticket (s_search_t *self)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         *numbers[i] = msgpack_cursor_uint (&cursor);
     }
-    if (!msgpack_cursor_finished (&cursor) || ticket->way > WAY_INHERITED) {
+    if (!msgpack_cursor_finished (&cursor) || ticket->way > WAY_OUTER) {
         return DTKV_CLIENT_REQ_ERROR;
     }
     const bool is_shared = (ticket->way == WAY_LAST || ticket->way == WAY_CREATED) &&
@@ -298,18 +299,58 @@ static bool s_date (const s_search_t *self, s_cut_t *cut)
 
 // A removed directory has no index of its own for the state before the removal. So the indexes of the
 // groups that had a mount point above it count too.
-static void s_offer (const s_search_t *self, s_cut_t *cut, const dtkv_turn_t *removal)
+static void s_offer (const s_search_t *self, s_cut_t *cut, msgpack_slice_t directory,
+                     uint64_t until)
 {
     const dtkv_switches_t *switches = self->view->switches;
     const dtkv_switch_t *arrival =
-        dtkv_switches_last_arrival (switches, self->path.data, self->path.bytes, removal->index);
-    if (cut->kind == CUT_OPEN && cut->index < removal->index &&
-        cut->index >=
-            dtkv_most (dtkv_history_oldest (self->view->history), arrival ? arrival->index : 0) &&
-        !dtkv_switches_is_foreign (switches, NULL, cut->index)) {
+        dtkv_switches_last_arrival (switches, directory.data, directory.bytes, until);
+    if (cut->kind != CUT_OPEN || cut->index > until) {
+        return;
+    }
+    if (arrival && cut->index < arrival->index) {
+        cut->anchor =
+            cut->anchor.group ? cut->anchor : (dtkv_anchor_t){arrival->peer, arrival->source_index};
+    } else if (cut->index >= dtkv_history_oldest (self->view->history) &&
+               !dtkv_switches_is_foreign (switches, NULL, cut->index)) {
         cut->kind = CUT_OFFERED;
         (void) s_date (self, cut);
     }
+}
+
+// Ask the group that had such a mount point before. Meanwhile, `base` names a group that has had the path.
+static int s_refer_outer (const s_search_t *self, const s_cut_t *cut, uint64_t had_path)
+{
+    if (cut->anchor.group == 0) {
+        return dtkv_refuse_foreign_index (self->view->why, cut->index);
+    }
+    s_ticket_t ticket = s_ticket_to (self, WAY_OUTER, cut->anchor.index);
+    ticket.base = had_path;
+    s_refer (self, self->path, (uint32_t) cut->anchor.group, ticket);
+    return 0;
+}
+
+static int s_date_as_outer (s_search_t *self)
+{
+    s_ticket_t *ticket = &self->ticket;
+    const dtkv_switch_t *moved = dtkv_switches_next (self->view->switches, self->path.data,
+                                                     self->path.bytes, ticket->link - 1);
+    if (!moved || moved->index != ticket->link) {
+        return s_refuse_lost (self);
+    }
+    s_cut_t *const cuts[] = {&ticket->from, &ticket->to}, *open = NULL;
+    for (size_t i = 0; i < 2; i++) {
+        cuts[i]->anchor = cuts[i]->kind == CUT_OPEN ? (dtkv_anchor_t){0} : cuts[i]->anchor;
+        s_offer (self, cuts[i], (msgpack_slice_t){moved->path, moved->path_bytes}, moved->index);
+        open = cuts[i]->kind == CUT_OPEN ? cuts[i] : open;
+    }
+    const uint64_t had_path = ticket->base;
+    if (open) {
+        return s_refer_outer (self, open, had_path);
+    }
+    ticket->base = 0;
+    s_refer (self, self->path, (uint32_t) had_path, s_ticket_to (self, WAY_LAST, 0));
+    return 0;
 }
 
 // Claim an index if it is from this stay. One that is lower is left to the earlier stays.
@@ -329,8 +370,8 @@ static int s_claim (const s_search_t *self, s_cut_t *cut)
             *cut = s_by_time (*cut);
             return 0;
         }
-        return is_foreign ? dtkv_refuse_foreign_index (self->view->why, cut->index)
-                          : s_refuse_lost (self);
+        return is_foreign || cut->anchor.group ? s_refer_outer (self, cut, self->moments.group)
+                                               : s_refuse_lost (self);
     }
     *cut = (s_cut_t){CUT_INDEX, .index = index};
     if (!s_date (self, cut)) {
@@ -385,8 +426,10 @@ static void s_refer_back (s_search_t *self, const dtkv_turn_t *turn)
     s_cut_t *from = &self->ticket.from, *to = &self->ticket.to;
     const dtkv_turn_t *own = dtkv_turn_is_loss (turn) && turn != self->stay.end ? turn : NULL;
     if (!own && !turn->moved) {
-        s_offer (self, from, turn);
-        s_offer (self, to, turn);
+        const uint8_t *top = turn->event->path, *dot = memrchr (top, '.', turn->event->path_bytes);
+        const msgpack_slice_t parent = {top, dot ? (size_t) (dot - top) : 0};
+        s_offer (self, from, parent, turn->index - 1);
+        s_offer (self, to, parent, turn->index - 1);
         // A group that got the path by a mount does not know where it was before.
         const dtkv_turn_t *mount = dtkv_stays_at (&self->stays, turn->index - 1).begin;
         if (s_is_kind (mount, DTKV_TURN_MOUNTED) && from->kind != CUT_OPEN &&
@@ -589,9 +632,12 @@ static int s_find (s_search_t *self)
         return 0;
     }
     code = s_claim (self, &ticket->to);
-    code = code ? code : s_claim (self, &ticket->from);
+    code = code || self->part->referral_count ? code : s_claim (self, &ticket->from);
+    if (code != 0 || self->part->referral_count > 0) {
+        return code;
+    }
     uint64_t start = 0;
-    if (code == 0 && ticket->from.kind < CUT_OPEN && ticket->to.kind < CUT_OPEN) {
+    if (ticket->from.kind < CUT_OPEN && ticket->to.kind < CUT_OPEN) {
         const bool is_whole =
             begin && begin->index > dtkv_history_complete_after (self->view->history);
         code = s_locate (self, &ticket->from, is_whole ? begin->index - 1 : NOW, &start);
@@ -611,7 +657,9 @@ int dtkv_diff_part_find (dtkv_diff_part_t *self, const dtkv_view_t *view,
     *self = (dtkv_diff_part_t){0};
     dtkv_stays_init (&search.stays, &search.moments, view->switches);
     int code = s_read_ticket (&search);
-    code = code ? code : s_find (&search);
+    code = code                             ? code
+           : search.ticket.way == WAY_OUTER ? s_date_as_outer (&search)
+                                            : s_find (&search);
     dtkv_stays_deinit (&search.stays);
     dt_assert ((self->referral_count == 0) == (self->referrals.bytes == 0));
     return code == 0 && self->referrals.bytes > request->bytes_max

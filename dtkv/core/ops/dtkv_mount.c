@@ -205,6 +205,9 @@ int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
     if (!request->subtree.is_any_target && request->subtree.target != mount->group) {
         return dtkv_reply_moved (self->body, mount);
     }
+    if (self->tree->splices_types && mount->group != 0) { // From feature level 12 on.
+        dtkv_versions_note_loss (self->tree->versions, path);
+    }
     s_replace (self, node, path,
                       dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path)));
     return dtkv_reply_nil (self, DTKV_SUCCESS);

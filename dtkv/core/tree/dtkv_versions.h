@@ -290,6 +290,9 @@ dtkv_listener_fn dtkv_versions_listen;
 void dtkv_versions_note_move (dtkv_versions_t *self, const dtkv_path_t *from,
                               const dtkv_path_t *to);
 
+// The versions of a mounted part stay behind in its group, so the entry leaves a gap. Accepts NULL.
+void dtkv_versions_note_loss (dtkv_versions_t *self, const dtkv_path_t *path);
+
 // Forget what the entry has touched.
 void dtkv_versions_discard (dtkv_versions_t *self);
 

@@ -24,6 +24,14 @@ static bool s_admit (dtkv_versions_t *self, const dtkv_scope_t *scope, uint64_t 
     return false;
 }
 
+void dtkv_versions_note_loss (dtkv_versions_t *self, const dtkv_path_t *path)
+{
+    dtkv_scope_t scope;
+    if (dtkv_scope_first (self, path->data, path->bytes, &scope) && dtkv_scope_is_on (&scope)) {
+        dtkv_rows_put (&self->gaps, dtkv_scope_top (&scope), (dtkv_row_value_t){0});
+    }
+}
+
 static void s_touch_one (const dtkv_tree_t *tree, const dtkv_node_t *node, bool is_new)
 {
     dtkv_rows_t *touched = &tree->versions->touched;
