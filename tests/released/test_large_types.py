@@ -5,6 +5,7 @@ import os
 from contextlib import closing
 
 import release
+from contents import digests
 from dongting_client import REMOVE, Client
 from lib import check, check_equal, run
 
@@ -33,6 +34,20 @@ def _remove(node, names):
     with closing(Client(node.endpoint)) as client:
         sent = [client.send(REMOVE, [f"s.flags.{name}"]) for name in names]
         return sum(client.wait(number).code == 0 for number in sent)
+
+
+def test_both_versions_replay_level_11_alike(workspace):
+    node = _upgraded(workspace)
+    _fill(node)
+    node.ctl("secret", "s.flags")
+    node.ctl("put", "--secret", "s.pw", "1")
+    node.ctl("txn", "then rm s.pw", "put s.pw 2")
+    _remove(node, NAMES[:40])
+    with closing(Client(node.endpoint)) as client:
+        client.call(MOVE, [f"s.flags.{NAMES[-1]}", "s.out"])
+    node.kill()
+    found = [digests(workspace, node.data_dir, each) for each in (workspace.build, release.BUILD)]
+    check_equal(*found)
 
 
 def test_removals_at_level_11_stop_at_the_quota_and_at_memory_max(workspace):
