@@ -53,6 +53,23 @@ static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
     return self->sink_rc;
 }
 
+// A node offers a snapshot only after it has read it back. The survey stands in for its mount points.
+static void s_note_unread (const backup_fetch_t *self, backup_group_t *found)
+{
+    for (size_t i = 0; self->catalog && i < self->catalog->mounts_count; i++) {
+        const cluster_mount_t *mount = &self->catalog->mounts[i];
+        if (mount->parent == found->id) {
+            (void) backup_group_add_mount (found, (const uint8_t *) mount->path, mount->path_bytes,
+                                           mount->group);
+        }
+    }
+    dt_log_warn (self->env, BACKUP_LOG_PART,
+                 "group %" PRIu32
+                 " has a newer format: its node has verified the snapshot, and the copy "
+                 "matches its checksums. Use a newer version to verify or restore the backup",
+                 found->id);
+}
+
 // Whether the file is intact, and is the snapshot that was asked for. A caller that asks nothing
 // about the file may copy one of a newer format.
 static int s_judge (s_attempts_t *self, backup_scan_t *scan, backup_group_t *found)
@@ -74,6 +91,8 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan, backup_group_t *fou
                          " at index %" PRIu64 " instead",
                          found->id, found->cluster_id, found->index);
         backup_group_deinit (found);
+    } else if (found->is_unread) {
+        s_note_unread (fetch, found);
     } else {
         (void) backup_scan_note_unfinished (scan, found, fetch->env);
     }
@@ -94,8 +113,8 @@ static int s_copy_messages (s_attempts_t *self)
 static int s_copy (s_attempts_t *self)
 {
     const backup_fetch_t *fetch = self->fetch;
-    backup_scan_t *scan =
-        backup_scan_new (fetch->taken.bytes, &(backup_consumer_t){.checks_state = true});
+    backup_scan_t *scan = backup_scan_new (
+        fetch->taken.bytes, &(backup_consumer_t){.checks_state = true, .passes_newer = true});
     dt_buffer_t piece = {0};
     self->offset = 0;
     self->sink_rc = fetch->sink->begin ? fetch->sink->begin (fetch->sink->context) : 0;

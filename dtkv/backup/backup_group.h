@@ -50,6 +50,7 @@ typedef struct {
     backup_member_t *members; // Owned.
     size_t members_count;
     bool is_tree;           // False if the group runs the state machine of an application.
+    bool is_unread;         // The tree was too new for the program that saved it (ADR 0120).
     backup_stored_t stored; // All zero unless the group is listed in a manifest.
 
     backup_message_file_t *files; // Owned, and ordered by id.

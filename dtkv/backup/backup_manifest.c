@@ -35,6 +35,10 @@ void backup_manifest_drop (backup_manifest_t *self, uint32_t id)
 
 void backup_manifest_put (backup_manifest_t *self, backup_group_t *group)
 {
+    const backup_group_t *before = backup_manifest_group (self, group->id);
+    if (before && group->is_unread) { // backup_moves_check has asked the group for it.
+        group->switch_index = before->switch_index;
+    }
     backup_group_t *listed =
         dt_sorted_put (&self->groups, &self->groups_count, sizeof *group, group->id);
     backup_group_deinit (listed);

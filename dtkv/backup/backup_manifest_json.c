@@ -113,6 +113,9 @@ static void s_write_group (json_t *object, const backup_group_t *group)
     if (group->revival != 0) {
         s_set_number (object, "revival", group->revival);
     }
+    if (group->is_unread) {
+        s_set (object, "unread", json_true ());
+    }
     s_set_time (object, "created", group->created_ms);
     s_set_id (object, "origin", group->origin);
     s_set (object, "tree", json_boolean (group->is_tree));
@@ -333,6 +336,7 @@ static void s_read_group (s_reader_t *self, const json_t *object, backup_group_t
     }
     group->created_ms = s_time (self, object, "created");
     group->origin = s_id (self, object, "origin");
+    group->is_unread = json_is_true (json_object_get (object, "unread"));
     group->is_tree = s_boolean (self, object, "tree");
     group->bytes = s_number (self, object, "bytes", INT64_MAX);
     s_read_stored (self, object, &group->stored);

@@ -101,7 +101,7 @@ static void s_explain (s_check_t *self, const backup_group_t *group, const backu
     }
 }
 
-static int s_check_group (s_check_t *self, const backup_group_t *group, backup_queue_t *due)
+static int s_check_group (s_check_t *self, backup_group_t *group, backup_queue_t *due)
 {
     const int rc = s_await_switch (self, group->id);
     if (rc == DT_ERR_NO_QUORUM) {
@@ -111,12 +111,16 @@ static int s_check_group (s_check_t *self, const backup_group_t *group, backup_q
     }
     if (rc == 0 && (group->is_switching || group->switch_index != self->status.switch_index)) {
         s_explain (self, group, due);
+        if (group->is_unread) { // Its next snapshot has this switch, unless another one follows.
+            group->switch_index = self->status.switch_index;
+            group->is_switching = true;
+        }
         backup_queue_push (due, group->id);
     }
     return rc;
 }
 
-int backup_moves_check (backup_moves_t *self, const backup_manifest_t *saved, backup_queue_t *due)
+int backup_moves_check (backup_moves_t *self, backup_manifest_t *saved, backup_queue_t *due)
 {
     s_check_t check = {.moves = self};
     int rc = 0;

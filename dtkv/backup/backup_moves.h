@@ -27,7 +27,7 @@ typedef struct {
 // Add the groups of `saved` that must be saved again to `due`. Those that cannot be asked are among
 // them. The call waits while a switch is in progress, because a new snapshot would be no better.
 // DT_ERR_CHANGE_BUSY: a switch did not end in time. DT_ERR_DENIED, DT_ERR_INTERRUPTED.
-int backup_moves_check (backup_moves_t *self, const backup_manifest_t *saved, backup_queue_t *due);
+int backup_moves_check (backup_moves_t *self, backup_manifest_t *saved, backup_queue_t *due);
 
 // Replies count indexes with the group's index offset, but snapshots count log positions. Returns a
 // log position at which the group has certainly reached `index`. `status` is the body of a reply to

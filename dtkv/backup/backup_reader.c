@@ -304,6 +304,26 @@ static int s_open_snapshot (backup_reader_t *self)
               : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
 }
 
+// An older dtctl cannot list the members at a newer feature level, nor what is in a newer tree. A file
+// that cannot be scanned stays as it is listed, and fails again when it is read.
+static void s_complete (backup_reader_t *self, backup_group_t *listed)
+{
+    backup_group_t found = {0};
+    if ((listed->is_unread || listed->members_count == 0) &&
+        s_scan (self, listed, &(backup_consumer_t){.passes_newer = true}, &found) == 0 &&
+        !found.is_unread) {
+        const backup_group_t before = *listed;
+        listed->is_unread = false;
+        listed->index_offset = found.index_offset;
+        listed->mounts = found.mounts;
+        listed->members = found.members;
+        listed->members_count = found.members_count;
+        found.mounts = before.mounts;
+        found.members = before.members;
+    }
+    backup_group_deinit (&found);
+}
+
 int backup_reader_open (const backup_reader_options_t *options, backup_reader_t **self_p)
 {
     backup_reader_t *self = dt_zalloc (1, sizeof *self);
@@ -322,6 +342,10 @@ int backup_reader_open (const backup_reader_options_t *options, backup_reader_t 
     if (rc != 0) {
         backup_reader_close (&self);
         return rc;
+    }
+    const bool can_scan = self->has_manifest && !backup_reader_is_locked (self);
+    for (size_t i = 0; can_scan && i < self->manifest.groups_count; i++) {
+        s_complete (self, &self->manifest.groups[i]);
     }
     *self_p = self;
     return 0;

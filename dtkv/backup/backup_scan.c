@@ -192,6 +192,11 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
     if (bytes == DT_ERR_CORRUPT) {
         return s_expect (parser, NULL, 0); // This is the state machine of an application.
     }
+    if (bytes < 0 && self->consumer.passes_newer) {
+        self->group.is_tree = self->group.is_unread = true;
+        snapshot_check_destroy (&self->check);
+        return s_expect (parser, NULL, 0);
+    }
     if (bytes < 0) {
         self->why = "the snapshot's tree has a newer format version";
         return bytes;

@@ -24,6 +24,8 @@ typedef struct {
     void (*on_directory) (void *context, const dt_buffer_t *path, const dtkv_node_record_t *record);
     // Also require that the store's own reader accepts the state, if it is a tree.
     bool checks_state;
+    // Of a tree in a newer format, check only the checksums, and set `is_unread`.
+    bool passes_newer;
 } backup_consumer_t;
 
 typedef struct backup_scan backup_scan_t;

@@ -74,6 +74,11 @@ void backup_trees_add_tree (backup_trees_t *self, uint32_t id, const dtkv_tree_t
 
 bool backup_trees_may_disagree (const backup_manifest_t *manifest)
 {
+    for (size_t i = 0; i < manifest->groups_count; i++) {
+        if (manifest->groups[i].is_unread) {
+            return false; // A reader that knows the format searches for itself.
+        }
+    }
     for (size_t i = 0; manifest->groups_count > 1 && i < manifest->groups_count; i++) {
         const backup_group_t *group = &manifest->groups[i];
         if (group->revival > 0 || group->index + group->index_offset >= BACKUP_DISPUTE_LEAP) {

@@ -242,6 +242,7 @@ static void s_write_file (fake_cluster_t *self, uint32_t group)
         dtkv_snapshot_next (snapshot, 1 << 20, &state, &done);
     }
     dtkv_snapshot_destroy (&snapshot);
+    state.data[9] |= self->is_newer; // The second byte of the version.
     s_write_header (self, group, &header);
     snapshot_trailer_t trailer = {.total_bytes = state.bytes,
                                   .state_digest = dtkv_store_digest (self->stores[group]),

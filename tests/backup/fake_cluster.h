@@ -39,6 +39,7 @@ struct fake_cluster {
     int read_rc[FAKE_NODES + 1];    // The same for the next read of a piece other than the first.
     bool damages[FAKE_NODES + 1];   // The node's files have a wrong byte.
     bool misstates[FAKE_NODES + 1]; // They have a wrong digest, but correct checksums.
+    bool is_newer;                  // The trees have a later format.
     uint32_t last_node;             // The node that took the last snapshot.
     // Called once, after the first snapshot of group `trigger` was taken.
     void (*meanwhile) (fake_cluster_t *self);

@@ -267,6 +267,46 @@ START_TEST (a_subtree_that_moves_during_the_backup_is_saved_once)
     }
 }
 
+START_TEST (a_newer_tree_is_saved_after_its_last_move)
+{
+    s_plan_move (1);
+    cluster.is_newer = cluster.damages[1] = true;
+    cluster.trigger = (uint32_t) _i;
+    cluster.meanwhile = s_advance;
+    later_stage = FAKE_MOVE_DONE;
+    ck_assert_msg (fixture_save () == 0, "%.900s", logged);
+    assert_logged ("has a newer format");
+    ck_assert_uint_ne (cluster.last_node, 1);
+    ck_assert_uint_eq (saved.groups_count, 3);
+    for (uint32_t id = 1; id <= 3; id++) {
+        ck_assert_uint_eq (backup_manifest_group (&saved, id)->digest,
+                           dtkv_store_digest (cluster.stores[id]));
+    }
+    ck_assert_int_eq (fixture_save (), 0);
+    ck_assert_int_eq (fixture_verify ("b", NULL), DT_ERR_NEWER_FORMAT);
+}
+
+START_TEST (a_reader_completes_what_an_older_program_could_not_list)
+{
+    s_plan_move (1);
+    ck_assert_int_eq (fixture_save (), 0);
+    saved.groups[0].is_unread = saved.groups[1].is_unread = true;
+    dtkv_mounts_deinit (&saved.groups[0].mounts);
+    saved.groups[1].index_offset++;
+    saved.groups[2].members_count = 0;
+    dt_buffer_t text = {0};
+    backup_manifest_write (&saved, NULL, &text);
+    FILE *file = fopen ("b/manifest.json", "w");
+    ck_assert (file && fwrite (text.data, text.bytes, 1, file) == 1 && fclose (file) == 0);
+    dt_buffer_deinit (&text);
+    ck_assert_int_eq (fixture_verify ("b", NULL), 0);
+    backup_reader_t *reader;
+    ck_assert_int_eq (
+        backup_reader_open (&(backup_reader_options_t){.directory = "b", .env = &env}, &reader), 0);
+    ck_assert_uint_eq (backup_reader_manifest (reader)->groups[2].members_count, FAKE_NODES);
+    backup_reader_close (&reader);
+}
+
 START_TEST (a_part_is_saved_while_its_directory_joins_it)
 {
     const dtkv_mount_t in_part = {(uint8_t *) "s.dir.part.mount", 16, 3};
@@ -421,6 +461,8 @@ int main (void)
     tcase_add_test (tests, a_snapshot_that_no_node_can_load_is_not_saved);
     tcase_add_test (tests, a_denial_is_not_tried_at_other_members);
     tcase_add_test (tests, each_group_without_a_quorum_is_named_and_the_old_backup_stays);
+    tcase_add_loop_test (tests, a_newer_tree_is_saved_after_its_last_move, 1, 4);
+    tcase_add_test (tests, a_reader_completes_what_an_older_program_could_not_list);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

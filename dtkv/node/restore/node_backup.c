@@ -202,7 +202,7 @@ int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
         backup_manifest_group (backup_reader_manifest (reader), group->group_id);
     s_feeding_t feeding = {self, config, env, 0};
     dt_assert (listed);
-    const backup_consumer_t consumer = {&feeding, s_on_header, s_on_state, NULL, false};
+    const backup_consumer_t consumer = {&feeding, s_on_header, .on_state = s_on_state};
     int rc = backup_reader_read (reader, listed, &consumer);
     rc = rc ? rc : s_end_feeding (self, feeding.refused, listed->digest, env);
     if (rc != 0 && rc != DT_ERR_INVALID) {
