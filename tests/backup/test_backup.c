@@ -277,8 +277,8 @@ START_TEST (a_newer_tree_is_saved_after_its_last_move)
     ck_assert_msg (fixture_save () == 0, "%.900s", logged);
     assert_logged ("has a newer format");
     ck_assert_uint_ne (cluster.last_node, 1);
-    ck_assert_uint_eq (saved.groups_count, 3);
-    for (uint32_t id = 1; id <= 3; id++) {
+    ck_assert_uint_eq (saved.groups_count, 4);
+    for (uint32_t id = 1; id <= 4; id++) {
         ck_assert_uint_eq (backup_manifest_group (&saved, id)->digest,
                            dtkv_store_digest (cluster.stores[id]));
     }
