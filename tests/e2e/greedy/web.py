@@ -92,7 +92,8 @@ FILES = {
     "yaml": ("", "{}: {}", "\n", "\n"),
     "toml": ("", '{}="{}"', "\n", "\n"),
     **dict.fromkeys(
-        ("env", "properties", "ini", "php", "mysql", "systemd"), ("", "{}={}", "\n", "\n")
+        ("env", "properties", "ini", "plain-ini", "php", "mysql", "systemd"),
+        ("", "{}={}", "\n", "\n"),
     ),
     "consul": ("[", '{{"key":"{}","value":"{}"}}', ",", "]"),
     "etcd": ('{"kvs":[', '{{"key":"{}","value":"{}"}}', ",", "]}"),
