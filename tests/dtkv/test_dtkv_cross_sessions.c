@@ -240,13 +240,13 @@ START_TEST (an_id_is_never_taken_for_a_session_of_the_other_group)
     while (s_open (s_two) < mine) {
     }
     ck_assert_uint_eq (s_two->outcome.index, mine);
-    ck_assert_int_eq (s_attach ("b.attached", mine), 0);
-    ck_assert_int_eq (s_do (mine, PROTOCOL_PUT_TEMP, "['b.owned' 'v' 0 128]"), 0);
-    ck_assert_int_eq (s_close (mine), 0);
+    ck_assert_int_eq (s_attach ("b.attached", mine), DTKV_SPANS_GROUPS);
+    ck_assert_int_eq (s_do (mine, PROTOCOL_PUT_TEMP, "['b.owned' 'v' 0 128]"), DTKV_SPANS_GROUPS);
     ck_assert_int_eq (kv_get (s_two, "b.attached", 0), DTKV_NOT_FOUND);
     ck_assert_int_eq (kv_get (s_two, "b.owned", 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (s_close (mine), 0);
     ck_assert_int_eq (s_attach ("b.attached", mine), DTKV_NOT_FOUND);
-    ck_assert_int_eq (s_do (mine, PROTOCOL_PUT, "['b.k' 'v']"), DTKV_SESSION_UNKNOWN);
+    ck_assert_int_eq (s_do (mine, PROTOCOL_PUT, "['b.k' 'v']"), DTKV_SPANS_GROUPS);
     ck_assert_int_eq (kv_session (s_two, PROTOCOL_SESSION_KEEPALIVE, mine), 0);
 }
 END_TEST

@@ -473,7 +473,7 @@ START_TEST (no_group_answers_alone_for_more_than_it_has)
     EXPECT (s_other, VERSIONS_SET, CLIENT_REQ_ERROR, "['a.s' 0 0 2]");
     EXPECT (s_other, VERSIONS_LOG, SUCCESS, "['a.s']");
     EXPECT (s_top, VERSIONS_LOG, SUCCESS, "['a' 0 nil 1]");
-    ck_assert_ptr_nonnull (strstr (kv_reply (s_top), "[\"a.s\"]]"));
+    ck_assert_ptr_nonnull (strstr (kv_reply (s_top), "[\"a.s\"] 0 "));
 }
 END_TEST
 

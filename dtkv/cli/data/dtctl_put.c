@@ -281,7 +281,8 @@ static int dtctl_put (dtctl_t *self)
         int code = s_put (self, path, value, &life, &options, &result);
         dtctl_trace_end (self, connect_us, result);
         if (code == DT_NOT_FOUND && life.attach && result->message.bytes == 0) {
-            dtctl_complain ("put: session %" PRIu64 " has ended or never existed", life.attach);
+            dtctl_complain ("put: session %" PRIu64 " has ended or never existed. If you opened it "
+                            "with --group, give that here too", life.attach);
             dt_result_free (&result);
             dt_buffer_deinit (&buffer);
             dt_buffer_deinit (&typed);
