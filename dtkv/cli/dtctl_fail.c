@@ -102,6 +102,9 @@ static const char *s_advice (int code, int reason, const dt_result_t *result)
     if (reason && protocol_code (reason)->advice) {
         return protocol_code (reason)->advice;
     }
+    if (code == DT_SESSION_UNKNOWN) {
+        return "if you opened the session with --group, give that here too";
+    }
     if (code == DT_NOT_TOPIC && dtctl_partitioned_was_denied ()) {
         return "if it is a partitioned topic, you must be allowed to read its key `partitions`";
     }

@@ -221,7 +221,8 @@ class s_json_t {
         }
         if (message.find ("- invalid literal") != std::string_view::npos) {
             // The word may be a password, so it is not shown.
-            return CONFIG_SYNTAX (reader, "a word is not valid in JSON; names and texts need double quotes");
+            return CONFIG_SYNTAX (
+                reader, "a word is not valid in JSON; names and texts need double quotes");
         }
         // Leave out the position and the quotation, which describe the shortened input.
         message = message.substr (0, message.find ("; last read"));

@@ -14,7 +14,7 @@ sys.path[:0] = [str(ROOT / "tests/e2e"), str(ROOT / "dtkv/client/python")]
 
 import dongting  # noqa: E402
 import lib  # noqa: E402
-from lib import check, check_equal  # noqa: E402
+from lib import check_equal  # noqa: E402
 from mirror_readers import LANGUAGES, Reader  # noqa: E402
 from test_dtctl_publishing import run  # noqa: E402
 from test_http_documents import Documents  # noqa: E402
