@@ -19,21 +19,21 @@ REASONS = ("wrong", "refused")
 
 # The parts of the product that tests take from the source.
 SHIPPED = (
-    "client/python/dongting",
-    "client/js/src",
-    "client/js/index.d.ts",
-    "client/js/package.json",
-    "client/js/package-lock.json",
-    "console/page",
+    "dtkv/client/python/dongting",
+    "dtkv/client/js/src",
+    "dtkv/client/js/index.d.ts",
+    "dtkv/client/js/package.json",
+    "dtkv/client/js/package-lock.json",
+    "package.json",
 )
 SAMPLE = "^(e2e_(http_keys|types|dtctl_typed|tree_reads)|python_store|demo_kv_transaction)$"
 
 # These test the release's own files: they build its source, check its manual, or compare it with earlier releases.
 OWN_FILES = ("-LE", "^packages$", "-E", "^(reference|released)_")
 
-# How lib.py, the client cases and unittest name a failed test, and how they end.
-FAILED = re.compile(r"^(\w+) FAILED \(|^(?:FAIL|ERROR): (\w+) ", re.M)
-FINISHED = re.compile(r"^\d+ passed, \d+ failed|^Ran \d+ tests", re.M)
+# How lib.py, the client cases and Node.js name a failed test, and how they end.
+FAILED = re.compile(r"^(\w+) FAILED \(|^not ok \d+ - (.+)", re.M)
+FINISHED = re.compile(r"^\d+ passed, \d+ failed|^# fail \d+", re.M)
 
 
 def read_exceptions():
@@ -49,8 +49,8 @@ def prepare(workspace):
     os.chmod(workspace.path, 0o755)  # Some tests run programs as another user.
     run(["cp", "-r", release.SOURCE, source])
     for part in SHIPPED:
-        run(["rm", "-r", source / "dtkv" / part])
-        run(["cp", "-r", f"{ROOT}/dtkv/{part}", source / "dtkv" / part])
+        run(["rm", "-r", source / part])
+        run(["cp", "-r", f"{ROOT}/{part}", source / part])
     shutil.rmtree(source / "build", ignore_errors=True)
     (source / "build").symlink_to(f"{ROOT}/build")  # It has the tools that tests need.
     run(["cmake", "--preset", "test", "-B", listed], cwd=source, wait_s=300)
@@ -64,7 +64,7 @@ def failures(case):
     skip, output = case.find("skipped"), case.findtext("system-out") or ""
     if case.find("failure") is None and (skip is None or skip.get("message").startswith("SKIP_")):
         return []
-    names = ["".join(found) for found in FAILED.findall(output)]
+    names = [re.sub(r"\W+", "_", "".join(found)) for found in FAILED.findall(output)]
     return names if names and FINISHED.search(output) else ["-"]
 
 
