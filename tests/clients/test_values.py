@@ -38,6 +38,9 @@ TABLE = [
     *[("null", x, None) for x in ("none", "nil", "~", "NULL")],
     *[("datetime", x, "2031-02-03") for x in ("2031-02-03", "2031-02-03\n")],
     *[("datetime", x, None) for x in (" 2031-02-03", "2031-02-30", "2031-02-03T10:00:00+01:75")],
+    *[("datetime", x, x) for x in ("2016-12-31T23:59:60Z", "0000-01-01", "0000-02-29")],
+    ("datetime", "23:59:60\n", "23:59:60"),
+    *[("datetime", x, None) for x in ("23:59:61", "23:60:00", "0000-02-30")],
     *[("text", x, x) for x in ("Off", "20")],
 ]
 CASES = {f"k{number:02}": case for number, case in enumerate(TABLE)}

@@ -52,12 +52,28 @@ def _moment(text: str) -> Union[date, time, str]:
     return datetime.fromisoformat(iso) if day else text if zone else time.fromisoformat(iso)
 
 
+def _is_moment(text: str) -> bool:
+    """The store also allows the year 0 and leap seconds, which Python's classes cannot hold."""
+    ordinary = re.sub(r"(:\d\d):60", r"\1:59", re.sub("^0000", "2000", text))
+    with suppress(ValueError):
+        return not isinstance(_moment(ordinary), str)
+    return False
+
+
+def fits(data: bytes, kind: str) -> bool:
+    value = scalar(data, kind)
+    if isinstance(value, str):
+        return kind == "datetime" and _is_moment(value)
+    return not isinstance(value, bytes)
+
+
 def is_types_key(path: str) -> bool:
     return bool(_TYPES.fullmatch(path.rpartition(".")[2]))
 
 
 def scalar(data: bytes, kind: Optional[str]) -> Any:
-    """What a value means under a type, by the rule of protocol_scalar.h. It is str or bytes if it does not fit."""
+    """What a value means under a type, by the rule of protocol_scalar.h. It is str or bytes if it does not fit,
+    and str for a moment that Python cannot hold."""
     try:
         text = data.decode()
     except UnicodeDecodeError:
@@ -72,6 +88,8 @@ def scalar(data: bytes, kind: Optional[str]) -> Any:
             return int(plain) if plain.lstrip("-").isdigit() else float(plain)
         if kind == "datetime" and not isinstance(moment := _moment(plain), str):
             return moment
+    if kind == "datetime" and _is_moment(plain):
+        return plain
     return None if kind == plain == "null" else text
 
 

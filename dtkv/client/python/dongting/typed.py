@@ -7,7 +7,7 @@ from typing import Any, Dict, List, Literal, NamedTuple, Optional, Sequence, Tup
 from . import operations as do
 from .arguments import Duration, to_flag
 from .codes import BUSY
-from .document import KINDS, is_types_key, parse_types, scalar
+from .document import KINDS, fits, is_types_key, parse_types
 from .engine import Engine, Options
 from .errors import InvalidValue, NotFound, error_of
 from .names import Path, Text, unescape
@@ -145,7 +145,7 @@ async def put_typed(
     if type not in (None, "text", *KINDS):
         raise ValueError(f"type must be one of text, {', '.join(KINDS)}, not {type!r}")
     joins = [kind for kind in KINDS if kind == type]
-    if joins and isinstance(scalar(do.to_value(value), type), (str, bytes)):
+    if joins and not fits(do.to_value(value), joins[0]):
         raise ValueError(f"the value for {key!r} does not fit the type {type}")
     if to_flag("secret", secret):
         joins.append("secret")
