@@ -20,16 +20,25 @@
 #define S_MISSING                                                                                  \
     "a value is missing or null; give a default with //, or allow null with | nullable"
 
+#define S_NOT_JSON "fromjson needs JSON text"
+
+enum { S_KEYS_BYTES = 300 }; // A warning counts further keys instead of naming them.
+
+extern char **environ;
+
 struct config_jq_root {
     const config_value_t *document;
     jv value;
     jv null_names; // An object with the names that have a null. Items of lists have the empty name.
+    jv false_texts; // [STRING, PATH] for each stored text false, by the address of the string.
+    jv false_keys;  // An object with the paths of those that have been a condition.
     bool has_secrets;
 };
 
 struct config_jq {
     jq_state *state;
     jv message;             // The first error of the compiler, or the prelude's latest request.
+    jv refusal;             // The first error of the run that `try` must not hide, or null.
     config_jq_root_t *root; // During a run.
     bool has_null_input;    // The run's input is a stored null, and not a missing value.
     bool has_doubt;         // A condition of the run was text such as off.
@@ -66,6 +75,54 @@ static jv s_number (const config_value_t *value, bool seals)
                     : jv_string (value->text);
 }
 
+// jq passes a string on without copying it, so its address tells where it came from.
+static jv s_address (jv string)
+{
+    return jv_string_fmt ("%p", (const void *) jv_string_value (string));
+}
+
+static jv s_enter_text (config_jq_root_t *root, const config_value_t *value)
+{
+    jv string = s_string (config_text (value));
+    if (!config_is_one_of (config_text (value), "false")) {
+        return string;
+    }
+    const config_value_t *top = value;
+    while (top && top != root->document) {
+        top = top->parent;
+    }
+    if (top) { // Other names may be made of secret values.
+        dt_buffer_t path = {0};
+        config_value_path (value, &path);
+        jv name = jv_string_sized (config_span (&path).data, (int) path.bytes);
+        root->false_texts = jv_object_set (root->false_texts, s_address (string),
+                                           JV_ARRAY (jv_copy (string), name));
+        dt_buffer_deinit (&path);
+    }
+    return string;
+}
+
+static void s_note_false (config_jq_root_t *root, jv string)
+{
+    jv entry = jv_object_get (jv_copy (root->false_texts), s_address (string));
+    jv path = jv_is_valid (entry) ? jv_array_get (entry, 1) : jv_string ("a computed value");
+    root->false_keys = jv_object_set (root->false_keys, path, jv_true ());
+}
+
+static jv s_environment (void)
+{
+    jv result = jv_object ();
+    for (char **entry = environ; *entry; entry++) {
+        const char *sign = strchr (*entry, '=');
+        if (sign) {
+            result =
+                jv_object_set (result, s_string ((config_span_t){*entry, (size_t) (sign - *entry)}),
+                               s_string ((config_span_t){sign + 1, strlen (sign + 1)}));
+        }
+    }
+    return result;
+}
+
 static jv s_enter (config_jq_root_t *root, const config_value_t *value, bool seals)
 {
     root->has_secrets |= (value->marks & PROTOCOL_MARK_SECRET) != 0;
@@ -73,7 +130,7 @@ static jv s_enter (config_jq_root_t *root, const config_value_t *value, bool sea
         return value->type == CONFIG_NUMBER    ? s_number (value, seals)
                : value->type == CONFIG_BOOLEAN ? jv_bool (*value->text == 't')
                : value->type == CONFIG_NULL    ? jv_null ()
-                                               : s_string (config_text (value));
+                                               : s_enter_text (root, value);
     }
     const bool is_map = value->type == CONFIG_MAP;
     jv result = is_map ? jv_object () : jv_array ();
@@ -230,7 +287,7 @@ static jv s_parse (config_jq_t *self, const config_value_t *text)
     config_value_t *parsed;
     config_error_t error;
     if (config_read (CONFIG_FORMAT_JSON, NULL, text->text, text->bytes, &parsed, &error) != 0) {
-        return jv_invalid_with_msg (jv_string_fmt ("fromjson needs JSON text (%s)", error.text));
+        return jv_invalid_with_msg (jv_string_fmt (S_NOT_JSON " (%s)", error.text));
     }
     jv result = s_enter (self->root, parsed, true);
     config_value_destroy (&parsed);
@@ -248,6 +305,8 @@ static jv s_answer_string (config_jq_t *self, const char *function, jv string)
     if (strcmp (function, "truth") == 0 && !config_is_one_of (text, "false")) {
         self->has_doubt |= value && *value->text == 'f';
         config_value_destroy (&value);
+    } else if (strcmp (function, "truth") == 0) {
+        s_note_false (self->root, string);
     }
     jv result = asks_type ? jv_string (value ? "number" : "string")
                 : value   ? s_enter (self->root, value, true)
@@ -261,6 +320,12 @@ static jv s_answer (config_jq_t *self, const char *function, const config_value_
 {
     if (strcmp (function, "parse") == 0) {
         return s_parse (self, value);
+    }
+    if (strcmp (function, "env") == 0) {
+        return s_environment ();
+    }
+    if (strcmp (function, "fail") == 0) {
+        return jv_invalid_with_msg (jv_string (value->text));
     }
     if (strcmp (function, "null") == 0) {
         return config_jq_seal (CONFIG_NULL, (config_span_t){"null", 4});
@@ -290,6 +355,18 @@ static void s_on_debug (void *user, jv request)
     self->message = request;
 }
 
+// Borrows the failure. Templates use `try` to test for a missing value or for JSON.
+static void s_keep_refusal (config_jq_t *self, jv failure)
+{
+    jv message = jv_invalid_get_msg (jv_copy (failure));
+    if (jv_is_valid (self->refusal) && jv_get_kind (message) == JV_KIND_STRING &&
+        !strstr (jv_string_value (message), S_MISSING) &&
+        !strstr (jv_string_value (message), S_NOT_JSON)) {
+        self->refusal = jv_copy (failure);
+    }
+    jv_free (message);
+}
+
 static jv s_on_input (jq_state *state, void *user)
 {
     config_jq_t *self = user;
@@ -313,6 +390,9 @@ static jv s_on_input (jq_state *state, void *user)
         config_value_t *value = s_take (self, argument, &result);
         result = value ? s_answer (self, name.data, value) : result;
         config_value_destroy (&value);
+    }
+    if (name.bytes > 0 && !jv_is_valid (result)) {
+        s_keep_refusal (self, result);
     }
     jv_free (function);
     s_on_debug (self, jv_null ());
@@ -377,6 +457,8 @@ config_jq_root_t *config_jq_root_new (const config_value_t *document)
     config_jq_root_t *self = dt_zalloc (1, sizeof *self);
     self->document = document;
     self->null_names = jv_object ();
+    self->false_texts = jv_object ();
+    self->false_keys = jv_object ();
     self->value = s_enter (self, document, true);
     return self;
 }
@@ -385,6 +467,8 @@ void config_jq_root_destroy (config_jq_root_t *self)
 {
     jv_free (self->value);
     jv_free (self->null_names);
+    jv_free (self->false_texts);
+    jv_free (self->false_keys);
     free (self);
 }
 
@@ -393,7 +477,10 @@ static void s_report (const config_jq_t *self, jv failure, config_error_t *error
 {
     jv message = jv_invalid_get_msg (failure);
     message = jv_get_kind (message) == JV_KIND_STRING ? message : jv_dump_string (message, 0);
-    const char *text = jv_string_value (message);
+    const char *text =
+        config_jq_has_seal (config_jq_span (message))
+            ? "a long number, or a value that is not UTF-8, cannot be used in this way"
+            : jv_string_value (message);
     const size_t bytes = strcspn (text, self->root->has_secrets ? "(\"'" : "");
     snprintf (error->text, sizeof error->text, "%.*s%s", (int) bytes, text,
               text[bytes] ? "... (the rest could show a secret value)" : "");
@@ -407,6 +494,7 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
 {
     self->root = root;
     self->has_doubt = false;
+    self->refusal = jv_null ();
     self->has_null_input = input && input->type == CONFIG_NULL;
     jv arguments = jv_array_append (jv_array (), jv_copy (root->value));
     arguments = jv_array_append (arguments, item ? s_string (config_name (item)) : jv_null ());
@@ -425,6 +513,10 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
         jv_free (next);
         next = jv_invalid_with_msg (jv_string ("the expression has halted"));
     }
+    if (!jv_is_valid (self->refusal)) {
+        jv_free (next);
+        next = self->refusal;
+    }
     if (jv_invalid_has_msg (jv_copy (next))) {
         s_report (self, next, error);
         config_value_destroy (&results);
@@ -435,4 +527,20 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
 bool config_jq_has_doubt (const config_jq_t *self)
 {
     return self->has_doubt;
+}
+
+void config_jq_root_false_keys (const config_jq_root_t *self, dt_buffer_t *out)
+{
+    jv keys = jv_keys (jv_copy (self->false_keys));
+    const int count = jv_array_length (jv_copy (keys));
+    int shown = 0;
+    for (; shown < count && out->bytes < S_KEYS_BYTES; shown++) {
+        jv key = jv_array_get (jv_copy (keys), shown);
+        dt_buffer_printf (out, "%s%s", shown ? ", " : "", jv_string_value (key));
+        jv_free (key);
+    }
+    if (shown < count) {
+        dt_buffer_printf (out, " and %d more", count - shown);
+    }
+    jv_free (keys);
 }

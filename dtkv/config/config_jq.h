@@ -29,4 +29,7 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
 // Whether a condition of the latest run took text such as off or no as true.
 bool config_jq_has_doubt (const config_jq_t *self);
 
+// List the keys whose text false has been a condition in any run, each once.
+void config_jq_root_false_keys (const config_jq_root_t *self, dt_buffer_t *out);
+
 #endif // CONFIG_JQ_H

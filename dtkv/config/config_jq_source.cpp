@@ -15,9 +15,11 @@ extern "C" {
 
 namespace {
 
-// config_jq_value.h explains sealed values. _term wraps text that may be meant as the term of a sum.
+// config_jq_value.h explains sealed values. _term wraps an operand together with the sides of its
+// operator that the expression has made itself (s_side_t). Text on such a side is never added.
 const char BASICS[] = R"jq(
     def _call($f): [$f, .] | debug | input;
+    def _fail($cause): $cause | _call("fail");
     def _as($f): if type == "string" then _call($f) else . end;
     def _is_sealed: . >= "\ufdd0" and . < "\ufdf0";
     def _type: if _is_sealed then _call("type") else type end;
@@ -29,15 +31,22 @@ const char BASICS[] = R"jq(
         elif map(type) == ["number", "number"] then .
         elif (.[0] | _is_amount) and (.[1] | _is_amount) then map(_as("number") | _unsealed)
         else map(_unsealed) end;
-    def _term: if type == "string" then {"\ufdd0": .} else . end;
+    def _number: _as("number") | _unsealed;
+    def _term($made): {"\ufdd0": ., made: $made};
     def _is_term: type == "object" and has("\ufdd0");
-    def _unambiguous: if all(_is_amount and .[:1] != "+") then error(
+    def _bare: if _is_term then .["\ufdd0"] else . end;
+    def _unambiguous: if all(_is_amount and .[:1] != "+") then _fail(
         "texts that are numbers can be added or joined; use tonumber to add, or join to join")
         else . end;
-    def _add($a; $b): [$a, $b] | if $b == "\ufdef" then $a | _term
-        elif ($a | _is_term) or ($b | _is_term) then map(if _is_term then .[] else . end)
-            | if map(type) == ["string", "string"] then map(_unsealed) | _unambiguous else . end
-            | _add(.[0]; .[1])
+    def _summands($made): if map(type) == ["string", "string"] then
+            if $made == 0 then map(_unsealed) | _unambiguous else . end
+        elif ($made % 2 == 1 and (.[0] | type) == "string" or $made > 1 and (.[1] | type) == "string")
+            and all(_is_amount) then
+            _fail("text and a number can be added or joined; use tonumber to add, or tostring to join")
+        else . end;
+    def _add($a; $b): [$a, $b] | if ($b | _is_term) and ($b | _bare) == "\ufdef" then $a | _term($b.made)
+        elif $a | _is_term then map(_bare) | _summands($a.made) | _add(.[0]; .[1])
+        elif $b | _is_term then map(_bare) | _summands($b.made) | _add(.[0]; .[1])
         elif map(type) == ["string", "string"] then ($a | _unsealed) + ($b | _unsealed)
         elif $a >= [] or $b >= [] then $a + $b
         else _operands | .[0] + .[1] | _exact end;
@@ -51,9 +60,10 @@ const struct {
     std::array<const char *, 5> words;
     const char *text;
 } DEFINITIONS[] = {
+    {{"env", "ENV"}, R"jq((true | _call("env")) as $ENV | def env: $ENV;)jq"},
     {{"nullable"}, R"jq(def nullable: (.. | nulls) |= (true | _call("null"));)jq"},
     {{"tonumber", "abs"}, R"jq(
-        def tonumber: _as("number") | _unsealed | if type == "number" then _exact
+        def tonumber: _number | if type == "number" then _exact
             else error("\(type) (\(tojson)) cannot be parsed as a number") end;
         def abs: tonumber | fabs;)jq"},
     {{"sort", "min", "max", "group_by", "unique"}, R"jq(
@@ -93,17 +103,17 @@ const struct {
         def IN(s): IN(.; s);)jq"},
     {{"implode"}, R"jq(
         def _implode: if all(. >= 0 and . < 55296 or . > 57343 and . < 1114112) then implode
-            else error("implode needs Unicode code points") end;
+            else _fail("implode needs Unicode code points") end;
         def implode: _implode;)jq"},
     {{"join"}, R"jq(def _join($s): join($s); def join($s): _call("plain") | _join($s);)jq"},
     {{"\\(", "@", "format"}, R"jq(
         def _format($f): format($f) as $result
             | if $f == "base64d" and ($result | @base64 | rtrimstr("=") | rtrimstr("="))
                 != (tostring | sub("=[=\\s]*$"; ""))
-              then error("@base64d needs the base64 form of UTF-8 text")
+              then _fail("@base64d needs the base64 form of UTF-8 text")
               elif ($f == "sh" or $f == "csv" or $f == "tsv" or $f == "html")
                 and any(.. | strings | explode | .[[0]]; . != [])
-              then error("@" + $f + " cannot hold a zero byte") else $result end;
+              then _fail("@" + $f + " cannot hold a zero byte") else $result end;
         def format($f): if $f == "json" or $f == "text" then _call($f)
             else _call("plain") | _format($f) end;)jq"},
     {{"json", "tostring"}, R"jq(
@@ -118,12 +128,9 @@ const struct {
         def recurse(f; c): recurse(f | select(c));
         def _while(c; f): while(c | _truth; f); def while(c; f): _while(c; f);
         def _until(c; f): until(c | _truth; f); def until(c; f): _until(c; f);)jq"},
-    {{"range", "limit"}, R"jq(
-        def _count: _as("number") | _unsealed;
-        def _range(a; b; c): range(a | _count; b | _count; c | _count);
-        def range(a; b; c): _range(a; b; c);
+    {{"limit"}, R"jq(
         def _limit($n; f): if $n == 0 then empty else limit($n; f) end;
-        def limit(n; f): _limit(n | _count; f);)jq"},
+        def limit(n; f): _limit(n | _number; f);)jq"},
     {{"type", "numbers", "strings"}, R"jq(
         def type: _type;
         def numbers: select(type == "number"); def strings: select(type == "string");)jq"},
@@ -131,12 +138,17 @@ const struct {
         def _compute(a; b; f): b as $b | a | [., $b] | _operands | f | _exact;
         def _difference: if map(type) != ["array", "array"] then .[0] - .[1]
             else .[1] as $gone | .[0] | map(select(. as $x | $gone | _find($x) == [])) end;
-        def _product: if map(strings | select(test("^[0-9]"))) == [] then .[0] * .[1]
-            else error("cannot multiply text such as 512M; remove its unit with rtrimstr") end;
+        def _product: map(_number)
+            | if map(strings | select(test("^[0-9]"))) == [] then .[0] * .[1] // ""
+            else _fail("cannot multiply text such as 512M; remove its unit with rtrimstr") end;
         def _quotient: .[0] / .[1];
         def _remainder: map(_exact) | .[0] % .[1];
         def _minus(a; b): _compute(a; b; _difference); def _mod(a; b): _compute(a; b; _remainder);
-        def _multiply(a; b): _compute(a; b; _product);
+        def _zeros($count): if test("^0+$") then . * ($count | _number | floor) // ""
+            else _fail("digits in quotes can be multiplied or repeated; remove the quotes to multiply") end;
+        def _multiply(a; b): b as $b | a as $a | if $a | _is_term then $a | _bare | _zeros($b)
+            elif $b | _is_term then $b | _bare | _zeros($a) else _compute($a; $b; _product) end;
+        def _opposite: -(_number); def _negate: _opposite;
         def _divide(a; b): _compute(a; b; _quotient);)jq"},
     {{"<", ">"}, R"jq(
         def _order(a; b): b as $b | a | [., $b] | _operands
@@ -160,6 +172,38 @@ const char *const TEXT_FUNCTIONS[] = {
     "sub(a;b)",    "sub(a;b;c)",     "gsub(a;b)",    "gsub(a;b;c)",
 };
 
+// These read their input as a number.
+const char *const NUMBER_FUNCTIONS[] = {
+    "floor",       "ceil",
+    "round",       "trunc",
+    "rint",        "nearbyint",
+    "fabs",        "sqrt",
+    "cbrt",        "exp",
+    "exp2",        "exp10",
+    "expm1",       "log",
+    "log2",        "log10",
+    "log1p",       "logb",
+    "sin",         "cos",
+    "tan",         "asin",
+    "acos",        "atan",
+    "sinh",        "cosh",
+    "tanh",        "asinh",
+    "acosh",       "atanh",
+    "modf",        "frexp",
+    "todate",      "todateiso8601",
+    "gmtime",      "localtime",
+    "strftime(a)", "strflocaltime(a)",
+};
+
+// These read their arguments A, B and C as numbers.
+const char *const NUMBER_ARGUMENTS[] = {
+    "range(A)",   "range(A;B)", "range(A;B;C)", "pow(A;B)", "fmin(A;B)", "fmax(A;B)",  "fmod(A;B)",
+    "atan2(A;B)", "hypot(A;B)", "ldexp(A;B)",   "nth(A)",   "nth(A;f)",  "flatten(A)",
+};
+
+// The sides of a + that are a string literal, or the result of `tostring` or of another +.
+enum s_side_t { S_LEFT = 1, S_RIGHT = 2 };
+
 // An open bracket, string or `if`, and the operand that is being read in it. Here, an operand is
 // whatever binds more tightly than `and`.
 struct s_level_t {
@@ -167,7 +211,9 @@ struct s_level_t {
     std::string before;           // the token before the opener
     size_t start = 0;             // of the operand, in the output
     const char *filter = nullptr; // through which the operand must go
-    bool is_text = false;         // it has a string literal or `tostring`, so its + joins
+    bool is_made = false;         // it has a string literal, `tostring` or +
+    size_t sides_at = 0;          // the digit in the output that has the s_side_t of its latest +
+    bool is_choice = false;       // it follows // or a comma, so it is not the level's only result
     bool awaits_as = false;       // after `reduce` or `foreach`
 };
 
@@ -200,18 +246,59 @@ size_t s_token_bytes (const char *at, bool is_in_string)
     return bytes + (config_is_in (*at, "+-*/%<>=!|") && at[bytes] == '=');
 }
 
-void s_end_operand (s_level_t &level, std::string &out)
+void s_note_made (s_level_t &level, std::string &out)
 {
-    if (level.filter && !(level.is_text && strcmp (level.filter, "_term") == 0)) {
-        out.insert (level.start, " (");
-        out += std::string ("|") + level.filter + ")";
+    level.is_made = true;
+    if (level.sides_at) {
+        out[level.sides_at] |= S_RIGHT;
     }
-    level.filter = nullptr;
-    level.is_text = false;
 }
 
-// Append a token that neither opens nor closes a level. `next` begins the following token.
-void s_append_token (s_level_t &level, const std::string &token, char next, std::string &out)
+void s_end_operand (s_level_t &level, std::string &out)
+{
+    if (level.filter) {
+        out.insert (level.start, " (");
+        out += std::string ("|") + level.filter;
+        out += strcmp (level.filter, "_term") != 0 ? ")" : level.is_made ? "(2))" : "(0))";
+    }
+    level.filter = nullptr;
+    level.is_made = false;
+    level.sides_at = 0;
+}
+
+// Append the closing quote. `next` begins the following token.
+void s_end_string (const s_level_t &level, char next, std::string &out)
+{
+    const bool is_digits = out.size () > level.start &&
+                           out.find_first_not_of ("0123456789", level.start) == std::string::npos;
+    out += '"';
+    if (level.before == ".") {
+        return; // the name of a field
+    }
+    if (is_digits && (next == '*' || level.before == "*")) {
+        out.insert (level.start - 1, "(");
+        out += "|_term(0))";
+    } else if (config_is_in (next, "+-*/%<>=!") ||
+               s_is (level.before, "+ - * / % < <= > >= == !=")) {
+        // From 1.7 on, jq computes with two constants while it compiles, by its own rules.
+        out += "[0:]";
+    }
+}
+
+// Whether a level that ends before `next` gives a result that the expression has made.
+bool s_gives_made (const s_level_t &level, char next)
+{
+    if (level.opener == "\"") {
+        return level.before != ".";
+    }
+    const bool is_call = isalpha ((unsigned char) level.before[0]) &&
+                         !s_is (level.before, "if then elif else and or try catch");
+    return level.opener == "(" && level.is_made && !level.is_choice && !is_call &&
+           !config_is_in (next, ".[");
+}
+
+// Append a token that neither opens nor closes a level.
+void s_append_token (s_level_t &level, const std::string &token, std::string &out)
 {
     const bool is_logic = s_is (token, "and or");
     if (is_logic || s_is (token, ", | ; : // = |= += -= *= /= %= //= then elif else") ||
@@ -220,12 +307,23 @@ void s_append_token (s_level_t &level, const std::string &token, char next, std:
         s_end_operand (level, out);
         out += token == "then" ? "|_truth then" : token;
         level.start = out.size ();
+        level.is_choice = s_is (token, "// ,");
         level.filter = is_logic ? "_truth" : token == "+=" ? "_term" : nullptr;
         return;
     }
-    // Adding this character applies _term. The + of "\(a)\(b)" does not get it.
-    out += token == "+" && !level.is_text && next != '"' ? R"(+("\ufdef"|.[0:])+)" : token;
-    level.is_text |= token == "tostring";
+    out += token;
+    if (token == "+") {
+        // Adding this term wraps the left side. The + of "\(a)\(b)" does not get it.
+        out += R"(("\ufdef"|_term()";
+        level.sides_at = out.size ();
+        out += std::to_string (level.is_made ? S_LEFT : 0) + "))+";
+        level.is_made = true;
+    } else if (token == "tostring") {
+        s_note_made (level, out);
+    } else if (s_is (token, "< <= > >= == !=")) {
+        level.is_made = false;
+        level.sides_at = 0;
+    }
     level.awaits_as = s_is (token, "reduce foreach") || (level.awaits_as && token != "as");
 }
 
@@ -245,30 +343,42 @@ std::string s_insert_calls (const std::string &expression)
         const char next = at[strspn (at, " \t\r\n")];
         if (level.opener == "{" && s_is (last, "{ ,") && isalpha ((unsigned char) token[0])) {
             out += token; // a field may be named like a keyword
-        } else if (is_in_string && token == "\"") {
-            // From 1.7 on, jq computes with two constants while it compiles, by its own rules.
-            const bool is_literal = level.before != ".";
-            const bool is_operand = config_is_in (next, "+-*/%<>=!") ||
-                                    s_is (level.before, "+ - * / % < <= > >= == !=");
-            out += is_literal && is_operand ? "\"[0:]" : "\"";
+        } else if (is_in_string ? token == "\"" : s_is (token, ") ] } end") && levels.size () > 1) {
+            const bool is_made = s_gives_made (level, next);
+            if (is_in_string) {
+                s_end_string (level, next, out);
+            } else {
+                s_end_operand (level, out);
+                out += token;
+            }
             levels.pop_back ();
-            levels.back ().is_text |= is_literal;
+            if (is_made) {
+                s_note_made (levels.back (), out);
+            }
         } else if (isdigit ((unsigned char) token[0]) && config_is_in (next, "+-*/%")) {
             out += "(" + token + "|_unsealed)"; // not a constant either
         } else if (s_is (token, "( [ { \" \\( if")) {
             out += token;
             levels.push_back ({token, last, out.size ()});
-        } else if (s_is (token, ") ] } end") && levels.size () > 1) {
-            s_end_operand (level, out);
-            out += token;
-            levels.pop_back ();
-            levels.back ().is_text |= token == ")" && last == "tostring";
         } else {
-            s_append_token (level, token, next, out);
+            s_append_token (level, token, out);
         }
         last = token;
     }
     return out;
+}
+
+// If the expression may use the builtin, send its input through a filter.
+void s_wrap (const char *expression, const std::string &call, const char *filter, dt_buffer_t *out)
+{
+    if (!strstr (expression, call.substr (0, call.find ('(')).c_str ())) {
+        return;
+    }
+    dt_buffer_printf (out, "def _jq_%s: %s | ", call.c_str (), filter);
+    for (const char letter : call) {
+        dt_buffer_printf (out, "%c%s", letter, config_is_in (letter, "ABC") ? "|_number" : "");
+    }
+    dt_buffer_printf (out, "; def %s: _jq_%s;", call.c_str (), call.c_str ());
 }
 
 } // namespace
@@ -280,11 +390,14 @@ void config_jq_source (const char *expression, dt_buffer_t *out)
     };
     const size_t start = out->bytes;
     config_print (out, BASICS);
-    for (const std::string call : TEXT_FUNCTIONS) {
-        if (is_used (call.substr (0, call.find ('(')).c_str ())) {
-            dt_buffer_printf (out, "def _jq_%s: %s;", call.c_str (), call.c_str ());
-            dt_buffer_printf (out, "def %s: _unsealed | _jq_%s;", call.c_str (), call.c_str ());
-        }
+    for (const char *call : TEXT_FUNCTIONS) {
+        s_wrap (expression, call, "_unsealed", out);
+    }
+    for (const char *call : NUMBER_FUNCTIONS) {
+        s_wrap (expression, call, "_number", out);
+    }
+    for (const char *call : NUMBER_ARGUMENTS) {
+        s_wrap (expression, call, ".", out);
     }
     for (const auto &row : DEFINITIONS) {
         config_print (out,

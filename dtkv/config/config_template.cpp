@@ -315,6 +315,25 @@ class s_context_t : public mustache::basic_context<std::string> {
         return results;
     }
 
+    // Call it after the last expression. An earlier warning is kept at the end.
+    void warn_of_false_texts () const
+    {
+        dt_buffer_t keys = {};
+        if (root) {
+            config_jq_root_false_keys (root.get (), &keys);
+        }
+        if (keys.bytes > 0) {
+            const config_error_t earlier = *warning;
+            config_error_set (
+                warning, source.file.c_str (), 0, nullptr,
+                "the text false counts as a false condition in %.*s; give the key a type with put "
+                "--type boolean, or compare it, as with == true or != null%s%s",
+                (int) keys.bytes, config_span (&keys).data, *earlier.text ? "; " : "",
+                earlier.text);
+        }
+        dt_buffer_deinit (&keys);
+    }
+
     void push (const mustache::data *data) override
     {
         const scope_t &outer = scopes.back ();
@@ -620,12 +639,14 @@ int config_template_render (config_template_t *self, const config_value_t *docum
         s_context_t context (*self, document, error);
         if (!self->engine) {
             s_run_program (*self, context, out);
+            context.warn_of_false_texts ();
             return 0;
         }
         std::ostringstream stream;
         stream.exceptions (std::ios::badbit); // without memory, end rather than cut the output
         std::string text = self->engine->render (context, stream).str ();
         dt_buffer_append (out, text.data () + 1, text.size () - 1); // without the outline's dot
+        context.warn_of_false_texts ();
         return 0;
     } catch (const s_failure_t &failure) {
         *error = failure.error;

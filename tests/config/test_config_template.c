@@ -1,6 +1,7 @@
 // Rendering templates.
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "dtkv/config/config_template.h"
 #include "tests/config/documents.h"
@@ -129,24 +130,56 @@ END_TEST
 #define CUT    "a long number, or a value that is not UTF-8, cannot be cut or joined"
 #define AMBIGUOUS                                                                                  \
     "texts that are numbers can be added or joined; use tonumber to add, or join to join"
+#define MIXED "text and a number can be added or joined; use tonumber to add, or tostring to join"
+#define FALSE_IN(keys)                                                                             \
+    "t: the text false counts as a false condition in " keys                                       \
+    "; give the key a type with put --type boolean, or compare it, as with == true or != null"
 
 // The results are the items of a JSON list. An error begins with "t:".
 static const struct {
     const char *expression;
     const char *results;
 } READINGS[] = {
-    {"(.f, .t) | select(.)", "[\"true\"]"},
-    {"(.f | not), ([.f] | any), ([.t, .f] | all)", "[true,false,false]"},
-    {"if .f then 1 elif .gone // .f then 2 else 3 end", "[3]"},
+    {"(.f, .t) | select(.)", "[\"true\"]" FALSE_IN ("f")},
+    {"(.f | not), ([.f] | any), ([.t, .f] | all)", "[true,false,false]" FALSE_IN ("f")},
+    {"if .f then 1 elif .gone // .f then 2 else 3 end", "[3]" FALSE_IN ("f")},
     {".f or .f, .t and .f, .a + 1 == 11 and .t, \"\\(.f and .t) or\"",
-     "[false,false,true,\"false or\"]"},
-    {".t and if .t then .f else 1 end, .t and reduce .f as $x (1; $x)", "[false,false]"},
-    {"{if: 1, and: .f, end: (.f or .f)} | .and, .end", "[\"false\",false]"},
-    {"[.f, .t] | del(.[] | select(. and true))", "[[\"false\"]]"},
+     "[false,false,true,\"false or\"]" FALSE_IN ("f")},
+    {".t and if .t then .f else 1 end, .t and reduce .f as $x (1; $x)",
+     "[false,false]" FALSE_IN ("f")},
+    {"{if: 1, and: .f, end: (.f or .f)} | .and, .end", "[\"false\",false]" FALSE_IN ("f")},
+    {"[.f, .t] | del(.[] | select(. and true))", "[[\"false\"]]" FALSE_IN ("f")},
     {".f // 1, .f == \"false\", .f == false, (.f | ascii_upcase)",
      "[\"false\",true,true,\"FALSE\"]"},
     {"\"off\" | select(.)", "[\"off\"]t:1: a condition is text such as off or no, which counts as "
                             "true; store false, or test it with == true"},
+    {"{f, g: .m.g, h: .f} | with_entries(select(.value))", "[{}]" FALSE_IN ("f, m.g")},
+    {".a + \".\" + .n", "t:1: " MIXED},
+    {".a + .sep + .n", "t:1: " MIXED},
+    {".n + (\".\" + .a)", "t:1: " MIXED},
+    {"\"80\" + .n", "t:1: " MIXED},
+    {".a + (\".\" + .b), .a + .sep + .b, .a + (.sep + .b), .a + (.n | tostring)",
+     "[\"10.20\",\"10.20\",\"10.20\",\"105\"]"},
+    {".n + 1 + .a, (.gone // \"1\") + 1, (.a | ltrimstr(\"x\") + 1), .a + 1 == \"11\"",
+     "[16,2,11,true]"},
+    {".a + (.b // \"1\")", "t:1: " AMBIGUOUS},
+    {"\"0\" * 3, 2 * \"0\", \"0\" * (5 - (.a | length)) + .a, \"0\" * 0 + .a, \" \" * -1",
+     "[\"000\",\"00\",\"00010\",\"10\",\"\"]"},
+    {"2 * \"3\"",
+     "t:1: digits in quotes can be multiplied or repeated; remove the quotes to multiply"},
+    {"[(.a + .b)?]", "t:1: " AMBIGUOUS},
+    {"try (.third | floor) catch 0", "t:1: " INEXACT},
+    {"(.raw | length)? // 0", "t:1: " BINARY},
+    {"(.sep | tonumber?, fromjson?), (.gone + 1)? // 7", "[7]"},
+    {"-.a, (\"1.5\" | floor), pow(.a; 2), [range(\"2\")], [range(\"9\"; .a)], (.a | todate)",
+     "[-10,1,100,[0,1],[9],\"1970-01-01T00:00:10Z\"]"},
+    {"\"=\" * .a", "[\"==========\"]"},
+    {"-.third", "t:1: " INEXACT},
+    {".third | keys",
+     "t:1: a long number, or a value that is not UTF-8, cannot be used in this way"},
+    {"$ENV.RAW", "t:1: " BINARY},
+    {"env.RAW", "t:1: " BINARY},
+    {"$ENV.PLAIN, env.PLAIN", "[\"a=b\",\"a=b\"]"},
     {".a + .b", "t:1: " AMBIGUOUS},
     {".\"a\" + .\"b\"", "t:1: " AMBIGUOUS},
     {".a += .b", "t:1: " AMBIGUOUS},
@@ -155,7 +188,7 @@ static const struct {
      "[\"1020\",\"10.20\",\"1020\",\"+4910\"]"},
     {".a + 1e+1, .b - .a, .a * .b, .b / .a, ([.a, .b, 1] | add), (.a += 1).a",
      "[20,10,200,2,31,11]"},
-    {"\"3\" == 3, \"10\" < \"9\", 2 * \"3\", 1.10, 1e3", "[true,false,6,1.1,1000]"},
+    {"\"3\" == 3, \"10\" < \"9\", 9 - \"3\", 1.10, 1e3", "[true,false,6,1.1,1000]"},
     {"(\"0755\", \"-07\", .tel, \" 1\") | tonumber", "[755,-7,49,1]"},
     {"[\"1.10\", \"10\", \"9\", 9, \"1.1\", \"09\"] | unique",
      "[[\"1.1\",\"1.10\",\"09\",\"9\",\"10\"]]"},
@@ -185,11 +218,14 @@ static const struct {
 
 START_TEST (text_is_read_as_its_use_requires_and_never_damaged)
 {
+    setenv ("RAW", "\xff", 1);
+    setenv ("PLAIN", "a=b", 1);
     char text[300];
     snprintf (text, sizeof text, "{{ [(%s) | tojson] | \"[\\(join(\",\"))]\" }}",
               READINGS[_i].expression);
     s_check ("t",
              "{a: '10', b: '20', f: 'false', t: 'true', tel: '+49', third: 0.33333333333333331,"
+             " n: 5, sep: '.', m: {g: 'false'},"
              " ids: [999999999999999999, 1000000000000000001, 1000000000000000000,"
              " -1000000000000000000, -1000000000000000001]}",
              text, READINGS[_i].results);
