@@ -283,7 +283,8 @@ static size_t s_count_references (config_format_t format, const config_value_t *
     return count;
 }
 
-// Only the name of a reference is shown, because its default may be a secret.
+// Only the name of a reference is shown, because its default may be a secret. So may what only resembles a
+// reference, and the marks are not known here. So the reference must begin a word, and be closed.
 static void s_note_references (const config_reader_t *reader)
 {
     const config_value_t *first = NULL;
@@ -292,7 +293,9 @@ static void s_note_references (const config_reader_t *reader)
         return;
     }
     const char *open = strstr (first->text, "${");
-    const char *name = open ? open + 2 : "";
+    const bool is_shown =
+        open && (open == first->text || strchr (" \n\"':/=@,", open[-1])) && strchr (open, '}');
+    const char *name = is_shown ? open + 2 : "";
     const size_t bytes = strspn (name, CONFIG_WORD ".");
     CONFIG_NOTE (reader->options, reader->file, first->line, first,
                  "the reference ${%.*s%s} is stored as text (values with references: %zu); %s",

@@ -13,7 +13,7 @@ from test_http_documents import Documents
 from test_topics_http import PORT
 from test_types import PAGE, apply, check_masked, index_of
 
-MOVE = 87
+MOVE, PATCH = 87, 160
 
 
 def script(node, lines):
@@ -89,6 +89,81 @@ def test_a_client_that_may_not_read_the_marks_gets_masks(workspace):
     guarded.admin("put", "-p", "--secret", "app.pw", "hunter")
     alice = guarded.add("alice", "all app.pw")
     check_masked(guarded.ask(alice, "log", "app.pw"), "a grant on the key alone")
+
+
+def marks(node, directory):
+    return json.loads(run(node, f"get {directory}.%types").out).get("secret")
+
+
+def test_a_patch_that_knows_no_marks_keeps_them(workspace):
+    node = workspace.node()
+    script(node, "put -p --secret s.pw hunter; put s.port 1")
+    with closing(Client(node.endpoint)) as client:
+        for item in [2, "%types"], [0, "%types", '{"number":["port"]}']:
+            check_equal(client.call(PATCH, ["s", None, None, [item]]).code, 0)
+            check_equal(marks(node, "s"), ["pw"], item)
+    run(node, "secret --off s.pw")
+    check_equal(marks(node, "s"), None)
+
+
+def test_a_directory_takes_the_marks_of_the_one_that_it_replaces(workspace):
+    node = workspace.node()
+    script(node, "group add 2; mount far 2; put -p --secret s.db.in.pw hunter; secret s.db")
+    for steps in (
+        ("then rm -r s.db", "put -p s.db.in.pw new"),
+        ("then mv s.db s.old", "mv s.next s.db"),
+        ("then mv s.db far.old", "mv far.next s.db"),
+    ):
+        script(node, "put -p s.next.in.pw new; put -p far.next.in.pw new; put --secret s.db.gone x")
+        node.ctl("txn", *steps)
+        check_equal((marks(node, "s.db"), marks(node, "s.db.in")), (["."], ["pw"]), steps)
+
+
+def test_the_node_carries_the_mark_of_another_item(workspace):
+    node = workspace.node()
+    apply(node, {"users": [{"pw": "hunter", "name": "a"}]})
+    script(node, "secret s.users.0.pw; put -p s.users.1.pw hunter; put s.users.1.name b")
+    with closing(Client(node.endpoint)) as client:
+        for name in "pw", "name":
+            check_equal(client.call(MOVE, [f"s.users.1.{name}", f"t.{name}", PARENTS]).code, 0)
+    check_equal(marks(node, "t"), ["pw"])
+
+
+def test_a_revert_restores_a_mark_that_is_newer_than_its_index(workspace):
+    node = workspace.node()
+    run(node, "versions kept --count 9")
+    for top in "kept", "plain":
+        index = index_of(script(node, f"put -p {top}.d.k a; put {top}.pw a; put {top}.open a"))
+        script(node, f"secret {top}.pw; secret {top}.d")
+        script(node, f"rm {top}.pw; rm {top}.open; rm -ry {top}.d")
+        run(node, f"revert {top} {index}")
+        check_equal((marks(node, top), marks(node, f"{top}.d")), (["pw"], ["."]))
+    index = index_of(run(node, "put kept.old a"))
+    script(node, "mv kept.old kept.new; secret kept.new")
+    check("may hold a secret" in run(node, f"revert kept {index}").err, "marked under a later name")
+
+
+def test_a_preview_masks_the_line_of_a_removed_secret(workspace):
+    node = workspace.node()
+    script(node, "group add 2; mount -p t.far 2; put --secret t.far.pw hunter; rm t.far.pw")
+    index = index_of(script(node, "put -p --secret s.pw hunter; rm s.pw; put s.k 1"))
+
+    def check_preview(top, template):
+        files = workspace.file("in", template), workspace.file("out", "pw=hunter\n")
+        shown = run(node, f"render -n --cache none --from {top} {files[0]}:{files[1]}").text
+        check("hunter" not in shown and f"+{template}" in shown, shown)
+
+    check_preview("s", "pw=none\n")
+    check_preview("t", "k=1\n")
+    run(node, f"forget {index}")
+    check_preview("s", "k=1\n")
+
+
+def test_a_note_quotes_nothing_that_only_resembles_a_reference(workspace):
+    node = workspace.node()
+    for text in b"pw: a${hunter}b", b"pw: ${hunter!":
+        said = run(node, "apply - --to s --format yaml", 0, text).err
+        check("reference" in said and "hunter" not in said, said)
 
 
 def test_parse_errors_quote_no_value(workspace):

@@ -323,9 +323,9 @@ dtctl_origin_t dtctl_feed_origin (const dtctl_feed_t *self, const config_value_t
     return dtctl_layers_origin (&self->layers, self->view, self->document.root, value, path);
 }
 
-bool dtctl_feed_is_secret (const dtctl_feed_t *self)
+dtctl_secrecy_t dtctl_feed_secrecy (const dtctl_feed_t *self, bool with_past)
 {
-    return dtctl_layers_are_secret (&self->layers, self->ctl);
+    return dtctl_layers_secrecy (&self->layers, self->ctl, with_past);
 }
 
 const char *dtctl_feed_check_draft (dtctl_feed_t *self, const dtctl_draft_t *draft)

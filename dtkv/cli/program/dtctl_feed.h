@@ -42,10 +42,10 @@ uint64_t dtctl_feed_changed_ms (const dtctl_feed_t *self);
 const config_value_t *dtctl_feed_document (dtctl_feed_t *self, dtctl_notice_t *notice,
                                            const char *consequence);
 
-// See dtctl_layers_origin and dtctl_layers_are_secret.
+// See dtctl_layers_origin and dtctl_layers_secrecy.
 dtctl_origin_t dtctl_feed_origin (const dtctl_feed_t *self, const config_value_t *value,
                                   dt_buffer_t *path);
-bool dtctl_feed_is_secret (const dtctl_feed_t *self);
+dtctl_secrecy_t dtctl_feed_secrecy (const dtctl_feed_t *self, bool with_past);
 
 // Check a draft that was written from the view. A cached state may not change an existing file,
 // which could be from a later state. Returns NULL, or why the draft must not be committed.

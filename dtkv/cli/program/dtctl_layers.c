@@ -5,6 +5,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/cli/dtctl_caller.h"
+#include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/mirror/client_view.h"
 #include "dtkv/config/config_layer.h"
 #include "dtkv/config/config_repeats.h"
@@ -308,15 +309,48 @@ dtctl_origin_t dtctl_layers_origin (const dtctl_layers_t *self, const dt_view_t 
     return origin;
 }
 
-bool dtctl_layers_are_secret (const dtctl_layers_t *self, dtctl_t *ctl)
+static void s_read_past (dtctl_secrecy_t *self, service_caller_t *caller, dt_bytes_t path)
+{
+    document_secrets_t secrets = {.lookup.caller = caller, .top = path};
+    document_secrets_recall (&secrets, 0);
+    json_t *removed = secrets.marked ? secrets.removed : NULL;
+    for (void *at = json_object_iter (removed); at && !self->has_removed;
+         at = json_object_iter_next (removed, at)) {
+        self->has_removed = document_secrets_covers (&secrets, document_map_name (at));
+    }
+    const dt_call_options_t options = caller->options (caller, 0);
+    dt_result_t *result = NULL;
+    self->is_past_lost |=
+        secrets.is_blind || secrets.is_divided ||
+        dt_client_get_at (caller->client, path, 1, &options, &result) == DT_COMPACTED;
+    dt_result_free (&result);
+    document_secrets_deinit (&secrets);
+}
+
+static void s_read_past_of_layer (dtctl_secrecy_t *self, service_caller_t *caller, dt_bytes_t path)
+{
+    s_read_past (self, caller, path);
+    client_walk_t walk =
+        client_walk (caller->client, path, caller->options (caller, DT_KEYS_ONLY), 0);
+    while (!self->has_removed && client_walk_next (&walk)) {
+        s_read_past (self, caller, walk.path);
+        client_walk_enter (&walk, caller->group);
+    }
+    self->is_past_lost |= client_walk_end (&walk) != DT_SUCCESS;
+}
+
+dtctl_secrecy_t dtctl_layers_secrecy (const dtctl_layers_t *self, dtctl_t *ctl, bool with_past)
 {
     dtctl_caller_t caller = dtctl_caller (ctl);
     caller.base.client = self->client;
     document_secrets_t secrets = {.lookup.caller = &caller.base};
-    bool is_secret = !self->items->seen; // Nobody can be asked.
-    for (size_t i = 0; !is_secret && i < self->count; i++) {
-        is_secret = document_secrets_has (&secrets, self->items[i].path);
+    dtctl_secrecy_t secrecy = {.is_whole = !self->items->seen}; // Nobody can be asked.
+    for (size_t i = 0; !secrecy.is_whole && i < self->count; i++) {
+        secrecy.is_whole = document_secrets_has (&secrets, self->items[i].path);
+        if (with_past) {
+            s_read_past_of_layer (&secrecy, &caller.base, self->items[i].path);
+        }
     }
     document_secrets_deinit (&secrets);
-    return is_secret;
+    return secrecy;
 }

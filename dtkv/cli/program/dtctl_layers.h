@@ -60,7 +60,14 @@ dtctl_origin_t dtctl_layers_origin (const dtctl_layers_t *self, const dt_view_t 
                                     const config_value_t *document, const config_value_t *value,
                                     dt_buffer_t *path);
 
-// Whether a directory above a layer, which no view includes, makes the whole layer secret.
-bool dtctl_layers_are_secret (const dtctl_layers_t *self, dtctl_t *ctl);
+// What no view says about the secrets of the layers.
+typedef struct {
+    bool is_whole;     // A directory above a layer makes the whole layer secret.
+    bool has_removed;  // A secret has been removed.
+    bool is_past_lost; // The history does not show all removals.
+} dtctl_secrecy_t;
+
+// Without `with_past`, only `is_whole` is found out.
+dtctl_secrecy_t dtctl_layers_secrecy (const dtctl_layers_t *self, dtctl_t *ctl, bool with_past);
 
 #endif // DTCTL_LAYERS_H

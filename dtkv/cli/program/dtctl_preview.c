@@ -27,6 +27,7 @@ typedef struct {
     config_value_t *public_words; // The first words of the public lines.
     config_value_t *secret_words; // The first words of the other new lines.
     config_value_t *secrets;      // A list of the secret values.
+    bool has_removed;             // A secret is gone, so any old line may hold it.
     dt_buffer_t *out;
 } s_diff_t;
 
@@ -102,11 +103,13 @@ static bool s_quotes_secret (const s_diff_t *self, s_line_t line)
 static void s_find_public (s_diff_t *self, const dtctl_preview_t *preview)
 {
     config_value_t *masked = config_value_copy (preview->document);
-    const bool is_secret = preview->is_secret || (masked->marks & PROTOCOL_MARK_SECRET);
+    const bool is_secret = preview->secrecy.is_whole || (masked->marks & PROTOCOL_MARK_SECRET);
     self->secrets = config_value_new (CONFIG_LIST, NULL, 0);
     config_repeats_share_secrets (masked, masked);
     s_take_secrets (masked, is_secret, self->secrets);
-    if (self->secrets->count > 0 || is_secret) {
+    self->has_removed = preview->secrecy.has_removed;
+    if (self->secrets->count > 0 || is_secret || self->has_removed ||
+        preview->secrecy.is_past_lost) {
         dt_buffer_t output = {0};
         config_error_t error;
         const bool is_filled =
@@ -139,8 +142,8 @@ static void s_show_line (const s_diff_t *self, char sign, s_line_t line)
     const s_line_t word = s_first_word (line);
     const bool has_public_word = s_has (self->public_words, word);
     const bool is_public = !self->public_lines || s_has (self->public_lines, line) ||
-                           (sign == '-' && has_public_word && !s_has (self->secret_words, word) &&
-                            !s_quotes_secret (self, line));
+                           (sign == '-' && !self->has_removed && has_public_word &&
+                            !s_has (self->secret_words, word) && !s_quotes_secret (self, line));
     const bool has_end = line.data[line.bytes - 1] == '\n';
     const size_t bytes = is_public ? line.bytes - has_end : has_public_word ? word.bytes : 0;
     dt_buffer_append (self->out, &sign, 1);

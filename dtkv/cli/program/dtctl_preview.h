@@ -3,17 +3,18 @@
 // An expression can turn a secret into anything, so searching for it is not enough. The template is
 // filled a second time with other secrets, and a new line is public if that output has it too. An old
 // line may hold a former secret. It is public only if the new lines with its first word are all public,
-// and it quotes no present secret.
+// it quotes no present secret, and no secret is known to have been removed.
 
 #ifndef DTCTL_PREVIEW_H
 #define DTCTL_PREVIEW_H
 
+#include "dtkv/cli/program/dtctl_layers.h"
 #include "dtkv/cli/program/dtctl_template.h"
 
 typedef struct {
     dtctl_template_t *template;
     const config_value_t *document;
-    bool is_secret;            // The whole document is.
+    dtctl_secrecy_t secrecy;
     const char *path;          // Of the file.
     const dt_buffer_t *before; // Its content. NULL: it does not exist.
     const dt_buffer_t *after;  // The filled template.

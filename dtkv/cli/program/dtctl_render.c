@@ -178,7 +178,7 @@ static bool s_fill (s_render_t *self, s_file_t *file, const config_value_t *docu
     if (dtctl_template_fill (&file->template, document, content, &error) != 0) {
         // An error shows values unless the document has the mark, and that may be above the layers.
         if (config_template_has_expressions (file->template.parsed) &&
-            dtctl_feed_is_secret (self->feed)) {
+            dtctl_feed_secrecy (self->feed, false).is_whole) {
             config_value_t *marked = config_value_copy (document);
             marked->marks |= PROTOCOL_MARK_SECRET;
             (void) snprintf (error.text, sizeof error.text, "%.400s failed", file->source);
@@ -252,7 +252,7 @@ static bool s_preview_all (s_render_t *self)
 {
     const dtctl_preview_t preview = {.document =
                                          dtctl_feed_document (self->feed, &self->notice, ""),
-                                     .is_secret = dtctl_feed_is_secret (self->feed)};
+                                     .secrecy = dtctl_feed_secrecy (self->feed, true)};
     bool done = preview.document != NULL;
     for (size_t i = 0; done && i < self->count; i++) {
         done = s_preview_file (self, &self->files[i], preview);

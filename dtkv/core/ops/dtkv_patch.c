@@ -9,6 +9,7 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_piece.h"
 #include "dtkv/core/ops/dtkv_transact.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -296,6 +297,9 @@ static int s_run_item (dtkv_context_t *self, dtkv_piece_role_t role, const s_ite
     code = s_judge_temporary (tree, &path, item->action == PROTOCOL_PATCH_REMOVE_TREE);
     if (code) {
         return code;
+    }
+    if (item->name.bytes > 0) { // The apply of release 0.3.0 writes `%types` without the marks.
+        dtkv_types_keep_secrets (self->types, path.data, path.bytes);
     }
     switch (item->action) {
     case PROTOCOL_PATCH_PUT:

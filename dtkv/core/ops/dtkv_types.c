@@ -7,6 +7,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tracks.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/protocol_types.h"
 
 // All but the last decide results, so they are a part of the state machine. The work also bounds the
@@ -17,6 +18,7 @@ enum {
     NAME_WORK = 64,       // The most that a name takes in a table, beside its bytes.
     NAMES_MAX = 250000,   // Of one directory.
     SEGMENT_BYTES = sizeof "%types00000" - 1, // No part gets a longer name.
+    LENDERS_MAX = 8, // The children of a list that a move looks at for a mark.
     NS_PER_BYTE = 4,
 };
 
@@ -86,20 +88,20 @@ static s_open_t *s_of_row (const dtkv_row_t *row)
     return open;
 }
 
-static void s_keep (dtkv_types_t *self, const dt_buffer_t *key, s_open_t *open)
+static void s_keep (dtkv_types_t *self, dtkv_rows_t *rows, const dt_buffer_t *key, s_open_t *open)
 {
     self->work += key->bytes;
-    dtkv_rows_put (&self->open, (msgpack_slice_t){key->data, key->bytes},
+    dtkv_rows_put (rows, (msgpack_slice_t){key->data, key->bytes},
                    (dtkv_row_value_t){.data = {(uint8_t *) &open, sizeof (s_open_t *)}});
 }
 
-static void s_close (dtkv_types_t *self, const dtkv_row_t *row)
+static void s_close (dtkv_rows_t *rows, const dtkv_row_t *row)
 {
     s_open_t *open = s_of_row (row);
     protocol_types_deinit (&open->table);
     protocol_types_deinit (&open->secrets);
     free (open);
-    dtkv_rows_remove (&self->open, row);
+    dtkv_rows_remove (rows, row);
 }
 
 static void s_read (dtkv_types_t *self, const dtkv_directory_t *directory, protocol_types_t *table)
@@ -206,7 +208,7 @@ static s_open_t *s_find (dtkv_types_t *self, const dtkv_directory_t *directory, 
         if (open->unread_parts == 0) {
             s_read (self, directory, &open->table);
         }
-        s_keep (self, &key, open);
+        s_keep (self, &self->open, &key, open);
     } else if (open && open->unread_parts > 0 && purpose != S_TO_REMOVE) {
         s_catch_up (self, directory, open);
     }
@@ -250,7 +252,7 @@ static void s_follow (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_pa
     for (const dtkv_row_t *row; (row = dtkv_rows_from (&self->open, prefix, prefix.bytes));) {
         s_charge (self, DIRECTORY_WORK);
         if (!to) {
-            s_close (self, row);
+            s_close (&self->open, row);
             continue;
         }
         s_open_t *open = s_of_row (row);
@@ -258,7 +260,7 @@ static void s_follow (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_pa
         dt_buffer_append (&key, dtkv_row_key (row).data + prefix.bytes,
                           row->name_bytes - prefix.bytes);
         dtkv_rows_remove (&self->open, row);
-        s_keep (self, &key, open);
+        s_keep (self, &self->open, &key, open);
     }
     dt_buffer_deinit (&buffer);
     dt_buffer_deinit (&key);
@@ -284,7 +286,59 @@ static void s_set (dtkv_types_t *self, const dtkv_directory_t *parent, const dtk
     }
 }
 
-// The secret mark if a move leaves a directory of this group that has it, and otherwise 0.
+// The traits of a name in the directory with the first `bytes` of a path.
+static protocol_traits_t s_traits_in (dtkv_types_t *self, const uint8_t *path, size_t bytes,
+                                      const void *name, size_t name_bytes)
+{
+    const s_open_t *open = s_find (self, s_directory (self, path, bytes), path, bytes, S_TO_READ);
+    return open ? protocol_types_traits (&open->table, name, name_bytes) : 0;
+}
+
+// Whether a path has the mark, or a directory above it whose path is longer than `top_bytes`.
+static bool s_is_covered (dtkv_types_t *self, const dt_buffer_t *whole, size_t top_bytes)
+{
+    dtkv_path_t path;
+    if (dtkv_path_parse (&path, whole->data, whole->bytes, &DTKV_LIMITS_WIDEST) != 0) {
+        return false;
+    }
+    protocol_traits_t traits = s_traits_in (self, path.data, path.parent_bytes,
+                                            dtkv_path_name (&path), dtkv_path_name_bytes (&path));
+    for (; path.bytes > top_bytes; path = dtkv_path_parent (&path)) {
+        s_charge (self, path.bytes);
+        traits |= s_traits_in (self, path.data, path.bytes, PROTOCOL_TYPES_SELF, 1);
+    }
+    return traits & SECRET;
+}
+
+// Whether `item`, which is at or above a path, is in a list whose first items have the mark at that place.
+// A mark is set in all items, so only those that came later lack it.
+static bool s_borrows (dtkv_types_t *self, const dtkv_path_t *path, const dtkv_path_t *item)
+{
+    const size_t bytes = item->parent_bytes;
+    const uint8_t first = *dtkv_path_name (item);
+    const dtkv_directory_t *list =
+        first >= '0' && first <= '9' ? s_directory (self, path->data, bytes) : NULL;
+    if (!list || protocol_traits_type (s_traits_in (self, path->data, bytes, PROTOCOL_TYPES_SELF,
+                                                    1)) != PROTOCOL_TYPE_LIST) {
+        return false;
+    }
+    bool is_secret = false;
+    dtkv_walk_t walk;
+    dt_buffer_t place = {0};
+    dtkv_walk_init (&walk, list, path->data, bytes);
+    for (int i = 0; i < LENDERS_MAX && !is_secret && dtkv_walk_next (&walk); i++) {
+        walk.entered = NULL;
+        dtkv_buffer_set (&place, walk.path.data, walk.path.bytes);
+        dt_buffer_append (&place, path->data + item->bytes, path->bytes - item->bytes);
+        is_secret = s_is_covered (self, &place, bytes);
+    }
+    dt_buffer_deinit (&place);
+    dtkv_walk_deinit (&walk);
+    return is_secret;
+}
+
+// The secret mark if a move leaves a directory of this group that has it, or a secret place in a list.
+// Otherwise 0.
 static protocol_traits_t s_inherited (dtkv_types_t *self, const dtkv_path_t *from,
                                       const dtkv_path_t *to)
 {
@@ -294,9 +348,12 @@ static protocol_traits_t s_inherited (dtkv_types_t *self, const dtkv_path_t *fro
     for (dtkv_path_t above = dtkv_path_parent (from);
          !dtkv_path_is_below (to->data, to->bytes, above.data, above.bytes);
          above = dtkv_path_parent (&above)) {
-        const s_open_t *open = s_find (self, s_directory (self, above.data, above.bytes),
-                                       above.data, above.bytes, S_TO_READ);
-        if (open && protocol_types_traits (&open->table, PROTOCOL_TYPES_SELF, 1) & SECRET) {
+        if (s_traits_in (self, above.data, above.bytes, PROTOCOL_TYPES_SELF, 1) & SECRET) {
+            return SECRET;
+        }
+    }
+    for (dtkv_path_t item = *from; item.bytes > 0; item = dtkv_path_parent (&item)) {
+        if (s_borrows (self, from, &item)) {
             return SECRET;
         }
     }
@@ -315,6 +372,55 @@ static void s_mark (protocol_types_t *table, const void *name, size_t bytes)
         const protocol_traits_t traits = protocol_types_traits (table, name, bytes);
         protocol_types_set_traits (table, name, bytes, traits | SECRET);
     }
+}
+
+static void s_add_secret (void *user, protocol_type_t member, const void *name, size_t bytes)
+{
+    if (protocol_type_mark (member) == PROTOCOL_MARK_SECRET) {
+        protocol_types_append (user, name, bytes);
+    }
+}
+
+void dtkv_types_keep_secrets (dtkv_types_t *self, const uint8_t *path, size_t bytes)
+{
+    if (!self || !self->carries_marks || dtkv_types_is_exhausted (self) ||
+        !protocol_types_is_path (path, bytes)) {
+        return;
+    }
+    const dtkv_node_t *part = dtkv_tree_find (self->tree, path, bytes);
+    if (!part || part->flags != 0) {
+        return;
+    }
+    raft_pacer_charge (self->tree->pacer, part->value_bytes);
+    if (!memmem (dtkv_node_value (part), part->value_bytes, "secret", strlen ("secret"))) {
+        return;
+    }
+    dt_buffer_t key = {0};
+    dt_buffer_append (&key, path, bytes - part->name_bytes + strlen (PROTOCOL_TYPES_SEGMENT));
+    const dtkv_row_t *row = dtkv_rows_get (&self->former, (msgpack_slice_t){key.data, key.bytes});
+    s_open_t *open = row ? s_of_row (row) : dt_zalloc (1, sizeof *open);
+    const size_t count = open->secrets.count;
+    (void) protocol_types_read (dtkv_node_value (part), part->value_bytes, s_add_secret,
+                                &open->secrets);
+    s_charge (self, DIRECTORY_WORK + part->value_bytes + (open->secrets.count - count) * NAME_WORK);
+    s_keep (self, &self->former, &key, open);
+    dt_buffer_deinit (&key);
+}
+
+// For a directory that leaves its path. Only a write of several steps can put another in its place.
+static void s_keep_secrets_below (dtkv_types_t *self, const dtkv_node_t *top,
+                                  const dtkv_path_t *path)
+{
+    if (!self || !self->carries_marks || !self->tree->undo || dtkv_node_refusal (top)) {
+        return;
+    }
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), path->data, path->bytes);
+    while (dtkv_walk_next (&walk)) {
+        raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
+        dtkv_types_keep_secrets (self, walk.path.data, walk.path.bytes);
+    }
+    dtkv_walk_deinit (&walk);
 }
 
 void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
@@ -336,6 +442,7 @@ void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_
         }
     }
     if (dtkv_node_is_directory (node)) {
+        s_keep_secrets_below (self, node, path);
         s_follow (self, path, NULL);
     }
 }
@@ -463,6 +570,7 @@ void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_pa
             s_mark (s_open (self, dtkv_node_directory (node), from->data, from->bytes, true),
                     PROTOCOL_TYPES_SELF, 1);
         }
+        s_keep_secrets_below (self, node, from);
         s_follow (self, from, to);
         return;
     }
@@ -541,13 +649,14 @@ static bool s_has_key (const dtkv_directory_t *directory, const void *name, size
     return node && !dtkv_node_is_directory (node);
 }
 
-// A key that the entry has put in the place of a secret one is secret too.
+// What the entry has put in the place of a secret is secret too.
 static void s_settle_secrets (const dtkv_directory_t *directory, s_open_t *open)
 {
     for (size_t i = 0; i < open->secrets.count; i++) {
         const uint8_t *name = protocol_types_name (&open->secrets, i);
-        if (s_has_key (directory, name, open->secrets.items[i].bytes)) {
-            s_mark (&open->table, name, open->secrets.items[i].bytes);
+        const size_t bytes = open->secrets.items[i].bytes;
+        if (s_has_key (directory, name, bytes) || (bytes == 1 && *name == *PROTOCOL_TYPES_SELF)) {
+            s_mark (&open->table, name, bytes);
         }
     }
 }
@@ -603,6 +712,13 @@ static void s_cut (s_settling_t *self, const s_open_t *open)
     dt_buffer_deinit (&rest);
 }
 
+// The path of the directory that a row is about.
+static msgpack_slice_t s_path_of_row (const dtkv_row_t *row)
+{
+    const size_t prefix_bytes = row->name_bytes - strlen (PROTOCOL_TYPES_SEGMENT);
+    return (msgpack_slice_t){dtkv_row_key (row).data, prefix_bytes - (prefix_bytes > 0)};
+}
+
 // Write the types of the directories whose children's paths begin with a prefix.
 static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_slice_t prefix)
 {
@@ -610,9 +726,7 @@ static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_s
     for (const dtkv_row_t *row; (row = dtkv_rows_from (&self->open, prefix, prefix.bytes));) {
         s_open_t *open = s_of_row (row);
         protocol_types_t *table = &open->table;
-        const size_t prefix_bytes = row->name_bytes - strlen (PROTOCOL_TYPES_SEGMENT);
-        settling.path =
-            (msgpack_slice_t){dtkv_row_key (row).data, prefix_bytes - (prefix_bytes > 0)};
+        settling.path = s_path_of_row (row);
         settling.directory = s_directory (self, settling.path.data, settling.path.bytes);
         s_settle_order (settling.directory, table);
         s_settle_secrets (settling.directory, open);
@@ -624,7 +738,7 @@ static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_s
         } else if (writes) {
             protocol_types_write (table, self->limits->value_bytes_max, false, s_store, &settling);
         }
-        s_close (self, row);
+        s_close (&self->open, row);
     }
     dt_buffer_deinit (&settling.part);
 }
@@ -645,17 +759,17 @@ uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
     return 1 + (s_get (self, node, path) | mark); // As in dtkv_types_move, text is set too.
 }
 
-// The entry itself has created the directory's parts, so they would be left alone at its end.
-static void s_mark_at_once (s_settling_t settling)
+// Mark the names in `secrets`, even if the entry itself has written the directory's parts.
+static void s_mark_at_once (s_settling_t settling, const protocol_types_t *secrets)
 {
     const size_t bytes_max = settling.types->limits->value_bytes_max;
-    protocol_types_t table = {0};
-    s_read (settling.types, settling.directory, &table);
-    s_mark (&table, PROTOCOL_TYPES_SELF, 1);
-    if (table.has_changed && protocol_types_is_editable (&table, 0, bytes_max)) {
-        protocol_types_write (&table, bytes_max, false, s_store, &settling);
+    s_open_t open = {.secrets = *secrets};
+    s_read (settling.types, settling.directory, &open.table);
+    s_settle_secrets (settling.directory, &open);
+    if (open.table.has_changed && protocol_types_is_editable (&open.table, 0, bytes_max)) {
+        protocol_types_write (&open.table, bytes_max, false, s_store, &settling);
     }
-    protocol_types_deinit (&table);
+    protocol_types_deinit (&open.table);
     dt_buffer_deinit (&settling.part);
 }
 
@@ -675,8 +789,12 @@ int dtkv_types_arrive (dtkv_types_t *self, const dtkv_change_t *change, const dt
     if (directory) {
         if (self->carries_marks && traits == SECRET &&
             s_has_types (self, path->data, path->bytes)) {
+            protocol_types_t secrets = {0};
+            protocol_types_append (&secrets, PROTOCOL_TYPES_SELF, 1);
             s_mark_at_once (
-                (s_settling_t){self, change, directory, .path = {path->data, path->bytes}});
+                (s_settling_t){self, change, directory, .path = {path->data, path->bytes}},
+                &secrets);
+            protocol_types_deinit (&secrets);
         }
         return 0;
     }
@@ -694,14 +812,30 @@ void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change)
 {
     dt_assert (!self->tree->undo);
     s_settle (self, change, (msgpack_slice_t){(const uint8_t *) "", 0});
+    for (const dtkv_row_t *row; (row = dtkv_rows_after (&self->former, (msgpack_slice_t){0}, 0));) {
+        const msgpack_slice_t path = s_path_of_row (row);
+        dtkv_directory_t *directory = s_directory (self, path.data, path.bytes);
+        if (directory && s_has_types (self, path.data, path.bytes) &&
+            !dtkv_mounts_above (&self->tree->mounts, path.data, path.bytes)) {
+            s_mark_at_once ((s_settling_t){self, change, directory, .path = path},
+                            &s_of_row (row)->secrets);
+        }
+        s_close (&self->former, row);
+    }
     dtkv_types_discard (self);
+}
+
+static void s_close_all (dtkv_rows_t *rows)
+{
+    for (const dtkv_row_t *row; (row = dtkv_rows_after (rows, (msgpack_slice_t){0}, 0));) {
+        s_close (rows, row);
+    }
+    dtkv_rows_deinit (rows);
 }
 
 void dtkv_types_discard (dtkv_types_t *self)
 {
-    for (const dtkv_row_t *row; (row = dtkv_rows_after (&self->open, (msgpack_slice_t){0}, 0));) {
-        s_close (self, row);
-    }
-    dtkv_rows_deinit (&self->open);
+    s_close_all (&self->open);
+    s_close_all (&self->former);
     self->work = 0;
 }

@@ -21,6 +21,7 @@ typedef struct dtkv_types {
     const dtkv_limits_t *limits;
     bool carries_marks; // As in dtkv_agreed_t.
     dtkv_rows_t open;   // The types that the entry has read, by the path of their first part.
+    dtkv_rows_t former; // Likewise, the secret names in the parts that it has taken away.
     uint64_t work;      // About how many bytes of them it has gone through, or keeps.
 } dtkv_types_t;
 
@@ -44,6 +45,9 @@ void dtkv_types_remove (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_
 void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *directory,
                               const dtkv_path_t *path, const dtkv_range_t *range);
 
+// Call this before a node is replaced. If it is a `%types` key, what it marks as secret stays so.
+void dtkv_types_keep_secrets (dtkv_types_t *self, const uint8_t *path, size_t bytes);
+
 // Add the type of the node at load->from to the load of its move. 0, or why the type cannot be stored.
 int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *to,
                            dtkv_load_t *load);
@@ -52,7 +56,8 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
                       const dtkv_directory_t *parent, const dtkv_path_t *to);
 
-// Whether a move leaves a directory of this group that is marked as secret. Never below level 12.
+// Whether a move leaves a directory of this group that is marked as secret, or a secret place in a list.
+// Never below level 12.
 bool dtkv_types_leaves_secret (dtkv_types_t *self, const dtkv_request_t *move);
 
 // For a move between groups. The first returns the type and marks of a node that is about to leave. For a

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_revert_parts.h"
 
@@ -112,6 +113,66 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
     return rc;
 }
 
+// The marks that the returning keys had when they went, as a map of paths that the caller frees.
+// Directories have a final dot. The types of the target index lack a mark that was set after it.
+// The value is false if a path only counts as secret, as when it was marked under a later name.
+static json_t *s_find_former_marks (const document_revert_t *self)
+{
+    document_secrets_t past = {.lookup.caller = self->caller, .top = self->options.path};
+    json_t *marks = NULL;
+    const bool reveals = self->caller->reveals;
+    self->caller->reveals = false; // Or the past would not be read.
+    for (size_t i = 0; i < self->count && !self->options.is_undo; i++) {
+        const document_revert_change_t *change = &self->changes[i];
+        if (change->earlier.kind != DT_STATE_KEY || document_is_types (change->path)) {
+            continue;
+        }
+        document_secrets_recall (&past, self->options.index);
+        document_secrets_recall_key (&past, change->path, change->present.kind != DT_STATE_KEY);
+        const bool was_secret = past.marked && document_secrets_covers (&past, change->path);
+        if (past.is_blind || past.lacks_marks) {
+            service_note_at (
+                self->caller, self->options.path,
+                "has a past whose secret marks cannot be read; mark restored secrets again");
+            break;
+        }
+        const dt_bytes_t mark = dt_bytes (past.mark.data, past.mark.bytes);
+        if (was_secret && document_map_get (past.marked, mark)) {
+            document_map_set (&marks, mark, json_incref (document_map_get (past.marked, mark)));
+        }
+    }
+    self->caller->reveals = reveals;
+    document_secrets_deinit (&past);
+    return marks;
+}
+
+// This is a write of its own, because the marks may be outside the path.
+static void s_restore_marks (const document_revert_t *self, json_t *marks)
+{
+    document_secrets_t present = {.lookup.caller = self->caller};
+    json_t *missing = NULL;
+    for (void *at = json_object_iter (marks); at; at = json_object_iter_next (marks, at)) {
+        const dt_bytes_t mark = document_map_name (at);
+        if (document_secrets_covers (&present, mark)) {
+            continue;
+        }
+        if (json_is_false (json_object_iter_value (at))) {
+            service_note_at (self->caller, mark,
+                             "may hold a secret again, but has no mark; set one with dtctl secret");
+        } else {
+            document_map_set (&missing,
+                              document_segment (mark).bytes ? mark : document_directory (mark),
+                              json_true ());
+        }
+    }
+    if (missing && !document_marks_write (self->caller, missing, true)) {
+        service_note_at (self->caller, self->options.path,
+                         "has got back a secret whose mark could not be written; mark it again");
+    }
+    json_decref (missing);
+    document_secrets_deinit (&present);
+}
+
 int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *index)
 {
     service_caller_t *caller = self->caller;
@@ -137,5 +198,11 @@ int document_revert_send (document_revert_t *self, bool is_dry_run, uint64_t *in
     if (self->count == 0 || is_dry_run) {
         return 0;
     }
-    return self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
+    json_t *marks = s_find_former_marks (self);
+    rc = self->patch.if_unchanged ? s_send_patch (self, index) : s_send_transaction (self, index);
+    if (rc == 0) {
+        s_restore_marks (self, marks);
+    }
+    json_decref (marks);
+    return rc;
 }

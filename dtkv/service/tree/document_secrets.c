@@ -325,7 +325,10 @@ static void s_end_write (document_secrets_t *self)
 
 static void s_assume_secret (document_secrets_t *self, dt_bytes_t path)
 {
-    s_remember (self, &self->marked, path);
+    if (!self->is_blind && !document_map_get (self->marked, path)) {
+        s_remember (self, &self->marked, path);
+        document_map_set (&self->marked, path, json_false ()); // No mark was seen at this path.
+    }
     s_remember (self, &self->removed, path);
 }
 
