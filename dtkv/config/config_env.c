@@ -63,6 +63,19 @@ typedef struct {
 
 static int s_append_unquoted (s_env_t *self, config_span_t text);
 
+// Only for a value that is refused, because this adds its key to the document.
+static bool s_is_secret (const s_env_t *self)
+{
+    config_reader_t *reader = self->reader;
+    const config_options_t *options = reader->options;
+    const config_value_t *value =
+        config_value_find (reader->root, self->name.data, self->name.bytes);
+    if (!value) {
+        value = config_reader_add (reader, reader->root, self->name, CONFIG_TEXT, CONFIG_EMPTY);
+    }
+    return !value || (options->is_secret && options->is_secret (options->user, value));
+}
+
 static int s_expand (s_env_t *self, const s_reference_t *reference)
 {
     config_reader_t *reader = self->reader;
@@ -78,11 +91,12 @@ static int s_expand (s_env_t *self, const s_reference_t *reference)
     if (reference->sign == '+' || (reference->sign == '-' && !is_set)) {
         return is_set == (reference->sign == '+') ? s_append_unquoted (self, reference->word) : 0;
     }
-    // Anything else may be the rest of a password with a dollar sign.
-    const bool is_shown =
-        reference->name.data[-1] == '{' ||
-        (reader->text.bytes == 0 && !name[strspn (name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_")]);
     if (!is_set) {
+        // Anything else may be the rest of a password with a dollar sign.
+        const bool is_shown =
+            (reference->name.data[-1] == '{' ||
+             (reader->text.bytes == 0 && !name[strspn (name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_")])) &&
+            !s_is_secret (self);
         return CONFIG_SYNTAX (reader,
                               "%s has no value; set it above, give a default as in ${%s:-}, or put "
                               "the text in single quotes",

@@ -284,7 +284,7 @@ static size_t s_count_references (config_format_t format, const config_value_t *
 }
 
 // Only the name of a reference is shown, because its default may be a secret. So may what only resembles a
-// reference, and the marks are not known here. So the reference must begin a word, and be closed.
+// reference in a value that is not marked yet. So the reference must begin a word, and be closed.
 static void s_note_references (const config_reader_t *reader)
 {
     const config_value_t *first = NULL;
@@ -292,9 +292,11 @@ static void s_note_references (const config_reader_t *reader)
     if (!first) {
         return;
     }
+    const config_options_t *options = reader->options;
     const char *open = strstr (first->text, "${");
-    const bool is_shown =
-        open && (open == first->text || strchr (" \n\"':/=@,", open[-1])) && strchr (open, '}');
+    const bool is_shown = open && (open == first->text || strchr (" \n\"':/=@,", open[-1])) &&
+                          strchr (open, '}') &&
+                          !(options->is_secret && options->is_secret (options->user, first));
     const char *name = is_shown ? open + 2 : "";
     const size_t bytes = strspn (name, CONFIG_WORD ".");
     CONFIG_NOTE (reader->options, reader->file, first->line, first,

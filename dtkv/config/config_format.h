@@ -54,6 +54,9 @@ typedef struct {
     bool last_wins; // In reading .env, .properties or plain INI, a repeated key replaces the first.
     bool no_types;  // In writing, make all scalars text, and lists maps.
     dt_buffer_t *notes; // Gets a line for each thing that the user should know.
+    // Whether messages must quote nothing of this value. It is asked at most once for a file.
+    bool (*is_secret) (void *user, const config_value_t *value);
+    void *user;
 } config_options_t;
 
 // The format with one of CONFIG_FORMAT_NAMES, or CONFIG_FORMAT_NONE.

@@ -166,6 +166,54 @@ def test_a_note_quotes_nothing_that_only_resembles_a_reference(workspace):
         check("reference" in said and "hunter" not in said, said)
 
 
+def test_a_reference_in_a_secret_is_not_named(workspace):
+    node = workspace.node(console=PORT)
+    run(node, "put -p --secret s.PW x")
+    run(node, "put s.OPEN y")
+    for key in "OPEN", "PW":
+        text = key + "=${hunter}"
+        for said in (
+            run(node, "apply - --to s --format env", 0, text.encode()).err,
+            run(node, "apply - --to s --format env --expand", 2, text.encode()).err,
+            run(node, "diff s --file - --format env --expand", 2, text.encode()).err,
+            str(Documents(node).send("s?format=env", text)["notes"]),
+            str(Documents(node).send("s?format=env&expand", text, 400)),
+        ):
+            check("${" in said and ("hunter" in said) == (key == "OPEN"), said)
+
+
+def test_an_item_that_leaves_its_list_stays_masked(workspace):
+    node = workspace.node()
+    apply(node, {"u": [{"db": {"pw": "hunter"}}]})
+    script(node, "group add 2; mount far 2; secret s.u.0.db.pw")
+    with closing(Client(node.endpoint)) as client:
+        for put, target, expected in (
+            ("s.u.1.db.pw", "near", ["."]),
+            ("s.u.1.db.pw", "far.item", ["."]),
+            ("s.u.1.db.host", "open", None),
+            ("s.u.1.db.pw", "s.u.2", None),
+            ("--secret s.u.1.db.pw", "own", None),
+        ):
+            script(node, f"put -p {put} hunter; put --type number s.u.1.id 1")
+            check_equal(client.call(MOVE, ["s.u.1", target, PARENTS]).code, 0, target)
+            check_equal(marks(node, target), expected, target)
+
+
+def test_a_mounted_directory_without_its_own_mark_is_reported(workspace):
+    node = workspace.node()
+    script(node, "group add 2; group add 3; put -p s.c.k 1")
+    check_equal(script(node, "mount s.a 2; mount s.a.in 3").err, "")
+    for line, path in (
+        ("secret s", "s.a"),
+        ("secret s.a", "s.a.in"),
+        ("mount s.b 2", "s.b"),
+        ("move-subtree s.c --to 2", "s.c"),
+    ):
+        said = run(node, line).err
+        check(f"run dtctl secret {path}\n" in said, said)
+    check_equal(script(node, "secret s.a.in; secret s.b; secret s.c; secret s").err, "")
+
+
 def test_parse_errors_quote_no_value(workspace):
     node = workspace.node(console=PORT)
     for line, text in (

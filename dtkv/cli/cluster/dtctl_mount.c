@@ -9,6 +9,7 @@
 #include "dtkv/cli/cluster/dtctl_move_subtree.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/client/dt_client_txn.h"
+#include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_move.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
@@ -171,6 +172,9 @@ static int dtctl_mount (dtctl_t *self)
         s_warn (self, result);
         admin_mounts_update_catalog (self->client);
         s_show (self, path, "lives in group", (uint32_t) group);
+    }
+    if (rc == 0) {
+        document_marks_check_mount (DTCTL_CALLER (self), path);
     }
     dt_result_free (&result);
     return rc;

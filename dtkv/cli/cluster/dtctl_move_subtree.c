@@ -11,6 +11,7 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/service/cluster/admin_move.h"
+#include "dtkv/service/tree/document_marks.h"
 
 static const dtctl_flag_t s_move_subtree_flags[] = {
     {"to", 0, "GROUP|new|parent",
@@ -144,6 +145,10 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
     rc = is_new ? admin_move_make_target (self) : 0;
     if (rc != 0 || (subtree->target == subtree->source && !self->is_carried)) {
         return rc ? rc : s_tell_arrived (ctl, self);
+    }
+    if (self->destination != ADMIN_MOVE_TO_PARENT) {
+        document_marks_check_mount (self->reconciler.caller,
+                                    dt_bytes (subtree->path, subtree->path_bytes));
     }
     rc = admin_move_start (self);
     if (rc == 0 && self->reconciler.is_dry_run) {

@@ -20,6 +20,7 @@ typedef struct {
     config_value_t *schema; // Owned, or NULL.
     dtctl_caller_t caller;
     document_apply_t apply;
+    int connect_rc;                     // Valid once apply.caller is set.
     bool prints_changes;                // As it counts them.
     uint64_t created, changed, removed; // The changes that are shown to the user.
 } s_apply_t;
@@ -172,6 +173,24 @@ static int s_refuse (const s_apply_t *self, int exit_code, const char *why)
     return exit_code;
 }
 
+static int s_connect (s_apply_t *self)
+{
+    if (!self->apply.caller) {
+        const int rc = dtctl_connect (self->dtctl);
+        self->connect_rc =
+            rc ? rc : dtctl_take_path (self->dtctl, self->target, true, &self->apply.path);
+        self->caller = dtctl_caller (self->dtctl);
+        self->apply.caller = &self->caller.base;
+    }
+    return self->connect_rc;
+}
+
+static bool s_is_secret (void *user, const config_value_t *value)
+{
+    s_apply_t *self = user;
+    return s_connect (self) != 0 || document_apply_is_secret (&self->apply, value);
+}
+
 static int s_load (s_apply_t *self)
 {
     config_format_t format;
@@ -180,7 +199,9 @@ static int s_load (s_apply_t *self)
                                       .expands = s_flag (self, "expand") != NULL,
                                       .variable = getenv,
                                       .last_wins = s_flag (self, "last-wins") != NULL,
-                                      .notes = &notes};
+                                      .notes = &notes,
+                                      .is_secret = s_is_secret,
+                                      .user = self};
     int rc = dtctl_take_format (self->dtctl, &format);
     rc = rc ? rc : dtctl_load (self->dtctl, self->file, format, &options, &self->apply.document);
     dtctl_print_file_notes (&notes);
@@ -195,10 +216,7 @@ static int s_load (s_apply_t *self)
 static int s_compare (s_apply_t *self, bool for_patch)
 {
     document_apply_t *apply = &self->apply;
-    int rc = dtctl_connect (self->dtctl);
-    rc = rc ? rc : dtctl_take_path (self->dtctl, self->target, true, &apply->path);
-    self->caller = dtctl_caller (self->dtctl);
-    apply->caller = &self->caller.base;
+    int rc = s_connect (self);
     apply->keeps_order = s_flag (self, "keep-order") != NULL;
     rc = rc ? rc : document_stored_read (&apply->stored, apply->caller, apply->path, for_patch);
     if (rc) {
@@ -327,9 +345,7 @@ static int s_apply (s_apply_t *self)
             dtctl_load_name (self->file), self->target);
         return DTCTL_EXIT_USAGE;
     }
-    // With a session, the write takes effect exactly once even if the leader fails.
     const bool is_dry = s_flag (self, "dry-run") != NULL;
-    self->dtctl->session_ttl_ms = is_dry || self->dtctl->owner_session ? 0 : SESSION_MS;
     int rc = s_compare (self, true);
     rc = rc ? rc : document_apply_check (&self->apply, s_check_entry, self);
     rc = rc ? rc : s_check_schema (self);
@@ -352,6 +368,8 @@ static int dtctl_apply (dtctl_t *dtctl)
                       .file = dtctl->args.arguments[0],
                       .target = dtctl_args_value (&dtctl->args, "to"),
                       .apply.prune = dtctl_args_has (&dtctl->args, "prune")};
+    // With a session, the write takes effect exactly once even if the leader fails.
+    dtctl->session_ttl_ms = s_flag (&self, "dry-run") || dtctl->owner_session ? 0 : SESSION_MS;
     int rc = s_take_flags (&self);
     rc = rc ? rc : s_load (&self);
     rc = rc ? rc : s_apply (&self);

@@ -297,7 +297,9 @@ static void s_apply (s_put_t *self, console_call_t *call)
 void console_documents_put (console_call_t *call)
 {
     s_put_t self = {.apply = {.caller = &self.caller.base, .path = console_call_path (call)},
-                    .options.notes = &self.notes};
+                    .options = {.notes = &self.notes,
+                                .is_secret = document_apply_is_secret,
+                                .user = &self.apply}};
     if (s_take_parameters (&self, call) && console_caller_init (&self.caller, call) &&
         console_call_flag (call, "reveal", &self.caller.base.reveals) && s_load (&self, call)) {
         s_apply (&self, call);

@@ -310,18 +310,20 @@ static bool s_is_covered (dtkv_types_t *self, const dt_buffer_t *whole, size_t t
     return traits & SECRET;
 }
 
-// Whether `item`, which is at or above a path, is in a list whose first items have the mark at that place.
+static bool s_is_item (dtkv_types_t *self, const dtkv_path_t *path)
+{
+    const uint8_t first = *dtkv_path_name (path);
+    return first >= '0' && first <= '9' && s_directory (self, path->data, path->parent_bytes) &&
+           protocol_traits_type (s_traits_in (self, path->data, path->parent_bytes,
+                                              PROTOCOL_TYPES_SELF, 1)) == PROTOCOL_TYPE_LIST;
+}
+
+// For an item of a list at or above a path: whether the list's first items have the mark at that place.
 // A mark is set in all items, so only those that came later lack it.
 static bool s_borrows (dtkv_types_t *self, const dtkv_path_t *path, const dtkv_path_t *item)
 {
     const size_t bytes = item->parent_bytes;
-    const uint8_t first = *dtkv_path_name (item);
-    const dtkv_directory_t *list =
-        first >= '0' && first <= '9' ? s_directory (self, path->data, bytes) : NULL;
-    if (!list || protocol_traits_type (s_traits_in (self, path->data, bytes, PROTOCOL_TYPES_SELF,
-                                                    1)) != PROTOCOL_TYPE_LIST) {
-        return false;
-    }
+    const dtkv_directory_t *list = s_directory (self, path->data, bytes);
     bool is_secret = false;
     dtkv_walk_t walk;
     dt_buffer_t place = {0};
@@ -335,6 +337,31 @@ static bool s_borrows (dtkv_types_t *self, const dtkv_path_t *path, const dtkv_p
     dt_buffer_deinit (&place);
     dtkv_walk_deinit (&walk);
     return is_secret;
+}
+
+// Whether a directory at or below `item` holds something that is secret only through other items, and would
+// no longer be after a move.
+static bool s_borrows_below (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_path_t *to,
+                             const dtkv_path_t *item)
+{
+    const dtkv_directory_t *directory = s_directory (self, from->data, from->bytes);
+    const bool is_renumbered = item->bytes == from->bytes && s_is_item (self, to) &&
+                               to->parent_bytes == from->parent_bytes &&
+                               memcmp (to->data, from->data, to->parent_bytes) == 0;
+    if (!directory || is_renumbered) {
+        return false;
+    }
+    bool borrows = false;
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, directory, from->data, from->bytes);
+    while (!borrows && dtkv_walk_next (&walk)) {
+        const dtkv_path_t below = {.data = walk.path.data, .bytes = (uint32_t) walk.path.bytes};
+        borrows = dtkv_types_is_exhausted (self) ||
+                  (s_borrows (self, &below, item) &&
+                   !s_is_covered (self, &walk.path, from->parent_bytes));
+    }
+    dtkv_walk_deinit (&walk);
+    return borrows;
 }
 
 // The secret mark if a move leaves a directory of this group that has it, or a secret place in a list.
@@ -353,7 +380,8 @@ static protocol_traits_t s_inherited (dtkv_types_t *self, const dtkv_path_t *fro
         }
     }
     for (dtkv_path_t item = *from; item.bytes > 0; item = dtkv_path_parent (&item)) {
-        if (s_borrows (self, from, &item)) {
+        if (s_is_item (self, &item) &&
+            (s_borrows (self, from, &item) || s_borrows_below (self, from, to, &item))) {
             return SECRET;
         }
     }

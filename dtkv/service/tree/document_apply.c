@@ -20,6 +20,20 @@ void document_apply_deinit (document_apply_t *self)
     dt_buffer_deinit (&self->whole);
 }
 
+bool document_apply_is_secret (void *apply, const config_value_t *value)
+{
+    const document_apply_t *self = apply;
+    document_secrets_t secrets = {.lookup.caller = self->caller};
+    dt_buffer_t path = {0};
+    dt_bytes_t shown = {0};
+    (void) document_own_prefix (&path, self->path);
+    config_value_path (value, &path);
+    document_secrets_mask (&secrets, dt_bytes (path.data, path.bytes), &shown, NULL);
+    dt_buffer_deinit (&path);
+    document_secrets_deinit (&secrets);
+    return document_is_masked (shown);
+}
+
 bool document_is_token (const char *text)
 {
     return strspn (text, "0123456789abcdef") == DOCUMENT_TOKEN_DIGITS &&

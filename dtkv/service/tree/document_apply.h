@@ -27,6 +27,9 @@ void document_apply_deinit (document_apply_t *self);
 // Whether a text has the form of a token.
 bool document_is_token (const char *text);
 
+// For config_options_t. `apply` is a document_apply_t, of which only `caller` and `path` must be set.
+bool document_apply_is_secret (void *apply, const config_value_t *value);
+
 // Find the changes and their token. The functions below may be called once this has succeeded.
 int document_apply_compare (document_apply_t *self);
 

@@ -1,5 +1,7 @@
 #include "dtkv/service/tree/document_marks.h"
 
+#include "dtkv/client/calls/client_walk.h"
+
 enum { TRIES_MAX = 16 };
 
 void document_marks_add (json_t **marks, dt_bytes_t path)
@@ -134,6 +136,43 @@ bool document_marks_write (service_caller_t *caller, json_t *paths, bool is_secr
     return is_done && !is_partial;
 }
 
+// Whether a node says that the directory with this prefix has the mark itself.
+static bool s_has_own (document_secrets_t *secrets, dt_bytes_t prefix)
+{
+    protocol_traits_t traits;
+    return document_lookup_get (&secrets->lookup, prefix, dt_text (PROTOCOL_TYPES_SELF), &traits) &&
+           protocol_traits_marks (traits) & PROTOCOL_MARK_SECRET;
+}
+
+void document_marks_check_mount (service_caller_t *caller, dt_bytes_t path)
+{
+    document_secrets_t secrets = {.lookup.caller = caller};
+    dt_buffer_t own = {0};
+    if (document_secrets_covers (&secrets, document_prefix (path)) &&
+        s_has_own (&secrets, dt_bytes (secrets.mark.data, secrets.mark.bytes)) &&
+        !s_has_own (&secrets, document_own_prefix (&own, path))) {
+        service_note (caller,
+                      "a mounted directory needs its own secret mark, or a value that a library "
+                      "moves out of it can lose its mask; run dtctl secret %.*s",
+                      (int) path.bytes, (const char *) path.data);
+    }
+    dt_buffer_deinit (&own);
+    document_secrets_deinit (&secrets);
+}
+
+static void s_check_mounts_below (service_caller_t *caller, dt_bytes_t path)
+{
+    client_walk_t walk =
+        client_walk (caller->client, path, caller->options (caller, DT_KEYS_ONLY), 0);
+    while (client_walk_next (&walk) || walk.code) {
+        if (walk.code == DT_SUCCESS) {
+            document_marks_check_mount (caller, walk.path);
+            client_walk_enter (&walk, caller->group);
+        }
+    }
+    (void) client_walk_end (&walk);
+}
+
 void document_marks_spread (service_caller_t *caller, dt_bytes_t path, bool is_secret)
 {
     document_secrets_t secrets = {.lookup.caller = caller};
@@ -143,6 +182,9 @@ void document_marks_spread (service_caller_t *caller, dt_bytes_t path, bool is_s
         service_note_at (caller, path,
                          "is in a list, and the mark may not have been changed in all other items; "
                          "check your permissions there, or mark the whole list");
+    }
+    if (is_secret) {
+        s_check_mounts_below (caller, path);
     }
     json_decref (places);
     document_secrets_deinit (&secrets);

@@ -19,8 +19,13 @@ bool document_marks_set (document_types_t *types, json_t *names, bool is_secret)
 // Set or clear the mark of the paths in a map, as far as they exist, in one write. False if one is left out.
 bool document_marks_write (service_caller_t *caller, json_t *paths, bool is_secret);
 
+// Warn if a directory that is or will be mounted is secret only through one above it, which its group
+// cannot see.
+void document_marks_check_mount (service_caller_t *caller, dt_bytes_t path);
+
 // After a path has got or lost its mark, do the same at its place in the other items of its lists. This is
-// a write of its own, because the caller may lack permissions there. A failure is only noted.
+// a write of its own, because the caller may lack permissions there. A failure is only noted, and so is
+// each mounted directory below the path that needs its own mark.
 void document_marks_spread (service_caller_t *caller, dt_bytes_t path, bool is_secret);
 
 #endif // DOCUMENT_MARKS_H
