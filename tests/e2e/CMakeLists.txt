@@ -184,6 +184,7 @@ endfunction ()
 foreach (name dtctl_typed import_export)
     sharded_test (${name})
 endforeach ()
+sharded_test (types test_a_restore_unmasks_nothing test_the_page_learns_which_messages_of_a_feed_are_secret)
 sharded_test (queues_http --except
     test_rates_ages_and_cancellations_survive_a_restart) # It reads the metrics of group 1.
 sharded_test (dtctl_programs --except

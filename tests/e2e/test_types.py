@@ -288,6 +288,18 @@ def test_a_restore_unmasks_nothing(workspace: Workspace) -> None:
     check_equal([exported(node, "s.j"), exported(node, "s.t")], [{"x": 2}, vault["t"]])
 
 
+def test_a_restore_brings_the_mark_of_an_outer_group(workspace: Workspace) -> None:
+    cluster = with_group(workspace)
+    backup = os.path.join(workspace.path, "backup")
+    run(cluster, "versions s --count 50")
+    for line in "put -p v.e.k hunter", "move-subtree v.e --to 5", "secret v":
+        run(cluster, line)
+    run(cluster, f"backup save {backup}")
+    for what in "v.e --to s.e", "v.e.k --to s.k":
+        run(cluster, f"backup restore {backup} {what} -y")
+    check_masked(run(cluster, "log s"), "the log")
+
+
 def test_apply_follows_a_secret_to_other_keys(workspace: Workspace) -> None:
     node = workspace.node()
     run(node, "versions s --count 20")

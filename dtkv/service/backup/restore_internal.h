@@ -15,6 +15,8 @@ typedef struct {
     bool was_mounted;            // Only the backup has one there.
     bool is_saved_mount;         // The backup has one there, whether or not the cluster has.
     bool is_separate;            // It is in the own tree of a group that is not mounted.
+    bool
+        was_secret_outside; // An outer group of the backup marks a directory above the first piece.
 
     // These are borrowed while the piece is planned.
     const dtkv_store_t *store;   // Loaded from `saved`.
@@ -63,6 +65,9 @@ int restore_mounts_remove (restore_t *self);
 
 // Correct the steps of a part so that every key ends with the right type.
 int restore_types_plan (restore_t *self, restore_part_t *part, const restore_piece_t *piece);
+
+// Whether a saved group marks a directory above a path as secret.
+bool restore_types_is_below_secret (const dtkv_store_t *store, dt_bytes_t path);
 
 // Count the planned changes of keys towards the quotas.
 void restore_keys_count (restore_t *self, restore_quotas_t *quotas);

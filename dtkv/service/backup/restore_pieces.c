@@ -143,7 +143,18 @@ static int s_check_saved_mount (const s_job_t *self, uint32_t holder, const dtkv
                : service_refuse (self->caller, SERVICE_NOT_FOUND, "nothing was done: %s", why.text);
 }
 
-static int s_find_saved_group (const s_job_t *self, restore_piece_t *piece)
+static int s_load (s_job_t *self, const backup_group_t *group)
+{
+    if (self->loaded == group) {
+        return 0;
+    }
+    dtkv_store_destroy (&self->store);
+    int rc = backup_reader_load (self->restore->reader, group, &self->store);
+    self->loaded = rc ? NULL : group;
+    return rc;
+}
+
+static int s_find_saved_group (s_job_t *self, restore_piece_t *piece)
 {
     piece->saved = backup_manifest_group (self->manifest, self->saved_root);
     if (!piece->saved || !piece->saved->is_tree) {
@@ -160,6 +171,10 @@ static int s_find_saved_group (const s_job_t *self, restore_piece_t *piece)
         if (rc != 0) {
             return rc;
         }
+        // The restore needs nothing else from an outer group, so a damaged file does not stop it.
+        piece->was_secret_outside |=
+            piece == self->pieces && s_load (self, piece->saved) == 0 &&
+            restore_types_is_below_secret (self->store, restore_bytes (&piece->from));
         piece->is_saved_mount = mount->path_bytes == piece->from.bytes;
         piece->saved = backup_manifest_group (self->manifest, mount->group);
     }
@@ -311,17 +326,6 @@ static int s_check_file (const s_job_t *self, const restore_piece_t *piece)
 }
 
 // --- planning ------------------------------------------------------------------------------------
-
-static int s_load (s_job_t *self, const backup_group_t *group)
-{
-    if (self->loaded == group) {
-        return 0;
-    }
-    dtkv_store_destroy (&self->store);
-    int rc = backup_reader_load (self->restore->reader, group, &self->store);
-    self->loaded = rc ? NULL : group;
-    return rc;
-}
 
 static int s_plan_keys (s_job_t *self, const restore_piece_t *piece)
 {

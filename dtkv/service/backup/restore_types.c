@@ -237,13 +237,12 @@ static void s_plan_subtree (restore_t *restore, restore_part_t *part, bool inher
 
 // --- a single key --------------------------------------------------------------------------------
 
-static protocol_traits_t s_saved_type (s_merge_t *self, const restore_piece_t *piece,
+static protocol_traits_t s_saved_type (s_merge_t *self, const dtkv_store_t *store,
                                        dt_bytes_t prefix, dt_bytes_t name)
 {
     for (size_t part = 0;; part++) {
         const dt_bytes_t path = document_types_path (&self->path, prefix, part);
-        const dtkv_node_t *node =
-            dtkv_tree_find (dtkv_store_tree (piece->store), path.data, path.bytes);
+        const dtkv_node_t *node = dtkv_tree_find (dtkv_store_tree (store), path.data, path.bytes);
         if (!node || dtkv_node_is_directory (node)) {
             return protocol_types_traits (&self->saved, name.data, name.bytes);
         }
@@ -251,16 +250,23 @@ static protocol_traits_t s_saved_type (s_merge_t *self, const restore_piece_t *p
     }
 }
 
+bool restore_types_is_below_secret (const dtkv_store_t *store, dt_bytes_t path)
+{
+    bool is_secret = false;
+    for (; !is_secret && path.bytes > 0; path = document_directory (document_prefix (path))) {
+        s_merge_t above = {0};
+        is_secret = s_saved_type (&above, store, document_prefix (path), SELF) & SECRET;
+        s_deinit (&above);
+    }
+    return is_secret;
+}
+
 // Whether a directory above the subtree is secret in the backup, but none above its destination is.
 static bool s_inherits (const restore_t *restore, const restore_piece_t *piece)
 {
-    bool was_secret = false;
-    dt_bytes_t path = piece->from.bytes == restore->from.bytes ? restore->from : dt_text ("");
-    for (; !was_secret && path.bytes > 0; path = document_directory (document_prefix (path))) {
-        s_merge_t above = {0};
-        was_secret = s_saved_type (&above, piece, document_prefix (path), SELF) & SECRET;
-        s_deinit (&above);
-    }
+    const bool was_secret =
+        piece->was_secret_outside || (piece->from.bytes == restore->from.bytes &&
+                                      restore_types_is_below_secret (piece->store, restore->from));
     document_secrets_t secrets = {.lookup.caller = restore->caller};
     const bool inherits = was_secret && !document_secrets_covers (
                                             &secrets, document_prefix (restore_bytes (&piece->to)));
@@ -279,7 +285,7 @@ static int s_plan_key (restore_t *restore, restore_part_t *part, const restore_p
                       .now = {.prefix = document_prefix (to), .group = part->group}};
     const dt_bytes_t from = restore_bytes (&piece->from);
     const protocol_traits_t type =
-        s_saved_type (&self, piece, document_prefix (from), document_segment (from)) |
+        s_saved_type (&self, piece->store, document_prefix (from), document_segment (from)) |
         (s_inherits (restore, piece) ? SECRET : 0);
     const size_t before = plan->count;
     dt_result_t *result = NULL;

@@ -694,6 +694,9 @@ bool document_secrets_had (document_secrets_t *self, dt_bytes_t path, uint64_t i
         document_secrets_recall_at (&past, path, index);
         document_secrets_recall (&past, index);
     }
+    if (past.is_divided) {
+        s_note_unseen_removal (&past, path);
+    }
     const bool was_secret = document_secrets_has (&past, path);
     document_secrets_deinit (&past);
     dt_result_free (&result);
