@@ -39,10 +39,36 @@ def test_the_demo_needs_rights_to_one_directory_only(workspace):
     lib.run([sys.executable, DEMO, *arguments, "--below", "app"])
 
 
+def read_page(name):
+    with open(os.path.join(lib.ROOT, "docs", name), encoding="utf-8") as page:
+        return page.read()
+
+
+def protocol_examples():
+    return re.findall(r"```python\n(.*?)```", read_page("reference/NATIVE_PROTOCOL.md"), re.S)
+
+
+def test_the_short_table_of_operations_is_part_of_the_full_one(_workspace):
+    """test_protocol_document compares the full table with the code."""
+    head = "| number | operation | body | reply body |\n|---|---|---|---|\n"
+    short, full = (
+        set(read_page(name).split(head)[1].split("\n\n")[0].splitlines())
+        for name in ("reference/NATIVE_PROTOCOL.md", "internals/PROTOCOL.md")
+    )
+    lib.check_equal(short - full, set())
+
+
+def test_the_first_example_of_the_protocol_prints_what_it_says(workspace):
+    example, _ = protocol_examples()
+    lib.check("tcp://127.0.0.1:9332" in example, "the address is not in the example")
+    example = example.replace("tcp://127.0.0.1:9332", workspace.node().endpoint)
+    printed = lib.run([sys.executable, "-c", example], wait_s=20).text
+    lib.check_equal(printed.splitlines(), re.findall(r"# (?:put|get): (.*)", example))
+
+
 def test_the_example_of_the_protocol_connects_with_a_key(workspace):
     node, key = encrypted_node(workspace)
-    with open(os.path.join(lib.ROOT, "docs/internals/PROTOCOL.md"), encoding="utf-8") as page:
-        example = re.search(r"```python\n(.*?)```", page.read(), re.S).group(1)
+    _, example = protocol_examples()
     for told, here in (("tcp://127.0.0.1:9332", node.endpoint), ("alice.key", key)):
         lib.check(told in example, f"{told} is not in the example")
         example = example.replace(told, here)
