@@ -77,7 +77,8 @@ def check_before(deadline, condition, what):
 def operations_manual() -> str:
     """The text of the book Operate, and of the reference pages that belong to it."""
     docs = pathlib.Path(ROOT, "docs")
-    pages = [*sorted(docs.glob("operate/*.md")), docs / "reference/SETTINGS.md", docs / "reference/STORAGE.md"]
+    reference = ("LEVELS", "NODES", "PERMISSIONS", "RECOVERY", "SETTINGS", "SHARDING", "STORAGE")
+    pages = [*sorted(docs.glob("operate/*.md")), *(docs / f"reference/{name}.md" for name in reference)]
     return "\n".join(page.read_text(encoding="utf-8") for page in pages)
 
 
