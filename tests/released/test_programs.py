@@ -109,6 +109,17 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ),
         ),
     },
+    "0.4.0": {
+        # A put notes that it changes the spelling of a boolean, and does not convert a number.
+        "dtctl": (
+            (
+                "types",
+                r"""b"False\n").err, "")""",
+                r"""b"False\n").err.count("is a boolean"), 1)""",
+            ),
+        ),
+        "dtd": (("types", r'b" 0x10\n"', r'b"16\n"'),),
+    },
 }
 
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
