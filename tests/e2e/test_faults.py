@@ -164,7 +164,9 @@ def test_a_signal_has_the_node_say_what_it_waits_for(workspace):
     node = workspace.node(placement="spread")
     node.process.send_signal(signal.SIGUSR1)
     for fiber in ("net: net/main", "raft: raft-1/main", "disk: log-1/main", "machine: kv-1/main"):
-        node.wait_log(rf"fiber: {fiber} \w+ .* for \d+ us")
+        # A fiber that has just got mail waits for nothing, but others on its thread do.
+        node.wait_log(rf"fiber: {fiber} (ready|\w+ .* for \d+ us)")
+        node.wait_log(rf"fiber: {fiber.split()[0]} \S+ waiting .* for \d+ us")
     node.ctl("put", "k", "v")
 
 
