@@ -67,14 +67,14 @@ TEXT
     pids[i]=$!
 done
 
-# The whole cluster serves when it takes a write and each node is well. Where rules refuse the key at hand,
-# the nodes are asked by their own doors, and the one that leads takes the write. Sets `state`.
+# The whole cluster serves when a quorum confirms a read and each node is well. Where rules refuse the key at hand,
+# the nodes are asked by their own doors, and the one that leads takes the read. Sets `state`.
 serves () {
-    local code=0 i status written=no
+    local code=0 i status answered=no
     for ((i = 1; i <= nodes; i++)); do
         [ -s "$data/$i/dtd.pid" ] || return 1 # A node answers before it writes this file.
     done
-    "$dtctl" --endpoint "$endpoints" --timeout 2s put -p scripts.start "$(date +%s)" > /dev/null 2>&1 || code=$?
+    answers "$dtctl" --endpoint "$endpoints" --timeout 2s get hello || code=$?
     if [ $code = 0 ]; then
         state=$("$dtctl" --endpoint "$endpoints" cluster 2> /dev/null) || code=$?
     fi
@@ -84,11 +84,11 @@ serves () {
         status=$(by_door "$data/$i/node" status 2> /dev/null) || return 1
         grep -q '^ready  *true' <<< "$status" || return 1
         if grep -q '^role  *leader' <<< "$status"; then
-            by_door "$data/$i/node" put -p scripts.start "$(date +%s)" > /dev/null 2>&1 && written=yes
+            answers by_door "$data/$i/node" get hello && answered=yes
         fi
         state+="${state:+$'\n'}$i    is ready"
     done
-    [ $written = yes ]
+    [ $answered = yes ]
 }
 deadline=$((SECONDS + wait_seconds))
 until serves; do
@@ -116,7 +116,7 @@ for ((i = 1; i <= nodes; i++)); do
         echo "  $(short "$dtctl") member add $i --peer tcp://$host:$(peer_port $i) --service tcp://$host:$(service_port $i)"
     fi
 done
-note_rules "$endpoints" scripts.start
+note_rules "$endpoints" hello
 if [ -n "$etcd_port" ]; then
     for ((i = 1; i <= nodes; i++)); do # each asks the node beside it first
         own=tcp://$host:$(service_port $i)

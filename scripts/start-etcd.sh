@@ -43,11 +43,14 @@ shown () {
     "$@" | sed 's/^/    /'
 }
 
-# show_etcd PORT: a key written and read as programs for etcd do.
+# show_etcd PORT: in a new store, a key written and read as programs for etcd do. A node with
+# members or a seed may have joined an older one.
 show_etcd () {
     local at=$near:$1
     echo
-    if command -v etcdctl > /dev/null; then
+    if [ "$is_new" = no ] || "$dtd" ${config:+--config "$config"} --print-config | grep -qE '^(members|seed) *= "[^"]'; then
+        echo "  try etcd     etcdctl --endpoints $at get greeting"
+    elif command -v etcdctl > /dev/null; then
         export ETCDCTL_API=3
         shown etcdctl --endpoints "$at" put greeting hello
         shown etcdctl --endpoints "$at" get greeting

@@ -187,6 +187,28 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
             stop(workspace, code=None)
 
 
+def test_a_later_start_changes_no_key(workspace):
+    has_gateway = os.path.exists(os.path.join(workspace.build, "dtkv/etcd/dtetcd"))
+    for nodes, name in (("1", "dtd"), ("3", "cluster")):
+        port = free_row(3)
+        flags = [nodes, "--secure", *([f"--etcd={port + 4}"] if has_gateway else [])]
+        dtctl = [workspace.program("dtctl"), "--key", os.path.join(workspace.path, f"data/{name}-client.key")]
+
+        def keys():  # with their versions and indexes
+            return [line for line in lib.run([*dtctl, "ls", "-Rlv"]).lines if line.endswith(("mine", "hello"))]
+
+        try:
+            start(workspace, port, *flags)
+            lib.run([*dtctl, "batch", "-p", "-"], stdin=b"put hello mine\nput scripts.start mine\n")
+            before = keys()
+            check(len(before) >= 2, before)
+            stop(workspace)
+            start(workspace, port, *flags)
+            check_equal(keys(), before)
+        finally:
+            stop(workspace, code=None)
+
+
 def test_with_secure_connections_are_encrypted_from_then_on(workspace):
     dtctl = workspace.program("dtctl")
     place = os.path.join(workspace.path, "data")
