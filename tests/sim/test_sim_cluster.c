@@ -438,6 +438,39 @@ START_TEST (a_node_left_alone_does_not_say_that_the_last_write_never_was)
 }
 END_TEST
 
+// Each write stores its own time. The power cut comes at ten points of a second, and each node in turn
+// restarts alone.
+START_TEST (a_node_left_alone_lacks_at_most_the_last_second_of_writes)
+{
+    s_world_t world;
+    s_init (&world);
+    s_put (&world, "time", "0");
+    const int64_t start_ns = fiber_backend_sim_now_ns (world.lan.backend);
+    long last_ms = 0;
+    while (last_ms < 2000 + 100 * _i) {
+        char value[24];
+        s_wait (&world, s_never, 20);
+        last_ms = (fiber_backend_sim_now_ns (world.lan.backend) - start_ns) / MS;
+        snprintf (value, sizeof value, "%ld", last_ms);
+        s_put (&world, "time", value);
+    }
+    for (uint32_t i = 0; i < NODES; i++) {
+        sim_lan_end (&world.nodes[i], sim_node_crash);
+    }
+    world.read_mode = PROTOCOL_READ_STALE;
+    for (uint32_t i = 0; i < NODES; i++) {
+        s_start_node (&world, i + 1);
+        s_wait (&world, s_never, 11 * ELECTION_MS);
+        s_ask (&world, &world.nodes[i], "time", NULL);
+        ck_assert (s_wait (&world, s_is_answered, WAIT_MS));
+        ck_assert_uint_eq (world.code, 0);
+        ck_assert_int_le (last_ms - strtol (world.value, NULL, 10), 1000);
+        sim_lan_end (&world.nodes[i], sim_node_crash);
+    }
+    sim_lan_deinit (&world.lan);
+}
+END_TEST
+
 START_TEST (stale_goes_back_is_found)
 {
     dt_planted_bug = DT_PLANTED_STALE_GOES_BACK;
@@ -541,6 +574,7 @@ int main (void)
     tcase_add_test (tests, full_is_stalled_is_found);
     tcase_add_test (tests, a_cluster_with_full_disks_frees_itself);
     tcase_add_test (tests, a_node_left_alone_shows_after_a_power_cut_what_it_had);
+    tcase_add_loop_test (tests, a_node_left_alone_lacks_at_most_the_last_second_of_writes, 0, 10);
     tcase_add_test (tests, a_node_left_alone_does_not_say_that_the_last_write_never_was);
     tcase_add_test (tests, stale_goes_back_is_found);
     tcase_add_loop_test (tests, nodes_that_begin_together_hear_what_each_other_one_hosts, 1, 10);
