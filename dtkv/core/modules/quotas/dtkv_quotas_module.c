@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
@@ -61,6 +62,10 @@ static __attribute__ ((noinline)) void s_renew (dtkv_tree_t *tree)
     const dtkv_quotas_t *self = tree->quotas;
     const bool spanned = self->spans;
     dtkv_quotas_renew (tree);
+    dt_assert (self->built_from == tree->quota_changes);
+    dt_assert (self->touched.bytes == 0);
+    dt_assert (self->own_count <= self->count);
+    dt_assert (self->near <= self->own_count);
     if (self->on_spans && self->spans != spanned) {
         self->on_spans (self->spans_argument, self->spans);
     }
@@ -90,7 +95,9 @@ static void s_format (const dtkv_store_t *store, dtkv_header_t *header)
 
 static void s_write_head (const dtkv_store_t *store, dt_buffer_t *out)
 {
+    const size_t start = out->bytes;
     dtkv_links_write (&store->tree.quotas->remotes, out);
+    dt_assert (out->bytes - start == store->tree.quotas->remotes.bytes); // As the header says.
 }
 
 static uint64_t s_head_bytes_max (const dtkv_header_t *header)

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -27,6 +28,7 @@ static void s_init (dtkv_store_t *store, const dtkv_store_options_t *options)
 
 static void s_deinit (dtkv_store_t *store)
 {
+    dt_assert (!store->tree.topics->saving);
     dtkv_topics_end_export (store);
     dtkv_topics_drop_loading (store);
     dtkv_topics_deinit (store->tree.topics);
@@ -104,7 +106,13 @@ static bool s_apply (dtkv_store_t *store, const dt_entry_t *entry, dt_buffer_t *
 
 static void s_end_review (dtkv_store_t *store, const dt_entry_t *entry)
 {
-    dtkv_topics_settle (store->tree.topics, &store->tree, s_now (store, entry));
+    dtkv_topics_t *self = store->tree.topics;
+    dtkv_topics_settle (self, &store->tree, s_now (store, entry));
+    // Nothing is left over for the next entry.
+    dt_assert (self->open.bytes == 0);
+    dt_assert (self->staged.bytes == 0);
+    dt_assert (self->settlements.bytes == 0);
+    dt_assert (self->feeds.index == 0);
 }
 
 // No job goes out before a review has ended the takes that lost their permission.
@@ -142,6 +150,7 @@ static void s_revive (dtkv_store_t *store, uint64_t index, uint64_t rise)
         if (!dtkv_topics_at (topics, i)->is_hidden &&
             !dtkv_topic_is_unfinished (dtkv_topics_at (topics, i))) {
             dtkv_topic_t *topic = dtkv_topics_edit (topics, dtkv_topics_at (topics, i));
+            dt_assert (topic->references == 1); // A snapshot keeps the former id.
             dtkv_topics_end_waits (topics, topic);
             dtkv_topic_charge (topic, topics->tree);
             topic->id += rise;

@@ -1,5 +1,6 @@
 // What topics and change feeds do when their subtree moves to another group.
 
+#include "base/dt_assert.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -64,6 +65,7 @@ void dtkv_topics_take_reply (dtkv_store_t *store, msgpack_slice_t reply)
 void dtkv_topics_export (dtkv_store_t *store, dtkv_export_page_t *page)
 {
     if (dtkv_migration_is_frozen (store->tree.migration) && page->changed == 0 && !page->is_stale) {
+        dt_assert (store->tree.topics->export);
         page->appendix_digest =
             dtkv_topic_move_digest (store->tree.topics, &store->sessions, page->top);
     }
@@ -148,6 +150,7 @@ void dtkv_topics_switching (dtkv_stepping_t *stepping, const dt_buffer_t *top, b
 {
     dtkv_tree_t *tree = stepping->context.tree;
     if (!arrives) {
+        dt_assert (!tree->topics->export);
         const dtkv_handover_t handover = s_handover (&tree->migration->departure);
         dtkv_feeds_handed_over (tree, &handover);
         dtkv_topic_move_hide (tree, top);
@@ -162,5 +165,10 @@ void dtkv_topics_switched (dtkv_stepping_t *stepping, const dt_buffer_t *top, bo
     if (arrives) {
         dtkv_topic_move_reveal (context->tree, top, context->now_ms - stepping->step.source_ms);
         dtkv_taps_announce (context->tree, dtkv_slice_of (top), context->change.index);
+    }
+    const dtkv_topics_t *topics = context->tree->topics;
+    const dtkv_topic_span_t span = dtkv_topic_move_span (topics, top);
+    for (size_t i = 0; i < span.count; i++) { // Only one of the two groups serves each topic.
+        dt_assert (dtkv_topics_at (topics, span.first + i)->is_hidden == !arrives);
     }
 }

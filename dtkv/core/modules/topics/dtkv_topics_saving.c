@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -43,6 +44,8 @@ void dtkv_topics_write_head (const dtkv_store_t *store, dt_buffer_t *out)
 void dtkv_topics_begin_save (dtkv_store_t *store)
 {
     dtkv_topics_t *topics = store->tree.topics;
+    dt_assert (!topics->saving);
+    dt_assert (topics->open.bytes == 0);
     s_saving_t *self = topics->saving = dt_zalloc (1, sizeof *self);
     self->count = topics->count;
     self->topics = dtkv_topics_list (topics);
@@ -64,6 +67,7 @@ bool dtkv_topics_save (dtkv_store_t *store, size_t end, dt_buffer_t *out)
     s_saving_t *self = store->tree.topics->saving;
     while (out->bytes < end && self->written < self->count) {
         const dtkv_topic_t *topic = self->topics[self->written];
+        dt_assert (topic->references > 0);
         if (!self->is_in_topic) {
             dtkv_topic_record_write (topic, out);
             self->queues = (dtkv_queue_cursor_t){0};
@@ -73,6 +77,7 @@ bool dtkv_topics_save (dtkv_store_t *store, size_t end, dt_buffer_t *out)
             dtkv_topic_release (&self->topics[self->written++]);
         }
     }
+    dt_assert (self->written < self->count || !self->is_in_topic);
     return self->written == self->count;
 }
 
@@ -177,6 +182,7 @@ static bool s_add_topic (s_loading_t *self, dtkv_tree_t *tree)
     }
     self->topic = NULL;
     dtkv_topics_add (topics, topic);
+    dt_assert (dtkv_topics_at (topics, topics->count - 1) == topic);
     dtkv_feeds_update (tree, topic->path, topic->path_bytes);
     return true;
 }
