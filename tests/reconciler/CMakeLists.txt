@@ -1,5 +1,6 @@
 dt_test (test_reconciler_step_rules SOURCES test_reconciler_step_rules.c LINK dt_reconciler_plans)
 dt_test (test_reconciler_plans SOURCES test_reconciler_plans.c fake_cluster.c LINK dt_reconciler_plans)
+dt_test (test_reconciler_subtrees SOURCES test_reconciler_subtrees.c fake_cluster.c LINK dt_reconciler_plans)
 dt_fuzz (fuzz_reconciler_step SOURCES fuzz_reconciler_step.c LINK dt_reconciler_plans)
 dt_test (test_cluster_fold SOURCES test_cluster_fold.c LINK dt_reconciler_rules)
 dt_test (test_cluster_founding SOURCES test_cluster_founding.c LINK dt_reconciler_rules)

@@ -6,6 +6,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/tracks/dtkv_tracks.h"
+#include "dtkv/core/ops/dtkv_types_private.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -19,11 +20,8 @@ enum {
     NAME_WORK = 64,       // The most that a name takes in a table, beside its bytes.
     NAMES_MAX = 250000,   // Of one directory.
     SEGMENT_BYTES = sizeof "%types00000" - 1, // No part gets a longer name.
-    LENDERS_MAX = 8, // The children of a list that a move looks at for a mark.
     NS_PER_BYTE = 4,
 };
-
-#define SECRET protocol_traits (PROTOCOL_TYPE_TEXT, PROTOCOL_MARK_SECRET)
 
 // What an entry knows about the types of one directory.
 typedef struct {
@@ -34,7 +32,7 @@ typedef struct {
     protocol_types_t secrets; // Lists the secret keys that have gone, once the types are read.
 } s_open_t;
 
-static void s_charge (dtkv_types_t *self, uint64_t work)
+void dtkv_types_charge (dtkv_types_t *self, uint64_t work)
 {
     self->work += work;
     raft_pacer_charge (self->tree->pacer, work * NS_PER_BYTE);
@@ -65,7 +63,7 @@ static dtkv_node_t *s_part (const dtkv_directory_t *directory, size_t part)
     return node;
 }
 
-static dtkv_directory_t *s_directory (const dtkv_types_t *self, const uint8_t *path, size_t bytes)
+dtkv_directory_t *dtkv_types_directory (const dtkv_types_t *self, const uint8_t *path, size_t bytes)
 {
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path, bytes);
     return node && dtkv_node_is_directory (node) && !dtkv_node_refusal (node)
@@ -109,12 +107,12 @@ static void s_read (dtkv_types_t *self, const dtkv_directory_t *directory, proto
 {
     const dtkv_node_t *part;
     table->count_max = NAMES_MAX;
-    s_charge (self, DIRECTORY_WORK);
+    dtkv_types_charge (self, DIRECTORY_WORK);
     while (!table->is_irregular && !protocol_types_is_too_large (table) &&
            (part = s_part (directory, table->parts.bytes))) {
         table->is_irregular = part->flags != 0;
         (void) protocol_types_add_part (table, dtkv_node_value (part), part->value_bytes);
-        s_charge (self, part->value_bytes);
+        dtkv_types_charge (self, part->value_bytes);
     }
     self->work += table->count * NAME_WORK;
 }
@@ -236,7 +234,7 @@ bool dtkv_types_are_all (dtkv_types_t *self, const dtkv_directory_t *directory,
     }
     size_t count = 0;
     for (const dtkv_node_t *part; (part = s_part (directory, count)) && part->flags == 0;) {
-        s_charge (self, DIRECTORY_WORK);
+        dtkv_types_charge (self, DIRECTORY_WORK);
         count++;
     }
     return count == directory->descendants;
@@ -251,7 +249,7 @@ static void s_follow (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_pa
     dt_buffer_t buffer = {0}, key = {0};
     const msgpack_slice_t prefix = s_prefix (&buffer, from->data, from->bytes);
     for (const dtkv_row_t *row; (row = dtkv_rows_from (&self->open, prefix, prefix.bytes));) {
-        s_charge (self, DIRECTORY_WORK);
+        dtkv_types_charge (self, DIRECTORY_WORK);
         if (!to) {
             s_close (&self->open, row);
             continue;
@@ -287,111 +285,12 @@ static void s_set (dtkv_types_t *self, const dtkv_directory_t *parent, const dtk
     }
 }
 
-// The traits of a name in the directory with the first `bytes` of a path.
-static protocol_traits_t s_traits_in (dtkv_types_t *self, const uint8_t *path, size_t bytes,
-                                      const void *name, size_t name_bytes)
+protocol_traits_t dtkv_types_traits_in (dtkv_types_t *self, const uint8_t *path, size_t bytes,
+                                        const void *name, size_t name_bytes)
 {
-    const s_open_t *open = s_find (self, s_directory (self, path, bytes), path, bytes, S_TO_READ);
+    const s_open_t *open =
+        s_find (self, dtkv_types_directory (self, path, bytes), path, bytes, S_TO_READ);
     return open ? protocol_types_traits (&open->table, name, name_bytes) : 0;
-}
-
-// Whether a path has the mark, or a directory above it whose path is longer than `top_bytes`.
-static bool s_is_covered (dtkv_types_t *self, const dt_buffer_t *whole, size_t top_bytes)
-{
-    dtkv_path_t path;
-    if (dtkv_path_parse (&path, whole->data, whole->bytes, &DTKV_LIMITS_WIDEST) != 0) {
-        return false;
-    }
-    protocol_traits_t traits = s_traits_in (self, path.data, path.parent_bytes,
-                                            dtkv_path_name (&path), dtkv_path_name_bytes (&path));
-    for (; path.bytes > top_bytes; path = dtkv_path_parent (&path)) {
-        s_charge (self, path.bytes);
-        traits |= s_traits_in (self, path.data, path.bytes, PROTOCOL_TYPES_SELF, 1);
-    }
-    return traits & SECRET;
-}
-
-static bool s_is_item (dtkv_types_t *self, const dtkv_path_t *path)
-{
-    const uint8_t first = *dtkv_path_name (path);
-    return first >= '0' && first <= '9' && s_directory (self, path->data, path->parent_bytes) &&
-           protocol_traits_type (s_traits_in (self, path->data, path->parent_bytes,
-                                              PROTOCOL_TYPES_SELF, 1)) == PROTOCOL_TYPE_LIST;
-}
-
-// For an item of a list at or above a path: whether the list's first items have the mark at that place.
-// A mark is set in all items, so only those that came later lack it.
-static bool s_borrows (dtkv_types_t *self, const dtkv_path_t *path, const dtkv_path_t *item)
-{
-    const size_t bytes = item->parent_bytes;
-    const dtkv_directory_t *list = s_directory (self, path->data, bytes);
-    bool is_secret = false;
-    dtkv_walk_t walk;
-    dt_buffer_t place = {0};
-    dtkv_walk_init (&walk, list, path->data, bytes);
-    for (int i = 0; i < LENDERS_MAX && !is_secret && dtkv_walk_next (&walk); i++) {
-        walk.entered = NULL;
-        dtkv_buffer_set (&place, walk.path.data, walk.path.bytes);
-        dt_buffer_append (&place, path->data + item->bytes, path->bytes - item->bytes);
-        is_secret = s_is_covered (self, &place, bytes);
-    }
-    dt_buffer_deinit (&place);
-    dtkv_walk_deinit (&walk);
-    return is_secret;
-}
-
-// Whether a directory at or below `item` holds something that is secret only through other items, and would
-// no longer be after a move.
-static bool s_borrows_below (dtkv_types_t *self, const dtkv_path_t *from, const dtkv_path_t *to,
-                             const dtkv_path_t *item)
-{
-    const dtkv_directory_t *directory = s_directory (self, from->data, from->bytes);
-    const bool is_renumbered = item->bytes == from->bytes && s_is_item (self, to) &&
-                               to->parent_bytes == from->parent_bytes &&
-                               memcmp (to->data, from->data, to->parent_bytes) == 0;
-    if (!directory || is_renumbered) {
-        return false;
-    }
-    bool borrows = false;
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, directory, from->data, from->bytes);
-    while (!borrows && dtkv_walk_next (&walk)) {
-        const dtkv_path_t below = {.data = walk.path.data, .bytes = (uint32_t) walk.path.bytes};
-        borrows = dtkv_types_is_exhausted (self) ||
-                  (s_borrows (self, &below, item) &&
-                   !s_is_covered (self, &walk.path, from->parent_bytes));
-    }
-    dtkv_walk_deinit (&walk);
-    return borrows;
-}
-
-// The secret mark if a move leaves a directory of this group that has it, or a secret place in a list.
-// Otherwise 0.
-static protocol_traits_t s_inherited (dtkv_types_t *self, const dtkv_path_t *from,
-                                      const dtkv_path_t *to)
-{
-    if (!self || !self->carries_marks || dt_planted (DT_PLANTED_MARK_STAYS_BEHIND)) {
-        return 0;
-    }
-    for (dtkv_path_t above = dtkv_path_parent (from);
-         !dtkv_path_is_below (to->data, to->bytes, above.data, above.bytes);
-         above = dtkv_path_parent (&above)) {
-        if (s_traits_in (self, above.data, above.bytes, PROTOCOL_TYPES_SELF, 1) & SECRET) {
-            return SECRET;
-        }
-    }
-    for (dtkv_path_t item = *from; item.bytes > 0; item = dtkv_path_parent (&item)) {
-        if (s_is_item (self, &item) &&
-            (s_borrows (self, from, &item) || s_borrows_below (self, from, to, &item))) {
-            return SECRET;
-        }
-    }
-    return 0;
-}
-
-bool dtkv_types_leaves_secret (dtkv_types_t *self, const dtkv_request_t *move)
-{
-    return s_inherited (self, &move->path, &move->to) != 0;
 }
 
 // Mark a name as secret. Accepts NULL.
@@ -431,7 +330,8 @@ void dtkv_types_keep_secrets (dtkv_types_t *self, const uint8_t *path, size_t by
     const size_t count = open->secrets.count;
     (void) protocol_types_read (dtkv_node_value (part), part->value_bytes, s_add_secret,
                                 &open->secrets);
-    s_charge (self, DIRECTORY_WORK + part->value_bytes + (open->secrets.count - count) * NAME_WORK);
+    dtkv_types_charge (self, DIRECTORY_WORK + part->value_bytes +
+                                 (open->secrets.count - count) * NAME_WORK);
     s_keep (self, &self->former, &key, open);
     dt_buffer_deinit (&key);
 }
@@ -502,7 +402,7 @@ void dtkv_types_split_range (dtkv_types_t *self, const dtkv_directory_t *directo
         const dtkv_node_t *node = dtkv_order_at (&directory->children, at);
         const msgpack_slice_t name = {dtkv_node_name (node), node->name_bytes};
         at = dtkv_order_next (&directory->children, at);
-        s_charge (self, DIRECTORY_WORK);
+        dtkv_types_charge (self, DIRECTORY_WORK);
         if (protocol_types_is_segment (name.data, name.bytes) &&
             dtkv_range_has (&range, name.data, name.bytes)) {
             dt_buffer_append (pieces, &(dtkv_range_t){.from = range.from, .to = name},
@@ -532,7 +432,7 @@ void dtkv_types_remove_range (dtkv_types_t *self, const dtkv_directory_t *direct
             s_unlist (self, open, name, bytes);
             s_leave_order (table, name, bytes);
         }
-        s_charge (self, bytes + 1);
+        dtkv_types_charge (self, bytes + 1);
     }
 }
 
@@ -556,7 +456,7 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
         return DTKV_BATCH_TOO_LARGE;
     }
     const protocol_traits_t traits =
-        s_get (self, node, load->from) | s_inherited (self, load->from, to);
+        s_get (self, node, load->from) | dtkv_types_inherited (self, load->from, to);
     if (traits == 0) {
         return 0;
     }
@@ -568,7 +468,7 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
                    ? DTKV_KEY_TOO_LONG
                    : 0;
     }
-    const dtkv_directory_t *parent = s_directory (self, to->data, to->parent_bytes);
+    const dtkv_directory_t *parent = dtkv_types_directory (self, to->data, to->parent_bytes);
     const protocol_type_t type = protocol_traits_type (traits);
     load->bytes += type ? dtkv_path_name_bytes (to) + strlen (",''") : 0;
     load->bytes += (uint64_t) __builtin_popcount (protocol_traits_marks (traits)) *
@@ -593,7 +493,7 @@ void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_pa
         protocol_types_is_editable (table, name_bytes, self->limits->value_bytes_max)) {
         protocol_types_set_rank (table, dtkv_path_name (to), name_bytes, rank);
     }
-    const protocol_traits_t mark = s_inherited (self, from, to);
+    const protocol_traits_t mark = dtkv_types_inherited (self, from, to);
     if (dtkv_node_is_directory (node)) {
         if (mark && s_has_types (self, to->data, to->bytes)) {
             s_mark (s_open (self, dtkv_node_directory (node), from->data, from->bytes, true),
@@ -632,7 +532,7 @@ static void s_store (void *user, size_t part, const void *json, size_t bytes)
     s_prefix (&self->part, self->path.data, self->path.bytes);
     protocol_types_append_segment (&self->part, part);
     dt_assert (bytes <= self->types->limits->value_bytes_max);
-    s_charge (self->types, DIRECTORY_WORK + bytes);
+    dtkv_types_charge (self->types, DIRECTORY_WORK + bytes);
     // A part that was read is a plain key. Only a new one can have something in its way.
     if (dtkv_path_parse (&path, self->part.data, self->part.bytes,
                          node ? &DTKV_LIMITS_WIDEST : self->types->limits) != 0 ||
@@ -756,7 +656,7 @@ static void s_settle (dtkv_types_t *self, const dtkv_change_t *change, msgpack_s
         s_open_t *open = s_of_row (row);
         protocol_types_t *table = &open->table;
         settling.path = s_path_of_row (row);
-        settling.directory = s_directory (self, settling.path.data, settling.path.bytes);
+        settling.directory = dtkv_types_directory (self, settling.path.data, settling.path.bytes);
         s_settle_order (settling.directory, table);
         s_settle_secrets (settling.directory, open);
         const size_t parts = open->unread_parts ? open->unread_parts : table->parts.bytes;
@@ -781,7 +681,7 @@ uint32_t dtkv_types_depart (dtkv_types_t *self, const dtkv_change_t *change,
         s_settle (self, change, s_prefix (&buffer, path->data, path->bytes));
         dt_buffer_deinit (&buffer);
     }
-    const protocol_traits_t mark = s_inherited (self, path, &move->to);
+    const protocol_traits_t mark = dtkv_types_inherited (self, path, &move->to);
     if (!mark && (!self || node->flags != 0 || !s_part (node->parent, 0))) {
         return 0;
     }
@@ -808,13 +708,13 @@ int dtkv_types_arrive (dtkv_types_t *self, const dtkv_change_t *change, const dt
     const dtkv_path_t *path = &move->to;
     // This group may have the directories above the source's mount point.
     const protocol_traits_t traits =
-        (departed ? departed - 1 : 0) | s_inherited (self, &move->path, path);
+        (departed ? departed - 1 : 0) | dtkv_types_inherited (self, &move->path, path);
     if (!self || (departed == 0 && traits == 0) ||
         protocol_traits_type (traits) > PROTOCOL_TYPE_LIST ||
         protocol_traits_marks (traits) >> PROTOCOL_MARKS_COUNT) {
         return 0;
     }
-    dtkv_directory_t *directory = s_directory (self, path->data, path->bytes);
+    dtkv_directory_t *directory = dtkv_types_directory (self, path->data, path->bytes);
     if (directory) {
         if (self->carries_marks && traits == SECRET &&
             s_has_types (self, path->data, path->bytes)) {
@@ -827,7 +727,7 @@ int dtkv_types_arrive (dtkv_types_t *self, const dtkv_change_t *change, const dt
         }
         return 0;
     }
-    const dtkv_directory_t *parent = s_directory (self, path->data, path->parent_bytes);
+    const dtkv_directory_t *parent = dtkv_types_directory (self, path->data, path->parent_bytes);
     const int code = dtkv_types_is_exhausted (self) ? DTKV_BATCH_TOO_LARGE
                      : traits == 0                  ? 0
                                                     : s_judge_room (self, parent, path);
@@ -843,7 +743,7 @@ void dtkv_types_settle (dtkv_types_t *self, const dtkv_change_t *change)
     s_settle (self, change, (msgpack_slice_t){(const uint8_t *) "", 0});
     for (const dtkv_row_t *row; (row = dtkv_rows_after (&self->former, (msgpack_slice_t){0}, 0));) {
         const msgpack_slice_t path = s_path_of_row (row);
-        dtkv_directory_t *directory = s_directory (self, path.data, path.bytes);
+        dtkv_directory_t *directory = dtkv_types_directory (self, path.data, path.bytes);
         if (directory && s_has_types (self, path.data, path.bytes) &&
             !dtkv_mounts_above (&self->tree->mounts, path.data, path.bytes)) {
             s_mark_at_once ((s_settling_t){self, change, directory, .path = path},
