@@ -32,7 +32,7 @@ def find(root: str, strip: Callable[[str], str]) -> set[tuple[str, str]]:
     found = set()
     for path, text in code.items():
         allowed = {None, module_of(path), module_of(path) and "migration"}
-        bodies = re.sub(r"^\S.*", "", text, flags=re.M)  # A declaration is no use.
+        bodies = re.sub(r"^\S.*", "", text, flags=re.M)  # Ignore declarations.
         names = re.findall(r"dtkv_\w+", bodies) + [f"tree->{n}" for n in STATE.findall(bodies)]
         found |= {(path, name) for name in names if owners.get(name) not in allowed}
     return found

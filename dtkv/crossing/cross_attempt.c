@@ -119,7 +119,8 @@ static void s_learn (cross_coordinator_t *self, cross_transaction_t *transaction
         home->mounts = heard->verdict->mounts;
         cross_routes_forget (self->routes, group, 0);
     }
-    // If this is no news, a route that was used is wrong, unless another request has just corrected it.
+    // If this was known already, one of the routes used is wrong, unless another request has just
+    // corrected it.
     if (!cross_routes_learn (self->routes, group, heard->verdict->list) &&
         transaction->attempts > 1) {
         cross_routes_forget (self->routes, group, is_home ? 0 : heard->group);

@@ -194,7 +194,7 @@ def test_a_clusters_key_is_changed_in_steps(workspace: lib.Workspace) -> None:
 
 
 def test_a_client_goes_on_while_the_clusters_key_is_changed(workspace: lib.Workspace) -> None:
-    """The steps of docs/operate/SECURITY.md, with a client that stays connected and one that comes anew."""
+    """The steps of docs/operate/SECURITY.md, with a client that stays connected and one that reconnects."""
     key(workspace, "new-cluster", "cluster.key")
     key(workspace, "new", "a.key", "--cluster", "cluster.key")
     node = workspace.node(cluster_key=os.path.join(workspace.path, "cluster.key"))

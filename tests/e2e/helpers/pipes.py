@@ -1,4 +1,4 @@
-"""Pipes that stand in for a reader of a program's log."""
+"""Pipes that act as the reader of a program's log."""
 
 from __future__ import annotations
 
