@@ -62,8 +62,10 @@ log-file = "$place/dtd.log"
 ${secret:+cluster-key = \"$secret\"}
 TEXT
     say "starting node $i, clients on port $(service_port $i), peers on port $(peer_port $i)"
-    choose_console "$(service_port $i)"
-    apart "$place/dtd.log" "$dtd" --config "$place/dtd.zpl" --data-dir "$place/node" "${console[@]}"
+    arguments=(--config "$place/dtd.zpl" --data-dir "$place/node")
+    offer console $(($(service_port $i) + 2))
+    offer zmq-api $(($(service_port $i) + 3))
+    apart "$place/dtd.log" "$dtd" "${arguments[@]}"
     pids[i]=$!
 done
 
@@ -131,8 +133,9 @@ else
 fi
 echo "  talk to it   $(short "$dtctl") put greeting hello    (any node's address is enough)"
 echo "  see it       $(short "$dtctl") cluster"
-page=$(page_of "$data/1/dtd.log")
+page=$(address_of console "$data/1/dtd.log")
 [ -z "$page" ] || echo "  look at it   $page    (in a browser, at any node; for curl see docs/reference/HTTP.md)"
+show_zeromq "$data"/[1-9]*/dtd.log
 echo "  crash a node kill -9 \$(cat $(short "$data")/1/dtd.pid), then run scripts/start again"
 echo "  stop it      $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
 [ -z "$etcd_port" ] || show_etcd "$etcd_port"

@@ -12,7 +12,7 @@
 //   port_zmq_ledger.h. Beyond them send refuses with DT_ERR_BUSY. libzmq learns late what was read, so a
 //   client that reads is sure of send_messages_max / 2 only: keep that above the requests one client may
 //   have in flight.
-// - a message of too many frames is drained frame by frame and none is kept.
+// - a message of too many frames is drained frame by frame and none is kept. The first refusal has its route.
 // - with a census, connections and unfinished messages over TCP: see zmq_census.h. At a unix socket
 //   neither is bounded: libzmq keeps a multipart message whose last frame never comes.
 // - with a judge, unfinished handshakes over TCP: see security/pending_handshakes.h.

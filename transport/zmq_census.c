@@ -127,6 +127,15 @@ transport_presence_t zmq_census_presence (zmq_census_meter_t *meter, const trans
     return (transport_presence_t){&meter->slots[at].counter->number, number};
 }
 
+void zmq_census_identify (const transport_presence_t *presence, uint64_t who)
+{
+    if (presence->cell && !transport_presence_is_gone (presence)) {
+        s_counter_t *counter =
+            (s_counter_t *) ((char *) presence->cell - offsetof (s_counter_t, number));
+        atomic_store (&counter->who, who);
+    }
+}
+
 // Asking libzmq for the descriptor is slow, so the answer is remembered by the route.
 void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *route, zmq_msg_t *frame,
                         uint64_t who)

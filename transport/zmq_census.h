@@ -51,4 +51,8 @@ void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *rout
 transport_presence_t zmq_census_presence (zmq_census_meter_t *meter,
                                           const transport_route_t *route);
 
+// Count a connection for this client from now on, at a port where requests say who sends them. Nothing
+// happens if the presence is unknown or gone.
+void zmq_census_identify (const transport_presence_t *presence, uint64_t who);
+
 #endif // ZMQ_CENSUS_H

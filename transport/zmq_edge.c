@@ -170,6 +170,7 @@ static int s_receive_prefix (zmq_edge_reader_t *reader, transport_message_t *mes
     do {
         const size_t bytes = zmq_msg_size (frame);
         if (message->delimiter || (bytes > 0 && !protocol_envelope_fits (&envelope, bytes))) {
+            (void) transport_route_add_envelope (&message->route, envelope.data, envelope.bytes);
             return s_refuse (reader, frame, counters);
         }
         if (bytes > 0) {
@@ -235,6 +236,12 @@ int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,
     }
     zmq_msg_close (&frame);
     return rc;
+}
+
+const char *zmq_edge_sender (const transport_message_t *message)
+{
+    const char *address = zmq_msg_gets (message->owner, "Peer-Address");
+    return address ? address : "";
 }
 
 int zmq_edge_receive_plain (zmq_edge_reader_t *reader, transport_message_t *message,

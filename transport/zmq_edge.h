@@ -53,6 +53,9 @@ int zmq_edge_send_counted (void *socket, port_zmq_account_t *account, dt_buffer_
 int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,
                              transport_message_t *message, transport_counters_t *counters);
 
+// The IP address from which such a message came, or "". It lasts as long as the message.
+const char *zmq_edge_sender (const transport_message_t *message);
+
 // Take the next message of a DEALER: a body alone. message->route is not set. Counts only what is
 // malformed.
 int zmq_edge_receive_plain (zmq_edge_reader_t *reader, transport_message_t *message,

@@ -9,6 +9,7 @@
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_run.h"
 #include "dtkv/console/console_page.h"
+#include "dtkv/console/zmq/console_zmq.h"
 #include "dtkv/service/service_json.h"
 
 enum {
@@ -23,6 +24,7 @@ struct console {
     console_port_t port;
     tcp_tls_t *tls; // NULL: plain HTTP.
     http_server_t *server;
+    console_zmq_t *zmq; // NULL unless it runs.
 };
 
 // --- routes --------------------------------------------------------------------------------------
@@ -181,11 +183,25 @@ static void s_on_request (void *argument, http_request_t *request)
     }
 }
 
+// No browser speaks ZeroMQ, so neither the page nor its guard is needed.
+static void s_on_message (void *argument, http_request_t *request)
+{
+    console_t *self = argument;
+    console_call_t *call = console_run_new (&self->port, self->clients, self->env, request);
+    const console_route_t *route = s_check_route (call);
+    if (route) {
+        console_run_begin (call, route);
+    } else {
+        console_run_end (call);
+    }
+}
+
 static void s_free (console_t *self)
 {
     http_threads_destroy (&self->port.threads);
     console_clients_destroy (&self->clients);
     http_server_destroy (&self->server);
+    console_zmq_destroy (&self->zmq);
     tcp_tls_destroy (&self->tls);
     pthread_mutex_destroy (&self->port.lock);
     pthread_mutex_destroy (&self->port.seen.lock);
@@ -193,31 +209,6 @@ static void s_free (console_t *self)
     pthread_mutex_destroy (&self->port.overview.lock);
     dt_buffer_deinit (&self->port.overview.text);
     free (self);
-}
-
-static int s_listen (console_t *self, const console_options_t *options)
-{
-    char why[TCP_RENEWAL_WHY_BYTES];
-    const int rc = *options->tls.cert ? tcp_tls_new (&self->tls, &options->tls, self->env, why) : 0;
-    if (rc != 0) {
-        dt_log_error (self->env, "http", "%s", why);
-        return rc;
-    }
-    if (self->tls) {
-        tcp_tls_renew (self->tls); // This reports an expired certificate.
-    }
-    return http_server_new (&self->server,
-                            &(http_options_t){.what = "console",
-                                              .endpoint = options->endpoint,
-                                              .accounts = options->accounts,
-                                              .strangers_min = STRANGERS_MIN,
-                                              .silence_s = SILENCE_S,
-                                              .head_bytes_max = HEAD_BYTES_MAX,
-                                              .body_bytes_max = CONSOLE_BODY_BYTES_MAX,
-                                              .handler = s_on_request,
-                                              .argument = self,
-                                              .tls = self->tls},
-                            self->env);
 }
 
 // It is not a warning, because few nodes ever have so many watches, and a refusal names the pool.
@@ -242,7 +233,16 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     pthread_mutex_init (&port->lock, NULL);
     pthread_mutex_init (&port->seen.lock, NULL);
     pthread_mutex_init (&port->overview.lock, NULL);
-    const int rc = s_listen (self, options);
+    const int rc = http_server_new (&self->server,
+                                    &(http_options_t){.what = "console",
+                                                      .accounts = options->accounts,
+                                                      .strangers_min = STRANGERS_MIN,
+                                                      .silence_s = SILENCE_S,
+                                                      .head_bytes_max = HEAD_BYTES_MAX,
+                                                      .body_bytes_max = CONSOLE_BODY_BYTES_MAX,
+                                                      .handler = s_on_request,
+                                                      .argument = self},
+                                    env);
     if (rc != 0) {
         s_free (self);
         return rc;
@@ -254,15 +254,49 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     self->clients = console_clients_new (options, port->loop, env);
     http_loop_start (port->loop);
     s_tell_if_small (options, env);
-    dt_log_info (env, "http", "console at %s://%s%s/", self->tls ? "https" : "http",
-                 http_server_address (self->server), options->prefix);
     *self_p = self;
     return 0;
+}
+
+int console_serve_http (console_t *self, const char *endpoint, const tcp_tls_files_t *tls)
+{
+    char why[TCP_RENEWAL_WHY_BYTES];
+    int rc = *tls->cert ? tcp_tls_new (&self->tls, tls, self->env, why) : 0;
+    if (rc != 0) {
+        dt_log_error (self->env, "http", "%s", why);
+        return rc;
+    }
+    if (self->tls) {
+        tcp_tls_renew (self->tls); // This reports an expired certificate.
+    }
+    rc = http_server_listen (self->server, endpoint, self->tls);
+    if (rc != 0) {
+        tcp_tls_destroy (&self->tls);
+        return rc;
+    }
+    dt_log_info (self->env, "http", "console at %s://%s%s/", self->tls ? "https" : "http",
+                 http_server_address (self->server),
+                 console_clients_options (self->clients)->prefix);
+    return 0;
+}
+
+void console_serve_zmq (console_t *self, transport_port_t *port)
+{
+    self->zmq = console_zmq_start (
+        &(console_zmq_options_t){.port = port,
+                                 .server = self->server,
+                                 .threads = self->port.threads,
+                                 .accounts = console_clients_options (self->clients)->accounts,
+                                 .handler = s_on_message,
+                                 .argument = self});
 }
 
 void console_set_cluster_keys (console_t *self, const curve_keyring_t *keys)
 {
     console_clients_set_keys (self->clients, keys);
+    if (self->zmq) {
+        console_zmq_show (self->zmq, &keys->pairs[0]);
+    }
 }
 
 void console_stop (console_t **self_p)
@@ -271,6 +305,7 @@ void console_stop (console_t **self_p)
     *self_p = NULL;
     if (self) {
         console_clients_stop (self->clients);
+        console_zmq_stop (self->zmq);
         http_server_stop (self->server);
         s_free (self);
     }

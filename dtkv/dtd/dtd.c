@@ -93,7 +93,7 @@ static void s_read_keys (dtd_t *self)
     if (node_read_keys (self->node, &why) != 0) {
         dt_log_error (&self->env, "dtd", "%s; the node keeps its current cluster key", why.text);
     } else {
-        dtd_console_read_keys (self->extras.console, &self->config.node, &self->env);
+        dtd_console_read_keys (&self->extras.console);
     }
 }
 
@@ -250,7 +250,8 @@ static int s_run (dtd_t *self)
         return rc;
     }
     dtd_settings_run (self->settings, self->node, &self->env);
-    self->gate = dtd_gate_new (&self->env, node_endpoint (self->node), self->config.node.replicate);
+    self->gate = dtd_gate_new (&self->env, node_endpoint (self->node), self->config.node.replicate,
+                               self->config.node.zmq_api);
     self->past = dtd_past_new (&self->config.node, self->node, &self->env);
     self->report = dtd_report_new (&self->config, self->settings, self->node, self->log, self->past,
                                    &self->env);
@@ -264,7 +265,8 @@ static int s_run (dtd_t *self)
                                       .node = self->node,
                                       .log = self->log,
                                       .backup = self->backup,
-                                      .trends = dtd_past_trends (self->past),
+                                      .console = {&self->config.node, &self->env, self->node,
+                                                  .trends = dtd_past_trends (self->past)},
                                       .start_ms = self->env.wall_ms (&self->env)};
         dtd_extras_watch (&self->extras);
         rc = s_watch (self);

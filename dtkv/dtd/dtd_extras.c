@@ -50,7 +50,7 @@ static bool s_tend_metrics (dtd_extras_t *self, bool is_retry)
 static bool s_tend_console (dtd_extras_t *self, bool is_retry)
 {
     const node_config_t *config = self->config;
-    if (!*config->console || self->console) {
+    if (!*config->console || self->console.has_http) {
         return true;
     }
     node_complaint_t why;
@@ -58,7 +58,16 @@ static bool s_tend_console (dtd_extras_t *self, bool is_retry)
         (!s_can_listen (self, config->console) || dtd_console_check (config, &why) != 0)) {
         return false;
     }
-    return dtd_console_start (&self->console, config, self->node, self->trends, self->env) == 0;
+    return dtd_console_open_http (&self->console) == 0;
+}
+
+static bool s_tend_zmq_api (dtd_extras_t *self, bool is_retry)
+{
+    if (!*self->config->zmq_api || self->console.zmq) {
+        return true;
+    }
+    return (!is_retry || s_can_listen (self, self->config->zmq_api)) &&
+           dtd_console_open_zmq (&self->console, is_retry) == 0;
 }
 
 static bool s_tend_pid_file (dtd_extras_t *self, bool is_retry)
@@ -83,7 +92,7 @@ static const struct {
     s_tend_fn *tend;
 } s_extras[] = {
     {"log-file", s_tend_log},    {"backup-dir", s_tend_backup}, {"metrics", s_tend_metrics},
-    {"console", s_tend_console}, {"pid-file", s_tend_pid_file},
+    {"console", s_tend_console}, {"zmq-api", s_tend_zmq_api},   {"pid-file", s_tend_pid_file},
 };
 
 void dtd_extras_watch (dtd_extras_t *self)
@@ -113,6 +122,6 @@ void dtd_extras_watch (dtd_extras_t *self)
 
 void dtd_extras_stop (dtd_extras_t *self)
 {
-    console_stop (&self->console);
+    dtd_console_stop (&self->console);
     dtd_metrics_stop (&self->metrics);
 }

@@ -18,12 +18,11 @@ typedef struct {
     const dt_env_t *env;
     node_t *node;
     dtd_log_t *log;
-    dtd_backup_t *backup; // NULL if the node takes no scheduled backups.
-    console_trends_t *trends;
-    int64_t start_ms; // When the process started, by the wall clock.
+    dtd_backup_t *backup;  // NULL if the node takes no scheduled backups.
+    dtd_console_t console; // As that struct says.
+    int64_t start_ms;      // When the process started, by the wall clock.
 
     dtd_metrics_t *metrics; // NULL unless it runs.
-    console_t *console;     // Likewise.
     bool has_pid_file;      // Nothing more is to be done about it.
     unsigned alarms;        // A bit for each extra that does not work.
 } dtd_extras_t;

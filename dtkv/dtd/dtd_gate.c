@@ -12,7 +12,7 @@
 #include "dtkv/node/node_connections.h"
 #include "transport/transport_context.h"
 
-enum { ENDPOINTS = 2 };
+enum { ENDPOINTS = 3 };
 
 struct dtd_gate {
     const dt_env_t *env;
@@ -77,14 +77,16 @@ static void s_hear (int listener, bool hears)
     }
 }
 
-dtd_gate_t *dtd_gate_new (const dt_env_t *env, const char *service, const char *replicate)
+dtd_gate_t *dtd_gate_new (const dt_env_t *env, const char *service, const char *replicate,
+                          const char *zmq_api)
 {
     dtd_gate_t *self = dt_zalloc (1, sizeof *self);
     struct rlimit limit;
     self->env = env;
     self->wanted[0] = node_port_of_endpoint (service);
     self->wanted[1] = node_port_of_endpoint (replicate);
-    self->listeners[0] = self->listeners[1] = -1;
+    self->wanted[2] = node_port_of_endpoint (zmq_api);
+    self->listeners[0] = self->listeners[1] = self->listeners[2] = -1;
     if (getrlimit (RLIMIT_NOFILE, &limit) == 0) {
         s_find_listeners (self, &limit);
         s_hold_back (self, &limit, transport_files_held_back (limit.rlim_cur));
@@ -133,7 +135,7 @@ static void s_close (dtd_gate_t *self, struct rlimit *limit)
                       "%s have all descriptors in use except the %llu reserved ones, so the node "
                       "is at its limit on open files. New connections wait until others close. "
                       "Raise the open file limit (ulimit -n, LimitNOFILE=)",
-                      crowded == 0 ? "clients" : "connections to the peer endpoint",
+                      crowded != 1 ? "clients" : "connections to the peer endpoint",
                       (unsigned long long) s_room (limit));
     }
 }
@@ -157,7 +159,7 @@ void dtd_gate_watch (dtd_gate_t *self)
         return;
     }
     s_find_listeners (self, &limit);
-    bool closed = self->deaf[0] || self->deaf[1];
+    bool closed = self->deaf[0] || self->deaf[1] || self->deaf[2];
     rlim_t held_back = transport_files_held_back (limit.rlim_cur + self->lowered);
     rlim_t room = s_room (&limit);
     if (room < held_back / 8) {

@@ -13,8 +13,9 @@
 
 typedef struct dtd_gate dtd_gate_t;
 
-// Watch over the endpoints that this process listens at: for clients, and for nodes (may be "").
-dtd_gate_t *dtd_gate_new (const dt_env_t *env, const char *service, const char *replicate);
+// Watch over the endpoints that this process listens at: the last two may be "".
+dtd_gate_t *dtd_gate_new (const dt_env_t *env, const char *service, const char *replicate,
+                          const char *zmq_api);
 void dtd_gate_destroy (dtd_gate_t **self_p);
 
 // Look how many descriptors are left. To be called about once a second.

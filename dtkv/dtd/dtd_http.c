@@ -56,7 +56,6 @@ int dtd_http_start (dtd_http_t **self_p, const char *endpoint, dtd_http_page_fn 
         [PROTOCOL_POOL_HTTP_ANSWER_BYTES] = ANSWERS_BYTES_MAX});
     int rc = http_server_new (&self->server,
                               &(http_options_t){.what = "metrics",
-                                                .endpoint = endpoint,
                                                 .accounts = self->accounts,
                                                 .strangers_min = CONNECTIONS_MAX,
                                                 .silence_s = SILENCE_S,
@@ -70,6 +69,11 @@ int dtd_http_start (dtd_http_t **self_p, const char *endpoint, dtd_http_page_fn 
         return rc;
     }
     http_loop_start (http_server_loop (self->server));
+    rc = http_server_listen (self->server, endpoint, NULL);
+    if (rc != 0) {
+        dtd_http_stop (&self);
+        return rc;
+    }
     dt_log_info (env, "http", "metrics at http://%s/metrics", http_server_address (self->server));
     *self_p = self;
     return 0;

@@ -105,9 +105,9 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
         .states_bytes = self->config->memory_max,
         .history_bytes = self->config->history_bytes_total,
         .has_peers = *self->config->replicate != 0,
-        .console = !*self->config->console      ? NODE_CONSOLE_NONE
-                   : *self->config->console_cert ? NODE_CONSOLE_TLS
-                                                 : NODE_CONSOLE_PLAIN,
+        .console = !*self->config->console && !*self->config->zmq_api ? NODE_CONSOLE_NONE
+                   : *self->config->console_cert                      ? NODE_CONSOLE_TLS
+                                                                      : NODE_CONSOLE_PLAIN,
         .clients_bytes = self->config->max_clients * connection_bytes,
     };
     const node_memory_plan_t plan = node_memory_plan (&options);
@@ -592,6 +592,11 @@ void node_counters (const node_t *self, net_counters_t *counters)
 const dt_histogram_t *node_durations (const node_t *self, uint32_t operation)
 {
     return raft_node_durations (self->node, operation);
+}
+
+int node_open_api (node_t *self, const port_zmq_listener_t *listener, transport_port_t **port_p)
+{
+    return node_ports_open_api (&self->ports, listener, self->env, node_accounts (self), port_p);
 }
 
 client_accounts_t *node_accounts (const node_t *self)

@@ -15,6 +15,7 @@
 #include "storage/node/data_dir.h"
 #include "transport/client_accounts.h"
 #include "transport/net/net_actor.h"
+#include "transport/port_zmq.h"
 #include "transport/security/zap_server_zmq.h"
 
 #define NODE_VERSION DT_VERSION
@@ -52,6 +53,10 @@ void node_memory (const node_t *self, uint64_t *bytes, uint64_t *bytes_max);
 
 // What each principal uses of the node's pools. It lives as long as the node.
 client_accounts_t *node_accounts (const node_t *self);
+
+// Open the port of `zmq-api`, which has the limits of the client port. Only on the thread that has started
+// the node, which closes the port before node_stop. Errors of port_zmq_new.
+int node_open_api (node_t *self, const port_zmq_listener_t *listener, transport_port_t **port_p);
 
 // What its client ports share. It lives as long as the node.
 net_common_t *node_net (const node_t *self);

@@ -13,6 +13,19 @@ static bool s_is_prefix (const char *text)
            !hides_api;
 }
 
+static int s_check_key (const node_config_t *config, const char *setting, const char *endpoint,
+                        node_complaint_t *why)
+{
+    if (node_listen_is_near (endpoint) || *config->cluster_key ||
+        config->insecure == NODE_INSECURE_YES) {
+        return 0;
+    }
+    return node_complain (why,
+                          "%s: everyone who reaches %s would have full access. Set "
+                          "cluster-key, or set insecure = yes if that is intended",
+                          setting, endpoint);
+}
+
 int node_console_check (node_config_t *config, node_complaint_t *why)
 {
     char *prefix = config->console_prefix;
@@ -30,8 +43,9 @@ int node_console_check (node_config_t *config, node_complaint_t *why)
     if (!*config->console_cert != !*config->console_key) {
         return node_complain (why, "console-cert and console-key must be given together");
     }
-    if (node_listen_is_near (config->console)) {
-        return 0;
+    const int rc = s_check_key (config, "zmq-api", config->zmq_api, why);
+    if (rc != 0 || node_listen_is_near (config->console)) {
+        return rc;
     }
     if (!*config->console_cert) {
         return node_complain (
@@ -40,11 +54,5 @@ int node_console_check (node_config_t *config, node_complaint_t *why)
             "console-key, or listen on tcp://127.0.0.1:9334 and use ssh -L 9334:127.0.0.1:9334",
             config->console);
     }
-    if (!*config->cluster_key && config->insecure != NODE_INSECURE_YES) {
-        return node_complain (why,
-                              "console: everyone who reaches %s would have full access. Set "
-                              "cluster-key, or set insecure = yes if that is intended",
-                              config->console);
-    }
-    return 0;
+    return s_check_key (config, "console", config->console, why);
 }

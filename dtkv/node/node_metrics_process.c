@@ -73,7 +73,7 @@ static void s_add_connections (metrics_text_t *text, const metrics_process_t *se
 
     zap_counters_t counters;
     node_connections (self->node, &counters);
-    for (int i = 0; i < ZAP_DOMAINS; i++) {
+    for (int i = 0; i < ZAP_API; i++) { // That one refuses no key.
         char labels[32];
         snprintf (labels, sizeof labels, "at=\"%s\"", zap_domain_name ((zap_domain_t) i));
         metrics_add_labelled (text, "connections_refused_total", labels,

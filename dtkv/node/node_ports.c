@@ -90,8 +90,8 @@ bool node_ports_share (const char *endpoint)
 
 uint64_t node_ports_connection_bytes (const node_config_t *config, const node_threads_t *threads)
 {
-    const bool is_own =
-        threads->own && !*config->cluster_key && zmtp_listener_knows (config->service);
+    const bool is_own = threads->own && !*config->cluster_key && !*config->zmq_api &&
+                        zmtp_listener_knows (config->service);
     return is_own ? PORT_ZMTP_CONNECTION_BYTES : ZMQ_CENSUS_CONNECTION_BYTES;
 }
 
@@ -196,7 +196,7 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
         .accounts = accounts,
         .census = self->census,
         .judge = self->judge,
-        .io_threads = node_threads_of_clients (threads),
+        .io_threads = self->io_threads,
     };
     bool own = threads->own && port_zmtp_can (&options);
     int rc = threads->fronts > 1 ? s_share (self, env, &listeners[SERVICE]) : 0;
@@ -233,7 +233,7 @@ static int s_open (node_ports_t *self, const node_config_t *config, const node_p
     int sockets = (int) config->max_clients + SOCKETS + FRONT_SOCKETS * ((int) threads->fronts - 1);
     bool is_relayed = config->allow_plain != NODE_PLAIN_NONE;
     // The context asks for two descriptors for each client by itself.
-    uint64_t optional = (*config->console ? NODE_HTTP_CONNECTIONS_MAX : 0) +
+    uint64_t optional = (*config->console || *config->zmq_api ? NODE_HTTP_CONNECTIONS_MAX : 0) +
                         (is_relayed ? (FILES_PER_CLIENT - 2) * config->max_clients : 0);
     self->context = transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets,
                                                   node_threads_descriptors (threads), optional,
@@ -323,7 +323,7 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
                      const node_threads_t *threads, const dt_env_t *env,
                      client_accounts_t *accounts)
 {
-    *self = (node_ports_t){.shared = {.fd = -1}};
+    *self = (node_ports_t){.io_threads = node_threads_of_clients (threads), .shared = {.fd = -1}};
     node_config_t resolved = *config;
     resolved.service = self->listens[0];
     resolved.replicate = self->listens[1];
@@ -338,6 +338,22 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
         memcpy (self->named, self->service, sizeof self->named);
     }
     return rc;
+}
+
+int node_ports_open_api (const node_ports_t *self, const port_zmq_listener_t *listener,
+                         const dt_env_t *env, client_accounts_t *accounts,
+                         transport_port_t **port_p)
+{
+    const port_zmq_options_t options = {
+        .listeners = listener,
+        .listeners_count = 1,
+        .total_bytes_max = client_accounts_size (accounts, PROTOCOL_POOL_REPLY_BYTES),
+        .accounts = accounts,
+        .census = self->census,
+        .judge = self->judge,
+        .io_threads = self->io_threads,
+    };
+    return port_zmq_new (port_p, self->context, env, &options);
 }
 
 void node_ports_close (node_ports_t *self)

@@ -12,6 +12,7 @@
 #include "dtkv/node/node_threads.h"
 #include "transport/net/net_actor.h"
 #include "transport/peer/peer_port.h"
+#include "transport/port_zmq.h"
 #include "transport/security/zap_server_zmq.h"
 #include "transport/transport_port.h"
 #include "transport/zmq_census.h"
@@ -24,6 +25,7 @@ typedef struct {
     void *context;                          // ZeroMQ's, of all of them
     zap_server_t *judge;                    // who is let in
     zmq_census_t *census;                   // Bounds the connections that libzmq serves.
+    uint64_t io_threads;                    // Of the context, those that serve clients.
     zmtp_listener_t shared;                 // by all of these; fd -1: there is one
     transport_port_t *clients[NETS_MAX];    // until somebody takes them
     peer_port_t *peers;                     // the same; NULL: no other nodes
@@ -54,6 +56,11 @@ uint64_t node_ports_connection_bytes (const node_config_t *config, const node_th
 int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
                      const node_threads_t *threads, const dt_env_t *env,
                      client_accounts_t *accounts);
+
+// See node_open_api.
+int node_ports_open_api (const node_ports_t *self, const port_zmq_listener_t *listener,
+                         const dt_env_t *env, client_accounts_t *accounts,
+                         transport_port_t **port_p);
 
 // Read the cluster's keys again, and let in whoever is a node by them. *keys are for the ports that
 // were taken, the one to be shown first; the caller wipes them. DT_ERR_USAGE: see node_keys_load.

@@ -202,7 +202,10 @@
        "it is used. 0: as much as a new thread gets, which is usually 8MiB.", .high = 64 * MIB) \
     X (bool, adjusts_process, "adjust-process", CHOICE, "yes", \
        "Whether the node may raise the limit of open files. With no, an embedded node also leaves " \
-       "signal handlers, the environment and czmq's defaults as they are.", .choices = CHOICES ("no", "yes"))
+       "signal handlers, the environment and czmq's defaults as they are.", .choices = CHOICES ("no", "yes")) \
+    X (char *, zmq_api, "zmq-api", ENDPOINT, "", \
+       "Endpoint for the simple ZeroMQ interface, like tcp://127.0.0.1:9335. An address that other " \
+       "machines can reach needs cluster-key. Empty: disabled.", .high = 2)
 // clang-format on
 
 #endif // NODE_SETTINGS_H

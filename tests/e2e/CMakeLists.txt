@@ -33,7 +33,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               recovery
               spread
               cross cross_operator tree_reads room
-              wall_clock schedules
+              wall_clock schedules zmq_api zmq_api_cluster
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
               restore_topics backup_time
@@ -247,7 +247,7 @@ set (quick addresses
            dtctl_life dtctl_output dtctl_programs dtctl_queues dtctl_requests dtctl_topics dtctl_typed dtctl_watch
            handshakes hidden_group http_documents http_keys http_locks http_openapi http_shares http_tls keys kv lib
            limits metrics mounts one_endpoint overview publishing_http queues restore revocation settings shell take_over temporary types
-           unloadable watch wire)
+           unloadable watch wire zmq_api)
 list (APPEND quick restore_topics)
 list (APPEND quick consumers)
 list (JOIN quick "|" quick)

@@ -118,6 +118,7 @@ def tour_watches(call: Client, _node: lib.Node) -> None:
         call("putKey", 204, b"1", path="watched")
         call.events(name, "change", **place, after=start, previous=True)
         call.events(name, "change", **place, **{"Last-Event-ID": start})
+        check(call(name, 200, **place, after=start, wait_ms=0)["items"], "a long poll")
 
 
 def tour_locks(call: Client, _node: lib.Node) -> None:
@@ -249,6 +250,9 @@ def tour_transactions(call: Client, _node: lib.Node) -> None:
     both = {"if": conditions, "then": operations, "else": operations}
     check_equal(call("commitTransaction", 409, both)["branch"], "else")
     call("commitTransaction", 200, {**both, "else": operations[1:2]})
+    once = {"once": "once/1", "once_ttl_ms": HOUR_MS, "then": [{"do": "increment", "path": "sum"}]}
+    for repeated in None, True:
+        check_equal(call("commitTransaction", 200, once).get("repeated"), repeated)
     for false in {"index": 1}, {"value": TEXT}, {"position": 2}:
         call("commitTransaction", 412, {"if": [{"path": "t/c", **false}], "then": operations[1:]})
 

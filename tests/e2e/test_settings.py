@@ -64,6 +64,7 @@ VALUES = {
     "slow-request": ("1ms", "0s", "250ms"),
     "metrics": ("tcp://127.0.0.1:7001", "tcp://127.0.0.1:7002", "tcp://127.0.0.1:7003"),
     "console": ("tcp://127.0.0.1:7001", "tcp://127.0.0.1:7002", "tcp://127.0.0.1:7003"),
+    "zmq-api": ("tcp://127.0.0.1:7004", "tcp://127.0.0.1:7005", "tcp://127.0.0.1:7006"),
     "console-cert": ("/srv/a", "/srv/b", "/srv/c"),
     "console-key": ("/srv/a", "/srv/b", "/srv/c"),
     "console-prefix": ("/a", "/b", "/c/d"),

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -22,6 +23,7 @@ enum {
 };
 
 static void s_advance (void *argument);
+static const http_carrier_t s_carrier;
 
 static tcp_loop_t *s_loop (const http_connection_t *self)
 {
@@ -91,7 +93,7 @@ static void s_count (http_connection_t *self)
     }
 }
 
-bool http_request_admit (http_request_t *request, bool stretches)
+static bool s_admit (http_request_t *request, bool stretches)
 {
     http_connection_t *self = (http_connection_t *) request;
     if (self->owner.accounts && self->owner.account == request->owner.account) {
@@ -306,18 +308,31 @@ static void s_await (http_connection_t *self)
     }
 }
 
+static void s_name_peer (http_request_t *request, int fd)
+{
+    struct sockaddr_storage address;
+    socklen_t bytes = sizeof address;
+    if (getpeername (fd, (struct sockaddr *) &address, &bytes) != 0 ||
+        getnameinfo ((struct sockaddr *) &address, bytes, request->peer, sizeof request->peer, NULL,
+                     0, NI_NUMERICHOST) != 0) {
+        *request->peer = 0;
+    }
+}
+
 void http_connection_open (http_server_t *server, int fd)
 {
     http_connection_t *self = dt_zalloc (1, sizeof *self);
+    self->request.carrier = &s_carrier;
+    s_name_peer (&self->request, fd);
     self->server = server;
     self->source = (tcp_source_t){fd, s_on_ready};
     self->events = EPOLLIN | EPOLLRDHUP;
     TAILQ_INSERT_TAIL (&server->connections, self, link);
     (void) setsockopt (fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof (int));
     (void) setsockopt (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){GONE_MS}, sizeof (int));
-    if (server->options.tls) {
-        tcp_tls_renew (server->options.tls);
-        self->tls = tcp_tls_link_new (server->options.tls);
+    if (server->tls) {
+        tcp_tls_renew (server->tls);
+        self->tls = tcp_tls_link_new (server->tls);
     }
     http_server_weigh (server, self, 1);
     s_make_due (self);
@@ -376,7 +391,7 @@ static void s_reserve_out (http_connection_t *self, size_t bytes)
     s_resize (&self->out, self->out.bytes + bytes);
 }
 
-void http_request_answer (http_request_t *request, http_answer_t *answer)
+static void s_answer (http_request_t *request, http_answer_t *answer)
 {
     http_connection_t *self = (http_connection_t *) request;
     const http_reader_t *reader = &request->reader;
@@ -504,7 +519,7 @@ static void s_on_claim (void *argument, bool is_granted)
     s_make_due (self);
 }
 
-void http_request_read_body (http_request_t *request)
+static void s_begin_body (http_request_t *request)
 {
     http_connection_t *self = (http_connection_t *) request;
     dt_assert (self->stage == HTTP_AT_HELD);
@@ -512,6 +527,8 @@ void http_request_read_body (http_request_t *request)
     self->stage = HTTP_AT_BODY;
     s_make_due (self);
 }
+
+static const http_carrier_t s_carrier = {s_admit, s_begin_body, s_answer, .has_streams = true};
 
 // Whether there is memory for the bytes that the client has announced.
 static bool s_has_memory (http_connection_t *self)

@@ -55,6 +55,7 @@ typedef struct http_connection {
 struct http_server {
     tcp_source_t listener; // It comes first, so that its handler finds the server.
     http_options_t options;
+    tcp_tls_t *tls; // Borrowed. NULL: plain.
     const dt_env_t *env;
     char address[TCP_ADDRESS_BYTES];
     http_loop_t *loop;

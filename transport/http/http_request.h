@@ -8,6 +8,7 @@
 
 #include "transport/http/http_reader.h"
 #include "transport/http/http_share.h"
+#include "transport/transport_port.h"
 
 enum {
     // A head and body of this size, and so much of an answer, are part of the cost of a connection.
@@ -22,24 +23,28 @@ typedef enum {
 } http_event_t;
 
 typedef struct {
+    const struct http_carrier *carrier;
     const char *method; // "GET"
     const char *target; // The path, without host and parameters: "/v1/keys/a%2Fb".
+    char peer[46];      // The caller's IP address; empty if it is not known.
     dt_buffer_t body;
     int refused; // 413: the body is too long; 503: there is no memory for it; 400: it is broken.
     // What is wrong with a header or a chunk, or NULL. A header may have been a condition, so a handler
     // that writes must refuse the request. The connection is closed after the answer.
     const char *malformed;
     http_owner_t owner; // Who pays for the body and the answer. The handler sets its account.
+    uint64_t who;       // The number of the caller's client key. The handler sets it too.
     void (*on_event) (void *user, http_event_t event); // Set by a handler that answers later.
     void *user;
     bool is_doomed;           // No answer is of any use: the socket is closed, or the server stops.
     atomic_bool is_abandoned; // That, or the client has ended its side of the connection.
+    transport_presence_t presence; // Of a carrier that gets no event when its client leaves.
     http_reader_t reader;
 } http_request_t;
 
 static inline bool http_request_is_abandoned (const http_request_t *self)
 {
-    return atomic_load (&self->is_abandoned);
+    return atomic_load (&self->is_abandoned) || transport_presence_is_gone (&self->presence);
 }
 
 // Whether an answer of this size is within the caller's share now. The server never replaces the answer
@@ -69,8 +74,9 @@ typedef struct {
     const char *type;    // Of the body; NULL: there is none.
     dt_buffer_t headers; // Further lines, from http_answer_header.
     dt_buffer_t body;
-    bool is_stream; // The body continues with http_request_write.
-    bool closes;    // The connection ends after this answer.
+    bool is_document; // The names in its JSON are the user's.
+    bool is_stream;   // The body continues with http_request_write.
+    bool closes;      // The connection ends after this answer.
 } http_answer_t;
 
 // Add a header. Characters other than printable ASCII are left out, since they could begin another one.

@@ -91,24 +91,47 @@ int http_server_new (http_server_t **self_p, const http_options_t *options, cons
     self->listener = (tcp_source_t){-1, s_on_listener};
     TAILQ_INIT (&self->connections);
     TAILQ_INIT (&self->strangers);
-    int rc = tcp_listen (env, options->what, options->endpoint, BACKLOG, &self->listener.fd,
-                         self->address);
-    self->loop = rc == 0 ? http_loop_new (env) : NULL;
-    if (rc == 0 && (!self->loop || tcp_loop_watch (http_loop_events (self->loop), &self->listener,
-                                                   EPOLLIN) != 0)) {
+    self->loop = http_loop_new (env);
+    if (!self->loop) {
         dt_log_error (env, "http", "%s: the process has no file descriptor left (ulimit -n)",
                       options->what);
-        tcp_loop_close (NULL, &self->listener);
-        rc = DT_ERR_INVALID;
-    }
-    if (rc != 0) {
         http_server_destroy (&self);
-        return rc;
+        return DT_ERR_INVALID;
     }
     http_line_init (&self->bodies, http_loop_events (self->loop), PROTOCOL_POOL_HTTP_BODY_BYTES,
                     BODY_WAIT_MS);
     *self_p = self;
     return 0;
+}
+
+static void s_listen (void *argument)
+{
+    http_server_t *self = argument;
+    if (tcp_loop_watch (http_loop_events (self->loop), &self->listener, EPOLLIN) != 0) {
+        dt_log_error (self->env, "http", "%s: cannot wait for connections: %s", self->options.what,
+                      strerror (errno));
+        tcp_loop_close (NULL, &self->listener);
+    }
+}
+
+int http_server_listen (http_server_t *self, const char *endpoint, tcp_tls_t *tls)
+{
+    dt_assert (self->listener.fd < 0);
+    int fd;
+    const int rc =
+        tcp_listen (self->env, self->options.what, endpoint, BACKLOG, &fd, self->address);
+    if (rc != 0) {
+        return rc;
+    }
+    self->listener.fd = fd;
+    self->tls = tls;
+    http_loop_call (self->loop, s_listen, self);
+    return self->listener.fd >= 0 ? 0 : DT_ERR_INVALID;
+}
+
+http_line_t *http_server_bodies (http_server_t *self)
+{
+    return &self->bodies;
 }
 
 http_loop_t *http_server_loop (const http_server_t *self)
@@ -126,7 +149,9 @@ static void s_stop (void *argument)
     http_server_t *self = argument;
     self->stops = true;
     tcp_timer_stop (&self->pause);
-    tcp_loop_close (http_loop_events (self->loop), &self->listener);
+    if (self->listener.fd >= 0) {
+        tcp_loop_close (http_loop_events (self->loop), &self->listener);
+    }
     http_connection_t *connection = TAILQ_FIRST (&self->connections);
     if (!connection) { // Otherwise the last one does this.
         http_loop_quit (self->loop);

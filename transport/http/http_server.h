@@ -21,7 +21,6 @@ typedef void (http_handler_fn) (void *argument, http_request_t *request);
 // What the pointers point to is borrowed.
 typedef struct {
     const char *what;            // In log lines.
-    const char *endpoint;        // As tcp_listen takes it.
     client_accounts_t *accounts; // It has the sizes of the pools.
     unsigned strangers_min;      // Strangers may have half of the unused connections, or so many.
     unsigned silence_s;          // A connection on which nothing moves is closed.
@@ -29,11 +28,14 @@ typedef struct {
     size_t body_bytes_max;
     http_handler_fn *handler;
     void *argument;
-    tcp_tls_t *tls; // With it, the server speaks only HTTPS; NULL: only HTTP.
 } http_options_t;
 
-// Listen. Requests are served after http_loop_start. Errors of tcp_listen, logged. env is borrowed.
+// DT_ERR_INVALID, logged: no file descriptor is left. env is borrowed.
 int http_server_new (http_server_t **self_p, const http_options_t *options, const dt_env_t *env);
+
+// After http_loop_start, on another thread. With `tls`, which is borrowed, the server speaks only HTTPS.
+// Errors of tcp_listen are logged, and it may then be called again.
+int http_server_listen (http_server_t *self, const char *endpoint, tcp_tls_t *tls);
 
 // The server owns it.
 http_loop_t *http_server_loop (const http_server_t *self);
@@ -47,18 +49,38 @@ void http_server_stop (http_server_t *self);
 // After http_server_stop. Accepts NULL.
 void http_server_destroy (http_server_t **self_p);
 
+// What brings requests and takes their answers: a connection of this server, or another kind of socket.
+typedef struct http_carrier {
+    bool (*admit) (http_request_t *request, bool stretches);
+    void (*read_body) (http_request_t *request);
+    void (*answer) (http_request_t *request, http_answer_t *answer);
+    bool has_streams; // Only the server's connections do.
+} http_carrier_t;
+
+// Where carriers get the memory for bodies.
+http_line_t *http_server_bodies (http_server_t *self);
+
 // --- for handlers, on the loop's thread; none of these calls on_event before it returns ----------
 
 // Count the connection for request->owner. False: that is over its share. With `stretches`, it may be a
 // little over (http_share_stretches), and is then closed after the answer.
-bool http_request_admit (http_request_t *self, bool stretches);
+static inline bool http_request_admit (http_request_t *self, bool stretches)
+{
+    return self->carrier->admit (self, stretches);
+}
 
 // Read the body, when its owner has the memory for it. HTTP_BODY follows.
-void http_request_read_body (http_request_t *self);
+static inline void http_request_read_body (http_request_t *self)
+{
+    self->carrier->read_body (self);
+}
 
 // Send an answer, and free what it holds. Unless it is a stream, the request must not be used any more.
 // A long answer to a GET is replaced by status 503 if it is over its owner's share.
-void http_request_answer (http_request_t *self, http_answer_t *answer);
+static inline void http_request_answer (http_request_t *self, http_answer_t *answer)
+{
+    self->carrier->answer (self, answer);
+}
 
 // Add to a stream. False: the socket has not taken all of it, and HTTP_DRAINED or HTTP_GONE follows.
 bool http_request_write (http_request_t *self, const dt_buffer_t *piece);

@@ -188,6 +188,21 @@ void http_line_ask (http_line_t *self, http_claim_t *claim, uint64_t amount)
     s_serve (self, claim->owner.account);
 }
 
+static void s_ignore (void *argument, bool is_granted)
+{
+    (void) argument;
+    (void) is_granted;
+}
+
+bool http_line_take (http_line_t *self, http_claim_t *claim, uint64_t amount)
+{
+    dt_assert (claim->held == 0);
+    claim->on_end = s_ignore;
+    http_line_ask (self, claim, amount);
+    http_line_keep (self, claim, amount);
+    return claim->held == amount;
+}
+
 void http_line_keep (http_line_t *self, http_claim_t *claim, uint64_t amount)
 {
     if (claim->line) {

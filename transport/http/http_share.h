@@ -71,6 +71,9 @@ void http_line_init (http_line_t *self, tcp_loop_t *loop, protocol_pool_t pool, 
 // Ask for more. on_end runs once, perhaps before this returns, unless http_line_keep comes first.
 void http_line_ask (http_line_t *self, http_claim_t *claim, uint64_t amount);
 
+// Get memory for a claim that holds none, or return false instead of waiting. It needs no on_end.
+bool http_line_take (http_line_t *self, http_claim_t *claim, uint64_t amount);
+
 // Stop waiting, and give back all but `amount`.
 void http_line_keep (http_line_t *self, http_claim_t *claim, uint64_t amount);
 

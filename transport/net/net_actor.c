@@ -376,12 +376,15 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     int64_t left = (int64_t) s_own_work_ms (self) * REQUESTS_PER_WORK_MS;
     const bool is_limited = left > 0;
     int rc;
-    while ((rc = protocol_frame_next (&frame, &request)) != 0) {
+    for (bool is_first = true; (rc = protocol_frame_next (&frame, &request)) != 0;
+         is_first = false) {
         if (__builtin_expect (rc == 1, 1)) {
             self->request = &request;
             if (!is_limited || s_fits_frame (self, &client, &request, &left)) {
                 s_on_request (self, &client, &request, shared);
             }
+        } else if (is_first && net_refuse_simple (self, &client, message)) {
+            break;
         } else {
             self->request = NULL;
             net_refuse_request (self, &client, &frame, request.id);

@@ -8,6 +8,7 @@
 #include "transport/protocol/protocol_code.h"
 #include "transport/protocol/protocol_explain.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_simple.h"
 #include "transport/security/zap_rules.h"
 
 enum { CLIENT_REQ_ERROR = 15 }; // the code for arguments that do not fit their operation
@@ -65,6 +66,22 @@ void net_refuse_request (net_t *self, const net_client_t *client, const protocol
     net_count (&self->counters.malformed, 1);
     net_refuse (self, client, id, DT_ERR_MALFORMED, (const char *) why.data);
     dt_buffer_deinit (&why);
+}
+
+// It is sent at once, because such a client expects one reply in a frame.
+bool net_refuse_simple (net_t *self, const net_client_t *client, const transport_message_t *message)
+{
+    dt_buffer_t reply = {0};
+    if (!protocol_simple_refuse (&reply, (msgpack_slice_t){message->data, message->bytes})) {
+        return false;
+    }
+    transport_port_t *port = self->options.port;
+    port->who = client->who;
+    const int rc = port->send (port, &message->route, message->delimiter, &reply);
+    net_count (&self->counters.replies_lost, rc != 0);
+    net_count (&self->counters.malformed, 1);
+    dt_buffer_deinit (&reply);
+    return true;
 }
 
 // By which a client is known as a writer: his principal's number, or one that nobody else has.

@@ -143,6 +143,10 @@ static inline void net_reply (net_t *self, const net_client_t *client,
 // Answer a request with an error, or with a reason and its text. `text` NULL: the error's own.
 void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text);
 
+// If a malformed frame was meant for the simple ZeroMQ interface, say so in its form and return true.
+bool net_refuse_simple (net_t *self, const net_client_t *client,
+                        const transport_message_t *message);
+
 // Refuse what has not the form it should have; `text` says what is wrong with anything else.
 void net_refuse_body (net_t *self, const net_client_t *client, const protocol_request_t *request,
                       int code, const char *text);

@@ -6,6 +6,7 @@ static const char *const s_names[ZAP_DOMAINS] = {
     [ZAP_CLIENTS] = "clients",
     [ZAP_NODES] = "nodes",
     [ZAP_LOCAL] = "local",
+    [ZAP_API] = "api",
 };
 
 void zap_rules_deinit (zap_rules_t *self)
@@ -47,6 +48,10 @@ key_verdict_t zap_rules_judge (const zap_rules_t *self, const zap_request_t *req
     zap_domain_t domain = zap_domain_find (&request->domain);
     if (domain == ZAP_LOCAL) {
         return s_judge_user (self, request, number);
+    }
+    if (domain == ZAP_API && request->curve) {
+        *number = 0;
+        return KEY_LET_IN;
     }
     if (domain == ZAP_NODES && !request->curve && self->plain_nodes) {
         *number = ZAP_PLAIN_NODE;

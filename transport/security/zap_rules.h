@@ -7,6 +7,7 @@
 // | nodes   | for nodes, plain (allow-plain)   | anybody as ZAP_PLAIN_NODE, if `plain_nodes`    |
 // | local   | the admin socket (a unix socket) | root and the node's own user are the           |
 // |         |                                  | administrator, others nobody: the kernel says  |
+// | api     | zmq-api, encrypted               | anybody as nobody: each request has a token    |
 //
 // Everything else is refused: a listener that was given a domain by mistake is shut, not open.
 
@@ -20,6 +21,7 @@ typedef enum {
     ZAP_CLIENTS,
     ZAP_NODES,
     ZAP_LOCAL,
+    ZAP_API,
     ZAP_DOMAINS,
 } zap_domain_t;
 

@@ -31,7 +31,7 @@ typedef struct {
     http_loop_t *loop;
     http_threads_t *threads;
     http_line_t work;                        // For console_call_charge.
-    LIST_HEAD (, console_laggards) laggards; // For console_watch.
+    LIST_HEAD (, console_laggards) laggards; // For console_stream.
     console_seen_t seen;                     // For /v1/cluster.
     console_seen_t overview;                 // For /v1/cluster/overview.
     pthread_mutex_t lock;                    // For counting waits, and for the fields below.

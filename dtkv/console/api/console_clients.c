@@ -504,7 +504,7 @@ void console_clients_set_keys (console_clients_t *self, const curve_keyring_t *k
     pthread_mutex_unlock (&self->lock);
 }
 
-bool console_clients_find (console_clients_t *self, const char *authorization,
+bool console_clients_find (console_clients_t *self, const char *authorization, uint64_t *who,
                            client_account_t **account, dt_client_t **client,
                            char error[CONSOLE_ERROR_BYTES])
 {
@@ -512,7 +512,8 @@ bool console_clients_find (console_clients_t *self, const char *authorization,
     s_place_t *place;
     console_credential_t credential;
     const bool is_known = s_identify (self, &name, &place, &credential, error);
-    *account = client_accounts_find (self->options.accounts, place ? place->who : credential.who);
+    *who = place ? place->who : credential.who;
+    *account = client_accounts_find (self->options.accounts, *who);
     console_credential_deinit (&credential);
     if (place && place->expires_ms > 0 && !s_is_principal (*account)) {
         s_give_back (self, place, 0);

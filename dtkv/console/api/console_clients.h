@@ -35,7 +35,7 @@ void console_clients_destroy (console_clients_t **self_p);
 // Identify the sender of this header Authorization (NULL: none) without waiting. False: it is refused, and
 // `error` says why. Otherwise *client is borrowed as by console_clients_take, or is NULL if only a node can
 // tell whether the credential is good.
-bool console_clients_find (console_clients_t *self, const char *authorization,
+bool console_clients_find (console_clients_t *self, const char *authorization, uint64_t *who,
                            client_account_t **account, dt_client_t **client,
                            char error[CONSOLE_ERROR_BYTES]);
 

@@ -54,10 +54,11 @@ bool console_credential_read (console_credential_t *self, const char *authorizat
     if (strncmp (text, ACCESS_TOKEN_PREFIX, strlen (ACCESS_TOKEN_PREFIX)) != 0) {
         const bool is_read = bytes > 0 && dt_base64_read (&self->key_file, text, bytes) == 0;
         if (!is_read) {
-            snprintf (error, CONSOLE_ERROR_BYTES,
-                      "%s: send a token from dtctl token new, or the client key file, "
-                      "base64-encoded, in the header Authorization: Bearer",
-                      bytes > 0 ? "the token is malformed" : "a key is needed");
+            snprintf (
+                error, CONSOLE_ERROR_BYTES,
+                "%s: send a token from dtctl token new, or the client key file, "
+                "base64-encoded, in the header Authorization: Bearer (ZeroMQ: the field token)",
+                bytes > 0 ? "the token is malformed" : "a key is needed");
         }
         self->who = is_read ? s_who (&self->key_file) : 0;
         return is_read;

@@ -72,6 +72,7 @@ static void s_show (console_call_t *call, const document_stored_t *stored, confi
     if (config_export (options, format, document, &call->answer->body, &error) == 0) {
         call->answer->status = 200;
         call->answer->type = console_file_type (format);
+        call->answer->is_document = true;
         console_answer_tag (call, s_tag (stored));
     } else {
         console_refuse (call, 409, DT_BAD_CHANGE, "%s; try another format%s", error.text,
@@ -117,6 +118,7 @@ static void s_answer_types (console_call_t *call, const document_types_t *types)
     dt_buffer_t *out = &call->answer->body;
     call->answer->status = 200;
     call->answer->type = "application/json";
+    call->answer->is_document = true;
     dt_buffer_printf (out, "{\"types\": {\"keys\": {");
     for (size_t i = 0, shown = 0; i < table->count; i++) {
         if (table->items[i].type && table->items[i].type != PROTOCOL_TYPE_LIST) {

@@ -52,7 +52,7 @@ static int s_append (const char *text, size_t bytes, void *buffer)
     return 0;
 }
 
-static void s_write_text (dt_buffer_t *out, const char *text, size_t bytes)
+void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes)
 {
     enum { BLOCK_BYTES = 1024 };
     static const char names[UINT8_MAX + 1] = {
@@ -89,7 +89,7 @@ static void s_write_text (dt_buffer_t *out, const char *text, size_t bytes)
 static void s_write (dt_buffer_t *out, json_t *json)
 {
     if (json_is_string (json)) {
-        s_write_text (out, json_string_value (json), json_string_length (json));
+        console_json_append_text (out, json_string_value (json), json_string_length (json));
     } else if (json_is_integer (json)) {
         dt_buffer_printf (out, "%" JSON_INTEGER_FORMAT, json_integer_value (json));
     } else if (json_is_array (json)) {
@@ -102,7 +102,8 @@ static void s_write (dt_buffer_t *out, json_t *json)
     } else if (json_is_object (json)) {
         dt_buffer_append (out, "{", 1);
         for (void *at = json_object_iter (json); at;) {
-            s_write_text (out, json_object_iter_key (at), json_object_iter_key_len (at));
+            console_json_append_text (out, json_object_iter_key (at),
+                                      json_object_iter_key_len (at));
             dt_buffer_append (out, ": ", 2);
             s_write (out, json_object_iter_value (at));
             at = json_object_iter_next (json, at);

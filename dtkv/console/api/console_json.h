@@ -60,4 +60,7 @@ enum { CONSOLE_LISTED_PATH_BYTES = 8 << 20 };
 // Append the text of any JSON value, and free the value.
 void console_json_append (dt_buffer_t *out, json_t *json);
 
+// Append UTF-8 as a JSON string.
+void console_json_append_text (dt_buffer_t *out, const char *text, size_t bytes);
+
 #endif // CONSOLE_JSON_H

@@ -7,15 +7,12 @@
 #include "transport/client_accounts.h"
 #include "transport/security/curve_key.h"
 #include "transport/security/plain_access.h"
-#include "transport/tcp/tcp_tls.h"
 
 typedef struct {
-    const char *endpoint; // where to listen
-    const char *node;     // endpoint of the node for its clients, as reached from here
-    bool needs_key;       // that takes no client without a key
+    const char *node; // endpoint of the node for its clients, as reached from here
+    bool needs_key;   // that takes no client without a key
     const plain_access_t
-        *plain;          // Borrowed; may be NULL. While it allows clients, a key is optional.
-    tcp_tls_files_t tls; // Empty names mean plain HTTP.
+        *plain;         // Borrowed; may be NULL. While it allows clients, a key is optional.
     const char *prefix; // Borrowed. Empty, or a path that URLs may begin with, such as "/dongting".
     const char *hosts;  // Borrowed. Names for the header Host, with commas between them.
     client_accounts_t *accounts; // Borrowed. The node's, with the sizes of the HTTP port's pools.

@@ -462,7 +462,7 @@ void console_run_begin (console_call_t *call, const console_route_t *route)
     request->on_event = s_on_event;
     request->user = call;
     if (!console_clients_find (call->clients, http_request_header (request, "Authorization"),
-                               &request->owner.account, &call->client, error)) {
+                               &request->who, &request->owner.account, &call->client, error)) {
         console_refuse (call, 401, DT_DENIED, "%s", error);
         console_run_end (call);
     } else if (call->client) {

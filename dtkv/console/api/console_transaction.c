@@ -109,6 +109,21 @@ static void s_answer (console_call_t *call, txn_results_t *results)
     dt_buffer_printf (out, "]}\n");
 }
 
+static void s_answer_marked (console_call_t *call, const txn_t *txn, const dt_node_t *marker)
+{
+    if (!txn_is_name (marker->value, txn->once.value)) {
+        console_refuse (call, 409, DT_CAS_MISMATCH,
+                        "the key that once names exists, but was not written by this transaction; "
+                        "give each transaction a new path, and repeat it unchanged");
+        return;
+    }
+    console_answer_json (call, 200,
+                         json_pack ("{s:o, s:o*, s:b, s:n}", "index",
+                                    console_json_number (marker->meta.modify_index), "succeeded",
+                                    txn->has_else ? json_true () : NULL, "repeated", true,
+                                    "results"));
+}
+
 static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn)
 {
     txn_results_t results;
@@ -118,6 +133,8 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
     console_caller_warn (caller);
     if (!txn_results (&results, txn, result)) {
         console_fail_reply (call, code);
+    } else if (results.is_marked) {
+        s_answer_marked (call, txn, &results.marker);
     } else if (!dt_code_is_success (code)) {
         const txn_statement_t *culprit = txn_culprit (txn, result);
         if (culprit) {
@@ -137,7 +154,7 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
 // Returns false after answering the request.
 static bool s_read (console_call_t *call, json_t *body, txn_t *txn)
 {
-    txn_reader_t reader = {.txn = txn, .native = TXN_SPELLING_DO};
+    txn_reader_t reader = {.txn = txn, .native = TXN_SPELLING_DO, .takes_once = true};
     if (!txn_json_read (&reader, body)) {
         if (reader.section == TXN_ELSE) {
             console_error_field (call, "branch", json_string ("else"));

@@ -16,6 +16,9 @@ info:
     for `name`, and `next_param` for `after`. The field `path` is in the form of a URL, such as `etc/nginx%252Econf`, for
     URLs that you write yourself. A path that you build for a request body has that form too, without a slash at its end.
 
+    **ZeroMQ.** The port `zmq-api` serves the same operations (docs/reference/ZEROMQ.md). A request is a map with `method`,
+    `path`, the query parameters in `options`, `headers`, `token` and `body`. A reply has `status`, `headers` and `body`.
+
     **Compatibility.** Newer versions may add fields and values to responses; ignore those that you do not know. Unknown
     parameters and unknown fields in a request are rejected with 400. A number of 2^53 or more is sent as a string of
     digits.
@@ -208,6 +211,7 @@ paths:
         - {$ref: '#/components/parameters/names'}
         - {$ref: '#/components/parameters/previous'}
         - {$ref: '#/components/parameters/LastEventId'}
+        - {$ref: '#/components/parameters/watchWait'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
         default: {$ref: '#/components/responses/Error'}
@@ -224,6 +228,7 @@ paths:
         - {$ref: '#/components/parameters/names'}
         - {$ref: '#/components/parameters/previous'}
         - {$ref: '#/components/parameters/LastEventId'}
+        - {$ref: '#/components/parameters/watchWait'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
         default: {$ref: '#/components/responses/Error'}
@@ -1099,6 +1104,11 @@ components:
     types: {name: types, in: query, description: Return only `types`., schema: {type: boolean}}
     near: {name: near, in: query, description: Leave out the quotas whose state is `ok`., schema: {type: boolean}}
     watchAfter: {name: after, in: query, description: Resume after the event with this id., schema: {type: string}}
+    watchWait:
+      name: wait_ms
+      in: query
+      description: Make it a long poll, which waits up to this time for a change.
+      schema: {type: integer, format: int64}
     LastEventId:
       name: Last-Event-ID
       in: header
@@ -1157,8 +1167,16 @@ components:
       description: >-
         Server-sent events, until either side closes the connection. The data of `ready`, `change`, `missed`, `begin`,
         `state` and `end` is a WatchEvent. The data of `away` and `ended` is an Error. Read the body as a stream; a
-        generated client that waits for its end never returns.
-      content: {text/event-stream: {schema: {type: string}}}
+        generated client that waits for its end never returns. With `wait_ms`, the body is JSON instead.
+      content:
+        text/event-stream: {schema: {type: string}}
+        application/json:
+          schema:
+            type: object
+            required: [items, next]
+            properties:
+              items: {type: array, items: {$ref: '#/components/schemas/Item'}}
+              next: {type: string, description: Pass it as `after`.}
     Locks:
       description: One page of locks.
       content: {application/json: {schema: {$ref: '#/components/schemas/LockPage'}}}
@@ -1319,6 +1337,8 @@ components:
         if: {type: array, items: {$ref: '#/components/schemas/Condition'}}
         then: {type: array, items: {$ref: '#/components/schemas/Operation'}}
         else: {type: array, items: {$ref: '#/components/schemas/Operation'}}
+        once: {type: string, description: 'The path of a new marker, which makes the transaction safe to repeat.'}
+        once_ttl_ms: {type: integer, format: int64, description: The marker's time to live. The default is ten minutes.}
     Condition:
       type: object
       description: A path, as in a URL, and one other field.
@@ -1376,7 +1396,8 @@ components:
       required: [index, results]
       properties:
         index: {type: integer, format: int64, description: The new ETag of the keys that were written.}
-        results: {type: array, items: {$ref: '#/components/schemas/OperationResult'}}
+        results: {type: array, nullable: true, items: {$ref: '#/components/schemas/OperationResult'}}
+        repeated: {type: boolean, description: 'Only with `once`: it had already happened, and `results` is null.'}
         succeeded: {type: boolean, description: 'Only with `else`: whether the conditions were true.'}
     OperationResult:
       type: object

@@ -59,6 +59,7 @@ void txn_deinit (txn_t *self)
     }
     free (self->items);
     dt_buffer_deinit (&self->words);
+    dt_buffer_deinit (&self->once.path);
     *self = (txn_t){0};
 }
 

@@ -101,6 +101,13 @@ typedef struct {
     const char *overlooked; // A JSON field with more than its bytes, which dtctl must warn of.
 } txn_statement_t;
 
+// A temporary key that makes a transaction safe to repeat. It must be absent, and is put last.
+typedef struct {
+    dt_buffer_t path; // Owned. Empty: the transaction has no marker.
+    uint64_t ttl_ms;
+    char value[33]; // A digest of the transaction, which shows if another one has used the marker.
+} txn_once_t;
+
 // Start with all zero.
 typedef struct {
     txn_statement_t *items; // Owned, in the order of their sections.
@@ -114,6 +121,7 @@ typedef struct {
     int lookup_code;               // Of txn_route's last look for partitions,
     const txn_statement_t *lookup; // which was for this statement.
     json_t *secrets[TXN_SECTIONS]; // Owned: the paths to which a branch moves secret values.
+    txn_once_t once;
 } txn_t;
 
 void txn_deinit (txn_t *self);
@@ -199,6 +207,8 @@ typedef struct {
     bool is_cut; // The reply has too few results.
     size_t next;
     dt_iterator_t results;
+    bool is_marked;   // The marker existed, so nothing was written.
+    dt_node_t marker; // If so.
 } txn_results_t;
 
 // False if `result` is NULL or has no results.

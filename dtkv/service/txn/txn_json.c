@@ -1,5 +1,9 @@
 #include "dtkv/service/txn/txn_json.h"
 
+#include <sodium.h>
+
+enum { ONCE_TTL_MS = 600000, ONCE_TTL_MS_MIN = 1000 };
+
 // The first operation decides. If it does not tell, the first condition does.
 static txn_spelling_t s_spelling (const json_t *root, txn_spelling_t native)
 {
@@ -29,8 +33,37 @@ static bool s_read_item (txn_reader_t *self, bool is_do, json_t *object, txn_sta
     return (is_do ? txn_json_do_item : txn_json_verb_item) (self, object, item);
 }
 
+static int s_hash (const char *text, size_t bytes, void *state)
+{
+    return crypto_generichash_update (state, (const uint8_t *) text, bytes);
+}
+
+// Take the marker's fields out of the document. Nodes of all versions must compute the same digest.
+static bool s_read_once (txn_reader_t *self, json_t *root)
+{
+    txn_once_t *once = &self->txn->once;
+    once->ttl_ms = ONCE_TTL_MS;
+    if (!service_json_path (root, "once", &once->path, &self->problem) ||
+        !service_json_number (root, "once_ttl_ms", ONCE_TTL_MS_MIN, TXN_TTL_MS_MAX, &once->ttl_ms,
+                              &self->problem)) {
+        return false;
+    }
+    (void) json_object_del (root, "once");
+    (void) json_object_del (root, "once_ttl_ms");
+    uint8_t digest[sizeof once->value / 2];
+    crypto_generichash_state state;
+    (void) crypto_generichash_init (&state, NULL, 0, sizeof digest);
+    (void) json_dump_callback (root, s_hash, &state, JSON_COMPACT | JSON_SORT_KEYS);
+    (void) crypto_generichash_final (&state, digest, sizeof digest);
+    (void) sodium_bin2hex (once->value, sizeof once->value, digest, sizeof digest);
+    return true;
+}
+
 bool txn_json_read (txn_reader_t *self, json_t *root)
 {
+    if (self->takes_once && json_object_get (root, "once") && !s_read_once (self, root)) {
+        return false;
+    }
     const bool is_do = s_spelling (root, self->native) == TXN_SPELLING_DO;
     self->txn->has_slashes = is_do;
     self->txn->has_else = json_object_get (root, "else");
@@ -47,6 +80,11 @@ bool txn_json_read (txn_reader_t *self, json_t *root)
                 return false;
             }
             txn_add (self->txn, &item);
+            if (self->txn->once.path.bytes > 0 && item.section == TXN_ELSE &&
+                item.verb >= TXN_PUT) {
+                return service_json_fail (&self->problem,
+                                          "with once, the operations of else may only read");
+            }
         }
     }
     return true;

@@ -22,6 +22,7 @@ typedef enum { TXN_SPELLING_VERB, TXN_SPELLING_DO } txn_spelling_t;
 typedef struct {
     txn_t *txn;            // An empty one, which gets the statements.
     txn_spelling_t native; // The front end's own. It applies unless the document shows the other.
+    bool takes_once;       // The front end can report a repetition, so the field `once` is allowed.
     // After a failure, what is wrong and where.
     service_problem_t problem;
     txn_section_t section;

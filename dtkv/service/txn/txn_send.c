@@ -129,15 +129,14 @@ static void s_add_for_topic (dt_txn_t *txn, const txn_t *self, const txn_stateme
     }
 }
 
-dt_txn_t *txn_build (const txn_t *self)
+static void s_add_section (dt_txn_t *txn, const txn_t *self, txn_section_t section)
 {
-    dt_txn_t *txn = dt_txn_new ();
     for (size_t i = 0; i < self->count; i++) {
         const txn_statement_t *item = &self->items[i];
-        if (item->section == TXN_ELSE && (i == 0 || item[-1].section != TXN_ELSE)) {
-            dt_txn_else (txn);
+        if (item->section != section) {
+            continue;
         }
-        if (item->section == TXN_IF) {
+        if (section == TXN_IF) {
             s_add_condition (txn, self, item);
         } else if (item->verb < TXN_PUBLISH) {
             s_add_for_key (txn, self, item);
@@ -145,6 +144,23 @@ dt_txn_t *txn_build (const txn_t *self)
             s_add_for_topic (txn, self, item);
         }
     }
+}
+
+dt_txn_t *txn_build (const txn_t *self)
+{
+    const dt_bytes_t marker = dt_bytes (self->once.path.data, self->once.path.bytes);
+    dt_txn_t *txn = dt_txn_new ();
+    s_add_section (txn, self, TXN_IF);
+    s_add_section (txn, self, TXN_THEN);
+    if (marker.bytes > 0) {
+        dt_txn_if_absent (txn, marker);
+        dt_txn_put_temp (txn, marker, dt_text (self->once.value), self->once.ttl_ms, DT_PARENTS);
+    }
+    dt_txn_else (txn);
+    if (marker.bytes > 0) {
+        dt_txn_get (txn, marker, DT_META);
+    }
+    s_add_section (txn, self, TXN_ELSE);
     return txn;
 }
 
@@ -227,7 +243,14 @@ int txn_send (txn_t *self, dt_client_t *client, const dt_call_options_t *options
 bool txn_results (txn_results_t *self, const txn_t *txn, const dt_result_t *result)
 {
     *self = (txn_results_t){.txn = txn};
-    return result && dt_result_txn (result, &self->holds, &self->results);
+    if (!result || !dt_result_txn (result, &self->holds, &self->results)) {
+        return false;
+    }
+    dt_result_t first;
+    self->is_marked = txn->once.path.bytes > 0 && !self->holds &&
+                      dt_txn_result_next (&self->results, &first) && first.code == DT_SUCCESS &&
+                      dt_result_node (&first, &self->marker);
+    return true;
 }
 
 const txn_statement_t *txn_results_next (txn_results_t *self, dt_result_t *each)

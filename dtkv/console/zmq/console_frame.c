@@ -1,0 +1,405 @@
+#include "dtkv/console/zmq/console_frame.h"
+
+#include <strings.h>
+
+#include "base/dt_text.h"
+#include "dtkv/console/api/console_guard.h"
+#include "dtkv/console/api/console_json.h"
+#include "dtkv/console/zmq/console_msgpack.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_reply.h"
+#include "transport/protocol/protocol_request.h"
+
+#define FORM                                                                                       \
+    "a request is one frame with a JSON object or a msgpack map, such as "                         \
+    "{\"method\": \"GET\", \"path\": \"keys/app/db\"}"
+
+enum { PARSING_GROWTH = 4 }; // Parsing a JSON string takes so many times its length.
+
+static bool s_is (msgpack_slice_t slice, const char *text)
+{
+    return slice.bytes == strlen (text) && memcmp (slice.data, text, slice.bytes) == 0;
+}
+
+// --- finding the body ----------------------------------------------------------------------------
+
+// False: the frame is not exactly one map.
+static bool s_find_in_msgpack (console_frame_t *self, msgpack_slice_t frame)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, frame.data, frame.bytes);
+    for (uint32_t left = msgpack_cursor_map (&cursor); left > 0 && cursor.rc == 0; left--) {
+        const bool is_body = s_is (msgpack_cursor_bytes (&cursor), "body");
+        const msgpack_kind_t kind = msgpack_cursor_kind (&cursor);
+        const msgpack_slice_t value = console_msgpack_skip (&cursor);
+        if (is_body && kind != MSGPACK_KIND_NIL) {
+            self->body = value;
+            self->is_nested = kind != MSGPACK_KIND_BYTES;
+        }
+    }
+    return msgpack_cursor_finished (&cursor);
+}
+
+static msgpack_slice_t s_skip_json (msgpack_slice_t *text)
+{
+    const uint8_t *start = NULL;
+    for (int64_t depth = 0; !start || (depth > 0 && text->bytes > 0);) {
+        const msgpack_slice_t token = console_msgpack_json_token (text);
+        start = start ? start : token.data;
+        depth += s_is (token, "{") + s_is (token, "[") - s_is (token, "}") - s_is (token, "]");
+    }
+    return (msgpack_slice_t){start, (size_t) (text->data - start)};
+}
+
+// Both the body and the rest are parsed properly later.
+static void s_find_in_json (console_frame_t *self, msgpack_slice_t text)
+{
+    for (const char *mark = "{"; s_is (console_msgpack_json_token (&text), mark); mark = ",") {
+        const bool is_body = s_is (console_msgpack_json_token (&text), "\"body\"");
+        (void) console_msgpack_json_token (&text);
+        const msgpack_slice_t value = s_skip_json (&text);
+        if (is_body && value.bytes > 0 && !s_is (value, "null")) {
+            self->body = value;
+            self->is_nested = value.data[0] != '"';
+        }
+    }
+}
+
+// The request with null for its body; NULL after a failure.
+static json_t *s_load_head (const console_frame_t *self, msgpack_slice_t frame,
+                            service_problem_t *problem)
+{
+    const size_t start = self->body.bytes ? (size_t) (self->body.data - frame.data) : 0;
+    const size_t end = start + self->body.bytes;
+    const char *null = self->is_msgpack ? "\xc0" : "null";
+    dt_buffer_t head = {0}, translated = {0};
+    dt_buffer_append (&head, frame.data, start);
+    dt_buffer_append (&head, null, self->body.bytes ? strlen (null) : 0);
+    dt_buffer_append (&head, frame.data + end, frame.bytes - end);
+    const char *why =
+        self->is_msgpack
+            ? console_msgpack_to_json (&translated, (msgpack_slice_t){head.data, head.bytes}, false)
+            : NULL;
+    const dt_buffer_t *text = self->is_msgpack ? &translated : &head;
+    json_error_t error;
+    json_t *json = why ? NULL
+                       : json_loadb ((const char *) text->data, text->bytes,
+                                     JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (!json) {
+        (void) service_json_fail (problem, "%s; " FORM, why ? why : service_json_error (&error));
+    }
+    dt_buffer_deinit (&head);
+    dt_buffer_deinit (&translated);
+    return json;
+}
+
+// --- the head ------------------------------------------------------------------------------------
+
+static bool s_is_given (const json_t *value)
+{
+    return value && !json_is_null (value);
+}
+
+// NULL unless the value is a string without a zero byte.
+static const char *s_text (const json_t *value)
+{
+    const char *text = json_string_value (value);
+    return text && strlen (text) == json_string_length (value) ? text : NULL;
+}
+
+// Append bytes as a URL has them, and a NUL. A path is percent-encoded already.
+static bool s_encode (dt_buffer_t *out, json_t *value, bool is_path)
+{
+    dt_buffer_t bytes = {0};
+    const bool is_valid = service_json_bytes (&bytes, value);
+    for (size_t i = 0; i < bytes.bytes; i++) {
+        if (bytes.data[i] == 0 || (bytes.data[i] == '%' && !is_path)) {
+            dt_buffer_printf (out, "%%%02X", bytes.data[i]);
+        } else {
+            dt_buffer_append (out, bytes.data + i, 1);
+        }
+    }
+    dt_buffer_append (out, "", 1);
+    dt_buffer_deinit (&bytes);
+    return is_valid;
+}
+
+static bool s_read_line (const json_t *head, http_request_t *request, service_problem_t *problem)
+{
+    static const char *const methods[] = {"GET", "PUT", "POST", "DELETE"};
+    const char *method = s_text (json_object_get (head, "method"));
+    for (size_t i = 0; method && i < sizeof methods / sizeof *methods; i++) {
+        request->method = strcasecmp (method, methods[i]) == 0 ? methods[i] : request->method;
+    }
+    if (!request->method) {
+        return service_json_fail (problem, "method must be GET, PUT, POST or DELETE");
+    }
+    dt_buffer_t given = {0};
+    const bool is_string = s_encode (&given, json_object_get (head, "path"), true);
+    const char *path = (const char *) given.data + (given.data[0] == '/');
+    dt_buffer_printf (&request->reader.line, "%s%s%c", strncmp (path, "v1/", 3) == 0 ? "/" : "/v1/",
+                      path, 0);
+    dt_buffer_deinit (&given);
+    request->target = (const char *) request->reader.line.data;
+    if (!is_string) {
+        return service_json_fail (problem, "path must be a string such as \"keys/app/db\"");
+    }
+    return !strchr (request->target, '?') ||
+           service_json_fail (problem, "give parameters in the field options, such as "
+                                       "{\"limit\": 10}; in a name, write a question mark as %%3F");
+}
+
+static bool s_read_option (const char *name, json_t *value, http_reader_t *reader,
+                           service_problem_t *problem)
+{
+    dt_buffer_t *out = &reader->parameters;
+    dt_buffer_append (out, name, strlen (name) + 1);
+    if (json_is_number (value) || json_is_boolean (value)) {
+        console_json_append (out, json_incref (value));
+        dt_buffer_append (out, "", 1);
+        return true;
+    }
+    return s_encode (out, value, strcmp (name, "after") == 0 || strcmp (name, "path") == 0) ||
+           service_json_fail (problem, "the option %.60s must be a string, a number or a boolean",
+                              name);
+}
+
+// HTTP ignores an unknown header, but here it can only be a misspelt condition.
+static bool s_read_header (const char *name, json_t *value, http_reader_t *reader,
+                           service_problem_t *problem)
+{
+    if (strcasecmp (name, "If-Match") != 0 && strcasecmp (name, "If-None-Match") != 0) {
+        return service_json_fail (problem,
+                                  "unknown header '%.60s'; a request takes If-Match and "
+                                  "If-None-Match, and its token in the field token",
+                                  name);
+    }
+    if (!s_text (value)) {
+        return service_json_fail (problem, "%s must be a string with * or an ETag", name);
+    }
+    dt_buffer_printf (&reader->headers, "%s%c%s%c", name, 0, s_text (value), 0);
+    return true;
+}
+
+// PHP and Lua write an empty map as an array. An option may be null, but a condition must not vanish.
+static bool s_read_map (const json_t *head, bool is_options, http_reader_t *reader,
+                        service_problem_t *problem)
+{
+    const char *field = is_options ? "options" : "headers";
+    json_t *map = json_object_get (head, field);
+    for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
+        const char *name = json_object_iter_key (at);
+        json_t *value = json_object_iter_value (at);
+        if (is_options ? s_is_given (value) && !s_read_option (name, value, reader, problem)
+                       : !s_read_header (name, value, reader, problem)) {
+            return false;
+        }
+    }
+    return !s_is_given (map) || json_is_object (map) ||
+           (json_is_array (map) && json_array_size (map) == 0) ||
+           service_json_fail (problem, "%s must be a map from names to values", field);
+}
+
+// Even without a token there is the header, so that allow-plain never applies.
+static bool s_read_token (const json_t *head, http_reader_t *reader, service_problem_t *problem)
+{
+    const json_t *token = json_object_get (head, "token");
+    const char *text = s_is_given (token) ? s_text (token) : "";
+    if (!text) {
+        return service_json_fail (problem, "token must be a string");
+    }
+    dt_buffer_printf (&reader->headers, "Authorization%cBearer ", 0);
+    for (; *text; text++) { // Files and base64 come with line ends.
+        dt_buffer_append (&reader->headers, text, *text != '\r' && *text != '\n');
+    }
+    dt_buffer_printf (&reader->headers, "%cContent-Type%capplication/json%c", 0, 0, 0);
+    return true;
+}
+
+static bool s_read_head (const console_frame_t *self, json_t *head, http_request_t *request,
+                         service_problem_t *problem)
+{
+    static const char *const fields[] = {"method", "path", "options", "headers",
+                                         "token",  "body", NULL};
+    http_reader_t *reader = &request->reader;
+    // A body that is left has escapes in its name.
+    if (!json_is_object (head) || s_is_given (json_object_get (head, "body"))) {
+        return service_json_fail (problem, FORM);
+    }
+    if (!service_json_allow (head, fields, "a request", 2, problem) ||
+        !s_read_line (head, request, problem) || !s_read_map (head, true, reader, problem) ||
+        !s_read_map (head, false, reader, problem) || !s_read_token (head, reader, problem)) {
+        return false;
+    }
+    reader->left = self->body.bytes;
+    return self->body.bytes == 0 || *request->method == 'P' ||
+           service_json_fail (problem, "%s takes no body; give parameters in the field options",
+                              request->method);
+}
+
+bool console_frame_read (console_frame_t *self, msgpack_slice_t frame, http_request_t *request,
+                         service_problem_t *problem)
+{
+    static const char byte_order_mark[] = "\xef\xbb\xbf";
+    if (frame.bytes >= 3 && memcmp (frame.data, byte_order_mark, 3) == 0) {
+        frame = (msgpack_slice_t){frame.data + 3, frame.bytes - 3};
+    }
+    *self = (console_frame_t){.is_msgpack = frame.bytes > 0 && frame.data[0] > INT8_MAX};
+    if (frame.bytes == 0) {
+        return service_json_fail (problem, FORM);
+    }
+    if (!self->is_msgpack) {
+        s_find_in_json (self, frame);
+    } else if (!s_find_in_msgpack (self, frame)) {
+        return service_json_fail (problem, FORM ", without msgpack's extension types");
+    }
+    if (frame.bytes - self->body.bytes > CONSOLE_FRAME_HEAD_BYTES_MAX) {
+        return service_json_fail (problem, "apart from its body, a request has at most %d bytes",
+                                  CONSOLE_FRAME_HEAD_BYTES_MAX);
+    }
+    json_t *head = s_load_head (self, frame, problem);
+    const bool is_valid = head && s_read_head (self, head, request, problem);
+    json_decref (head);
+    return is_valid;
+}
+
+bool console_frame_refuse_native (msgpack_slice_t frame, dt_buffer_t *out)
+{
+    static const char text[] =
+        "this port is the simple ZeroMQ interface (zmq-api); dtctl and the client libraries need "
+        "the client port (service, usually 9332)";
+    protocol_frame_t native;
+    protocol_request_t request;
+    protocol_frame_init (&native, frame.data, frame.bytes);
+    if (protocol_frame_next (&native, &request) != 1) {
+        return false;
+    }
+    protocol_reply_write (out,
+                          &(protocol_reply_t){.id = request.id,
+                                              .code = DT_PROTOCOL_VERSION,
+                                              .message = {(const uint8_t *) text, strlen (text)}});
+    return true;
+}
+
+// --- the body ------------------------------------------------------------------------------------
+
+size_t console_frame_cost (const console_frame_t *self)
+{
+    return self->body.bytes * (!self->is_msgpack ? PARSING_GROWTH + 1
+                               : self->is_nested ? CONSOLE_MSGPACK_GROWTH
+                                                 : 1);
+}
+
+static bool s_has_route (const http_request_t *request, const char *route)
+{
+    return strcmp (request->method, "PUT") == 0 &&
+           strncmp (request->target, route, strlen (route)) == 0;
+}
+
+// What would take more memory than was charged cannot be bytes.
+static bool s_read_json_bytes (msgpack_slice_t text, dt_buffer_t *out)
+{
+    enum { SLACK_BYTES = 8192 };
+    json_t *json =
+        service_json_cost (text.data, text.bytes) <= PARSING_GROWTH * text.bytes + SLACK_BYTES
+            ? json_loadb ((const char *) text.data, text.bytes,
+                          JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, NULL)
+            : NULL;
+    const bool is_valid = json && service_json_bytes (out, json);
+    json_decref (json);
+    return is_valid;
+}
+
+const char *console_frame_read_body (const console_frame_t *self, http_request_t *request)
+{
+    msgpack_slice_t body = self->body;
+    if (body.bytes == 0) {
+        return NULL;
+    }
+    if (self->is_nested && s_has_route (request, "/v1/keys")) {
+        return !self->is_msgpack && s_read_json_bytes (body, &request->body)
+                   ? NULL
+                   : "a key's value must be a string, or in JSON {\"base64\": ...}; to store a "
+                     "map, "
+                     "use the path documents/NAME";
+    }
+    if (self->is_msgpack && self->is_nested) {
+        return console_msgpack_to_json (&request->body, body,
+                                        s_has_route (request, "/v1/documents"));
+    }
+    if (self->is_msgpack) {
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, body.data, body.bytes);
+        body = msgpack_cursor_bytes (&cursor);
+    } else if (!self->is_nested) {
+        return s_read_json_bytes (body, &request->body)
+                   ? NULL
+                   : "the body is not a valid JSON string in UTF-8";
+    }
+    dt_buffer_append (&request->body, body.data, body.bytes);
+    return NULL;
+}
+
+// --- the reply -----------------------------------------------------------------------------------
+
+// The lines of a repeated header are joined, as in HTTP [RFC 9110 5.3].
+static json_t *s_headers (const dt_buffer_t *lines)
+{
+    json_t *headers = json_object ();
+    for (size_t at = 0; at < lines->bytes;) {
+        const char *name = (const char *) lines->data + at;
+        const size_t name_bytes = (size_t) ((const char *) rawmemchr (name, ':') - name);
+        const char *value = name + name_bytes + 2, *end = rawmemchr (value, '\r');
+        const char *before = json_string_value (json_object_getn (headers, name, name_bytes));
+        json_object_setn_new (headers, name, name_bytes,
+                              json_sprintf ("%s%s%.*s", before ? before : "", before ? ", " : "",
+                                            (int) (end - value), value));
+        at += (size_t) (end - name) + 2;
+    }
+    return headers;
+}
+
+static void s_write_json (const http_answer_t *answer, dt_buffer_t *out)
+{
+    const dt_buffer_t *body = &answer->body;
+    dt_buffer_printf (out, "{\"status\": %d, \"headers\": ", answer->status);
+    console_json_append (out, s_headers (&answer->headers));
+    dt_buffer_printf (out, ", \"body\": ");
+    if (!answer->type) {
+        dt_buffer_printf (out, "null");
+    } else if (console_guard_is_json (answer->type)) {
+        dt_buffer_append (out, body->data, body->bytes - (body->data[body->bytes - 1] == '\n'));
+    } else if (dt_utf8_is_valid (body->data, body->bytes)) {
+        console_json_append_text (out, (const char *) body->data, body->bytes);
+    } else {
+        console_json_append (out, console_json_bytes (dt_bytes (body->data, body->bytes)));
+    }
+    dt_buffer_append (out, "}", 1);
+}
+
+static void s_write_msgpack (const http_answer_t *answer, dt_buffer_t *out)
+{
+    const msgpack_slice_t body = {answer->body.data, answer->body.bytes};
+    dt_buffer_t headers = {0};
+    console_json_append (&headers, s_headers (&answer->headers));
+    msgpack_write_map (out, 3);
+    msgpack_write_text (out, "status");
+    msgpack_write_uint (out, (uint64_t) answer->status);
+    msgpack_write_text (out, "headers");
+    console_msgpack_from_json (out, (msgpack_slice_t){headers.data, headers.bytes}, true);
+    dt_buffer_deinit (&headers);
+    msgpack_write_text (out, "body");
+    if (!answer->type) {
+        msgpack_write_nil (out);
+    } else if (console_guard_is_json (answer->type)) {
+        console_msgpack_from_json (out, body, answer->is_document);
+    } else {
+        msgpack_write_bin (out, body.data, (uint32_t) body.bytes);
+    }
+}
+
+void console_frame_write (const console_frame_t *self, const http_answer_t *answer,
+                          dt_buffer_t *out)
+{
+    (self->is_msgpack ? s_write_msgpack : s_write_json) (answer, out);
+}
