@@ -19,6 +19,7 @@
 #include "dtkv/dtd/dtd_console.h"
 #include "dtkv/dtd/dtd_extras.h"
 #include "dtkv/dtd/dtd_gate.h"
+#include "dtkv/dtd/dtd_help.h"
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/dtd/dtd_notify.h"
 #include "dtkv/dtd/dtd_pid_file.h"
@@ -336,7 +337,7 @@ int main (int argc, char **argv)
         self.config.node.steered = dtd_settings_steered (self.settings);
     }
     if (self.config.help) {
-        dtd_config_help ();
+        dtd_help ();
     } else if (self.config.version) {
         printf ("dtd %s, protocol %d\n", NODE_VERSION, PROTOCOL_VERSION);
     } else if (self.config.print_config) {

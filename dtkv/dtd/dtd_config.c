@@ -205,40 +205,6 @@ void dtd_config_print (const dtd_config_t *self)
     dt_buffer_deinit (&text);
 }
 
-void dtd_config_help (void)
-{
-    printf (
-        "usage: dtd [--config FILE] [--SETTING VALUE]...\n"
-        "       dtd --restore BACKUP [--salvage] [--decrypt-with FILE] [--config FILE] [--SETTING VALUE]...\n"
-        "       dtd --check-config | --print-config | --help | --version\n\n"
-        "Runs one node of a Dongting cluster. It stores a tree of keys and values in data-dir and\n"
-        "serves it to clients. On SIGTERM it answers the requests it has accepted, then exits.\n\n"
-        "Precedence, highest first: flag, environment (DTD_DATA_DIR for data-dir), configuration\n"
-        "file, default. The file has lines like `data-dir = ./data`. --print-config prints all\n"
-        "settings in that format; --check-config only validates them. See docs/reference/SETTINGS.md.\n\n"
-        "--restore fills data-dir, which must be empty, from a backup and exits. The result is a\n"
-        "new cluster and needs a new cluster-id. BACKUP is a snapshot file, - for standard input,\n"
-        "a directory of snapshots, or the data directory of a stopped node. All groups in a\n"
-        "directory are restored, unless --groups lists only some. With --salvage, the data\n"
-        "directory may be damaged: the data before the damage is restored. A directory from\n"
-        "`dtctl backup save` is checked against its manifest first. If it is encrypted, give the\n"
-        "key file with --decrypt-with. See docs/operate/BACKUP.md.\n"
-        "\nsettings:\n");
-    for (int i = 0; i < node_settings_count; i++) {
-        dt_settings_print_help (node_setting_name (i), node_setting_preset (i),
-                                node_setting_help (i));
-    }
-    printf ("\nexamples:\n"
-            "  dtd --data-dir ./data\n"
-            "  dtd --config /etc/dongting/dtd.zpl --log-level debug\n"
-            "  dtd --node-id 1 --cluster-id 7 --data-dir ./1 --replicate tcp://127.0.0.1:9331 \\\n"
-            "      --members \"1=tcp://127.0.0.1:9331,tcp://127.0.0.1:9332 "
-            "2=tcp://127.0.0.1:9341,tcp://127.0.0.1:9342 ...\"\n"
-            "  DTD_SERVICE=tcp://127.0.0.1:7000 dtd --data-dir ./a --groups 1,2\n"
-            "\nexit codes: 0 clean shutdown, 1 failure, 2 wrong usage or configuration,\n"
-            "9 corrupt data, 10 data directory or address in use\n");
-}
-
 void dtd_config_deinit (dtd_config_t *self)
 {
     node_texts_deinit (&self->texts);

@@ -44,9 +44,6 @@ void dtd_config_print (const dtd_config_t *self);
 // Append the same.
 void dtd_config_write (const dtd_config_t *self, dt_buffer_t *text);
 
-// Print the help text.
-void dtd_config_help (void);
-
 void dtd_config_deinit (dtd_config_t *self);
 
 #endif // DTD_CONFIG_H

@@ -113,12 +113,19 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
     const node_memory_plan_t plan = node_memory_plan (&options);
     self->memory.bytes_max = plan.states_bytes;
     self->memory.ceiling_bytes = node_memory_ceiling (options.found_bytes, options.history_bytes);
-    dt_log_info (self->env, s_part,
-                 "memory limit for data: %llu MiB (memory-max); with full buffers, the node needs "
-                 "%llu MiB, and up to about 100 MiB more for each further busy group",
-                 (unsigned long long) plan.states_bytes >> 20,
-                 (unsigned long long) plan.total_bytes >> 20);
     const bool is_short = options.found_bytes > 0 && plan.total_bytes > options.found_bytes;
+    // The worst case matters to someone who sizes a node. The default limit follows the machine.
+    if (is_short || self->config->memory_max > 0) {
+        dt_log_info (self->env, s_part,
+                     "memory limit for data: %llu MiB (memory-max); with full buffers, the node "
+                     "needs %llu MiB, and up to about 100 MiB more for each further busy group",
+                     (unsigned long long) plan.states_bytes >> 20,
+                     (unsigned long long) plan.total_bytes >> 20);
+    } else {
+        dt_log_info (self->env, s_part,
+                     "memory limit for data: %llu MiB (memory-max); memory is taken only as it is used",
+                     (unsigned long long) plan.states_bytes >> 20);
+    }
     if (is_short && plan.fitting_bytes >> 20 == 0) {
         dt_log_warn (self->env, s_part,
                      "only %llu MiB of memory are available, so the node can run out of memory "
