@@ -98,8 +98,12 @@ bool dtctl_is (const dtctl_t *self, const char *name);
 // The command of a name, NULL if there is none.
 const dtctl_command_t *dtctl_command_find (const char *name);
 
-// The same; complains if there is none, and says what was perhaps meant.
-const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word);
+// The same; complains if there is none, and says what was perhaps meant. It also knows other
+// programs' names for our commands, which may include the word `next`. That may be NULL.
+const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word, const char *next);
+
+// Complain that no command was given, and list the everyday ones. Returns DTCTL_EXIT_USAGE.
+int dtctl_help_everyday (void);
 
 // Messages
 // -----------------------------------------------------------------------------------------
@@ -123,8 +127,8 @@ int dtctl_exit_of_result (int code, const dt_result_t *result);
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result);
 
 // Give dtctl_fail the value of --guard, to name it when a guard may be why a write failed. The text
-// is copied. NULL or empty: writes have no guard.
-void dtctl_fail_set_guard (const char *text);
+// is copied. NULL or empty: writes have no guard. Its advice is fitted to `command`.
+void dtctl_fail_set_context (const dtctl_command_t *command, const char *text);
 
 // The same as dtctl_fail, and free the result.
 int dtctl_fail_free (const char *action, dt_bytes_t path, int code, dt_result_t **result_p);

@@ -40,6 +40,7 @@ const void *dtctl_take_action (dtctl_t *self, const void *rows, size_t row_bytes
     {"stagger", 0, "DURATION", "then wait a random time up to this, so that machines do not act together", false}, \
     {"cache", 0, "DIR", "where to cache the last state, or `none` (default: ~/.cache/dongting)", false}
 #define DTCTL_FLAG_PARENTS {"parents", 'p', NULL, "create missing parent directories", false}
+#define DTCTL_FLAG_PARENTS_ALWAYS(who) {"parents", 'p', NULL, who "create missing parent directories, which is the default", false}
 #define DTCTL_FLAG_TRACE {"trace", 0, NULL, "show where the time went, from connecting to the reply", false}
 #define DTCTL_FLAG_TABS {"tabs", 0, NULL, "read the input as a tab-separated table", false}
 #define DTCTL_FLAG_FILE {"file", 'f', "FILE", "read the value from a file", false}

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -83,6 +84,8 @@ int dtctl_exit_of_result (int code, const dt_result_t *result)
                           result ? result->outcome : DT_OUTCOME_NOT_DONE);
 }
 
+static const dtctl_command_t *s_command; // The one that runs, or NULL.
+
 // What a person can do about a failure; "" if there is nothing general to say.
 static const char *s_advice (int code, int reason, const dt_result_t *result)
 {
@@ -108,7 +111,7 @@ static const char *s_advice (int code, int reason, const dt_result_t *result)
     if (code == DT_NOT_TOPIC && dtctl_partitioned_was_denied ()) {
         return "if it is a partitioned topic, you must be allowed to read its key `partitions`";
     }
-    return protocol_code (code)->advice ? protocol_code (code)->advice : "";
+    return dtctl_advice_of_code (s_command, code);
 }
 
 // Append what was probably meant, if a path that is not there is written as elsewhere.
@@ -139,8 +142,9 @@ void dtctl_note_slashes (dt_bytes_t path)
 
 static char s_guard[256]; // cut off if it is longer
 
-void dtctl_fail_set_guard (const char *text)
+void dtctl_fail_set_context (const dtctl_command_t *command, const char *text)
 {
+    s_command = command;
     (void) snprintf (s_guard, sizeof s_guard, "%s", text ? text : "");
 }
 

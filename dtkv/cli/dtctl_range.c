@@ -20,6 +20,9 @@ int dtctl_range_take (dtctl_range_t *self, dtctl_t *ctl, bool ends)
     if (to) {
         self->range.to = dt_text (to);
     }
+    if (prefix && strchr (prefix, '*')) {
+        dtctl_complain ("note: the * in --prefix %s is taken literally, not as a wildcard", prefix);
+    }
     if (prefix) {
         self->range.from = dt_text (prefix);
         self->range.to_end = !dtctl_path_prefix_end (&self->end, prefix, strlen (prefix));

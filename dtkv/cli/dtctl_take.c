@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/dt_env_posix.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -50,6 +51,9 @@ int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_byte
     }
     bool root = bytes == 0 || (root_allowed && strcmp (text, "/") == 0 && s_slash_is_root (self));
     *path = root ? dt_bytes (NULL, 0) : dt_bytes (text, bytes);
+    if (self->client) {
+        dtctl_note_pattern (self, *path);
+    }
     return 0;
 }
 

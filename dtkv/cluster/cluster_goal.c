@@ -80,7 +80,7 @@ static bool s_check_arriving (const cluster_catalog_t *catalog, uint32_t id, cha
     const cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (!node) {
         return s_refuse (why,
-                         "node %" PRIu32 " is not known to the cluster; start it with --join, "
+                         "node %" PRIu32 " is not known to the cluster; start dtd with --seed, "
                          "and wait until `dtctl node ls` shows it",
                          id);
     }

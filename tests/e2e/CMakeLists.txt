@@ -6,6 +6,7 @@ foreach (name access alarms audit backup cluster completion console debian debug
               dtctl_programs front_ends
               backup_schedule overview
               any_name take_over presets
+              advice first_use
               dtctl_careful dtctl_limits dtctl_publishing dtctl_queues dtctl_topics dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -250,6 +251,7 @@ set (quick addresses
            unloadable watch wire zmq_api)
 list (APPEND quick restore_topics)
 list (APPEND quick consumers)
+list (APPEND quick advice first_use)
 list (JOIN quick "|" quick)
 dt_schedule ("^e2e_(${quick})$" LABEL quick)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)

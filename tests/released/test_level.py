@@ -290,6 +290,7 @@ def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Works
         ],
         [(today, True, "0.1.0"), (today, True, "0.1.0"), ("0.1.0", False, "0.1.0")],
     )
+    check_equal(cluster.ctl("cluster").text.count("cannot go back"), 1)
     _switch(cluster, 3, workspace.build)
     cluster.ctl("put", "k", "1")
     check_equal(_levels(cluster), {1: 1, 7: 1}, "levels after the upgrade")

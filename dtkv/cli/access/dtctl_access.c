@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/access/dtctl_admin_socket.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
@@ -586,6 +587,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     dtkv_access_line_t grant;
     if (rc == 0 && !takes && !adds && s_read_grant (line, &grant, &why)) {
         dtctl_note_slashes ((dt_bytes_t){grant.text.data, grant.text.bytes});
+        dtctl_note_pattern (self, (dt_bytes_t){grant.text.data, grant.text.bytes});
     }
     bool roles = !takes && !adds && strcmp (self->args.arguments[2], "role") == 0;
     return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);

@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "dtkv/cli/access/dtctl_audit_line.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/service/service_retry.h"
@@ -365,6 +366,7 @@ static int s_take_question (dtctl_t *self, dtctl_audit_question_t *question)
             self, "%s: a path must consist of names joined by single dots, such as app.db.url",
             path);
     }
+    dtctl_note_pattern (self, dt_bytes (path, bytes));
     dtctl_audit_ask_path (question, path, bytes);
     if (who) {
         dtctl_audit_ask_who (question, who);

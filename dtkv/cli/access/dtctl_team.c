@@ -166,6 +166,7 @@ static const dtctl_flag_t s_team_flags[] = {
     {"disk", 0, "SIZE", "maximum size of the messages of all topics (default: 1GiB)", false},
     {"limit", 0, "LIMIT=VALUE", "a limit of dtctl limit; repeat it for more (default: work-ms=20)", true},
     {"dry-run", 'n', NULL, "check everything and show the result, but change nothing", false},
+    DTCTL_FLAG_PARENTS_ALWAYS ("add: "),
     {0},
 };
 

@@ -22,6 +22,7 @@
 typedef struct {
     const char *version; // empty: not known
     admin_needs_t needs;
+    bool is_mixed; // Another member runs another version.
     char why[32]; // holds that of a member which does not answer
 } s_program_t;
 
@@ -47,7 +48,10 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
     bool known = program->needs.level > 0;
     const char *oldest = known ? admin_level_oldest_version (program->needs, program->version) : "";
     bool can_go_back = known && admin_level_can_go_back (program->needs, program->version);
-    if (*program->version) {
+    // That there is no way back matters during an upgrade, but not in a new cluster.
+    if (known && !can_go_back && !program->is_mixed && !*program->needs.obstacle) {
+        dtctl_output_simple (out, "  version %s", program->version);
+    } else if (*program->version) {
         dtctl_output_simple (out, "  version %s, %s%s", program->version,
                              can_go_back ? "can go back to "
                              : known     ? "cannot go back to an older version"
@@ -159,6 +163,12 @@ static int dtctl_cluster (dtctl_t *self)
     for (uint32_t i = 0; i < config->members_count; i++) {
         s_take_probe (admin_probes_at (probes, &config->members[i]), config->members[i].id, group,
                       &states[i], &programs[i]);
+    }
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        for (uint32_t other = 0; other < config->members_count; other++) {
+            const char *version = programs[other].version;
+            programs[i].is_mixed |= *version && strcmp (version, programs[i].version) != 0;
+        }
         others.is_explained |= states[i].origin_conflict != 0;
         full = full || (states[i].answers && states[i].disk_full);
         s_show (self, config, &config->members[i], &states[i], &programs[i], reach, &others);

@@ -54,7 +54,7 @@ static int s_read (s_work_t *self)
             return 0;
         }
         if (is_late) {
-            dtctl_complain ("node %" PRIu32 " has not contacted the cluster. Start it with the "
+            dtctl_complain ("node %" PRIu32 " has not contacted the cluster. Start dtd with the "
                             "cluster key and --seed, and check its log. To wait "
                             "longer for it, raise --timeout",
                             id);

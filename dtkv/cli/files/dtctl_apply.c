@@ -414,6 +414,7 @@ static const dtctl_flag_t s_apply_flags[] = {
     {"profile", 0, "NAMES", "merge the file's documents for these Spring profiles, as in prod,eu", false},
     {"expand", 0, NULL, "in a .env file, replace ${NAME} with its value", false},
     {"last-wins", 0, NULL, "in .env, .properties and INI, take the last of duplicate keys", false},
+    DTCTL_FLAG_PARENTS_ALWAYS (""),
     {0},
 };
 

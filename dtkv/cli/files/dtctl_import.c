@@ -540,6 +540,7 @@ static const dtctl_flag_t s_import_flags[] = {
     {"acked-log", 0, "FILE", "append the name of each key to FILE once its write is acknowledged",
      false},
     DTCTL_FLAG_SKIP_OK,
+    DTCTL_FLAG_PARENTS_ALWAYS (""),
     {0},
 };
 

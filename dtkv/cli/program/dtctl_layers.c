@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/client/calls/client_walk.h"
 #include "dtkv/client/mirror/client_view.h"
@@ -48,6 +49,7 @@ static int s_take_optional (dtctl_layers_t *self, dtctl_t *ctl, const char *flag
         if (rc || i == self->count) {
             return rc ? rc : dtctl_usage (ctl, "--optional %s: also give it with --%s", text, flag);
         }
+        dtctl_note_pattern (ctl, path);
         optional += !self->items[i].is_optional;
         self->items[i].is_optional = true;
     }

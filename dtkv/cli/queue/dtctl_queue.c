@@ -294,6 +294,21 @@ static int s_add_one (dtctl_t *self, dt_bytes_t path, uint32_t number, void *use
     return s_report (self, &queue, "created", code, &result);
 }
 
+static int s_add_topic (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_write_options (self, DT_PARENTS);
+    const dt_topic_settings_t unlimited = {0};
+    dt_result_t *result;
+    const int code = dt_client_topic_add (self->client, path, &unlimited, &options, &result);
+    if (code == DT_SUCCESS) {
+        dtctl_complain ("note: the new topic keeps every message; dtctl topic set limits that");
+    } else if (code != DT_IS_TOPIC) {
+        return dtctl_fail_free ("topic add", path, code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
 static int s_add (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t name)
 {
     s_change_t change = {.name = name, .done = "changed"};
@@ -304,6 +319,9 @@ static int s_add (dtctl_t *self, const dtctl_partitions_t *topics, dt_bytes_t na
     if (rc == 0 && topics->partitioned && change.start.from == DT_FROM_OFFSET) {
         return dtctl_usage (
             self, "--from %s: each partition has its own offsets; give first, end or a time", from);
+    }
+    if (rc == 0 && !topics->partitioned && dtctl_args_has (&self->args, "parents")) {
+        rc = s_add_topic (self, topics->path);
     }
     rc = rc ? rc : dtctl_partitions_each (topics, self, s_add_one, &change);
     if (rc == 0 && change.written == 0) {
@@ -508,7 +526,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
 static int dtctl_queue (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {{"add", S_SETTINGS " from"}, NULL, s_add, "PATH NAME", 2, 2},
+        {{"add", S_SETTINGS " from parents"}, NULL, s_add, "PATH NAME", 2, 2},
         {{"set", S_SETTINGS}, NULL, s_set, "PATH NAME", 2, 2},
         {{"show", ""}, NULL, dtctl_queue_show, "PATH NAME", 2, 2},
         {{"ls", ""}, dtctl_queue_list, NULL, "[PATH]", 0, 1},
@@ -534,6 +552,7 @@ static int dtctl_queue (dtctl_t *self)
 // clang-format off
 static const dtctl_flag_t s_queue_flags[] = {
     {"from", 0, "PLACE", "add: where to start (default: first)", false},
+    {"parents", 'p', NULL, "add: create the topic and its parent directories if missing", false},
     {"lease", 0, "DURATION", "add, set: how long a silent worker keeps a job (default: 30s)",
      false},
     {"max-attempts", 0, "NUMBER", "add, set: attempts of a job; 0: no limit (default: 5)", false},

@@ -502,7 +502,7 @@ static int s_run (dtctl_t *self, const s_action_t *action)
 static int dtctl_topic (dtctl_t *self)
 {
     static const s_action_t actions[] = {
-        {{"add", S_SETTINGS " partitions groups"}, s_add},
+        {{"add", S_SETTINGS " partitions groups parents"}, s_add},
         {{"set", S_SETTINGS " no-source"}, s_set},
         {{"show", ""}, dtctl_topic_show},
         {{"list", ""}, dtctl_topic_list},
@@ -534,6 +534,7 @@ static const dtctl_flag_t s_topic_flags[] = {
     {"message-key", 'k', "TEXT", "partition: the key to look up", false},
     {"before", 0, "PLACE", "trim: the first message to keep", false},
     {"yes", 'y', NULL, "rm: do not ask for confirmation", false},
+    DTCTL_FLAG_PARENTS_ALWAYS ("add: "),
     {0},
 };
 

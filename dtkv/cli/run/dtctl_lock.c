@@ -222,8 +222,8 @@ static int s_acquire (s_run_t *self)
     }
     if (event.code == DT_CLIENT_REQ_ERROR) {
         dtctl_complain ("lock %s: other clients use this lock in a different mode. Either all "
-                        "clients must give the same --semaphore value, or all must omit the flag. "
-                        "dtctl lock --list shows the other clients",
+                        "clients must give the same value to dtctl lock --semaphore, or all must "
+                        "omit that flag. dtctl lock --list shows the other clients",
                         self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }

@@ -90,6 +90,33 @@ static void s_help_all (dtctl_t *self)
             "Run dtctl COMMAND --help for the details of a command, with examples.\n");
 }
 
+int dtctl_help_everyday (void)
+{
+    static const char *const examples[][2] = {
+        {"put", "-p app.color blue"},
+        {"get", "app.color"},
+        {"ls", "app"},
+        {"tree", ""},
+        {"watch", "app"},
+        {"rm", "app.color"},
+        {"lock", "nightly -- date"},
+        {"topic", "add events"},
+        {"publish", "events hello"},
+        {"read", "events"},
+        {"cluster", ""},
+        {"backup", "save ./backup"},
+    };
+    dtctl_complain ("no command was given; these are the everyday ones:");
+    fputs ("\n", stderr);
+    for (size_t i = 0; i < sizeof examples / sizeof *examples; i++) {
+        const char *name = examples[i][0];
+        fprintf (stderr, "  dtctl %s %-*s %s\n", name, 22 - (int) strlen (name), examples[i][1],
+                 dtctl_command_find (name)->summary);
+    }
+    fputs ("\nFor all commands, see dtctl help. For one, run dtctl COMMAND --help.\n", stderr);
+    return DTCTL_EXIT_USAGE;
+}
+
 int dtctl_help (dtctl_t *self)
 {
     if (self->command && strcmp (self->command->name, "help") != 0) {
@@ -100,7 +127,8 @@ int dtctl_help (dtctl_t *self)
         s_help_all (self);
         return DTCTL_EXIT_OK;
     }
-    const dtctl_command_t *command = dtctl_take_command (self, self->args.arguments[0]);
+    const char *next = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
+    const dtctl_command_t *command = dtctl_take_command (self, self->args.arguments[0], next);
     if (!command) {
         return DTCTL_EXIT_USAGE;
     }

@@ -15,7 +15,9 @@
 #include "base/dt_streams_posix.h"
 #include "base/dt_word.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_advice.h"
 #include "dtkv/cli/dtctl_omission.h"
+#include "dtkv/cli/shell/dtctl_guess.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -105,7 +107,7 @@ static int s_take_choice (dtctl_t *self, const char *flag, const char *const wor
 static int s_take_guards (dtctl_t *self)
 {
     const char *text = dtctl_args_value (&self->args, "guard");
-    dtctl_fail_set_guard (text);
+    dtctl_fail_set_context (self->command, text);
     while (text && *text) {
         dt_guard_t guard;
         if (self->guard_count == DTCTL_GUARDS_MAX) {
@@ -206,60 +208,11 @@ static int s_take_globals (dtctl_t *self, uint32_t *format)
     return rc;
 }
 
-// What others call it.
-static const char *s_translate (const char *word)
+const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word, const char *next)
 {
-    static const struct {
-        const char *theirs, *ours;
-    } words[] = {
-        {"cat", "get"},
-        {"kv", "the same command without kv"},
-        {"del", "rm"},
-        {"delete", "rm"},
-        {"deleteall", "rm -r"},
-        {"remove", "rm"},
-        {"set", "put"},
-        {"create", "put or mkdir"},
-        {"list", "ls"},
-        {"stat", "get -l"},
-        {"sync", "not needed, because get already sees all earlier writes"},
-        {"move-leader", "transfer-leader"},
-        {"endpoint", "cluster"},
-        {"operator", "members"},
-        {"observer", "member add ID --observer, or member remove ID"},
-        {"node", "member add ID, or member remove ID"},
-        {"lease", "put --ttl for one key, or session open for several keys"},
-        {"restore", "backup restore, or dtd --restore"},
-        {"rmr", "rm -r"},
-        {"keys", "ls -R"},
-        {"find", "ls -R"},
-        {"scan", "ls -R"},
-        {"health", "cluster"},
-        {"cluster-health", "cluster"},
-        {"leader", "members"},
-        {"alarm", "cluster"},
-        {"compact", "forget"},
-        {"compaction", "forget"},
-        {"defrag", "not needed"},
-        {"produce", "publish"},
-        {"consume", "read --consumer NAME, or work"},
-        {"subscribe", "read --follow"},
-        {"consumer", "position, queue, or topic show"},
-        {"auth", "access"},
-        {"user", "access"},
-        {"role", "access"},
-    };
-    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-        if (strcmp (word, words[i].theirs) == 0) {
-            return words[i].ours;
-        }
-    }
-    return NULL;
-}
-
-const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word)
-{
-    const dtctl_command_t *command = dtctl_command_find (word);
+    const dtctl_guess_t *guess = dtctl_guess_find (word, next);
+    const dtctl_command_t *command =
+        dtctl_command_find (guess && guess->ours[0] ? guess->ours[0] : word);
     if (command) {
         return command;
     }
@@ -267,10 +220,9 @@ const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word)
     for (size_t i = 0; dtctl_commands ()[i].name; i++) {
         names[i] = dtctl_commands ()[i].name;
     }
-    const char *ours = s_translate (word);
     const char *nearest = dt_word_nearest (word, names);
-    if (ours) {
-        dtctl_usage (self, "there is no command %s; in dtctl: %s", word, ours);
+    if (guess) {
+        dtctl_usage (self, "there is no command %s; in dtctl: %s", word, guess->advice);
     } else if (nearest) {
         dtctl_usage (self, "there is no command %s; did you mean %s?", word, nearest);
     } else {
@@ -287,8 +239,9 @@ static int s_check_arguments (dtctl_t *self)
                             self->command->name, self->command->arguments);
     }
     if (count > self->command->arguments_max) {
-        return dtctl_usage (self, "%s: too many arguments: %s", self->command->name,
-                            self->args.arguments[self->command->arguments_max]);
+        return dtctl_usage (self, "%s: too many arguments: %s; the form is dtctl %s %s",
+                            self->command->name, self->args.arguments[self->command->arguments_max],
+                            self->command->name, self->command->arguments);
     }
     if (dtctl_is (self, "import") && !dtctl_args_has (&self->args, "to")) {
         return dtctl_usage (self, "import needs --to PATH; --to . is the root");
@@ -319,7 +272,8 @@ static int s_find_version (const dtctl_t *self, int command, char *const *argume
 
 // Find the command and take it out, so that flags and arguments are left. Returns 0, or an exit
 // code after complaining.
-static int s_parse_command (dtctl_t *self, int *count, char **arguments)
+static int s_parse_command (dtctl_t *self, int *count, char **arguments,
+                            const dtctl_guess_t **guess)
 {
     int place = dtctl_args_find_command (&self->args, *count, arguments);
     int version = s_find_version (self, place, arguments);
@@ -331,12 +285,20 @@ static int s_parse_command (dtctl_t *self, int *count, char **arguments)
         return 0;
     }
     if (place < *count) {
-        self->command = dtctl_take_command (self, arguments[place]);
+        const char *next = place + 1 < *count ? arguments[place + 1] : NULL;
+        *guess = dtctl_guess_find (arguments[place], next);
+        self->command = dtctl_take_command (self, arguments[place], next);
         if (!self->command) {
             return DTCTL_EXIT_USAGE;
         }
         dtctl_args_allow (&self->args, self->command->flags);
         s_drop (place, count, arguments);
+    }
+    if (*guess) {
+        dtctl_guess_begin (self, *guess);
+        if (strchr ((*guess)->theirs, ' ')) {
+            s_drop (place, count, arguments);
+        }
     }
     return 0;
 }
@@ -346,16 +308,22 @@ static int s_parse (dtctl_t *self, int count, char **arguments)
 {
     dt_buffer_t problem = {0};
     dtctl_args_allow (&self->args, dtctl_global_flags);
-    int rc = s_parse_command (self, &count, arguments);
+    const dtctl_guess_t *guess = NULL;
+    int rc = s_parse_command (self, &count, arguments, &guess);
     if (rc != 0) {
         return rc;
     }
     if (dtctl_args_parse (&self->args, count, arguments, &problem) != 0) {
-        rc = dtctl_usage (self, "%.*s", (int) problem.bytes, (char *) problem.data);
+        rc = self->command ? dtctl_guess_check_prefix (self, arguments[count - 1]) : 0;
+        rc = rc ? rc : dtctl_usage (self, "%.*s", (int) problem.bytes, (char *) problem.data);
     } else if (!self->command && !dtctl_args_has (&self->args, "help")) {
-        rc = dtctl_usage (self, "no command was given");
+        rc = dtctl_help_everyday ();
     } else if (self->command) {
         rc = dtctl_omission_check (self, count, arguments);
+    }
+    if (rc == 0 && !dtctl_args_has (&self->args, "help")) {
+        rc = dtctl_guess_check_prefix (self, NULL);
+        rc = rc || !guess ? rc : dtctl_guess_check (self, guess);
     }
     dt_buffer_deinit (&problem);
     return rc;
@@ -425,12 +393,7 @@ static int s_exit_unavailable (const dtctl_t *self, uint64_t writes_before)
 
 static bool s_is_dry_run (const dtctl_t *self)
 {
-    for (const dtctl_flag_t *flag = self->command->flags; flag && flag->name; flag++) {
-        if (strcmp (flag->name, "dry-run") == 0) {
-            return dtctl_args_has (&self->args, flag->name);
-        }
-    }
-    return false;
+    return dtctl_takes (self->command, "dry-run") && dtctl_args_has (&self->args, "dry-run");
 }
 
 int dtctl_run (dtctl_t *shell, int count, char **arguments)

@@ -82,7 +82,8 @@ static const char *s_instead (const char *argument, size_t bytes)
                      "run dtctl watch PATH"},
         {"--keys-only", "to list only the names of keys, run dtctl ls -R PATH"},
         {"--print-value-only", "dtctl get prints only the value by default"},
-        {"--lease", "for a temporary key, use --ttl, or --owned with --session"},
+        {"--lease", "for a temporary key, run dtctl put --ttl DURATION KEY VALUE, or dtctl put "
+                    "--attach ID KEY VALUE with the id of a session"},
         {"--data-dir", "dtctl connects to a running node (--endpoint); to restore a backup into a "
                        "data directory, run dtd --restore FILE --data-dir DIR"},
     };

@@ -441,7 +441,7 @@ int admin_replicas_remove (admin_roster_t *self, bool keeps_state)
     if (work->undone > 0 && !work->is_denied) {
         service_warn (work->caller,
                       "if most of the group's voters are lost for good, keep its data "
-                      "with dtctl group revive, or give it up with --force");
+                      "with dtctl group revive, or give it up with dtctl group rm --force");
     }
     return rc;
 }
