@@ -44,7 +44,7 @@ class Native:
         return node.endpoint, [1, PUT if self.writes else GET, 0, 5000, body]
 
     def is_right(self, reply):
-        return reply[1] in (0, 1) if self.writes else reply[3][1] == VALUE
+        return reply[1] in (0, 3) if self.writes else reply[3][1] == VALUE
 
     def receive(self):
         reply = msgpack.unpackb(self.socket.recv(), strict_map_key=False)

@@ -110,7 +110,7 @@ def test_tokens_permissions_and_the_audit_apply_through_a_rotation(workspace):
         start = len(node.log())
         guarded.run("key", "rotate", *flags, guarded.cluster_key)
         node.process.send_signal(signal.SIGHUP)
-        node.wait_log("cluster key", start)
+        node.wait_log("cluster-key was read again", start)
     connect(second)(200, "GET keys/app/k")
     node.restart(allow_plain="clients")
     connect(None)(401, "GET keys/app/k")
