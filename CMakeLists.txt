@@ -8,6 +8,7 @@ option (DT_CLIENT_ONLY "the client library alone, without the libraries that nod
 option (DT_ENGINE_ONLY "the engine library alone, which needs neither C++ nor the libraries of the store" OFF)
 option (DT_FUZZ "build the libFuzzer targets (clang only)" OFF)
 option (DT_INLINE_REQUEST_PATH "optimise the path of requests across files when dtd is linked (GCC only)" OFF)
+option (DT_QUICK_BUILD "compile faster: no debug information, and dtctl is only lightly optimised" OFF)
 set (DT_SANITIZE "" CACHE STRING "sanitizers: address,undefined or thread")
 
 set (CMAKE_C_STANDARD 11)
@@ -32,6 +33,9 @@ include (cmake/client_header.cmake)
 
 if (DT_TESTS)
     enable_testing ()
+endif ()
+if (DT_QUICK_BUILD)
+    add_compile_options (-g0)
 endif ()
 if (DT_INLINE_REQUEST_PATH AND CMAKE_C_COMPILER_ID STREQUAL GNU)
     # Without -fno-lto, GCC would repeat that work for every program.
@@ -58,6 +62,9 @@ if ("dtkv" IN_LIST DT_FOLDERS)
     add_subdirectory (tests/bench)
     # abidiff needs the types of the exported functions. The tests share these objects with the release (ADR 0122).
     set_property (TARGET dt_client_objects dt_node_objects dongting_node APPEND PROPERTY COMPILE_OPTIONS -g2)
+    if (DT_QUICK_BUILD)
+        set_property (TARGET dtctl dt_ctl dt_template APPEND PROPERTY COMPILE_OPTIONS -Og)
+    endif ()
 endif ()
 if (DT_TESTS)
     add_subdirectory (tests)

@@ -38,6 +38,10 @@ if (DT_HAS_SHORT_COPIES AND NOT CMAKE_BUILD_TYPE STREQUAL MinSizeRel)
 endif ()
 include_directories (${PROJECT_SOURCE_DIR})
 
+# ar has written the index of an archive, and ranlib would take as long to write it again.
+set (CMAKE_C_ARCHIVE_CREATE "<CMAKE_AR> qcs <TARGET> <LINK_FLAGS> <OBJECTS>")
+set (CMAKE_C_ARCHIVE_FINISH "")
+
 if (DT_SANITIZE)
     # Reports name functions and lines. -g1 keeps these, and compiles faster than -g.
     add_compile_options (-fsanitize=${DT_SANITIZE} -fno-sanitize-recover=all -g1)
