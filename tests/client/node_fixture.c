@@ -26,10 +26,10 @@ dt_server_t *node_fixture_start (const char *name, const char *value)
     snprintf (directory, sizeof directory, "%s/n", s_place);
     snprintf (service, sizeof service, "ipc://@%s", directory);
     const dt_server_setting_t settings[] = {
-        {"data-dir", directory}, {"service", service}, {name, value}};
+        {"data-dir", directory}, {"service", service}, {"disk-reserve", "1MiB"}, {name, value}};
     dt_server_t *node;
     int rc = dt_server_start (
-        &node, &(dt_server_options_t){.settings = settings, .settings_count = value ? 3 : 2}, error,
+        &node, &(dt_server_options_t){.settings = settings, .settings_count = value ? 4 : 3}, error,
         sizeof error);
     ck_assert_msg (rc == 0, "%s", error);
     ck_assert_int_eq (dt_server_wait_ready (node, NODE_FIXTURE_WAIT_MS), 0);

@@ -52,9 +52,9 @@ static void s_set_up (void)
     snprintf (directory, sizeof directory, "%s/n", place);
     snprintf (service, sizeof service, "ipc://@%s", directory);
     const dt_server_setting_t settings[] = {
-        {"data-dir", directory}, {"service", service}, {"groups", "1,5,6"}};
+        {"data-dir", directory}, {"service", service}, {"groups", "1,5,6"}, {"disk-reserve", "1MiB"}};
     int rc =
-        dt_server_start (&node, &(dt_server_options_t){.settings = settings, .settings_count = 3},
+        dt_server_start (&node, &(dt_server_options_t){.settings = settings, .settings_count = 4},
                          error, sizeof error);
     ck_assert_msg (rc == 0, "%s", error);
     ck_assert_int_eq (dt_server_wait_ready (node, WAIT_MS), 0);

@@ -206,7 +206,6 @@ class Arena(lib.Cluster):
 
     def make_home(self, home: str) -> None:
         """An empty directory for a case."""
-        self.ctl("rm", "-r", home, code=None)
         self.ctl("mkdir", home)
 
     def before_step(self) -> None:

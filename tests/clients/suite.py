@@ -222,9 +222,11 @@ class Case:
 
     def _wait(self, name: str, count: int = 0) -> None:
         thread, answers = self.later[name]
-        lib.until(
-            lambda: (count and len(answers) >= count) or not thread.is_alive(), name, ANSWER_S
-        )
+        if count:
+            lib.until(lambda: len(answers) >= count or not thread.is_alive(), name, ANSWER_S)
+        else:
+            thread.join(ANSWER_S)
+            lib.check(not thread.is_alive(), f"waited {ANSWER_S} s in vain: {name}")
         failures = [answer for answer in answers if isinstance(answer, lib.Failure)]
         if failures:
             raise failures[0]

@@ -168,6 +168,16 @@ class Node:
         self.process = None
         self.build = workspace.build  # whose dtd it runs; another one from the next start on
 
+    def _environment(self):
+        """In memory, filling the disk reserve is most of the work of a start, so the reserve is small there.
+
+        A test that has mounted a disk of its own keeps the default. Earlier releases lack the setting."""
+        path = self.workspace.path
+        has_disk = os.fsencode(path) in pathlib.Path("/proc/mounts").read_bytes()
+        if path.startswith("/dev/shm/") and not has_disk and self.build == self.workspace.tested_build:
+            return {"DTD_DISK_RESERVE": "1MiB", **os.environ}
+        return None
+
     def start(self, wait=True, **settings):
         """Start the process and wait until it serves. Settings are flags: log_level="debug"."""
         check(self.process is None, f"{self.name} runs already")
@@ -179,7 +189,7 @@ class Node:
         self.log_start = os.path.getsize(self.log_path) if os.path.exists(self.log_path) else 0
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(arguments, stdin=subprocess.DEVNULL, stdout=log,
-                                            stderr=log, preexec_fn=_die_with_parent)
+                                            stderr=log, env=self._environment(), preexec_fn=_die_with_parent)
         if wait:
             found = self.wait_log(r"clients at (tcp://\S+)", self.log_start)
             self.endpoint = found.group(1)
@@ -350,11 +360,11 @@ class Cluster:
         """The number of the node that leads and is ready; not `but`."""
         def look():
             for number, node in self.nodes.items():
-                if node.alive() and number != but and self.status(number).get("role") == "leader" \
-                        and self.status(number).get("ready"):
+                state = self.status(number) if node.alive() and number != but else {}
+                if state.get("role") == "leader" and state.get("ready"):
                     return number
             return 0
-        return until(look, "somebody leads", wait_s)
+        return until(look, "somebody leads", wait_s, 0.1)
 
     def caught_up(self, wait_s=WAIT_S):
         """Wait until every node that runs has applied what is applied anywhere now."""
@@ -382,6 +392,7 @@ class Workspace:
 
     def __init__(self, build):
         self.build = build
+        self.tested_build = None  # set for tests, but not for benchmarks, whose nodes keep all defaults
         self.path = tempfile.mkdtemp(prefix="dt-e2e-")
         self.nodes = []
         self.node_prefix = []  # a command that replaces itself with each dtd, such as prlimit
@@ -453,6 +464,7 @@ def main(names):
         print(f"{name} ...", flush=True)
         start = time.monotonic()
         workspace = Workspace(build)
+        workspace.tested_build = build
         outcome = "FAILED"
         try:
             test(workspace)

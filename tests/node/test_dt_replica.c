@@ -110,17 +110,16 @@ static void s_start (int id, int founders)
         at += snprintf (members + at, sizeof members - (size_t) at, "%s ", s_member (i));
     }
     const dt_server_setting_t settings[] = {
-        {"data-dir", directory},    {"service", service},
-        {"placement", s_placement}, {"node-id", number},
-        {"cluster-id", "7"},        {"replicate", peer},
-        {"members", members},       {"join", id > founders ? "yes" : "no"},
+        {"data-dir", directory},    {"service", service}, {"disk-reserve", "1MiB"},
+        {"placement", s_placement}, {"node-id", number},  {"cluster-id", "7"},
+        {"replicate", peer},        {"members", members}, {"join", id > founders ? "yes" : "no"},
     };
     s_node_t *node = &s_nodes[id];
     dt_replica_close (&node->replica);
     memset (node, 0, sizeof *node);
     node->counter.before_apply = s_before_apply;
     node->machine = (dt_server_machine_t){1, "counter", counter_machine_create, node, 0};
-    const dt_server_options_t options = {settings, founders ? 8 : 3, s_on_log,
+    const dt_server_options_t options = {settings, founders ? 9 : 4, s_on_log,
                                          node,     &node->machine,   1};
     char error[512] = "";
     ck_assert_msg (dt_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
