@@ -15,6 +15,7 @@
 #include "dtkv/core/ops/dtkv_share.h"
 #include "dtkv/core/tree/dtkv_session_shared.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_label.h"
 
 // The session that an entry names. NULL: there is none for whoever asks; DTKV_SESSION_UNKNOWN.
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
@@ -81,11 +82,16 @@ static void s_pass_on (dtkv_store_t *self, dtkv_session_t *session)
     }
 }
 
-static int s_answer (dt_buffer_t *body, uint64_t id, uint64_t ttl_ms)
+// The entry has opened or renewed this session.
+static int s_answer (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session,
+                     dt_buffer_t *body)
 {
+    const msgpack_slice_t label =
+        protocol_label_find ((msgpack_slice_t){entry->payload, entry->payload_bytes});
+    dtkv_sessions_label (&self->sessions, session, label.data, label.bytes);
     msgpack_write_array (body, 2);
-    msgpack_write_uint (body, id);
-    msgpack_write_uint (body, ttl_ms);
+    msgpack_write_uint (body, session->id);
+    msgpack_write_uint (body, session->ttl_ms);
     return DTKV_SUCCESS;
 }
 
@@ -204,12 +210,12 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN) {
         code = s_open (self, entry->index, entry->index, request.session.ttl_ms);
         return code ? dtkv_answer_nil (body, code)
-                    : s_answer (body, entry->index, request.session.ttl_ms);
+                    : s_answer (self, entry, self->sessions.last, body);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
         return code ? dtkv_answer_nil (body, code)
-                    : s_answer (body, request.session.id, request.session.ttl_ms);
+                    : s_answer (self, entry, self->sessions.last, body);
     }
     if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
         s_note_closing (self, entry, request.session.id);
@@ -230,7 +236,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     s_pass_on (self, session);
-    return s_answer (body, session->id, session->ttl_ms);
+    return s_answer (self, entry, session, body);
 }
 
 static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)

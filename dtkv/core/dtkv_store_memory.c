@@ -20,5 +20,5 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
            tree->directories * DIRECTORY_MEMORY + self->access.memory_bytes +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
            (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes +
-           DTKV_SUM_HOT (memory, self);
+           self->sessions.label_bytes + DTKV_SUM_HOT (memory, self);
 }

@@ -7,6 +7,7 @@
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_label.h"
 #include "transport/protocol/protocol_operation.h"
 
 static kv_fixture_t s_kv;
@@ -50,6 +51,28 @@ static int s_list_nodes (uint64_t id, const char *after, unsigned items_max)
     snprintf (body, sizeof body, "[ %llu %s %u ]", (unsigned long long) id, after, items_max);
     return kv_read_text (&s_kv, PROTOCOL_SESSION_NODES, body);
 }
+
+START_TEST (a_label_is_listed_and_counted_but_not_digested)
+{
+    // First the same entries without a label.
+    assert_code (kv_session (&s_kv, PROTOCOL_SESSION_KEEPALIVE, s_open (2000)), SUCCESS);
+    assert_code (kv_session (&s_kv, PROTOCOL_SESSION_KEEPALIVE, 1), SUCCESS);
+    const uint64_t digest = dtkv_store_digest (s_kv.store), memory = dtkv_store_memory (s_kv.store);
+    s_teardown ();
+    s_setup ();
+    const uint8_t renewal[] = {0x91, (uint8_t) s_open (2000)};
+    dt_buffer_clear (&s_kv.body);
+    protocol_label_append (&s_kv.body, (msgpack_slice_t){renewal, sizeof renewal},
+                           (msgpack_slice_t){(const uint8_t *) "a on b", 6});
+    assert_code (kv_apply (&s_kv, PROTOCOL_SESSION_KEEPALIVE), SUCCESS);
+    assert_code (kv_apply_text (&s_kv, PROTOCOL_SESSION_KEEPALIVE, "[ 1 'other' ]"), SUCCESS);
+    assert_code (s_list_sessions (0, 0), SUCCESS);
+    assert_reply ("[[[1 2000 2000 0 0 nil \"a on b\"]] nil]");
+    ck_assert_uint_eq (dtkv_store_digest (s_kv.store), digest);
+    ck_assert_uint_gt (dtkv_store_memory (s_kv.store), memory);
+    assert_code (kv_session (&s_kv, PROTOCOL_SESSION_CLOSE, 1), SUCCESS);
+}
+END_TEST
 
 START_TEST (reads_tell_how_long_a_temporary_node_still_lives)
 {
@@ -207,6 +230,7 @@ int main (void)
         what_a_session_owns_is_listed_by_path_page_by_page,
         a_page_does_not_skip_a_path_that_was_too_long_for_it,
         long_paths_make_short_pages,
+        a_label_is_listed_and_counted_but_not_digested,
     };
     Suite *suite = suite_create ("dtkv_session_list");
     TCase *tcase = tcase_create ("session_list");

@@ -76,6 +76,10 @@ add_test (NAME e2e_refusals_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${refusals} test_javascript_names_limits_and_frees_watches)
 set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
+add_test (NAME e2e_session_labels
+          COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_session_labels.py ${CMAKE_BINARY_DIR})
+set_tests_properties (e2e_session_labels PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+
 # A name server for test_names.py, loaded before the programs' libraries.
 add_library (fake_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
 target_link_libraries (fake_names PRIVATE ${CMAKE_DL_LIBS})

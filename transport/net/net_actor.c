@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "transport/net/net_admit.h"
 #include "transport/protocol/protocol_code.h"
+#include "transport/protocol/protocol_label.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
 
@@ -277,6 +278,18 @@ static inline void s_pass_on (net_t *self, net_served_t *group, uint16_t kind, n
     }
 }
 
+// A copy of the request whose body has the label. It is valid until the next call.
+static __attribute__ ((noinline)) const protocol_request_t *
+s_with_label (net_t *self, const protocol_request_t *request)
+{
+    dt_buffer_clear (&self->labelled_body);
+    protocol_label_append (&self->labelled_body, request->body, request->label);
+    self->labelled = *request;
+    self->labelled.body = (msgpack_slice_t){self->labelled_body.data, self->labelled_body.bytes};
+    self->request = &self->labelled;
+    return self->request;
+}
+
 static void s_on_request (net_t *self, net_client_t *client, const protocol_request_t *request,
                           dt_blob_t *frame)
 {
@@ -325,6 +338,11 @@ static void s_on_request (net_t *self, net_client_t *client, const protocol_requ
                     group->closing ? "the group is stopping on this node"
                                    : "this node is stopping");
         return;
+    }
+    if (__builtin_expect (request->label.bytes > 0, 0) && code == 0 &&
+        protocol_takes_label (request->operation)) {
+        request = s_with_label (self, request);
+        frame = NULL;
     }
     s_pass_on (self, group, kind, client, request, frame);
 }
@@ -698,6 +716,7 @@ void net_destroy (net_t **self_p)
     }
     net_free_groups (self);
     dt_buffer_deinit (&self->why);
+    dt_buffer_deinit (&self->labelled_body);
     net_old_clients_deinit (&self->old_clients);
     self->options.port->close (&self->options.port);
     free (self);

@@ -71,8 +71,10 @@ struct net {
     actor_t *calls;          // Gets the replies to node calls; NULL before the first call.
     const net_call_t *call;  // The node call that is being looked at, or NULL.
     net_old_clients_t old_clients;
-    net_windows_t windows; // The work that each owner has in the groups' logs.
-    net_served_t handlers; // It only counts the calls of net_rpc.h.
+    net_windows_t windows;       // The work that each owner has in the groups' logs.
+    net_served_t handlers;       // It only counts the calls of net_rpc.h.
+    protocol_request_t labelled; // The last request that had a label (protocol_label.h),
+    dt_buffer_t labelled_body;   // and its body.
 };
 
 static inline void net_count (atomic_uint_least64_t *counter, uint64_t more)

@@ -51,7 +51,8 @@ enum {
     X (MAX_AGE_MS, 8, "max-age-ms")                                                                \
     X (WANT_STAGES, 9, "want-stages")                                                              \
     X (WANT_CHANGED, 10, "want-changed")                                                           \
-    X (SESSIONS_HERE, 11, "sessions-here")
+    X (SESSIONS_HERE, 11, "sessions-here")                                                         \
+    X (LABEL, 12, "label")
 
 #define PROTOCOL_WATCH_OPTION_TABLE(X)                                                             \
     X (DEPTH, 1, "depth")                                                                          \

@@ -104,6 +104,16 @@ static uint64_t s_take_id (msgpack_cursor_t *cursor)
     return trial.rc ? 0 : id;
 }
 
+// The same holds for a label.
+static msgpack_slice_t s_take_label (msgpack_cursor_t *cursor)
+{
+    if (msgpack_cursor_kind (cursor) == MSGPACK_KIND_BYTES) {
+        return msgpack_cursor_bytes (cursor);
+    }
+    msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+    return (msgpack_slice_t){0};
+}
+
 static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
 {
     msgpack_cursor_t *cursor = &self->cursor;
@@ -144,6 +154,9 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
             request->sessions_here = self->strict
                                          ? msgpack_cursor_bool (cursor)
                                          : s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+            break;
+        case PROTOCOL_OPTION_LABEL:
+            request->label = s_take_label (cursor);
             break;
         case PROTOCOL_OPTION_TRACE:
             request->trace = s_take_trace (cursor);

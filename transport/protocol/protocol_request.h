@@ -35,6 +35,7 @@ typedef struct {
     bool want_stages;      // the reply says where the time went
     bool sessions_here;    // The sessions that it names are this group's, wherever its paths live.
     msgpack_slice_t trace; // at most PROTOCOL_TRACE_BYTES_MAX bytes; data NULL: none
+    msgpack_slice_t label; // See protocol_label.h. It is read, but not written.
 } protocol_request_t;
 
 // The state of reading one frame.

@@ -2,9 +2,12 @@
 
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_send.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_route.h"
+#include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_cursor.h"
+#include "transport/protocol/msgpack_writer.h"
 
 static int s_open_as (dt_client_t *self, uint64_t id, uint64_t ttl_ms, bool shared,
                       const dt_call_options_t *options, dt_callback_t *callback, void *user)
@@ -29,6 +32,31 @@ int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t t
                                       void *user)
 {
     return s_open_as (self, id, ttl_ms, true, options, callback, user);
+}
+
+static int s_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, const char *label,
+                       const dt_call_options_t *options, dt_callback_t *callback, void *user)
+{
+    client_route_note_session (self, options);
+    const client_call_t call = {
+        DT_OPERATION_SESSION_OPEN_AS, SLOT_WRITE, options, callback, user, {0}};
+    client_request_t request;
+    uint8_t *place;
+    const int rc =
+        client_request_begin (&request, self, &call, 1 + 2 * MSGPACK_HEADER_BYTES_MAX, &place);
+    if (rc == 0) {
+        request.label = label;
+        place = msgpack_put_array (place, 2);
+        place = msgpack_put_uint (place, DT_SESSION_WISHED | id);
+        client_request_end (&request, &call, msgpack_put_uint (place, ttl_ms));
+    }
+    return rc;
+}
+
+int client_session_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, const char *label,
+                             const dt_call_options_t *options, dt_result_t **result_p)
+{
+    WAIT_FOR (self, result_p, s_open_for, id, ttl_ms, label, options);
 }
 
 void client_sessions_follow_paths (dt_client_t *self)

@@ -12,6 +12,11 @@ int client_session_open_shared_async (dt_client_t *self, uint64_t id, uint64_t t
                                       const dt_call_options_t *options, dt_callback_t *callback,
                                       void *user);
 
+// Like dt_client_session_open_as, for another program. `label` names that program, and has at most
+// PROTOCOL_LABEL_BYTES_MAX bytes.
+int client_session_open_for (dt_client_t *self, uint64_t id, uint64_t ttl_ms, const char *label,
+                             const dt_call_options_t *options, dt_result_t **result_p);
+
 // From now on, a session id of this client names a session of the group where the path lives.
 void client_sessions_follow_paths (dt_client_t *self);
 

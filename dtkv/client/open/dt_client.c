@@ -104,6 +104,11 @@ static dt_client_t *s_new (const dt_client_options_t *options)
     self->options = *options;
     self->object_hooks = &client_object_hooks;
     self->task.group = options->group;
+    char host[64] = "";
+    (void) gethostname (host, sizeof host - 1);
+    snprintf (self->label, sizeof self->label, "%.40s on %s (pid %d)",
+              options->name && *options->name ? options->name : program_invocation_short_name, host,
+              (int) getpid ());
     self->task.client_id = options->client_id;
     // Lower ids are the numbers of principals, and do not identify an owner after a move.
     while (options->client_id == 0 && self->task.client_id <= UINT32_MAX) {

@@ -19,6 +19,7 @@
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/request/client_places.h"
 #include "dtkv/client/request/client_trace.h"
+#include "transport/protocol/protocol_label.h"
 
 enum {
     CLIENT_ATTEMPTS_MAX = 7, // counted
@@ -157,6 +158,7 @@ struct client_session {
     uint64_t ttl_ms;  //
     int64_t due_ms;   // keepalive, or the next attempt to open
     uint64_t renewed; // `ack` at the last keepalive; 0 if a write was refused since.
+    uint32_t beats;   // How often a keepalive was due.
     uint32_t denials; // attempts to open it that the access rules denied, since it was last open
     int64_t gone_ms;  // since when no node has known its group; 0: it was renewed since
     int64_t retry_ms; // after a denial: the next attempt if a write waits; due_ms may be later
@@ -235,6 +237,7 @@ struct dt_client {
     client_places_t places; // which subtree lives in which group, as far as nodes said
     size_t session_count;   // in the list
     client_trace_t trace;   // Where the time of a traced call goes.
+    char label[PROTOCOL_LABEL_BYTES_MAX + 1]; // For its sessions.
 
     // The I/O thread's.
     client_side_t own;

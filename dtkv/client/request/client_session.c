@@ -247,7 +247,9 @@ static void s_keep_alive (client_session_t *self)
     self->due_ms = now_ms + (int64_t) self->ttl_ms / 3;
     const uint64_t before = self->renewed;
     self->renewed = atomic_load_explicit (&self->ack, memory_order_relaxed);
-    if (before != 0 && before != self->renewed) { // Writes have reached the group, and renewed it.
+    enum { LABEL_BEATS = 10 }; // A node that has restarted learns the label only from a keepalive.
+    const bool is_label_due = ++self->beats % LABEL_BEATS == 0;
+    if (before != 0 && before != self->renewed && !is_label_due) { // Writes have renewed it.
         self->gone_ms = 0;
         return;
     }

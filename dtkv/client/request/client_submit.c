@@ -468,6 +468,8 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
         return client_refuse (DT_INVALID, wrong);
     }
     size_t bytes = PREFIX_BYTES_MAX + OPTIONS_BYTES_MAX + s_guards_room (options) + body_bytes;
+    self->label = protocol_takes_label (call->operation) ? client->label : NULL;
+    bytes += self->label ? 1 + MSGPACK_HEADER_BYTES_MAX + PROTOCOL_LABEL_BYTES_MAX : 0;
     if (bytes + CLIENT_HEADER_SESSION_BYTES >
         atomic_load_explicit (&client->frame_bytes_max, memory_order_relaxed)) {
         return client_refuse (
@@ -543,7 +545,8 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     const uint64_t tracked_id = atomic_load_explicit (&self->client->tracked_id, memory_order_relaxed);
     unsigned count = (self->sequence != 0) + (self->session_id != 0) + (options->min_index != 0) +
                      (options->read_mode != 0) + options->want_digest + (options->max_age_ms != 0) +
-                     options->want_stages + (tracked_id != 0) + self->sessions_here;
+                     options->want_stages + (tracked_id != 0) + self->sessions_here +
+                     (self->label != NULL);
     if (count == 0) {
         return place;
     }
@@ -564,6 +567,10 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     }
     if (self->sessions_here) {
         place = msgpack_put_true (msgpack_put_uint (place, PROTOCOL_OPTION_SESSIONS_HERE));
+    }
+    if (self->label) {
+        place = client_put_bytes (msgpack_put_uint (place, PROTOCOL_OPTION_LABEL),
+                                  dt_text (self->label));
     }
     place = s_put_pair (place, PROTOCOL_OPTION_WANT_CHANGED, tracked_id);
     return s_put_pair (place, PROTOCOL_OPTION_MAX_AGE_MS, options->max_age_ms);

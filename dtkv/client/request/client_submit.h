@@ -22,6 +22,8 @@ typedef struct {
     client_lane_t *lane;
     const dt_call_options_t *options;
     uint8_t *start;
+    const char
+        *label; // NULL: none. It may be replaced before the end, within the limit for labels.
     uint64_t sequence;
     uint64_t session_id; // To be named in its options; 0: none.
     int64_t deadline_ms;

@@ -4,6 +4,8 @@
 // the fencing token. The store accepts a renewal or release only with both, so the console keeps no
 // state, and two callers with the same client key are different holders.
 
+#include <stdio.h>
+
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -15,6 +17,7 @@
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
+#include "transport/protocol/protocol_label.h"
 
 enum {
     WAIT_MS_MAX = 60000,
@@ -50,9 +53,14 @@ typedef struct {
 static int s_open (s_hold_t *self)
 {
     const uint64_t lease_ms = self->request.lease_ms ? self->request.lease_ms : LEASE_MS_MAX;
-    return dt_client_session_open_as (
-        self->call->client, self->session & ~DT_SESSION_WISHED, lease_ms + SESSION_EXTRA_MS,
-        &(dt_call_options_t){.group = self->group}, console_reply (self->call));
+    const char *program = http_request_header (self->call->request, "User-Agent");
+    const char *host = self->call->request->peer;
+    char label[PROTOCOL_LABEL_BYTES_MAX + 1];
+    snprintf (label, sizeof label, "%.64s%s%s",
+              program && *program ? program : "a client of the API", *host ? " on " : "", host);
+    return client_session_open_for (self->call->client, self->session, lease_ms + SESSION_EXTRA_MS,
+                                    label, &(dt_call_options_t){.group = self->group},
+                                    console_reply (self->call));
 }
 
 static void s_note_close (const console_call_t *call, int code)

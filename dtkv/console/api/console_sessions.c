@@ -9,10 +9,11 @@
 static json_t *s_show_session (const admin_session_t *session)
 {
     return json_pack (
-        "{s:o, s:I, s:I, s:I, s:o}", "session", console_json_digits (session->id), "ttl_ms",
+        "{s:o, s:I, s:I, s:I, s:o, s:o}", "session", console_json_digits (session->id), "ttl_ms",
         (json_int_t) session->ttl_ms, "left_ms", (json_int_t) session->left_ms, "owned",
         (json_int_t) session->owned, "principal",
-        session->principal.bytes ? console_json_text (session->principal) : json_null ());
+        session->principal.bytes ? console_json_text (session->principal) : json_null (), "label",
+        session->label.bytes ? console_json_text (session->label) : json_null ());
 }
 
 static void s_list (console_call_t *call, const dt_call_options_t *options, uint64_t after,
@@ -34,9 +35,9 @@ static void s_list (console_call_t *call, const dt_call_options_t *options, uint
     dt_result_free (&result);
 }
 
-// Only the list names principals, and an id that a client has chosen may be anywhere in it.
-static dt_bytes_t s_find_principal (console_call_t *call, const dt_call_options_t *options,
-                                    uint64_t id)
+// Only the list has principals and labels, and an id that a client has chosen may be anywhere in it.
+static admin_session_t s_find_listed (console_call_t *call, const dt_call_options_t *options,
+                                      uint64_t id)
 {
     enum { PAGES_MAX = 10 };
     admin_page_t page = {.more = true};
@@ -46,11 +47,11 @@ static dt_bytes_t s_find_principal (console_call_t *call, const dt_call_options_
          i++) {
         for (admin_session_t session; admin_page_next_session (&page, &session);) {
             if (session.id == id) {
-                return console_call_keep (call, session.principal);
+                return session;
             }
         }
     }
-    return dt_bytes (NULL, 0);
+    return (admin_session_t){0};
 }
 
 // This needs no permission, because a node hides the sessions of other principals.
@@ -88,8 +89,10 @@ static void s_show_one (console_call_t *call, const dt_call_options_t *options)
     dt_result_t *result;
     int code = admin_session_find (&session, call->client, options, id, &result);
     if (code == DT_SUCCESS) {
-        session.principal = id < DT_SESSION_WISHED ? console_call_keep (call, session.principal)
-                                                   : s_find_principal (call, options, id);
+        const admin_session_t listed =
+            id < DT_SESSION_WISHED ? session : s_find_listed (call, options, id);
+        session.principal = console_call_keep (call, listed.principal);
+        session.label = console_call_keep (call, listed.label);
         dt_result_free (&result);
         code = admin_page_owned (&page, call->client, options, id, dt_bytes (NULL, 0), &result);
     }

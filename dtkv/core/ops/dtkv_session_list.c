@@ -1,6 +1,7 @@
 // session_list, session_nodes, session_get: which sessions there are, and what one of them owns.
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -45,12 +46,13 @@ static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *sess
 }
 
 // A session that keeps replies or belongs to a principal has two more elements: the size of the
-// replies, and the name of the principal or nil.
+// replies, and the name of the principal or nil. One with a label has those and the label.
 static void s_write_listed (const dtkv_view_t *view, const dtkv_session_t *session,
                             dt_buffer_t *reply)
 {
-    const bool has_more = session->bytes > 0 || session->principal > DTKV_ACCESS_LOCAL;
-    s_write_session (view, session, has_more ? 2 : 0, reply);
+    const bool has_more =
+        session->bytes > 0 || session->principal > DTKV_ACCESS_LOCAL || session->label;
+    s_write_session (view, session, session->label ? 3 : has_more ? 2 : 0, reply);
     if (!has_more) {
         return;
     }
@@ -63,6 +65,9 @@ static void s_write_listed (const dtkv_view_t *view, const dtkv_session_t *sessi
         msgpack_write_bin (reply, principal->name, principal->name_bytes);
     } else {
         msgpack_write_nil (reply);
+    }
+    if (session->label) {
+        msgpack_write_bin (reply, session->label, (uint32_t) strlen (session->label));
     }
 }
 

@@ -9,6 +9,7 @@
 #include "dtkv/core/tree/dtkv_session.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -228,6 +229,7 @@ static void s_capture (const dtkv_sessions_t *self, dtkv_session_t *session)
                           : NULL;
         image->identity =
             session->identity ? dt_memdup (session->identity, sizeof *image->identity) : NULL;
+        image->label = NULL;
         session->image = image;
     }
 }
@@ -266,6 +268,7 @@ static void s_free_beside (dtkv_session_t *session, const dtkv_session_t *other)
     }
     free (session->ring);
     free (session->identity);
+    free (session->label);
     free (session);
 }
 
@@ -468,6 +471,25 @@ static bool s_is_renamed (const dtkv_session_t *session)
            session->id != dtkv_guest_id (session->identity->home_group, session->identity->home_id);
 }
 
+static uint64_t s_label_bytes (const dtkv_session_t *session)
+{
+    enum { ALLOCATION_BYTES = 24 };
+    return session->label ? ALLOCATION_BYTES + strlen (session->label) : 0;
+}
+
+void dtkv_sessions_label (dtkv_sessions_t *self, dtkv_session_t *session, const void *label,
+                          size_t bytes)
+{
+    if (bytes == 0) {
+        return;
+    }
+    bytes = strnlen (label, bytes);
+    self->label_bytes -= s_label_bytes (session);
+    free (session->label);
+    session->label = memcpy (dt_zalloc (bytes + 1, 1), label, bytes);
+    self->label_bytes += s_label_bytes (session);
+}
+
 void dtkv_sessions_identify (dtkv_sessions_t *self, dtkv_session_t *session,
                              const dtkv_identity_t *identity)
 {
@@ -544,6 +566,7 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     self->renamed -= s_is_renamed (session);
     self->shared -= dtkv_principal_is_shared (session->principal);
     s_count (self, session, -session->bytes);
+    self->label_bytes -= s_label_bytes (session);
     self->ring_bytes -= s_ring_bytes (session);
     dtkv_session_owners_remove (&self->owners, session->principal);
     s_digest_drop (self, session);
@@ -730,6 +753,7 @@ static void s_check_owners (const dtkv_sessions_t *self)
     uint64_t *bytes = dt_zalloc (owners->count + 1, sizeof *bytes);
     uint64_t owned_bytes = 0;
     uint64_t ring_bytes = 0;
+    uint64_t label_bytes = 0;
     for (const dtkv_session_t *session = self->first; session; session = session->behind) {
         if (!session->dead && session->principal != 0) {
             bytes[dtkv_session_owners_at (owners, session->principal) - owners->items] +=
@@ -737,12 +761,14 @@ static void s_check_owners (const dtkv_sessions_t *self)
             owned_bytes += session->bytes;
         }
         ring_bytes += session->dead ? 0 : s_ring_bytes (session);
+        label_bytes += session->dead ? 0 : s_label_bytes (session);
     }
     for (uint32_t i = 0; i < owners->count; i++) {
         dt_assert (owners->items[i].bytes == bytes[i]);
     }
     dt_assert (owned_bytes == self->owned_bytes);
     dt_assert (ring_bytes == self->ring_bytes);
+    dt_assert (label_bytes == self->label_bytes);
     free (bytes);
 }
 

@@ -73,6 +73,7 @@ struct dtkv_session {
     dtkv_session_t *image; // Owned: a copy for the snapshot, from before it changed; or NULL.
     dtkv_identity_t *identity; // Owned; or NULL.
     uint64_t sender; // The client id that this node last saw it used with, or 0. Not replicated.
+    char *label;     // Owned; or NULL. It names the client, and is in no digest or snapshot.
 };
 
 typedef struct dtkv_sessions {
@@ -92,6 +93,7 @@ typedef struct dtkv_sessions {
     uint64_t bytes;           // of all kept replies
     uint64_t owned_bytes;     // Of `bytes`, those in sessions whose principal is not 0.
     uint64_t ring_bytes;      // The memory of large rings. It differs between replicas.
+    uint64_t label_bytes;     // The memory of labels. It differs too.
     uint64_t digest;          // sum over the sessions that do not owe theirs
     dtkv_session_t **owing;   // owned: those who do; NULL: none ever did
     uint32_t owing_count;     //
@@ -168,6 +170,10 @@ void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
 // Set or replace a session's identity.
 void dtkv_sessions_identify (dtkv_sessions_t *self, dtkv_session_t *session,
                              const dtkv_identity_t *identity);
+
+// Replace a session's label, unless the new one is empty. It ends at its first NUL.
+void dtkv_sessions_label (dtkv_sessions_t *self, dtkv_session_t *session, const void *label,
+                          size_t bytes);
 
 // Set a session's deadline to any time, also an earlier one.
 void dtkv_sessions_set_deadline (dtkv_sessions_t *self, dtkv_session_t *session,

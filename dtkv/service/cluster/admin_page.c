@@ -101,7 +101,9 @@ bool admin_page_next_session (admin_page_t *self, admin_session_t *session)
     session->kept_bytes = keeps ? msgpack_cursor_uint (cursor) : 0;
     session->principal =
         keeps && !msgpack_cursor_take_nil (cursor) ? s_read_path (cursor) : dt_bytes (NULL, 0);
-    return s_end (self, elements, keeps ? 6 : 4);
+    const bool has_label = elements >= 7;
+    session->label = has_label ? s_read_path (cursor) : dt_bytes (NULL, 0);
+    return s_end (self, elements, keeps ? 6 + has_label : 4);
 }
 
 bool admin_page_next_owned (admin_page_t *self, dt_bytes_t *path)

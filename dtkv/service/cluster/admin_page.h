@@ -34,6 +34,7 @@ typedef struct {
     uint64_t id, ttl_ms, left_ms, owned;
     uint64_t kept_bytes;  // Of its unacknowledged replies; 0 if the node does not say.
     dt_bytes_t principal; // Points into the result. Empty if the node does not say.
+    dt_bytes_t label;     // Likewise. It names the program and host of its client.
 } admin_session_t;
 
 // Write the request's body. after NULL: from the start. (That of the root is a path, too.)

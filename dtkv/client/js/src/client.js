@@ -1,6 +1,7 @@
 // The core at work: its sockets, its clock, promises.
 
 import os from 'node:os';
+import { basename } from 'node:path';
 import { firstOf, onAbort, until } from './abort.js';
 import { Core } from './core.js';
 import { DongtingError, codes } from './errors.js';
@@ -35,6 +36,8 @@ export class Client {
       this.sockets = new Sockets(keys, (what) => this.enter(what));
       const warn = (/** @type {string} */ text) => process.emitWarning(text, 'DongtingWarning');
       this.core = new Core(this.sockets, { group, ttl, ready, lost, warn });
+      const program = [...basename(process.argv[1] ?? 'node')].slice(0, 40).join('');
+      this.core.label = `${program} on ${os.hostname()} (pid ${process.pid})`;
     });
     this.enter((core) => {
       for (const address of addresses) core.nodes.add(address, true);

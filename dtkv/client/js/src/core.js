@@ -11,6 +11,7 @@ import { Alarms } from './alarms.js';
 import { DongtingError, OutcomeUnknownError, codes } from './errors.js';
 import { Nodes } from './nodes.js';
 import { DOUBT_MS, Places, movePause } from './places.js';
+import { SESSION_KEEPALIVE, SESSION_OPEN, SESSION_OPEN_AS } from './protocol.js';
 import { Session, newClientId } from './session.js';
 import { Writer, toText } from './wire.js';
 
@@ -35,6 +36,8 @@ const UNSERVED = [
   codes.OUTCOME_UNKNOWN,
   codes.UNKNOWN_GROUP,
 ];
+const LABEL = 12; // an option of these operations:
+const LABELLED = new Set([SESSION_OPEN, SESSION_OPEN_AS, SESSION_KEEPALIVE]);
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
 /**
@@ -103,6 +106,7 @@ export class Core {
   /** @type {Set<{ ended?: () => void }>} */ #delays = new Set(); // requests that close() waits for
   closed = false;
   client = newClientId();
+  label = ''; // names this program in the list of sessions
   // What nodes say in their greeting.
   frameMax = 8 << 20;
   valueMax = 1 << 20;
@@ -352,7 +356,8 @@ export class Core {
   /** @param {Writer} writer @param {Call} call */
   #write(writer, { request, id, group, due, session, seq }) {
     const { options } = request;
-    const count = (session ? 3 : 0) + (options?.size ?? 0);
+    const hasLabel = LABELLED.has(request.operation) && this.label !== '';
+    const count = (session ? 3 : 0) + (hasLabel ? 1 : 0) + (options?.size ?? 0);
     const left =
       due === Infinity
         ? 0
@@ -370,6 +375,7 @@ export class Core {
       writer.pair(3, session.ack);
     }
     if (options) for (const [key, value] of options) writer.pair(key, value);
+    if (hasLabel) writer.pair(LABEL, this.label);
   }
 
   /** @param {Link} link @param {Reply} reply */

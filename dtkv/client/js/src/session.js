@@ -16,6 +16,7 @@ import { encode, exact } from './wire.js';
 /** @import { Reply } from './wire.js' */
 
 export const CLOSE_MS = 2000; // for the cluster to take note
+const LABEL_BEATS = 10; // a node that has restarted learns the label only from a keepalive
 const RENEWALS = [protocol.LOCK_RENEW, protocol.TAKE_EXTEND];
 
 /**
@@ -30,6 +31,7 @@ export class Session {
   /** @type {Set<Call>} */ #queue = new Set(); // not numbered yet
   /** @type {Set<number>} */ #open = new Set(); // numbers that are not settled
   #seq = 0;
+  #renewals = 0;
   /** The lowest number whose reply has not come. */
   ack = 1;
   /** @type {Reply | undefined} */ #limit = undefined; // the last refusal that named a limit
@@ -212,6 +214,9 @@ export class Session {
       const session = renewal?.sessions ? undefined : this;
       if (renewal) this.core.submit({ ...renewal, write: true, session, timeout, done });
       else this.#ask(protocol.SESSION_KEEPALIVE, done);
+      if (renewal && ++this.#renewals % LABEL_BEATS === 0) {
+        this.#ask(protocol.SESSION_KEEPALIVE, () => {});
+      }
     });
   }
 

@@ -14,6 +14,7 @@ from .engine import Engine
 from .errors import Closed
 from .kernel import FOREVER, Task
 from .keys import KeyFile
+from .label import process_label
 from .pool import Launch, Outcome, refuse_generator
 from .shell import Process, result_of
 from .sockets import Sockets
@@ -38,6 +39,7 @@ class Runner(Process):
             self.post_from_any_thread,
         )
         self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
+        self.engine.links.label = process_label()
         self._sockets.links = self.engine.links
         self._tasks: Set[Task[Any]] = set()  # that somebody awaits
         self._turn_comes = False

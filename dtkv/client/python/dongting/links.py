@@ -16,7 +16,16 @@ import msgpack
 
 from .codes import DENIED, PROTOCOL_VERSION, SESSION_UNKNOWN, TOO_BIG
 from .kernel import Kernel, Promise, backoff
-from .operations import CONFIG_GET, HELLO, PING, Reply, to_text
+from .operations import (
+    CONFIG_GET,
+    HELLO,
+    PING,
+    SESSION_KEEPALIVE,
+    SESSION_OPEN,
+    SESSION_OPEN_AS,
+    Reply,
+    to_text,
+)
 from .reasons import CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE
 
 IDLE, OPENING, GREETING, READY = range(4)
@@ -31,6 +40,8 @@ REDIRECT_S = 5.0  # a node's word on who leads explains a failure for this long
 REVOKED = (SESSION_UNKNOWN, DENIED)  # what a revoked key gets on a connection that stays open
 CAUSES = (KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST)  # the first that applies wins
 CLIENT_ID, STRICT = 1, 4  # in the frame header; STRICT: refuse what is not understood
+LABEL = 12  # an option of these operations:
+LABELLED = frozenset((SESSION_OPEN, SESSION_OPEN_AS, SESSION_KEEPALIVE))
 
 
 class Network(Protocol):
@@ -117,6 +128,7 @@ class Links:
         self.limits: Dict[str, int] = {}
         self.closed = False
         self.losses = 0  # of connections that were ready
+        self.label = b""  # names this program in the list of sessions
         self._group = group
         self._name = name
         self._links = {address: Link(address, given=True) for address in addresses}
@@ -412,6 +424,8 @@ class Links:
         self._next_id += 1
         limit_ms = 600000 if limit_s > 600 else int(limit_s * 1000) if limit_s > 0.001 else 1
         request = [number, operation, group, limit_ms, body]
+        if operation in LABELLED and self.label:
+            options = {**(options or {}), LABEL: self.label}
         if options is not None:
             request.append(options)
         packed = self._pack(request)

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 WINDOW = 1024  # numbers at once, unless the node says otherwise
+LABEL_BEATS = 10  # a node that has restarted learns the label only from a keepalive
 _OWN_LIMIT = (
     "a session may have 1 MiB of unacknowledged replies; send fewer writes at once, "
     "or raise the timeout"
@@ -183,11 +184,12 @@ class Session:
             self.end()
             return
         self._admit()
-        renewed, groupless = self.ack, 0
+        renewed, groupless, beats = self.ack, 0, 0
         while not self.ended.known:
             await self._engine.kernel.sleep(self.ttl / 3)
             is_due, self._was_refused = self._was_refused or self.ack == renewed, False
-            if is_due and not self.ended.known:
+            beats += 1
+            if (is_due or beats % LABEL_BEATS == 0) and not self.ended.known:
                 reply = await ask(SESSION_KEEPALIVE, [self.id], self.group, self.lane)
                 # A group that has been unknown for a whole time to live is taken to be removed.
                 unknown = reply.code == UNKNOWN_GROUP and not is_referral(reply)

@@ -21,6 +21,7 @@ from .engine import Engine
 from .errors import Closed, OutcomeUnknown
 from .kernel import Task, log
 from .keys import KeyFile
+from .label import process_label
 from .poller import Poller
 from .pool import Launch, Outcome, name_job, refuse_generator
 from .shell import HURRY_S, Process, result_of
@@ -39,6 +40,7 @@ class Runner(Process):
         self._poller = Poller()
         self._sockets = Sockets(key_file, self._poller.add, self._poller.remove, self.post)
         self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
+        self.engine.links.label = process_label()
         self._sockets.links = self.engine.links
         self._queue: Deque[Callable[[], None]] = deque()  # from other threads
         self._tasks: Set[Task[Any]] = set()  # that somebody waits for
