@@ -112,15 +112,30 @@ async function searchesCrossMountPoints() {
 }
 
 async function aSessionSaysWhoHasIt() {
+  await open('locks/');
+  await page.getByRole('row', { name: /mounted-lock holding dtctl on \S+ \(pid \d+\)/ }).waitFor();
   await open('sessions/');
-  await page.getByRole('row', { name: /client id \d+ held-lock/ }).waitFor();
+  await page.getByRole('row', { name: /dtctl on \S+ \(pid \d+\) held-lock/ }).waitFor();
   await page
-    .getByRole('row', { name: /client id \d+ far\.mounted-lock/ })
+    .getByRole('row', { name: /dtctl on \S+ \(pid \d+\) far\.mounted-lock/ })
     .getByRole('link')
     .last()
     .click();
   await page.getByRole('link', { name: /^session \d+$/ }).click();
   await page.getByRole('link', { name: 'far.mounted-lock' }).waitFor();
+}
+
+async function groupsShowTheirSubtrees() {
+  await open('cluster');
+  await page.getByRole('row', { name: /^1 healthy .* the root$/ }).waitFor();
+  await page.getByRole('row', { name: /^\d+ healthy .*B far$/ }).waitFor();
+}
+
+async function skippingToTheContentKeepsTheView() {
+  await open('locks/');
+  await page.getByRole('link', { name: 'Skip to content' }).press('Enter');
+  await page.locator('main:focus').waitFor();
+  assert.match(page.url(), /#\/locks\/$/);
 }
 
 async function changesAreSeen() {
@@ -159,6 +174,8 @@ for (const use of [
   largeDirectoriesAreQuick,
   searchesCrossMountPoints,
   aSessionSaysWhoHasIt,
+  groupsShowTheirSubtrees,
+  skippingToTheContentKeepsTheView,
   changesAreSeen,
   aNewKeyGetsATypeAndAMark,
   () => aLeaderThatDiesIsSeen(line),

@@ -52,6 +52,13 @@ assert.equal(await page.locator('main img').count(), 0);
 await page.unrouteAll({ behavior: 'wait' });
 
 await kill();
+await kill();
+await page.locator('.verdict').getByText('The cluster is down.').waitFor();
+await page.locator('#banner').getByText('The cluster is down.').waitFor();
+await see('The catalog has no reconciler');
+assert.doesNotMatch(await page.locator('body').innerText(), /not affected|Part of the data/);
+
+await kill();
 await see('The health of the cluster is not known.');
 assert.equal(await page.locator('.lamp.good').count(), 0);
 assert.deepEqual(errors, []);

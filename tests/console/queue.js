@@ -20,6 +20,17 @@ async function click(...names) {
   for (const name of names) await button(name).click();
 }
 
+await page.goto(`${address}#/queues`);
+assert.match(await row('<b>thumbs'), /^jobs\.resize\s+<b>thumbs\s+active\s+22\s+2\s+0\s+22\s/);
+await follow('senders');
+await see(String.raw`<img src=x>\u202e`);
+assert.match(await row('3 B of binary data'), /ff 00 01/);
+assert.match(await row('488 KiB in all'), /\sx{120}…/);
+assert.equal(await page.locator('main img').count(), 0);
+await click('Message 1');
+assert.equal(await page.locator('pre.message').innerText(), 'ff 00 01');
+await click('Close');
+
 await page.goto(`${address}#/topics`);
 assert.match(await row('jobs.resize'), /\s2\s+48\s+22\s/);
 await follow('jobs.resize');

@@ -38,6 +38,7 @@ async function itsOwnSubtreesAreShownAtOnce() {
     'Keys',
     'Changes',
     'Topics',
+    'Queues',
     'Locks',
     'Quotas',
   ]);

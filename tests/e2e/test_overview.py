@@ -122,5 +122,21 @@ def test_the_overview_has_the_permissions_of_the_caller(workspace: Workspace) ->
     check(_has(found["health"], verdict="healthy", groups_at_zone_risk=None), found)
 
 
+def test_a_subtree_is_listed_once_at_the_group_that_has_it(workspace: lib.Workspace) -> None:
+    node = lib.Cluster(workspace, 1, groups="1,2,3,4", console="tcp://127.0.0.1:*").start().nodes[1]
+    node.ctl("put", "-p", "far.key", "value")
+    for group in "234":
+        node.ctl("move-subtree", "far", "--to", group, "--timeout", "60s")
+    for name in "abcdef":
+        node.ctl("mount", name, "2")
+
+    def listed():
+        return [(each["subtrees"], each["has_more_subtrees"]) for each in overview(node)["groups"]]
+
+    five = ["a/", "b/", "c/", "d/", "e/"]
+    expected = [([""], False), (five, True), ([], False), (["far/"], False)]
+    lib.until(lambda: listed() == expected, "each group has its subtrees", period_s=0.1)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -111,6 +111,11 @@ def test_the_page_shows_a_queue_and_settles_its_dead_letters(workspace: lib.Work
     queue.do("reject", token=token, offset=1, count=21)
     queue.do("fail", token=token, offset=22, delay_ms=3600000, reason="database is down")
     queue.do("ack", token=token, offset=24, count=6)
+    api(201, "PUT topics/mail")
+    for value in "<img src=x>\u202e", {"base64": "/wAB"}, "x" * 500000:
+        api(201, "POST messages/mail", {"value": value})
+    senders = Queue(api, "mail/senders").add()
+    senders.do("reject", token=senders.take(count=3)["token"], offset=0, count=3)
     # The command runs for as long as dtctl does.
     hold = "while kill -0 $PPID; do sleep 0.3; done >&- 2>&-"
     node.ctl_start("work", "jobs.resize", "--consumer", "<b>thumbs", "--", "sh", "-c", hold)
@@ -164,7 +169,7 @@ def test_the_page_judges_the_whole_cluster(workspace: lib.Workspace) -> None:
         text=True,
     ) as user:
         assert user.stdin and user.stdout and user.stderr
-        for node in (apart, first):
+        for node in (apart, cluster.nodes[3], cluster.nodes[2], first):
             if user.stdout.readline() == "kill\n":
                 node.kill()
                 user.stdin.write("killed\n")

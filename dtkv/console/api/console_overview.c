@@ -75,7 +75,46 @@ static int s_compare_groups (const void *one, const void *other)
     return (a->group->id > b->group->id) - (a->group->id < b->group->id);
 }
 
-static json_t *s_show_group (const s_judged_t *judged)
+static int s_compare_mounts (const void *one, const void *other)
+{
+    return cluster_mount_compare (one, other);
+}
+
+// Whether a mount point leads to a group that has itself a mount point at that path.
+static bool s_has_moved_on (const cluster_catalog_t *catalog, const cluster_mount_t *mount)
+{
+    const cluster_mount_t next = {mount->path, mount->path_bytes, .parent = mount->group};
+    return bsearch (&next, catalog->mounts, catalog->mounts_count, sizeof next, s_compare_mounts);
+}
+
+// The first few subtrees that a group holds. The root has the empty path.
+static void s_add_subtrees (json_t *shown, const cluster_catalog_t *catalog, uint32_t group)
+{
+    enum { SUBTREES_MAX = 5 };
+    json_t *paths = json_array ();
+    bool has_more = false;
+    if (group == catalog->first_group) {
+        json_array_append_new (paths, json_string (""));
+    }
+    for (size_t i = 0; i < catalog->mounts_count && !has_more; i++) {
+        const cluster_mount_t *mount = &catalog->mounts[i];
+        if (mount->group != group || s_has_moved_on (catalog, mount)) {
+            continue;
+        }
+        json_t *path = console_json_path (dt_bytes (mount->path, mount->path_bytes), true);
+        // A group that a subtree has left may still have a mount point for it.
+        const bool is_new = !json_equal (path, json_array_get (paths, json_array_size (paths) - 1));
+        has_more = is_new && json_array_size (paths) == SUBTREES_MAX;
+        if (is_new && !has_more) {
+            json_array_append (paths, path);
+        }
+        json_decref (path);
+    }
+    json_object_set_new (shown, "subtrees", paths);
+    json_object_set_new (shown, "has_more_subtrees", json_boolean (has_more));
+}
+
+static json_t *s_show_group (const cluster_catalog_t *catalog, const s_judged_t *judged)
 {
     const cluster_group_t *group = judged->group;
     json_t *self = json_object ();
@@ -90,6 +129,7 @@ static json_t *s_show_group (const s_judged_t *judged)
     json_object_set_new (self, "healthy", s_ids (&group->healthy));
     json_object_set_new (self, "changing", json_boolean (group->is_changing));
     json_object_set_new (self, "bytes", s_number (group->bytes));
+    s_add_subtrees (self, catalog, group->id);
     return self;
 }
 
@@ -103,7 +143,7 @@ static json_t *s_show_groups (const cluster_catalog_t *catalog, s_range_t range)
     json_t *list = json_array ();
     for (size_t i = range.offset; i < catalog->groups_count && i - range.offset < range.limit;
          i++) {
-        json_array_append_new (list, s_show_group (&judged[i]));
+        json_array_append_new (list, s_show_group (catalog, &judged[i]));
     }
     free (judged);
     return list;

@@ -9,6 +9,7 @@ import { forgetMe, home, learnMe, me } from './home.js';
 import { place } from './kept.js';
 import { showKeys } from './keys.js';
 import { showLocks, showQuotas, showSessions, showUsage } from './lists.js';
+import { showQueues } from './queues.js';
 import { signIn } from './sign-in.js';
 import { showSlow } from './slow.js';
 import { forgetReads } from './stale.js';
@@ -20,6 +21,7 @@ const VIEWS = {
   keys: ['Keys', showKeys],
   watch: ['Changes', showChanges],
   topics: ['Topics', showTopics],
+  queues: ['Queues', showQueues],
   locks: ['Locks', showLocks],
   sessions: ['Sessions', showSessions],
   quotas: ['Quotas', showQuotas],
@@ -50,6 +52,7 @@ const ICONS = {
   keys: 'M3 2v10h4M3 6h4M9 4.5h5v3H9zM9 10.5h5v3H9z',
   watch: 'M1.5 8h3l2-5 3 10 2-5h3',
   topics: 'M2 4h12v9H2zM2 4l6 5 6-5',
+  queues: 'M2 4v8M5 4v8M8 8h6M11.5 5.5L14 8l-2.5 2.5',
   locks: 'M3.5 7h9v7h-9zM5.5 7V4.5a2.5 2.5 0 0 1 5 0V7',
   sessions: 'M8 2a2.5 2.5 0 1 0 .01 0M3 14a5 5 0 0 1 10 0',
   quotas: 'M8 2a6 6 0 1 0 .01 0M8 2v6h6',
@@ -156,6 +159,11 @@ who.addEventListener('click', () => {
   key.forget();
   place.hasOpened = false;
   begin();
+});
+// The fragment of the address names the view, so this link must not change it.
+document.querySelector('.skip')?.addEventListener('click', (event) => {
+  event.preventDefault();
+  main.focus();
 });
 window.addEventListener('hashchange', show);
 window.addEventListener('pagehide', keepScroll);

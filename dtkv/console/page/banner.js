@@ -3,12 +3,15 @@
 import { get, isOutage, limited } from './api.js';
 import { h, icon } from './dom.js';
 import { learnMe, me } from './home.js';
+import { totalOutage } from './overview.js';
 
 const EVERY_MS = 5000;
 const TRIANGLE = 'M8 2l6.5 12h-13zM8 6.5v3.5M8 12v.1';
 
 /** The headline, the explanation, and whether data is unavailable; or null. @param {any} overview */
 function warning({ health, nodes }) {
+  const outage = health.verdict && totalOutage(health); // Only a verdict covers all groups.
+  if (outage) return [...outage, true];
   if (health.groups_unavailable > 0) {
     return ['Data is unavailable.', 'A group has no quorum or no leader.', true];
   }

@@ -28,6 +28,11 @@ export const count = (number) => String(number).replace(/\B(?=(\d{3})+$)/g, '\u2
 export const rounded = (value) =>
   value < 10 ? String(+value.toPrecision(2)) : count(Math.round(value));
 
+/** The first bytes in hexadecimal. @param {Uint8Array} data @param {number} most */
+export const hex = (data, most) =>
+  Array.from(data.subarray(0, most), (byte) => byte.toString(16).padStart(2, '0')).join(' ') +
+  (data.length > most ? ' …' : '');
+
 /** What is shown in place of a secret value. */
 export const MASK = '••••••••';
 

@@ -4,7 +4,7 @@ import { get } from './api.js';
 import { button, h, row, stored, table, terms, titled } from './dom.js';
 import { count, inOrder, moment, shown, size, span } from './format.js';
 import { listAll, me } from './home.js';
-import { writerLabel } from './writers.js';
+import { ownerLabel, sessionOwner, writerLabel } from './writers.js';
 
 const PAGE = 256; // All partitions of a topic fit on one page.
 const GROUPS_MAX = 100; // Those that the list of sessions asks before it offers more.
@@ -62,9 +62,12 @@ const listed = (list, heads, cells, none) => [
     : list.left_out.length === 0 && h('p.empty', {}, none),
 ];
 
+/** An id that a client has chosen has 19 digits or more. @param {string} id */
+const shortId = (id) => (id.length < 19 ? id : `…${id.slice(-6)}`);
+
 /** Only an operator may look at sessions. @param {string} id @param {string} where the parameter that finds its group */
-export const sessionLink = (id, where, text = id) =>
-  me.operate ? h('a', { href: `#/sessions/${id}?${where}` }, text) : text;
+export const sessionLink = (id, where, text = shortId(id)) =>
+  me.operate ? h('a', { href: `#/sessions/${id}?${where}`, title: id }, text) : text;
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showLocks(path, signal) {
@@ -78,6 +81,16 @@ export async function showLocks(path, signal) {
     '#Fencing token',
     'Session',
   ];
+  let loaded = Promise.resolve(); // One request at a time.
+  const owner = (/** @type {any} */ who, /** @type {number} */ group) => {
+    if (!me.operate) return writerLabel(who.writer, who.writer_name);
+    const place = h('span', {}, '…');
+    loaded = loaded.then(async () => {
+      const { principal, label } = await sessionOwner(who.session, group, signal);
+      place.replaceChildren(ownerLabel({ principal: principal ?? who.writer_name, label }));
+    });
+    return place;
+  };
   const cells = (/** @type {any} */ lock) => {
     const lines = (/** @type {(contender: any) => any} */ part) =>
       h(
@@ -91,7 +104,7 @@ export async function showLocks(path, signal) {
         who.holds ? h('strong', {}, 'holding') : 'waiting',
         who.mode !== 'exclusive' && ` (${who.mode})`,
       ]),
-      lines((who) => writerLabel(who.writer, who.writer_name)),
+      lines((who) => owner(who, lock.group)),
       lines((who) => stored(who.value?.text ?? '')),
       lines((who) => moment(who.since_ms)),
       lines((who) => (who.left_ms === null ? 'with its session' : span(Number(who.left_ms)))),
@@ -103,30 +116,13 @@ export async function showLocks(path, signal) {
   return titled('Locks', listed(list, heads, cells, 'No client holds or waits for a lock.'));
 }
 
-/**
- * A session's owner, and the first keys and locks that it holds. Without a principal, the owner is a key's writer.
- * @param {any} session with its `keys`, or else with its `group` @param {AbortSignal} signal
- */
-function holder(session, signal) {
-  const who = h('span', {}, session.principal ? stored(session.principal) : writerLabel('0'));
-  const holds = h('div');
-  const load = async () => {
-    if (session.keys ? session.keys.length === 0 : session.owned === 0) return;
-    const { keys } = session.keys
-      ? session
-      : await get(`sessions/${session.session}?group=${session.group}`, signal);
-    holds.append(
-      ...inOrder(keys)
-        .slice(0, HELD_MAX)
-        .map((key) => h('div', {}, link(key.path))),
-    );
-    if (!session.principal && keys.length > 0) {
-      const key = await get(`keys/${keys[0].path}?meta`, signal);
-      who.replaceChildren(writerLabel(key.writer, key.writer_name));
-    }
-  };
-  // The session or its key may have ended meanwhile, or the user may not read the key.
-  return { who, holds, load: () => load().catch(() => {}) };
+/** The first keys and locks that a session holds. @param {any} session @param {AbortSignal} signal */
+async function held({ session, group }, signal) {
+  // The session may have ended meanwhile.
+  const { keys = [] } = await get(`sessions/${session}?group=${group}`, signal).catch(() => ({}));
+  return inOrder(keys)
+    .slice(0, HELD_MAX)
+    .map((key) => h('div', {}, link(key.path)));
 }
 
 /** The ids of all groups in order, and whether some may be missing. @param {AbortSignal} signal */
@@ -155,12 +151,14 @@ async function listSessions(group, signal) {
   ];
   let loaded = Promise.resolve(); // One request at a time.
   const cells = (/** @type {any} */ session) => {
-    const { who, holds, load } = holder(session, signal);
-    loaded = loaded.then(load);
+    const holds = h('div');
+    if (session.owned > 0) {
+      loaded = loaded.then(async () => holds.append(...(await held(session, signal))));
+    }
     return [
       sessionLink(session.session, `group=${session.group}`),
       session.group,
-      who,
+      ownerLabel(session),
       holds,
       span(Number(session.left_ms)),
       span(Number(session.ttl_ms)),
@@ -221,10 +219,8 @@ export async function showSessions(address, signal) {
   const [id, group = ''] = address.split(/\?(?:group|path)=/);
   if (!id) return listSessions(group, signal);
   const session = await get(`sessions/${address}`, signal);
-  const { who, load } = holder(session, signal);
-  await load();
   const facts = [
-    ['Who', who],
+    ['Who', ownerLabel(session)],
     ['Expires in', `${span(Number(session.left_ms))}, unless it is renewed`],
     ['Time to live', span(Number(session.ttl_ms))],
   ];

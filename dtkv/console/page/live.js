@@ -24,7 +24,7 @@ function redraw(place, content) {
 /**
  * Show what `draw` makes of the answers of `load`. Only the first request's failure is thrown.
  * @param {(signal: AbortSignal, wantsPast: boolean) => Promise<any>} load
- * @param {{ box: HTMLElement, add: (answer: any) => void }} graphs they get null while there is no answer
+ * @param {{ box: HTMLElement, add: (answer: any) => void } | null} graphs they get null while there is no answer
  * @param {(answer: any) => any[]} draw
  * @param {AbortSignal} signal
  */
@@ -39,7 +39,7 @@ export async function live(load, graphs, draw, signal) {
     const answer = await load(limited(signal), wantsPast);
     if (request !== requests) return;
     wantsPast = false;
-    graphs.add(answer);
+    graphs?.add(answer);
     wrong.hidden = true;
     const text = JSON.stringify(answer);
     // Replacing a button while it is pressed would swallow the click.
@@ -49,7 +49,7 @@ export async function live(load, graphs, draw, signal) {
   };
   const refresh = () =>
     show().catch((error) => {
-      graphs.add(null);
+      graphs?.add(null);
       wantsPast = true;
       wrong.textContent = `These figures are out of date: ${error.message}`;
       wrong.hidden = false;
@@ -63,5 +63,5 @@ export async function live(load, graphs, draw, signal) {
   };
   await show();
   setTimeout(repeat, EVERY_MS);
-  return { parts: [wrong, graphs.box, place], refresh };
+  return { parts: [wrong, graphs?.box, place], refresh };
 }

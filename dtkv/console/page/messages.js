@@ -2,12 +2,13 @@
 
 import { get } from './api.js';
 import { ask as dialog, button, closing, download, h, stored, table, terms } from './dom.js';
-import { MASK, bytes, count, moment, size, visible } from './format.js';
+import { MASK, bytes, count, hex, moment, size, visible } from './format.js';
 
 const PAGE = 20;
 const PREVIEW_MAX = 60; // characters in the table
 const HEADERS_MAX = 3; // in the table; a change feed has so many
 const WHOLE_MAX = 256 * 1024; // characters in the dialog
+const BINARY_MAX = 4096; // bytes in the dialog
 
 /** A key, a value or a part of a header. @param {any} part @param {number} most characters */
 export function preview(part, most) {
@@ -52,6 +53,7 @@ export function openMessage(message) {
     h('dl', {}, terms(facts)),
     text &&
       h('pre.message', { tabIndex: 0 }, text.slice(0, WHOLE_MAX).replace(/[^\n\t]+/g, visible)),
+    !secret && value?.base64 && h('pre.message', { tabIndex: 0 }, hex(bytes(value), BINARY_MAX)),
     text?.length > WHOLE_MAX && h('p.dim', {}, 'This is only the beginning of the value.'),
     closing(
       close,

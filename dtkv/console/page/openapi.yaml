@@ -1476,6 +1476,7 @@ components:
         ttl_ms: {type: integer, format: int64}
         left_ms: {type: integer, format: int64}
         owned: {type: integer, format: int64}
+        label: {type: string, nullable: true, description: The program and host that its client has named.}
         principal: {type: string, nullable: true}
         keys: {type: array, items: {$ref: '#/components/schemas/Item'}}
     KeyAction:
@@ -1995,6 +1996,11 @@ components:
         voters: {type: array, items: {type: integer, format: int64}}
         observers: {type: array, items: {type: integer, format: int64}}
         healthy: {type: array, items: {type: integer, format: int64}}
+        subtrees:
+          type: array
+          items: {type: string}
+          description: The paths of up to five subtrees that it holds. The root has the empty path.
+        has_more_subtrees: {type: boolean}
         changing: {type: boolean}
         bytes: {type: integer, format: int64}
     Plan:

@@ -2,13 +2,14 @@
 
 import { h, stored, table } from './dom.js';
 import { count, moment, size } from './format.js';
+import { link } from './lists.js';
 
 const PLANS_ENDED_MAX = 5;
 
 /** @type {Record<string, string>} */
 const CATALOG_NOTES = {
   'no reconciler':
-    'The catalog has no reconciler, so plans do not advance and node states may be outdated. Clients are not affected. See docs/operate/CLUSTER.md.',
+    'The catalog has no reconciler, so plans do not advance and node states may be outdated. See docs/operate/CLUSTER.md.',
   denied: 'Zones, plans and backups are not shown, because you lack the operate permission.',
   unknown: 'Zones, plans and backups are not shown, because the catalog could not be read.',
 };
@@ -29,6 +30,15 @@ function outlook({ failures_tolerated: tolerated, weakest_group: weakest, groups
   if (tolerated < 0) return `Group ${weakest} has lost its quorum.`;
   if (tolerated === 0) return `No more nodes may fail: group ${weakest} could lose its quorum.`;
   return `${some(tolerated, 'more node')} may fail without any group losing its quorum.`;
+}
+
+/** The headline and its explanation if no group is known to be available; or null. @param {any} health */
+export function totalOutage({ groups, groups_unavailable: down, groups_unknown: unknown }) {
+  if (down === 0 || down + unknown < groups) return null;
+  return [
+    'The cluster is down.',
+    'This node finds no working group. Writes fail, and only stale reads may work.',
+  ];
 }
 
 /** The verdict when there is no current answer. @param {string} reason */
@@ -56,12 +66,16 @@ export function verdict({ health, catalog }) {
     unavailable: 'Part of the data is unavailable.',
     unknown: 'The health of the cluster is not known.',
   };
+  const [headline, explanation] = totalOutage(health) ?? [
+    headlines[health.verdict],
+    outlook(health),
+  ];
   return [
     h(
       `div.verdict.${health.verdict}`,
       { role: 'status' },
-      h('strong', {}, headlines[health.verdict]),
-      h('p', {}, outlook(health)),
+      h('strong', {}, headline),
+      h('p', {}, explanation),
       h('p.dim', {}, `${facts.filter(Boolean).join(', ')}.`),
       ['ok', 'no reconciler'].includes(catalog.state) &&
         h(
@@ -162,9 +176,31 @@ const members = (group, ids) =>
     group.healthy.includes(id) ? String(id) : h('span.bad', {}, `${id} (not healthy)`),
   ]);
 
+/** @param {{ subtrees: string[], has_more_subtrees: boolean }} group */
+const subtrees = ({ subtrees: paths, has_more_subtrees: hasMore }) =>
+  h(
+    'div.reason',
+    {},
+    paths.map((path, place) => [
+      place > 0 && ', ',
+      path ? link(path) : h('a', { href: '#/keys/' }, h('em', {}, 'the root')),
+    ]),
+    hasMore && h('span.dim', {}, ' and more (see "dtctl mounts")'),
+    paths.length === 0 && h('span.dim', {}, '–'),
+  );
+
 /** @param {any} overview */
 export function groupTable({ groups, health }) {
-  const heads = ['Group', 'Health', '#May still fail', 'Leader', 'Voters', 'Observers', '#Data'];
+  const heads = [
+    'Group',
+    'Health',
+    '#May still fail',
+    'Leader',
+    'Voters',
+    'Observers',
+    '#Data',
+    'Subtrees',
+  ];
   return [
     h('h2', {}, 'Groups'),
     table(heads, groups, (group) => [
@@ -178,6 +214,7 @@ export function groupTable({ groups, health }) {
       members(group, group.voters),
       members(group, group.observers),
       size(group.bytes),
+      subtrees(group),
     ]),
     health.groups > groups.length &&
       h(

@@ -7,7 +7,8 @@ import { graph } from './graph.js';
 import { live } from './live.js';
 import { sessionLink } from './lists.js';
 import { openMessage, preview } from './messages.js';
-import { sessionPrincipal } from './writers.js';
+import { payloads } from './payloads.js';
+import { sessionOwner } from './writers.js';
 
 const PAGE = 20;
 const KEY_MAX = 60; // characters
@@ -110,7 +111,8 @@ function drawFacts({ queue, lag, missed }) {
 
 /**
  * `cancelled` has the offsets that were cancelled here, and that the queue has not passed yet.
- * @typedef {{ path: string, from: Record<string, number>, cancelled: number[], refresh: () => Promise<void> }} View
+ * @typedef {{ path: string, from: Record<string, number>, cancelled: number[],
+ *   payload: (job: any) => HTMLElement, refresh: () => Promise<void> }} View
  */
 
 /** Report the result of a change, and show its effect. @param {{ refresh: () => Promise<void> }} view @param {Promise<string>} change */
@@ -264,11 +266,12 @@ function draw(view, { consumer, held, waiting, dead, next }) {
   const verb = paused ? 'Resume' : 'Pause';
   const toggle = () => report(view, setPaused(view, !paused));
   const left = (/** @type {any} */ job) => (job.left_ms ? span(job.left_ms) : '–');
-  const holder = (/** @type {any} */ { session, token, principal }) =>
+  const holder = (/** @type {any} */ { session, token, principal, label }) =>
     session
       ? [
           principal && [stored(principal), ', '],
           sessionLink(session, `group=${held.group}`, `session ${session}`),
+          label && h('div.reason', {}, stored(label)),
         ]
       : `token ${token} (no session)`;
   return [
@@ -276,8 +279,9 @@ function draw(view, { consumer, held, waiting, dead, next }) {
     h('div.tools', {}, button(verb, toggle, '', verb), cancelButton(view)),
     h('h2', {}, `Dead letters (${count(queue.dead)})`),
     queue.dead > 0 && h('div.tools', {}, deadButtons(view, queue)),
-    ...drawJobs(view, 'dead letters', dead, ['Since', 'Cause', ''], (job) => [
+    ...drawJobs(view, 'dead letters', dead, ['Since', 'Payload', 'Cause', ''], (job) => [
       moment(job.time_ms),
+      view.payload(job),
       failure(job),
       deadButtons(view, queue, job.offset),
     ]),
@@ -351,7 +355,7 @@ async function load(view, signal, wantsPast) {
     list('dead', from['dead letters']),
   ]);
   for (const job of held.items) {
-    job.principal = job.session && (await sessionPrincipal(job.session, held.group, signal));
+    if (job.session) Object.assign(job, await sessionOwner(job.session, held.group, signal));
   }
   // Workers may have taken them all meanwhile.
   const next = await loadNext(view, consumer, signal).catch((error) => ({
@@ -364,7 +368,13 @@ async function load(view, signal, wantsPast) {
 /** @param {string} path of the topic, a slash and the queue's name @param {AbortSignal} signal */
 export async function showQueue(path, signal) {
   /** @type {View} */
-  const view = { path, from: {}, cancelled: [], refresh: () => details.refresh() };
+  const view = {
+    path,
+    from: {},
+    cancelled: [],
+    payload: payloads(path, signal),
+    refresh: () => details.refresh(),
+  };
   const details = await live(
     (stop, wantsPast) => load(view, stop, wantsPast),
     graphs(),

@@ -10,7 +10,8 @@ import { live } from './live.js';
 import { messageBrowser } from './messages.js';
 import { countPartitions, groupPartitions } from './partitions.js';
 import { drawPublishing, loadTopic } from './publishing.js';
-import { alarming, queueOrder, queueState, showQueue } from './queue.js';
+import { alarming, showQueue } from './queue.js';
+import { QUEUE_HEADS, queueCells, queuesOf } from './queues.js';
 import { addTopic, publish } from './topic-forms.js';
 
 /** @param {any} settings */
@@ -78,10 +79,6 @@ function graphs() {
   };
 }
 
-/** @param {any} topic @returns {any[]} */
-const queuesOf = (topic) =>
-  inOrder(topic.consumers.filter((/** @type {any} */ each) => each.queue));
-
 /**
  * The cells of one topic, or of several partitions together.
  * @param {string} path @param {any[]} topics @param {any} note
@@ -143,31 +140,6 @@ function drawList(directory, page, extent, refresh) {
   ];
 }
 
-/** @param {any[]} queues */
-function drawQueues(queues) {
-  const heads = [
-    'Queue',
-    'State',
-    '#Unfinished',
-    '#Held',
-    '#Waiting workers',
-    '#Dead letters',
-    '#Missed',
-    'Order',
-  ];
-  const rows = queues.map(({ name, path, lag, missed, queue }) => [
-    h('a', { href: `#/topics/${path}?queue` }, stored(name)),
-    queueState(queue),
-    count(lag),
-    count(queue.held),
-    count(queue.waiting_takes),
-    alarming(queue.dead),
-    alarming(missed),
-    queueOrder(queue),
-  ]);
-  return rows.length > 0 && table(heads, rows);
-}
-
 /** @param {any} topic @param {(offset: number) => void} browse */
 function drawTopic(topic, browse) {
   const heads = ['Consumer', '#Position', '#Lag', 'Last moved', ''];
@@ -184,6 +156,7 @@ function drawTopic(topic, browse) {
       ? h('span.bad', {}, `${count(consumer.missed)} deleted before it read them`)
       : consumer.lag > 0 && button('Show unread', () => browse(consumer.offset), '.quiet'),
   ]);
+  const queues = queuesOf(topic);
   const { source } = topic;
   const facts = [
     ['Messages', `${count(topic.messages)} (${offsets})`],
@@ -196,7 +169,7 @@ function drawTopic(topic, browse) {
   return [
     h('dl', {}, terms(facts)),
     h('h2', {}, 'Consumers'),
-    drawQueues(queuesOf(topic)),
+    queues.length > 0 && table(QUEUE_HEADS, queues, queueCells),
     rows.length > 0 && table(heads, rows),
     topic.consumers.length === 0 && h('p.empty', {}, 'This topic has no consumers.'),
   ];

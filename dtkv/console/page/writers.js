@@ -6,8 +6,9 @@ import { me, ownName } from './home.js';
 import { forgetOnSignIn } from './stale.js';
 
 const KNOWN_MAX = 1000;
+const UNNAMED_MS = 10000; // By then, a keepalive may have brought the label of a session.
 
-/** @type {Map<string, Promise<string>>} */
+/** @type {Map<string, Promise<any>>} */
 const known = new Map();
 forgetOnSignIn(known);
 
@@ -21,7 +22,7 @@ export function writerLabel(id, name) {
   return h('span.dim', {}, Number(id) > 0 ? unnamed : 'unknown');
 }
 
-/** Look a name up once. It is empty if that fails. @param {string} key @param {() => Promise<string>} find */
+/** Look a name up once. It is empty if that fails. @param {string} key @param {() => Promise<any>} find */
 function lookUp(key, find) {
   if (known.size >= KNOWN_MAX) known.clear();
   const name = known.get(key) ?? find().catch(() => (known.delete(key), ''));
@@ -29,14 +30,33 @@ function lookUp(key, find) {
   return name;
 }
 
-/** The principal of a session. Without `operate`, one finds only one's own sessions. @param {string} id @param {number} group @param {AbortSignal} signal */
-export const sessionPrincipal = (id, group, signal) =>
-  me.principal &&
+/**
+ * The `principal` and `label` of a session. Without `operate`, one finds only one's own principal.
+ * @param {string} id @param {number} group @param {AbortSignal} signal
+ */
+export const sessionOwner = (id, group, signal) =>
   lookUp(`${group}/${id}`, async () => {
     const route = `sessions/${id}?group=${group}`;
-    if (me.operate) return (await get(route, signal)).principal ?? '';
-    return (await get(`${route}&visible`, signal)).visible ? (me.principal ?? '') : '';
+    if (me.operate) {
+      const { principal, label } = await get(route, signal);
+      if (!label) setTimeout(() => known.delete(`${group}/${id}`), UNNAMED_MS);
+      return { principal, label };
+    }
+    const isOwn = me.principal && (await get(`${route}&visible`, signal)).visible;
+    return isOwn ? { principal: me.principal } : {};
   });
+
+/** Who has a session. The label is only what its client says. @param {{ principal?: string, label?: string }} session */
+export function ownerLabel({ principal, label }) {
+  const hint = 'It has sent no name to this group, or none since the node restarted.';
+  return h(
+    'span',
+    {},
+    principal && [h('strong', {}, stored(principal)), label && ': '],
+    label && stored(label),
+    !principal && !label && h('span.dim', { title: hint }, 'unnamed client'),
+  );
+}
 
 /** An element with a writer's id, which its name replaces as soon as that is known. @param {string} id */
 export function namedWriter(id) {
