@@ -220,6 +220,7 @@ static protocol_types_t *s_open (dtkv_types_t *self, const dtkv_directory_t *dir
                                  const uint8_t *path, size_t bytes, bool adds)
 {
     s_open_t *open = s_find (self, directory, path, bytes, adds ? S_TO_ADD : S_TO_READ);
+    dt_assert (self || !open);
     return open && protocol_types_is_editable (&open->table, 0, self->limits->value_bytes_max)
                ? &open->table
                : NULL;
