@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import json
 import socket
+import sys
+from pathlib import Path
 
 import lib
 import msgpack
@@ -15,6 +17,14 @@ from lib import check, check_equal, until
 
 BINARY = bytes(range(256))
 ACQUIRE = {"do": "acquire", "lease_ms": 3600000, "wait_ms": 60000}
+
+
+def test_the_example_of_the_readme_works(workspace):
+    node = workspace.node(zmq_api=PORT)
+    page = Path(lib.ROOT, "README.md").read_text(encoding="utf-8")
+    code = page.split("```python")[1].split("```")[0]
+    ran = lib.run([sys.executable, "-c", code.replace("tcp://127.0.0.1:9335", endpoint(node))])
+    check_equal((ran.lines, node.ctl("get", "app.db.url").lines), (["201"], ["postgres://db/app"]))
 
 
 def test_values_and_documents_come_back_as_they_were_sent(workspace):

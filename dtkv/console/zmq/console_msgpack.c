@@ -76,6 +76,9 @@ static const char *s_unpack_float (s_unpacking_t *self)
     do {
         (void) snprintf (text, sizeof text, "%.*g", digits++, number);
     } while (is_short ? strtof (text, NULL) != narrow : strtod (text, NULL) != number);
+    if (is_short) { // Both widths begin to use an exponent at the same size.
+        (void) snprintf (text, sizeof text, "%.15g", strtod (text, NULL));
+    }
     dt_buffer_printf (self->out, "%s%s", text, strpbrk (text, ".e") ? "" : ".0");
     return NULL;
 }
