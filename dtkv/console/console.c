@@ -189,6 +189,10 @@ static void s_on_message (void *argument, http_request_t *request)
     console_t *self = argument;
     console_call_t *call = console_run_new (&self->port, self->clients, self->env, request);
     const console_route_t *route = s_check_route (call);
+    if (call->answer->status == 404) { // It would pass for "there is no such key".
+        console_invalid (call, "path must begin with a route, as in keys/app/db or watch/app; see "
+                               "docs/reference/HTTP.md");
+    }
     if (route) {
         console_run_begin (call, route);
     } else {

@@ -68,6 +68,7 @@ def test_a_bad_request_is_told_what_was_expected(workspace):
             ({"path": "keys/a"}, "needs the field method"),
             ({**put, "value": "1"}, "unknown field 'value'"),
             ({**get, "method": "SET"}, "GET, PUT, POST or DELETE"),
+            ({**get, "path": "app.db"}, "begin with a route"),
             ({**put, "path": "keys/a?ttl_ms=5"}, "field options"),
             ({**put, "options": {"ttl": 5}}, "unknown parameter 'ttl'"),
             ({**put, "options": ["secret"]}, "must be a map"),

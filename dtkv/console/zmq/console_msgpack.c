@@ -190,14 +190,15 @@ static bool s_take (msgpack_slice_t *text, const char *wanted)
 static void s_pack_string (dt_buffer_t *out, msgpack_slice_t token,
                            void (*write) (dt_buffer_t *, const void *, uint32_t))
 {
-    if (!memchr (token.data, '\\', token.bytes)) {
+    json_t *string = memchr (token.data, '\\', token.bytes)
+                         ? json_loadb ((const char *) token.data, token.bytes,
+                                       JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL)
+                         : NULL;
+    if (string) {
+        write (out, json_string_value (string), (uint32_t) json_string_length (string));
+    } else {
         write (out, token.data + 1, (uint32_t) token.bytes - 2);
-        return;
     }
-    json_t *string =
-        json_loadb ((const char *) token.data, token.bytes, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-    dt_assert (string);
-    write (out, json_string_value (string), (uint32_t) json_string_length (string));
     json_decref (string);
 }
 
