@@ -112,7 +112,8 @@ def test_a_wait_ends_with_its_socket_and_with_the_node(workspace):
     def await_contenders(count):
         until(lambda: len(holder(200, "GET locks/")["items"][0]["contenders"]) == count, "a line")
 
-    holder(200, "POST locks/l", ACQUIRE)
+    holder(200, "POST locks/l", ACQUIRE, headers={"User-Agent": "deploy"})
+    check("deploy on 127.0.0.1" in str(holder(200, "GET sessions")), "the holder is named")
     leaver.send("POST locks/l", ACQUIRE)
     stayer.send("POST locks/l", ACQUIRE)
     await_contenders(3)

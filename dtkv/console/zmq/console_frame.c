@@ -168,14 +168,15 @@ static bool s_read_option (const char *name, json_t *value, http_reader_t *reade
 static bool s_read_header (const char *name, json_t *value, http_reader_t *reader,
                            service_problem_t *problem)
 {
-    if (strcasecmp (name, "If-Match") != 0 && strcasecmp (name, "If-None-Match") != 0) {
+    if (strcasecmp (name, "If-Match") != 0 && strcasecmp (name, "If-None-Match") != 0 &&
+        strcasecmp (name, "User-Agent") != 0) {
         return service_json_fail (problem,
-                                  "unknown header '%.60s'; a request takes If-Match and "
-                                  "If-None-Match, and its token in the field token",
+                                  "unknown header '%.60s'; a request takes If-Match, "
+                                  "If-None-Match and User-Agent, and its token in the field token",
                                   name);
     }
     if (!s_text (value)) {
-        return service_json_fail (problem, "%s must be a string with * or an ETag", name);
+        return service_json_fail (problem, "the header %s must be a string", name);
     }
     dt_buffer_printf (&reader->headers, "%s%c%s%c", name, 0, s_text (value), 0);
     return true;
