@@ -38,6 +38,7 @@ class Judge:
     def verdict(self) -> dict[str, list[str]]:
         """The faults of each kind that has some."""
         found = {"errors": self.history.errors, "feeds": list(self._feeds())}
+        found["once"] = list(self._once())
         if not found["feeds"]:  # The other checks need the order.
             found["transactions"] = [*self._refusals(), *self._serializable("read")]
             found["listings"] = list(self._listings())
@@ -172,6 +173,10 @@ class Judge:
             published, finished = int(job in jobs), int(self.history.results.get(job, 0))
             if published != finished:
                 yield f"job {job} was published {published} times, and finished {finished} times"
+
+    def _once(self) -> Faults:
+        if self.history.counter != self.history.increments:
+            yield f"{self.history.increments} increments have added {self.history.counter}"
 
     def _sessions(self) -> Faults:
         for client, paths in self.history.sessions:

@@ -13,13 +13,14 @@ from client import LEASE_MS, TIMEOUT_S, Failed, Refused, Unknown, flatten
 from client_dtctl import CONFLICT, Dtctl
 from client_http import Http
 from client_library import Library
+from client_zmq import Zmq
 from mirror_readers import LANGUAGES, Reader
 from records import BATONS, DIRECTORIES, FEED, JOBS, OWNED, QUEUE, REGISTERS, RESULTS, TOP
-from records import State, state_after
+from records import COUNTER, MARKERS, State, state_after
 from user import Activity, Shared, User
 
 GROUPS = ["1", "2", "3", "4"]
-MOVING = [*DIRECTORIES, *DIRECTORIES[1:], "locks", FEED, JOBS, RESULTS]
+MOVING = [*DIRECTORIES, *DIRECTORIES[1:], "locks", FEED, JOBS, RESULTS, MARKERS]
 FIRST_PLACES = {"app.east": "2", "app.east.hill": "3", "app.west": "4", "locks": "2", JOBS: "3"}
 
 
@@ -42,7 +43,8 @@ class Load:
         self.shared = Shared(libraries, self._set_up(libraries[0]))
         self.shared.positions.append(libraries[0].initial_state())
         self.history = self.shared.history
-        self.users = [User(each, self.shared) for each in (*libraries, self.dtctl, Http(cluster))]
+        clients = [*libraries, self.dtctl, Http(cluster), Zmq(cluster, seed)]
+        self.users = [User(client, self.shared) for client in clients]
         self.mirrors = [
             Reader(cluster.workspace, language, cluster.endpoints, TOP) for language in LANGUAGES
         ]
@@ -53,8 +55,8 @@ class Load:
 
     def _set_up(self, library: Library) -> str:
         """Returns the session that owns keys."""
-        puts = [f"put -p {path} 0" for path in (*REGISTERS, BATONS[0])]
-        self.dtctl.run("txn", *puts, "mkdir locks", f"mkdir {RESULTS}")
+        puts = [f"put -p {path} 0" for path in (*REGISTERS, BATONS[0], COUNTER)]
+        self.dtctl.run("txn", *puts, f"mkdir {MARKERS}", f"mkdir {RESULTS}")
         session: str = library.do("open_session", number="7", ttl_ms=86_400_000)["session"]
         for path in OWNED:
             library.do("put", path=path, value="", session=session)
@@ -114,6 +116,8 @@ class Load:
             self._repeat(user.name, 1, user.watch)
             self._repeat(user.name, 1, user.rename, user.feed, user.job, user.replay)
             self._repeat(user.name, 2.5, user.lock)
+            if isinstance(user.client, Zmq):
+                self._repeat(user.name, 0.3, user.increment)
         self._repeat("libraries", 0.1, self.mirror)
         self._repeat("operator", 0.5, self.move)
 
@@ -175,6 +179,7 @@ class Load:
             pass
         for path, count in user.client.listing(RESULTS):
             history.results[path.removeprefix(f"{RESULTS}.")] = str(count)
+        history.counter = int(user.client.get_many([COUNTER])[0])
         last = dict.fromkeys(REGISTERS, user.transact(REGISTERS, REGISTERS))
         deadline = time.monotonic() + TIMEOUT_S  # Then the judge says what is missing.
         while time.monotonic() < deadline:

@@ -19,6 +19,8 @@ LOCK = "locks.leader"
 FEED = "feed"
 JOBS, QUEUE = "jobs", "workers"
 RESULTS = "results"  # It has a counter for each job.
+MARKERS = "markers"  # Of transactions with `once`.
+COUNTER = "locks.counter"  # Only `once` keeps its increments from happening twice.
 
 State = dict[str, str]
 Change = tuple[str, Optional[str]]  # A path and its value, which is None after a removal.
@@ -85,6 +87,8 @@ class History:
     pages: list[Page] = field(default_factory=list)  # Of the feed.
     grants: list[Grant] = field(default_factory=list)
     sessions: list[tuple[str, list[str]]] = field(default_factory=list)  # A client, and the keys.
+    increments: int = 0  # Of the counter. None has an unknown outcome.
     errors: list[str] = field(default_factory=list)  # That no fault excuses.
     feed: list[Change] = field(default_factory=list)  # All of it, at the end.
+    counter: int = 0  # At the end.
     results: dict[str, str] = field(default_factory=dict)  # At the end.

@@ -27,8 +27,9 @@ FAULTS_SHOWN = 3  # Of each kind.
 
 
 def start(cluster: ProxiedCluster, seed: int) -> None:
-    for node, port in zip(cluster.nodes.values(), lib.free_ports(3)):
-        node.settings["console"] = f"tcp://127.0.0.1:{port}"
+    for node in cluster.nodes.values():
+        for setting, port in zip(("console", "zmq_api"), lib.free_ports(2)):
+            node.settings[setting] = f"tcp://127.0.0.1:{port}"
         if seed % 5 == 0:
             node.settings["snapshot_after"] = "64KiB"
     cluster.start()

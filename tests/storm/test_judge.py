@@ -38,6 +38,8 @@ def true_history():
         grants=[Grant("a", 50, 51, 7), Grant("b", 60, 61, 8)],
         sessions=[("a", list(OWNED))],
         feed=sum(changes, []),
+        increments=2,
+        counter=2,
         results={"1": "1"},
     )
 
@@ -116,6 +118,10 @@ FALSIFICATIONS = {
         "lost": lambda h: h.results.clear(),
         "finished twice": lambda h: h.results.update({"1": "2"}),
         "of a write that never happened": lambda h: h.results.update({"3": "1"}),
+    },
+    "once": {
+        "a lost increment": lambda h: change(h, counter=1),
+        "a repeated increment": lambda h: change(h, counter=3),
     },
     "sessions": {
         "a key comes twice": lambda h: h.sessions[0][1].append(OWNED[0]),

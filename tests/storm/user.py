@@ -9,6 +9,7 @@ from typing import Callable, Iterator, Optional
 
 from client import Client, Failed, Refused, Unknown
 from client_library import Library
+from client_zmq import Zmq
 from records import BATONS, FENCED, MISSING, REGISTERS, TOP
 from records import Change, Grant, History, Page, Read, State, Watch, Write, state_after
 
@@ -86,6 +87,11 @@ class User:
         assert isinstance(self.client, Library)
         paths = self.client.do("session_info", session=self.shared.session)["paths"]
         self.history.sessions.append((self.name, paths))
+
+    def increment(self, _: Random) -> None:
+        assert isinstance(self.client, Zmq)
+        self.client.increment()
+        self.history.increments += 1
 
     def rename(self, chance: Random) -> None:
         for path, _ in self._read("listing", lambda: self.client.listing(TOP)):
