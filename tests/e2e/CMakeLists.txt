@@ -45,6 +45,12 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 endforeach ()
 
+set (zmq_demos /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_zmq_demos.py ${CMAKE_BINARY_DIR})
+set (zmq_languages test_ruby test_php test_java)
+add_test (NAME e2e_zmq_demos COMMAND ${zmq_demos} --except ${zmq_languages})
+add_test (NAME e2e_zmq_languages COMMAND ${zmq_demos} ${zmq_languages})
+set_tests_properties (e2e_zmq_demos e2e_zmq_languages PROPERTIES LABELS e2e TIMEOUT 600)
+
 # Each function moves gigabytes, so the longest ones are tests of their own.
 set (memory_cap /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_memory_cap.py ${CMAKE_BINARY_DIR})
 set (cap_encrypted test_an_encrypted_port_and_admin_socket_survive_a_memory_cap)
@@ -259,7 +265,7 @@ list (APPEND quick advice first_use)
 list (JOIN quick "|" quick)
 dt_schedule ("^e2e_(${quick})$" LABEL quick)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
-dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples)$" LABEL peers)
+dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples|zmq_languages)$" LABEL peers)
 dt_schedule ("^e2e_(debian|package)$" LABEL packages ON_DISK)
 dt_schedule ("^e2e_page" LABEL browser)
 dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)
