@@ -129,7 +129,8 @@ START_TEST (wrong_flags_are_refused_with_a_proposal)
     s_refuse ("--frobnicate",
               "unknown flag --frobnicate; if it is an argument and not a flag, write -- before it");
     s_refuse ("--lease=5",
-              "unknown flag --lease; for a temporary key, use --ttl, or --owned with --session");
+              "unknown flag --lease; for a temporary key, run dtctl put --ttl DURATION KEY VALUE, "
+              "or dtctl put --attach ID KEY VALUE with the id of a session");
     s_refuse ("-r", "unknown flag -r; did you mean -R, --recursive?");
     s_refuse ("-Rx", "unknown flag -Rx; if it is an argument and not a flag, write -- before it");
     s_refuse ("--timeout", "--timeout needs a value: --timeout DURATION");
