@@ -37,6 +37,12 @@ def test_bench(workspace):
     check_lines(text, r"catches up with 10000 keys in \d+ ms", 2)
 
 
+def test_bench_zmq_api(workspace):
+    script = os.path.join(lib.ROOT, "tests/bench/zmq_api_bench.py")
+    text = lib.run([script, workspace.build, "--rounds", "1", "--seconds", "0.1"]).text
+    check_lines(text, r"^  simple +[1-9]\d* a second", 4)
+
+
 def test_bench_busy_groups(workspace):
     short = ("--groups", "26", "--pending", "100", "--runs", "1", "--seconds", "1", "--warmup", "0")
     text = output_of(workspace, "bench-busy-groups", *short)

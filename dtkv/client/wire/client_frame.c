@@ -11,14 +11,14 @@
 // Frames start on cache lines of their own: two threads may be busy with neighbours.
 #define FRAME_ALIGNMENT 64
 
+// glibc before 2.38 cannot reuse a freed block for aligned_alloc of the same size, so the heap would grow.
 static client_arena_t *s_arena_new (size_t capacity)
 {
-    client_arena_t *self = dt_malloc (sizeof *self);
+    client_arena_t *self = dt_malloc (sizeof *self + FRAME_ALIGNMENT + capacity);
     atomic_init (&self->references, 1);
     self->capacity = capacity;
     self->used = 0;
-    self->data = aligned_alloc (FRAME_ALIGNMENT, capacity);
-    dt_assert (self->data);
+    self->data = (uint8_t *) (self + 1) + -(uintptr_t) (self + 1) % FRAME_ALIGNMENT;
     return self;
 }
 
@@ -30,7 +30,6 @@ void client_arena_ref (client_arena_t *self)
 void client_arena_unref (client_arena_t *self)
 {
     if (atomic_fetch_sub_explicit (&self->references, 1, memory_order_acq_rel) == 1) {
-        free (self->data);
         free (self);
     }
 }
