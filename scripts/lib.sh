@@ -86,3 +86,22 @@ apart () {
         exec setsid "$@"
     ) < /dev/null >> "$log" 2>&1 &
 }
+
+# conda_program NAME VERSION: print the path of a program that needs no other package. Unless it is in PATH, install it
+# from conda-forge into build/.
+conda_program () {
+    local place=$root/build/$1-$2
+    command -v "$1" || command -v "$place/bin/$1" && return
+    if ! command -v micromamba > /dev/null; then
+        complain "$1 is not installed; put $1 in PATH, or micromamba so that this script can install it"
+        return 1
+    fi
+    complain "installing $1 $2 from conda-forge into ${place#"$root"/}"
+    mkdir -p "$root/build"
+    rm -rf "$place"
+    if ! micromamba create -y -p "$place" -c conda-forge --no-deps "$1=$2" > "$place.log" 2>&1; then
+        complain "micromamba could not install $1; its output is in ${place#"$root"/}.log"
+        return 1
+    fi
+    echo "$place/bin/$1"
+}

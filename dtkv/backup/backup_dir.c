@@ -61,7 +61,7 @@ const backup_stored_t *backup_name_listed (const backup_name_t *name,
     return name->kind == BACKUP_NAME_CATALOG ? &manifest->catalog : group ? &group->stored : NULL;
 }
 
-static backup_name_t s_parse_name (const char *file)
+backup_name_t backup_name_parse (const char *file)
 {
     if (strcmp (file, BACKUP_MANIFEST_NAME) == 0) {
         return (backup_name_t){.kind = BACKUP_NAME_MANIFEST, .text = BACKUP_MANIFEST_NAME};
@@ -117,7 +117,7 @@ static int s_each (int fd, backup_dir_fn *fn, void *context, int *result)
     for (int i = 0; i < count; i++) {
         const char *file = entries[i]->d_name;
         if (*result == 0 && strcmp (file, ".") != 0 && strcmp (file, "..") != 0) {
-            const backup_name_t name = s_parse_name (file);
+            const backup_name_t name = backup_name_parse (file);
             *result = fn (context, file, &name);
         }
         free (entries[i]);

@@ -57,6 +57,8 @@ backup_name_t backup_name (uint32_t group, bool is_encrypted);
 // The name of one of a group's message files.
 backup_name_t backup_message_name (uint32_t group, topic_file_id_t file, bool is_encrypted);
 
+backup_name_t backup_name_parse (const char *file);
+
 // What a manifest records about the file with this name; NULL if it does not list the file.
 const backup_stored_t *backup_name_listed (const backup_name_t *name,
                                            const backup_manifest_t *manifest);

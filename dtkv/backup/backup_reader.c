@@ -25,7 +25,7 @@
 struct backup_reader {
     backup_reader_options_t options;
     backup_dir_t dir;     // Not open for a snapshot file.
-    backup_spool_t spool; // Holds a snapshot file that has come through a pipe.
+    backup_spool_t spool; // Holds what has come through a pipe, or from a tar file.
     backup_manifest_t manifest;
     bool has_manifest;    // Otherwise `manifest` was made up, and has no checksums.
     backup_key_t key;     // Valid if the backup is encrypted and not locked.
@@ -300,8 +300,28 @@ static int s_open_snapshot (backup_reader_t *self)
     const int rc = is_pipe ? backup_spool_open (&self->spool, options->file, "/tmp", options->env,
                                                 options->is_interrupted)
                            : 0;
+    if (rc == 0 && self->spool.is_directory) {
+        dt_log_error (options->env, BACKUP_LOG_PART,
+                      "%s is a whole backup; use dtctl backup verify or dtctl backup restore",
+                      options->file);
+        return DT_ERR_CORRUPT;
+    }
     return rc ? rc
               : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
+}
+
+static int s_open_directory (backup_reader_t *self)
+{
+    const backup_reader_options_t *options = &self->options;
+    const char *name = options->directory;
+    int rc =
+        backup_spool_is_needed (name)
+            ? backup_spool_open (&self->spool, name, NULL, options->env, options->is_interrupted)
+            : 0;
+    rc = rc ? rc
+            : backup_dir_open (&self->dir, backup_spool_path (&self->spool, name), options->env);
+    self->dir.path = name; // From here on, only messages use it.
+    return rc ? rc : s_read_manifest (self);
 }
 
 // An older dtctl cannot list the members at a newer feature level, nor what is in a newer tree. A file
@@ -330,9 +350,7 @@ int backup_reader_open (const backup_reader_options_t *options, backup_reader_t 
     self->options = *options;
     self->dir = (backup_dir_t){.path = options->file, .fd = -1, .inner_fd = -1};
     self->spool.fd = -1;
-    int rc = options->file ? s_open_snapshot (self)
-                           : backup_dir_open (&self->dir, options->directory, options->env);
-    rc = rc || options->file ? rc : s_read_manifest (self);
+    int rc = options->file ? s_open_snapshot (self) : s_open_directory (self);
     if (rc == 0 && options->key_file && backup_reader_is_locked (self)) {
         rc = s_unlock (self);
     } else if (rc == 0 && options->key_file) {

@@ -17,7 +17,8 @@
 typedef struct backup_reader backup_reader_t;
 
 typedef struct {
-    const char *directory; // Borrowed for the life of the reader.
+    const char
+        *directory;   // Or its tar stream: a file, a pipe or -. Borrowed while the reader lives.
     const char *file; // Instead of that: a snapshot file, or - for standard input. Borrowed too.
     const char *key_file;          // Has the secret key of a recipient. May be NULL.
     const dt_env_t *env;           // Borrowed for the life of the reader.

@@ -3,13 +3,14 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
-#include "dtkv/backup/backup_store.h"
+#include "dtkv/backup/backup_upload.h"
 
 enum {
     RETRY_FIRST_MS = 5000, // The pause after a failure doubles from here,
@@ -17,7 +18,9 @@ enum {
     REST_MS = 500,         // Between two backups, even if one takes longer than backup-every.
     SETTLE_MS = 30000,     // For a node that has just started to find its cluster.
     SETTLE_LOOK_MS = 100,
-    NAP_MAX_MS = 60000, // The time for which the machine was suspended is noticed this late.
+    NAP_MAX_MS = 60000,    // The time for which the machine was suspended is noticed this late.
+    UPLOAD_MIN_MS = 60000, // An upload may stall for backup-every, within these limits.
+    UPLOAD_MAX_MS = 3600000,
     STOP_MS = 2000,
     DIRECTORY_LOOK_MS = 1000, // While backup-dir cannot be used. Otherwise it is NAP_MAX_MS.
 };
@@ -205,6 +208,26 @@ static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *stat
     }
 }
 
+// Try until the next backup is due, which then takes this one's place.
+static void s_upload (backup_schedule_t *self, backup_schedule_state_t *state)
+{
+    const int64_t every_ms = (int64_t) self->options.every_ms;
+    const backup_upload_t upload = {.command = self->options.upload,
+                                    .patience_ms =
+                                        MIN (MAX (every_ms, UPLOAD_MIN_MS), UPLOAD_MAX_MS),
+                                    .is_stopping = self->options.is_stopping};
+    for (int64_t pause_ms = RETRY_FIRST_MS; *upload.command;
+         pause_ms = MIN (2 * pause_ms, RETRY_MAX_MS)) {
+        state->lacks_upload = backup_upload (&upload, &self->store) != 0;
+        state->failures += state->lacks_upload;
+        s_publish (self, state, self->due_ms);
+        const int64_t retry_ms = s_now_ms (self) + pause_ms;
+        if (!state->lacks_upload || retry_ms >= self->due_ms || !s_sleep_until (self, retry_ms)) {
+            return;
+        }
+    }
+}
+
 static void s_follow_schedule (backup_schedule_t *self)
 {
     backup_schedule_state_t state = {0};
@@ -224,6 +247,7 @@ static void s_follow_schedule (backup_schedule_t *self)
            !self->options.has_settled (self->options.context)) {
         (void) backup_schedule_pause (self, SETTLE_LOOK_MS);
     }
+    s_upload (self, &state);
     while (s_rest_until (self, self->due_ms, false)) {
         const int64_t began_ms = s_persist (self, &state);
         if (began_ms < 0) {
@@ -236,6 +260,7 @@ static void s_follow_schedule (backup_schedule_t *self)
         const int64_t due_ms = began_ms + (int64_t) self->options.every_ms;
         const int64_t rested_ms = s_now_ms (self) + REST_MS;
         s_publish (self, &state, due_ms > rested_ms ? due_ms : rested_ms);
+        s_upload (self, &state);
     }
 }
 
@@ -290,6 +315,7 @@ backup_schedule_state_t backup_schedule_state (backup_schedule_t *self)
     const int64_t overdue_ms = s_now_ms (self) - self->due_ms;
     pthread_mutex_unlock (&self->lock);
     state.overdue_ms = overdue_ms > 0 ? (uint64_t) overdue_ms : 0;
+    state.is_failing |= state.lacks_upload;
     state.is_broken = self->lacks_directory || self->has_failed;
     return state;
 }

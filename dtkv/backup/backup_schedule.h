@@ -19,6 +19,7 @@ typedef struct {
     const char *directory; // The setting backup-dir.
     uint64_t every_ms;
     uint32_t keep;
+    const char *upload;            // The setting backup-upload; empty: none.
     const curve_key_t *recipients; // As in backup_save_options_t.
     size_t recipients_count;
     const dt_env_t *env;
@@ -41,12 +42,13 @@ typedef struct {
     uint64_t duration_ms; // Of the last backup that this process has completed.
     uint64_t completed;   // Backups since the process started.
     uint64_t failures;    // Failed attempts since the process started.
-    bool is_failing;      // The last attempt, or the retention after it, has failed.
+    bool is_failing;      // The last attempt, its upload or the retention has failed.
     uint64_t overdue_ms;  // For how long a backup has been due without being completed.
     uint32_t count;       // The backups in backup-dir that retention will remove in time.
     uint32_t count_kept;  // Those that it will not.
     bool
         is_broken; // backup-dir could not be used at the last look, or the last attempt has failed.
+    bool lacks_upload; // The last upload has failed.
 } backup_schedule_state_t;
 
 // *self_p is set before the first callback. DT_ERR_BUSY, which is logged: there is no thread for it.

@@ -148,6 +148,7 @@ int dtd_backup_start (dtd_backup_t **self_p, const node_config_t *config,
     const backup_schedule_options_t options = {
         .directory = config->backup_dir,
         .every_ms = config->backup_every_ms,
+        .upload = config->backup_upload,
         .keep = config->backup_keep,
         .recipients = self->recipients.keys,
         .recipients_count = self->recipients.count,

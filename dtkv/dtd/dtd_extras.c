@@ -35,6 +35,12 @@ static bool s_tend_backup (dtd_extras_t *self, bool is_retry)
     return !self->backup || !dtd_backup_state (self->backup).is_broken;
 }
 
+static bool s_tend_upload (dtd_extras_t *self, bool is_retry)
+{
+    (void) is_retry;
+    return !self->backup || !dtd_backup_state (self->backup).lacks_upload;
+}
+
 static bool s_tend_metrics (dtd_extras_t *self, bool is_retry)
 {
     const node_config_t *config = self->config;
@@ -91,8 +97,9 @@ static const struct {
     const char *setting;
     s_tend_fn *tend;
 } s_extras[] = {
-    {"log-file", s_tend_log},    {"backup-dir", s_tend_backup}, {"metrics", s_tend_metrics},
-    {"console", s_tend_console}, {"zmq-api", s_tend_zmq_api},   {"pid-file", s_tend_pid_file},
+    {"log-file", s_tend_log},      {"backup-dir", s_tend_backup}, {"metrics", s_tend_metrics},
+    {"console", s_tend_console},   {"zmq-api", s_tend_zmq_api},   {"backup-upload", s_tend_upload},
+    {"pid-file", s_tend_pid_file},
 };
 
 void dtd_extras_watch (dtd_extras_t *self)

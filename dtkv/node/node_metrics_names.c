@@ -26,8 +26,9 @@ static const struct {
      "ahead in a group with timers for a time of day; 0 after ten minutes."},
     {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
                     "answered its requests for them."},
-    {"setting_alarms", "Settings that the node serves without, because it cannot use them: "
-                       "backup-dir, console, log-file, metrics, pid-file or zmq-api."},
+    {"setting_alarms",
+     "Settings that the node serves without, because it cannot use them: "
+     "backup-dir, backup-upload, console, log-file, metrics, pid-file or zmq-api."},
     {"audit_failing",
      "1 if the audit file cannot be written and its lines are buffered in memory."},
     {"audit_lines_lost_total", "Audit lines missing from this node's audit file."},

@@ -173,6 +173,9 @@
     X (uint32_t, backup_keep, "backup-keep", NUMBER, "7", \
        "Number of scheduled backups to keep. An older backup is removed only after a newer one is " \
        "complete.", .low = 1, .high = 1000) \
+    X (char *, backup_upload, "backup-upload", TEXT, "", \
+       "Shell command that gets each scheduled backup as a tar stream on its standard input, and its " \
+       "name in $DONGTING_BACKUP. If it fails, the node raises an alarm and tries again.") \
     X (char *, backup_encrypt_to, "backup-encrypt-to", TEXT, "", \
        "Public keys to encrypt scheduled backups to, separated by commas. Empty: the backups are not " \
        "encrypted.") \

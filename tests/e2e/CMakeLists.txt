@@ -252,6 +252,12 @@ if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     dt_schedule ("^e2e_embed_builds$" LABEL packages ALONE)
 endif ()
 
+set (stream /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_stream.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_backup_stream COMMAND ${stream} --except test_rclone_takes_backups_to_s3_and_back)
+add_test (NAME e2e_backup_s3 COMMAND ${stream} test_rclone_takes_backups_to_s3_and_back)
+set_tests_properties (e2e_backup_stream e2e_backup_s3 PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+dt_schedule ("^e2e_backup_s3$" LABEL peers)
+
 # The default suite tries each feature once, through the files that take a few seconds.
 set (quick addresses
            any_name apply backup_cluster backup_protocol bad_input completion debug dtctl dtctl_careful dtctl_exit_codes

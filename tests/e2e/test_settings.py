@@ -26,6 +26,7 @@ VALUES = {
     "zone": ("a", "b", "c"),
     "backup-dir": ("/srv/a", "/srv/b", "/srv/c"),
     "backup-every": ("1h", "2h", "3d"),
+    "backup-upload": ("a", "b", "c"),
     "backup-keep": ("1", "2", "3"),
     "backup-encrypt-to": tuple(digit * 64 for digit in "123"),
     "metrics-topic-series": ("10", "20", "30"),
@@ -73,7 +74,10 @@ VALUES = {
 }
 # What some settings need beside them.
 BESIDE = {
-    **{f"backup-{name}": {"backup-dir": "/srv/a"} for name in ("every", "keep", "encrypt-to")},
+    **{
+        f"backup-{name}": {"backup-dir": "/srv/a"}
+        for name in ("every", "keep", "encrypt-to", "upload")
+    },
     "console-cert": {"console-key": "/srv/a"},
     "console-key": {"console-cert": "/srv/a"},
     "allow-plain": {"cluster-key": "/srv/a"},

@@ -1,9 +1,11 @@
 #include "dtkv/cli/files/dtctl_backup.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/dt_calendar.h"
 #include "base/dt_env_posix.h"
@@ -11,6 +13,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
+#include "dtkv/backup/backup_spool.h"
+#include "dtkv/backup/backup_tar.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/files/dtctl_source.h"
@@ -155,12 +159,15 @@ static void s_note_older_cluster (const cluster_catalog_t *catalog)
 }
 
 // A backup with defects does not reset the alert for old backups.
-static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest)
+static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *manifest,
+                           bool is_stream)
 {
     backup_why_t why;
     const backup_defects_t defects = backup_manifest_defects (manifest);
     const bool has_defects = backup_defects_explain (defects, &why);
-    s_show_whole (source->ctl, manifest, !has_defects);
+    if (!is_stream) {
+        s_show_whole (source->ctl, manifest, !has_defects);
+    }
     save_source_note_gaps (&source->save);
     s_note_older_cluster (&source->save.view.catalog);
     if (has_defects) {
@@ -177,6 +184,32 @@ static int s_report_saved (dtctl_source_t *source, const backup_manifest_t *mani
     return 0;
 }
 
+static int s_write_output (void *context, const void *data, size_t bytes)
+{
+    (void) context;
+    for (size_t done = 0; done < bytes && !dtctl_interrupted ();) {
+        const ssize_t count = write (STDOUT_FILENO, (const char *) data + done, bytes - done);
+        if (count < 0 && errno != EINTR) {
+            dtctl_complain ("%s: cannot write the stream: %s", s_save, strerror (errno));
+            return DT_ERR_IO;
+        }
+        done += count > 0 ? (size_t) count : 0;
+    }
+    return dtctl_interrupted () ? DT_ERR_INTERRUPTED : 0;
+}
+
+// A group may have to be saved again, so the stream begins only when the backup is whole.
+static int s_save_as_stream (backup_save_options_t options, backup_manifest_t *manifest)
+{
+    backup_spool_t spool;
+    int rc = backup_spool_open_directory (&spool, options.env);
+    options.directory = spool.path;
+    rc = rc ? rc : backup_save (&options, manifest);
+    rc = rc ? rc : backup_tar_write (spool.path, options.env, s_write_output, NULL);
+    backup_spool_close (&spool);
+    return rc;
+}
+
 static int s_save_to (dtctl_t *self, const char *directory)
 {
     curve_key_t recipients[BACKUP_RECIPIENTS_MAX];
@@ -189,6 +222,11 @@ static int s_save_to (dtctl_t *self, const char *directory)
         return dtctl_usage (self, "a backup is always current and has all groups; for --group, "
                                   "--min-index or a stale copy, use dtctl snapshot save");
     }
+    const bool is_stream = strcmp (directory, "-") == 0;
+    if (is_stream && isatty (STDOUT_FILENO)) {
+        return dtctl_usage (self,
+                            "a tar stream is not written to a terminal; use a pipe or > FILE");
+    }
     int rc = s_take_recipients (self, recipients, &options.recipients_count);
     rc = rc ? rc : dtctl_connect (self);
     if (rc != 0) {
@@ -196,13 +234,16 @@ static int s_save_to (dtctl_t *self, const char *directory)
     }
     dtctl_catch_signals ();
     dtctl_source_init (&source, self, s_save);
-    rc = dtctl_backup_exit_of (backup_save (&options, &manifest));
+    rc = dtctl_backup_exit_of (is_stream ? s_save_as_stream (options, &manifest)
+                                         : backup_save (&options, &manifest));
     dtctl_progress_clear (&source.progress);
-    for (size_t i = 0; i < manifest.groups_count; i++) {
+    for (size_t i = 0; !is_stream && i < manifest.groups_count; i++) {
         s_show_group (self, &manifest.groups[i], "saved");
     }
     if (rc == 0) {
-        rc = s_report_saved (&source, &manifest);
+        rc = s_report_saved (&source, &manifest, is_stream);
+    } else if (is_stream) {
+        dtctl_complain ("%s: the stream is incomplete, and cannot be restored", s_save);
     } else {
         dtctl_complain ("%s: nothing is saved; any earlier backup in %s is unchanged", s_save,
                         directory);
@@ -218,10 +259,11 @@ int dtctl_backup_open (dtctl_t *self, const char *name, bool is_file, const dt_e
                        backup_reader_t **reader_p)
 {
     struct stat status;
-    if (!is_file && stat (name, &status) == 0 && !S_ISDIR (status.st_mode)) {
+    if (!is_file && stat (name, &status) == 0 && !S_ISDIR (status.st_mode) &&
+        !backup_spool_is_needed (name)) {
         dt_log_error (env, BACKUP_LOG_PART,
                       "%s is not a directory. For a snapshot file, use dtctl snapshot status or "
-                      "dtctl snapshot restore",
+                      "dtctl snapshot restore. Decompress a compressed tar file first",
                       name);
         return DTCTL_EXIT_ERROR;
     }
@@ -350,10 +392,9 @@ static int dtctl_backup (dtctl_t *self)
     const char *path = self->args.arguments_count > 2 ? self->args.arguments[2] : NULL;
     const bool saves = strcmp (verb, "save") == 0;
     const bool restores = strcmp (verb, "restore") == 0;
-    if ((!restores && (path || (!saves && strcmp (verb, "verify") != 0))) ||
-        strcmp (directory, "-") == 0) {
+    if (!restores && (path || (!saves && strcmp (verb, "verify") != 0))) {
         return dtctl_usage (self, "use backup save DIR, backup verify DIR or backup restore DIR "
-                                  "[PATH], where DIR is a directory");
+                                  "[PATH], where DIR is a directory, or - for a tar stream");
     }
     int rc = s_check_flags (self, verb);
     if (rc != 0) {
@@ -386,6 +427,9 @@ const dtctl_command_t dtctl_command_backup = {
     "verify DIR           check a backup without contacting a node; exit code 9 if it is damaged\n"
     "restore DIR [PATH]   put all keys, or the subtree at PATH, back into the running cluster\n"
     "\n"
+    "With - for DIR, the backup is one tar stream on standard output or input. `verify` and `restore`\n"
+    "also take a tar file. All three then need space for the backup in $TMPDIR or /var/tmp.\n"
+    "\n"
     "A backup contains every write that was acknowledged before it began, and each transaction\n"
     "wholly or not at all. But the groups are not saved at one instant. If a group cannot be saved, the\n"
     "command names it and fails, and an earlier backup in DIR stays as it was.\n"
@@ -404,6 +448,7 @@ const dtctl_command_t dtctl_command_backup = {
     "\n"
     "  dtctl backup save monday\n"
     "  dtctl backup save monday --encrypt-to backup.key\n"
+    "  dtctl backup save - > monday.tar\n"
     "  dtctl backup verify monday --decrypt-with backup.key\n"
     "  dtctl backup restore monday app.db --dry-run\n",
     s_backup_flags, 2, 3, dtctl_backup};

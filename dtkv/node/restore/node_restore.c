@@ -703,7 +703,13 @@ int node_restore (const node_config_t *config, const char *backup, bool salvage,
     vfs_posix_t *vfs = NULL;
     backup_spool_t spool = {.fd = -1};
     backup_reader_t *reader = NULL;
-    int rc = node_backup_manifest_open (config, backup, salvage, env, &reader);
+    int rc = 0;
+    if (backup_spool_is_needed (backup)) {
+        rc = vfs_posix_make_root (config->data_dir, env);
+        rc = rc ? rc : backup_spool_open (&spool, backup, config->data_dir, env, NULL);
+        backup = backup_spool_path (&spool, backup);
+    }
+    rc = rc ? rc : node_backup_manifest_open (config, backup, salvage, env, &reader);
     if (rc == 0) {
         rc = vfs_posix_make_root (config->data_dir, env);
     }
@@ -711,11 +717,7 @@ int node_restore (const node_config_t *config, const char *backup, bool salvage,
         rc = vfs_posix_new (config->data_dir, env, &vfs);
     }
     if (rc == 0) {
-        rc = backup_spool_open (&spool, backup, config->data_dir, env, NULL);
-    }
-    if (rc == 0) {
-        rc = s_restore_into (vfs_posix_vfs (vfs), config, backup_spool_path (&spool, backup), reader,
-                             salvage, env);
+        rc = s_restore_into (vfs_posix_vfs (vfs), config, backup, reader, salvage, env);
     }
     backup_reader_close (&reader);
     backup_spool_close (&spool);

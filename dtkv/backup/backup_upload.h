@@ -1,0 +1,23 @@
+// backup_upload - gives the newest scheduled backup to the command of the setting backup-upload.
+//
+// The link .uploaded-OWNER in backup-dir names the last backup that the command has taken. So an upload
+// that has failed is still due after a restart.
+
+#ifndef BACKUP_UPLOAD_H
+#define BACKUP_UPLOAD_H
+
+#include <stdatomic.h>
+
+#include "dtkv/backup/backup_store.h"
+
+typedef struct {
+    const char *command; // For /bin/sh. It gets the tar stream, and $DONGTING_BACKUP.
+    int64_t patience_ms; // The command is killed if it neither reads nor ends for so long.
+    const atomic_bool *is_stopping;
+} backup_upload_t;
+
+// Upload the newest backup, unless that has been done. It blocks. It succeeds only if the command has read
+// the whole stream and exited with code 0. A failure is logged, except for DT_ERR_INTERRUPTED.
+int backup_upload (const backup_upload_t *options, const backup_store_t *store);
+
+#endif // BACKUP_UPLOAD_H

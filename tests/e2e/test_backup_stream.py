@@ -1,0 +1,134 @@
+"""Backups as tar streams: through pipes, and to the command of backup-upload."""
+
+from __future__ import annotations
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import lib
+from helpers.backups import scheduled_backups
+from helpers.monitoring import ANY_PORT, metrics
+from lib import check, check_equal, until
+
+
+def filled(workspace, **settings):
+    node = workspace.node(groups="1,2", **settings)
+    node.ctl("mount", "far", "2")
+    node.ctl("put", "far.k", "v")
+    node.ctl("topic", "add", "t")
+    node.ctl("publish", "t", "m" * 100000)
+    return node
+
+
+def test_a_stream_is_verified_and_restored(workspace):
+    node, spool = filled(workspace), workspace.directory("spool")
+    env = {**os.environ, "TMPDIR": spool}
+    key = os.path.join(workspace.path, "backup.key")
+    node.ctl("key", "new", key)
+    stream = node.ctl("backup", "save", "-", "--encrypt-to", key, "-o", "json", env=env).out
+    opens = ["--decrypt-with", key]
+    check("complete" in node.ctl("backup", "verify", "-", *opens, stdin=stream, env=env).text, "ok")
+    node.ctl("put", "far.k", "changed")
+    node.ctl("backup", "restore", "-", "far", "--yes", *opens, stdin=stream, env=env)
+    check_equal(node.ctl("get", "far.k").lines, ["v"])
+    for at, source in enumerate(["-", workspace.file("b.tar", stream)]):
+        new = workspace.node(f"new{at}", start=False)
+        restore = [workspace.program("dtd"), "--data-dir", new.data_dir, *opens, "--restore"]
+        lib.run([*restore, "-"], stdin=stream[:-1], env=env, code=9)
+        ran = lib.run([*restore, source], stdin=stream, env=env)
+        check("is complete" in ran.err, ran.err)
+        new.start()
+        check_equal(new.ctl("get", "far.k").lines, ["v"])
+        check("m" * 100000 in new.ctl("read", "t").text, "the message")
+    check_equal(os.listdir(spool), [])
+
+
+def test_a_cut_or_changed_stream_never_verifies(workspace):
+    node = filled(workspace, metrics=ANY_PORT)
+    save = f"{workspace.program('dtctl')} -e {node.endpoint} backup save -"
+    ran = lib.run(["bash", "-o", "pipefail", "-c", f"{save} | head -c 9"], code=1)
+    check("incomplete" in ran.err, ran.err)
+    check(not metrics(node).get("cluster_backup_timestamp_seconds"), "it is not recorded")
+    stream = node.ctl("backup", "save", "-").out
+    headers = [found.start() - 257 for found in re.finditer(b"ustar\0", stream)]
+    check_equal(len(headers), 5)
+    cuts = [at + more for at in headers for more in (0, 300, 600)] + [-1024, -512, -1]
+    damaged = [stream[:at] for at in cuts] + [stream[:at] + bytes(1024) for at in headers]
+    damaged += [stream[: at + 520] + b"\xff\xfe" + stream[at + 522 :] for at in headers]
+    for each in *damaged, stream[headers[1] :], stream * 2, stream[:-1024] + stream:
+        node.ctl("backup", "verify", "-", stdin=each, code=9)
+
+
+def test_tar_reads_our_stream_and_we_read_its_own(workspace):
+    node, folder = filled(workspace), workspace.directory("d" * 90)
+    ran = lib.run(["tar", "-x", "-C", folder], stdin=node.ctl("backup", "save", "-").out)
+    check_equal(ran.err, "")
+    node.ctl("backup", "verify", folder)
+    Path(folder, "notes.txt").write_text("mine")
+    for flags in [folder], ["--format=posix", "-C", folder, "."]:
+        node.ctl("backup", "verify", "-", stdin=lib.run(["tar", "-c", *flags]).out)
+
+
+def test_a_failed_upload_raises_the_alarm_until_it_has_succeeded(workspace):
+    folder, far = Path(workspace.path, "backups"), workspace.directory("far")
+    node = workspace.node(start=False, backup_dir=folder, metrics=ANY_PORT)
+    for command, said in [
+        ("wc -c; echo no such bucket >&2; exit 3", "exit code 3: .*no such bucket"),
+        ("true", "did not read all"),
+    ]:
+        start = len(node.log()) if os.path.exists(node.log_path) else 0
+        node.start(backup_upload=command)
+        node.wait_log(said, start)
+        node.wait_log("alarm: the setting backup-upload", start)
+        check_equal(metrics(node)["scheduled_backup_failing"], 1)
+        node.stop()
+    node.start(backup_upload=f"sleep 600 & echo $! > {far}/pid; wait")
+    pid = until(lambda: Path(far, "pid").exists() and Path(far, "pid").read_text(), "it hangs")
+    node.stop()
+    until(lambda: not os.path.exists(f"/proc/{int(pid)}/cwd"), "it ends with the node")
+
+    node.start(backup_upload=f"cat > {far}/later/$DONGTING_BACKUP.tar")
+    node.wait_log("later/")
+    os.mkdir(f"{far}/later")
+    node.wait_log("backup-upload works now")
+    (backup,) = scheduled_backups(folder)
+    node.ctl("backup", "verify", f"{far}/later/{backup.name}.tar")
+
+
+def test_rclone_takes_backups_to_s3_and_back(workspace):
+    folders = [os.environ["PATH"], *map(str, Path(lib.ROOT).glob("build/rclone-*/bin"))]
+    rclone = shutil.which("rclone", path=":".join(folders))
+    if not rclone:
+        raise lib.Skipped("there is no rclone; scripts/test peers installs it")
+    address, buckets = f"127.0.0.1:{lib.free_ports(1)[0]}", workspace.directory("s3")
+    os.mkdir(f"{buckets}/backups")
+    remote = f"[s3]\ntype = s3\nprovider = Rclone\nendpoint = http://{address}\n"
+    settings = workspace.file(
+        "rclone.conf", remote + "access_key_id = tester\nsecret_access_key = password\n"
+    )
+    rclone += f" --config {settings}"
+    serve = f"{rclone} -q serve s3 --auth-key tester,password --addr {address} {buckets}"
+    workspace.processes.append(subprocess.Popen(serve.split()))
+    node = filled(workspace)
+    node.restart(
+        backup_dir=Path(workspace.path, "backups"),
+        backup_upload=f"{rclone} rcat s3:backups/$DONGTING_BACKUP.tar",
+    )
+    name = node.wait_log(r"(\S+) is uploaded")[1]
+    new = workspace.node("new", start=False)
+    dtctl = f"{workspace.program('dtctl')} -e {node.endpoint}"
+    for line in (
+        f"{dtctl} backup save - | {rclone} rcat s3:backups/monday.tar",
+        f"{rclone} cat s3:backups/monday.tar | {dtctl} backup verify -",
+        f"{rclone} cat s3:backups/{name}.tar | {workspace.program('dtd')} --restore - --data-dir {new.data_dir}",
+    ):
+        lib.run(["bash", "-o", "pipefail", "-c", line])
+    new.start()
+    check_equal(new.ctl("get", "far.k").lines, ["v"])
+
+
+if __name__ == "__main__":
+    lib.main(globals())
