@@ -168,7 +168,7 @@ set_tests_properties (e2e_manual e2e_manual_clusters PROPERTIES LABELS e2e SKIP_
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
 list (FILTER scripts EXCLUDE REGEX "[.~]")
-foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy) # Those two are in tests/bench.
+foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy bench-zmq-api) # Those three are in tests/bench.
     string (REPLACE - _ name ${script})
     add_test (NAME script_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_benchmarks.py ${CMAKE_BINARY_DIR} test_${name})

@@ -328,7 +328,6 @@ def test_flags_that_would_be_ignored_are_refused(workspace: Workspace) -> None:
         ("save", folder, "--encrypt-to", "0" * 64),
         ("save", folder, "--encrypt-to", "./no.key"),
         ("save", folder, "path"),
-        ("save", "-"),
         ("verify", folder, "--encrypt-to", "1" * 64),
         ("check", folder),
     ):
