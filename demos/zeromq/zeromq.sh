@@ -8,7 +8,7 @@ case ${*:-python} in
 python) client=("${PYTHON:-/usr/bin/python3}" -B "$here/client.py") ;;
 ruby) client=(ruby "$here/client.rb") ;;
 php) client=(php "$here/client.php") ;;
-java) client=(java -cp /usr/share/java/zmq.jar:/usr/share/java/gson.jar "$here/Client.java") ;;
+java) client=(java -cp /usr/share/java/zmq.jar:/usr/share/java/jeromq.jar:/usr/share/java/gson.jar "$here/Client.java") ;;
 *) echo "usage: zeromq.sh [python | ruby | php | java]" >&2; exit 2 ;;
 esac
 simple () { echo "tcp://127.0.0.1:$((base_port + 10 + $1))"; }

@@ -160,7 +160,7 @@ def test_php(workspace):
 
 
 def test_java(workspace):
-    jars = "/usr/share/java/zmq.jar:/usr/share/java/gson.jar"
+    jars = "/usr/share/java/zmq.jar:/usr/share/java/jeromq.jar:/usr/share/java/gson.jar"
     check_client(workspace, ["java", "-cp", jars, f"{DEMO}/Client.java"], "Café Java".encode())
 
 
