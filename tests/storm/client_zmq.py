@@ -16,7 +16,9 @@ from client_routes import Routes, change_of
 from helpers.zmq_api import Simple, endpoint
 from records import COUNTER, MARKERS, TOP, Change
 
-SILENCE_MS = 2000  # Less than a node keeps trying, so that a request meets its repetition.
+# The first attempt is impatient, so that a request meets its repetition. The others wait as the
+# manual says. Otherwise, the copies of a slow transaction would pile up and delay each other.
+FIRST_SILENCE_MS, SILENCE_MS = 2000, 7000
 
 
 def _as_in_json(value: Any) -> Any:
@@ -42,19 +44,20 @@ class Zmq(Routes):
         nodes = itertools.cycle(self.chance.sample(self.nodes, len(self.nodes)))
         is_doubled = body and "once" in body and self.chance.random() < 0.3
         deadline = time.monotonic() + TIMEOUT_S
-        reply = None
+        reply, silence_ms = None, FIRST_SILENCE_MS
         while time.monotonic() < deadline:
             with contextlib.ExitStack() as sockets:
                 for _ in range(2 if is_doubled else 1):  # Only the last one's reply is read.
                     client = Simple(next(nodes), codec)
                     sockets.enter_context(client.socket)
                     client.send(f"{'POST' if body else 'GET'} {path}", body, **options)
-                if client.socket.poll(wait_ms + SILENCE_MS):
+                if client.socket.poll(wait_ms + silence_ms):
                     reply = _as_in_json(codec.loads(client.socket.recv()))
                     if reply["status"] not in (503, 504):
                         return reply
+            is_doubled, silence_ms = False, SILENCE_MS
             time.sleep(0.1)
-        raise Failed(f"{route}: no node has served it; the last reply was {reply}")
+        raise TimeoutError(f"{route}: no node has served it; the last reply was {reply}")
 
     def _ask(self, route: str, body: Any = None, *refusals: int) -> Any:
         if route == "transaction" and any(each["do"] != "get" for each in body["then"]):
