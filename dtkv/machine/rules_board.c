@@ -306,7 +306,8 @@ void rules_board_hear (rules_board_t *self, rules_edition_t *edition, bool confi
 
 // --- what no state machine sees ------------------------------------------------------------------
 
-int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buffer_t *why)
+static int s_permit (rules_board_t *self, uint64_t who, uint32_t right, uint32_t operation,
+                     dt_buffer_t *why)
 {
     rules_edition_t *latest = NULL;
     rules_board_take (self, &latest);
@@ -317,10 +318,17 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
             .who = dtkv_access_who (&latest->access, who),
             .why = why,
         };
-        code = right ? dtkv_permit_path (&permit, right, NULL, 0) : dtkv_permit_anything (&permit);
+        code = dtkv_permit_for_backup (&permit, operation) ? 0
+               : right ? dtkv_permit_path (&permit, right, NULL, 0)
+                       : dtkv_permit_anything (&permit);
     }
     rules_edition_release (&latest);
     return code ? DT_ERR_DENIED : 0;
+}
+
+int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buffer_t *why)
+{
+    return s_permit (self, who, right, 0, why);
 }
 
 bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_BYTES])
@@ -349,7 +357,7 @@ bool rules_board_shuts_out (void *self, uint64_t who)
 
 static int s_judge (void *argument, uint64_t who, uint32_t operation, dt_buffer_t *why)
 {
-    return rules_board_judge (argument, who, protocol_row (operation)->right, why);
+    return s_permit (argument, who, protocol_row (operation)->right, operation, why);
 }
 
 // The number that somebody has as a writer; 0: none.

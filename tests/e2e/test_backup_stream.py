@@ -9,6 +9,7 @@ import subprocess
 from pathlib import Path
 
 import lib
+from helpers.access import DENIED, Guarded
 from helpers.backups import scheduled_backups
 from helpers.monitoring import ANY_PORT, metrics
 from lib import check, check_equal, until
@@ -70,6 +71,32 @@ def test_tar_reads_our_stream_and_we_read_its_own(workspace):
     Path(folder, "notes.txt").write_text("mine")
     for flags in [folder], ["--format=posix", "-C", folder, "."]:
         node.ctl("backup", "verify", "-", stdin=lib.run(["tar", "-c", *flags]).out)
+
+
+def test_a_job_needs_only_the_permission_backup(workspace):
+    guarded = Guarded(workspace, 3)
+    guarded.admin("topic", "add", "far.t")
+    guarded.admin("move-subtree", "far", "--to", "new", "--timeout", "60s")
+    job, other = guarded.add("job", "backup"), guarded.add("other", "all .", "operate")
+    guarded.admin("txn", "then put k v", "publish far.t " + "m" * 100000)
+    guarded.ask(other, "backup", "save", "-", code=DENIED)
+    ran = guarded.ask(job, "backup", "save", "-")
+    check_equal(ran.err, "")
+    check("complete: 2 groups" in guarded.run("backup", "verify", "-", stdin=ran.out).text, "whole")
+    for command in "put k w", "get k", "group add 9", "access grant job admin .", "forget 1":
+        guarded.ask(job, *command.split(), code=DENIED)
+    for command in (
+        "put P 1",
+        "mount P 2",
+        "topic add P",
+        "forget --versions P",
+        "versions P --count 9",
+    ):
+        words = command.replace("P", "@access.backup").split()
+        check(guarded.ask(job, *words, code=None).code != 0, command)
+    guarded.admin("access", "revoke", "job", "backup")
+    guarded.await_rule("job")
+    guarded.ask(job, "backup", "save", "-", code=DENIED)
 
 
 def test_a_failed_upload_raises_the_alarm_until_it_has_succeeded(workspace):

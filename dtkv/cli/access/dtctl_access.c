@@ -13,6 +13,7 @@
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/dtctl_revoked.h"
 #include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/service/access/access_grants.h"
 #include "dtkv/service/access/access_rule.h"
 #include "dtkv/service/access/access_team.h"
@@ -498,7 +499,7 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
     if (!strchr (verb, ' ') && !s_is_permission (verb)) {
         return dtctl_usage (self,
                             "%s is not a permission; use one of list, read, watch, write, lock, "
-                            "all, publish, create, admin or operate",
+                            "all, publish, create, backup, admin or operate",
                             verb);
     }
     return dtctl_usage (self, "%s", why);
@@ -550,6 +551,11 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     }
     if (adds && count > 2) {
         rc = dtctl_key_line (self->args.arguments[2], line, sizeof line);
+    } else if (count > 2 && strcmp (self->args.arguments[2], "backup") == 0) {
+        (void) snprintf (line, sizeof line, "admin " DTKV_PERMIT_BACKUP_PATH);
+        rc = count > 3
+                 ? dtctl_usage (self, "the permission backup covers everything, and takes no path")
+                 : 0;
     } else if (count > 2) {
         rc = s_join (self, 2, line);
     }
@@ -632,6 +638,7 @@ const dtctl_command_t dtctl_command_access = {
     "The verb `all` stands for list, read, watch, write and lock. Use . as PATH for the whole tree.\n"
     "`publish` allows only publishing. `create` allows managing topics, queues and kept versions.\n"
     "The verb `operate` takes no path, and allows the principal to manage nodes and groups.\n"
+    "`backup` takes none either, and allows only backups. It is shown as admin @access.backup.\n"
     "\n"
     "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"
     "                         Run it on a node's machine, as root or as the node's user. It creates\n"

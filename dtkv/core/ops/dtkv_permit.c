@@ -471,11 +471,36 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
 }
 
+static bool s_may_back_up (const dtkv_permit_t *self)
+{
+    static const uint8_t path[] = DTKV_PERMIT_BACKUP_PATH;
+    return dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_ADMIN, path, sizeof path - 1);
+}
+
+bool dtkv_permit_for_backup (const dtkv_permit_t *self, uint32_t operation)
+{
+    switch (operation) {
+    case PROTOCOL_CLUSTER_GET:
+    case PROTOCOL_SUBTREE_STATUS:
+    case PROTOCOL_TRANSACTION_LIST:
+    case PROTOCOL_TRANSACTION_PAUSE:
+    case PROTOCOL_SNAPSHOT_BEGIN:
+    case PROTOCOL_SNAPSHOT_TAKE:
+    case PROTOCOL_SNAPSHOT_READ:
+    case PROTOCOL_TOPIC_FILE_READ:
+    case PROTOCOL_BACKUP_NOTE:
+        return s_may_back_up (self);
+    default:
+        return false;
+    }
+}
+
 // An operator has to know where a group is mounted before removing it, also without a catalog.
 static bool s_may_list_mounts (const dtkv_permit_t *self, const dtkv_request_t *request)
 {
     return request->flags == (PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_MOUNTS_ONLY) &&
-           dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+           (dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_OPERATE, NULL, 0) ||
+            s_may_back_up (self));
 }
 
 // `create` lists what it manages. Topics are listed group by group, so that includes mount points.
@@ -502,7 +527,8 @@ int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_reque
     }
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);
-    if (judge.code == DTKV_DENIED && s_may_prepare (self, operation, request)) {
+    if (judge.code == DTKV_DENIED &&
+        (s_may_prepare (self, operation, request) || dtkv_permit_for_backup (self, operation))) {
         dt_buffer_clear (self->why);
         return 0;
     }

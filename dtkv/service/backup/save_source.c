@@ -75,7 +75,8 @@ int save_source_survey (save_source_t *self, backup_why_t *why)
     const admin_cluster_t *view = &self->view;
     const int code = s_take_view (self);
     if (code == DT_DENIED) {
-        return backup_why (why, DT_ERR_DENIED, "a backup needs the permission `admin` on `.`");
+        return backup_why (why, DT_ERR_DENIED,
+                           "a backup needs the permission `admin` on `.`, or `backup`");
     }
     if (code != DT_SUCCESS) {
         return backup_why (why, DT_ERR_TIMEOUT, "no node answered");
