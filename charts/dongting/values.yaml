@@ -37,6 +37,20 @@ resources: {}
 # Further variables of the node's container, as in a Pod.
 env: []
 envFrom: []
+# Further volumes, and where the node's container mounts them, such as one for backup-dir.
+extraVolumes: []
+extraVolumeMounts: []
+# The user and group of the containers. With `auto`, the platform assigns them, as OpenShift does. Do not change it
+# afterwards, because a node's files belong to its user.
+userId: 10001
+
+# The web console and the HTTP API, on port 9334.
+console:
+  # A Secret with the files tls.crt and tls.key. Empty: no console.
+  tlsSecret: ""
+# The simple ZeroMQ interface, on port 9335. The cluster key encrypts it.
+zeromq:
+  enabled: false
 
 # Create the cluster from a backup. A Pod that has data ignores this.
 restore:

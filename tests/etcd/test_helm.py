@@ -215,7 +215,10 @@ class Release:
 def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     etcd_lib.need("etcdctl")
     release = Release(workspace)
-    release.upgrade(f"{VALUES},settings.watches-max=2000000,settings.read-lease=true")
+    more = "console.tlsSecret=tls,zeromq.enabled=true,userId=1000620000,extraVolumes[0].name=more"
+    more += ",extraVolumes[0].secret.secretName=tls,extraVolumes[0].secret.defaultMode=288"
+    more += ",extraVolumeMounts[0].name=more,extraVolumeMounts[0].mountPath=/run/dongting/more"
+    release.upgrade(f"{VALUES},settings.watches-max=2000000,settings.read-lease=true,{more}")
     budget = release.kubectl("get", "pdb", "db", "-o", "jsonpath={.spec.maxUnavailable}")
     check_equal(budget.text, "1")
 
@@ -239,6 +242,7 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     with open(os.path.join(lib.ROOT, "docs/operate/HELM.md"), encoding="utf-8") as manual:
         for command in re.findall(r"kubectl exec db-1 -- dtctl (access .*)", manual.read()):
             dtctl(*(release.public_keys.get(word, word) for word in command.split()))
+    check_further_ports(release)
     got = json.loads(release.etcdctl(2, "get", "k", "-w", "json").text)
     release.etcdctl(2, "compact", str(got["header"]["revision"]))
     backups = workspace.directory("backups")
@@ -265,6 +269,26 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     release.etcdctl(4, "put", "with", "the votes of both new nodes")
     check_equal(release.etcdctl(2, "get", "k").lines, ["k", "kept"])
     check_a_restore(release, backups)
+
+
+def check_further_ports(release):
+    pod, host = release.pods[1], f"db-1.{DOMAIN}"
+    check_equal(pod.exec("id", "-u").lines, ["1000620000"])
+    pod.exec("test", "-r", "/run/dongting/more/tls.crt")
+    pod.exec("sh", "-c", "dtctl backup save - | dtctl backup verify -")
+    key = "/run/dongting/keys/cluster.key"
+    public = pod.exec("dtctl", "key", "show", key, "-o", "json").record()["public_key"]
+    token = pod.exec("base64", "-w0", "/var/lib/dongting/admin.key").text
+    curl = ["curl", "-f", "--noproxy", "*", "--cacert", release.cert, "--oauth2-bearer", token]
+    release.network.run(*curl, "-X", "PUT", "-d", "v", f"https://{host}:9334/v1/keys/http")
+    client = f"Simple('tcp://{host}:9335', key=bytes.fromhex('{public}'), token='{token}')"
+    code = (
+        f"import sys; sys.path.append('{lib.ROOT}/tests/e2e'); from helpers.zmq_api import Simple"
+    )
+    ran = release.network.run(
+        "/usr/bin/python3", "-Bc", f"{code}; print({client}(200, 'GET keys/http'))"
+    )
+    check_equal(ran.lines, ["b'v'"])
 
 
 def check_a_restore(release, backups):

@@ -27,6 +27,12 @@ spec:
   selector: {{- include "dongting.selector" . | nindent 4 }}
   ports:
     - {name: client, port: 9332}
+    {{- if (.Values.console).tlsSecret }}
+    - {name: https, port: 9334}
+    {{- end }}
+    {{- if (.Values.zeromq).enabled }}
+    - {name: zeromq, port: 9335}
+    {{- end }}
     {{- if .Values.gateway.enabled }}
     - {name: etcd, port: 2379}
     {{- end }}

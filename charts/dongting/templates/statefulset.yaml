@@ -1,6 +1,8 @@
 {{- if include "dongting.enabled" . }}
 {{- $name := include "dongting.name" . }}
 {{- $gateway := .Values.gateway }}
+{{- $console := (.Values.console).tlsSecret }}
+{{- $user := .Values.userId | default 10001 }}
 {{- $keys := required "set keySecret to the Secret that has cluster.key; see docs/operate/HELM.md" .Values.keySecret }}
 {{- $image := include "dongting.image" . }}
 {{- $restore := .Values.restore | default dict }}
@@ -27,7 +29,10 @@
 {{- /* The variable is empty if the Pod lacks the label, and the node is then in no zone. */}}
 {{- $zone := list (dict "name" "DTD_ZONE" "valueFrom" (dict "fieldRef" (dict "fieldPath" "metadata.labels['topology.kubernetes.io/zone']"))) }}
 {{- range .Values.env }}{{ if eq .name "DTD_ZONE" }}{{ $zone = list }}{{ end }}{{ end }}
-{{- $variables = concat $variables $zone }}
+{{- /* Tar streams of backups need a temporary directory, and the image's file system is read-only. */}}
+{{- $temporary := list (dict "name" "TMPDIR" "value" "/var/lib/dongting") }}
+{{- range .Values.env }}{{ if eq .name "TMPDIR" }}{{ $temporary = list }}{{ end }}{{ end }}
+{{- $variables = concat $variables $zone $temporary }}
 {{- $environment := include "dongting.environment" (dict "root" . "values" .Values "own" $variables) }}
 {{- /* There are no default limits: a node sizes its memory-max by them, and they would starve a running cluster. */}}
 {{- $resources := .Values.resources | default (dict "requests" (dict "cpu" "250m" "memory" "512Mi")) }}
@@ -58,9 +63,11 @@ spec:
       terminationGracePeriodSeconds: {{ include "dongting.gracePeriod" . }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
+        {{- if not (kindIs "string" $user) }}
+        runAsUser: {{ int64 $user }}
+        runAsGroup: {{ int64 $user }}
+        fsGroup: {{ int64 $user }}
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch # a node refuses its own key file if the group may read it
         seccompProfile: {type: RuntimeDefault}
       imagePullSecrets: {{- toYaml $pullSecrets | nindent 8 }}
@@ -142,17 +149,37 @@ spec:
               {{- end }}
             - dtd
           args: {{- include "dongting.nodeFlags" .Values.settings | nindent 12 }}
+            {{- if $console }}
+            - --console=tcp://*:9334
+            - --console-cert=/run/dongting/console/tls.crt
+            - --console-key=/run/dongting/console/tls.key
+            {{- end }}
+            {{- if (.Values.zeromq).enabled }}
+            - --zmq-api=tcp://*:9335
+            {{- end }}
           {{- $environment | nindent 10 }}
           ports:
             - {name: peer, containerPort: 9331}
             - {name: client, containerPort: 9332}
             - {name: metrics, containerPort: 9333}
+            {{- if $console }}
+            - {name: https, containerPort: 9334}
+            {{- end }}
+            {{- if (.Values.zeromq).enabled }}
+            - {name: zeromq, containerPort: 9335}
+            {{- end }}
           {{- include "dongting.probes" (dict "port" "metrics" "live" "/livez" "ready" "/readyz") | nindent 10 }}
           securityContext: {{- include "dongting.restrictions" . | nindent 12 }}
           resources: {{- toYaml $resources | nindent 12 }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/dongting}
             - {name: cluster-key, mountPath: /run/dongting/keys, readOnly: true}
+            {{- if $console }}
+            - {name: console-tls, mountPath: /run/dongting/console, readOnly: true}
+            {{- end }}
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
         {{- if $gateway.enabled }}
         {{- $scheme := ternary "http" "https" $gateway.plain }}
         - name: gateway
@@ -190,6 +217,13 @@ spec:
       volumes:
         - name: cluster-key
           secret: {secretName: {{ $keys | quote }}, defaultMode: 288, items: [{key: cluster.key, path: cluster.key}]} # 0440
+        {{- with $console }}
+        - name: console-tls
+          secret: {secretName: {{ . | quote }}, defaultMode: 288}
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
         {{- if $gateway.enabled }}
         - name: gateway-key
           secret: {secretName: {{ $keys | quote }}, defaultMode: 288, items: [{key: gateway.key, path: gateway.key}]}
