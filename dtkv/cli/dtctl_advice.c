@@ -73,6 +73,11 @@ static void s_append_command (dt_buffer_t *text, const char *command, const char
     if (name < star || strcmp (command, "rm") == 0) {
         dt_buffer_printf (text, " --prefix '%.*s'", (int) (star - name), name);
     }
+    if (name == star && dot && strcmp (command, "rm") == 0) {
+        dt_buffer_printf (text,
+                          "; to remove the directory with its subdirectories, run dtctl rm -r %.*s",
+                          (int) (dot - pattern), pattern);
+    }
 }
 
 void dtctl_note_pattern (dtctl_t *self, dt_bytes_t path)

@@ -98,7 +98,7 @@ def test_a_pattern_gets_a_note_and_stays_a_name(workspace):
         ("get '*'", "", "app"),
         ("rm 'app.*'", "-y", "removed 1"),
     ):
-        advised = re.search("no wildcards.* run dtctl (.*)", typed(node, line, None).err)[1]
+        advised = re.search("no wildcards.*? run dtctl ([^;\n]*)", typed(node, line, None).err)[1]
         check(part in typed(node, f"{advised} {more}").text, advised)
     for line in ("ls app --prefix 'k*'", "watch 'app.k?y' -w 1ms", "put 'app.*' star"):
         check("literally" in typed(node, line).err, line)

@@ -60,7 +60,7 @@ def test_values_and_documents_come_back_as_they_were_sent(workspace):
 def test_a_bad_request_is_told_what_was_expected(workspace):
     node = workspace.node(zmq_api=PORT)
     get = {"method": "GET", "path": "keys/a"}
-    put = {**get, "method": "PUT"}
+    put = {**get, "method": "PUT", "body": ""}
     for codec in msgpack, json:
         client = Simple(endpoint(node), codec)
         for request, words in [
@@ -75,6 +75,8 @@ def test_a_bad_request_is_told_what_was_expected(workspace):
             ({**put, "headers": {"If_Match": "*"}}, "unknown header"),
             ({**put, "headers": {"If-Match": None}}, "must be a string"),
             ({**put, "body": {"a": 1}}, "documents/"),
+            ({**put, "body": None}, "needs its value"),
+            ({**get, "path": "watch/a", "options": {"after": 1.20}}, "whole number"),
             ({**get, "body": {"limit": 1}}, "takes no body"),
             ({**get, "token": "t" * 70000}, "at most 65536 bytes"),
         ]:
@@ -98,7 +100,7 @@ def test_a_dealer_gets_a_reply_to_each_request(workspace):
     client(201, "PUT keys/long", BINARY * 4096)
     lines = [f"PUT keys/k/{i}" for i in range(300)] + ["GET keys/long"] * 30
     for at, line in enumerate(lines):
-        client.socket.send_multipart([b"%d" % at, client.encode(line)])
+        client.socket.send_multipart([b"%d" % at, client.encode(line, "" if at < 300 else None)])
     replies = dict(client.socket.recv_multipart() for _ in lines)
     statuses = [msgpack.loads(replies[b"%d" % at])["status"] for at in range(len(lines))]
     check_equal(set(statuses[:300]), {201})
@@ -169,6 +171,11 @@ def test_a_transaction_with_a_marker_happens_once(workspace):
     check_equal((other["succeeded"], other["results"][0]["item"]["value"]), (False, b"1"))
     client(200, "POST transaction", {"once": "once/2", "once_ttl_ms": 90000, "then": [add]})
     check_equal([i["ttl_ms"] for i in client(200, "GET keys/once/")["items"]], [600000, 90000])
+    refusal = client(409, "POST transaction", {"once": "n/1", "then": [add]})
+    check("marker" in refusal["hint"], refusal)
+    node.ctl("group", "set", "1", "read-only=yes")
+    check(client(200, "POST transaction", {"once": "once/2", "then": [add]})["repeated"], "told")
+    client(403, "POST transaction", {"once": "once/3", "then": [add]})
     # Nodes of later versions must recognize a marker of this one.
     check_equal(client(200, "GET keys/once/2"), b"f0279db3f648633566ee075db43e22f4")
 
@@ -180,7 +187,7 @@ def test_the_port_is_guarded_and_does_not_need_the_console(workspace):
     with socket.create_server(("127.0.0.1", lib.free_ports(1)[0])) as taken:
         address = f"tcp://127.0.0.1:{taken.getsockname()[1]}"
         first = workspace.node("first", zmq_api=PORT, console=address)
-        Simple(endpoint(first))(201, "PUT keys/a")
+        Simple(endpoint(first))(201, "PUT keys/a", "")
         first.stop()
         second = workspace.node("second", zmq_api=address, console=PORT)
         second.wait_log("alarm: the setting zmq-api")

@@ -65,6 +65,26 @@ def test_polls_and_markers_survive_a_move_and_a_failover(workspace):
     clients.popitem()[1](504, "GET watch/app", after=cursor, wait_ms=6000)
 
 
+def test_polls_do_not_keep_asking_a_frozen_leader(workspace):
+    cluster = lib.Cluster(workspace, zmq_api=PORT).start()
+    cluster.ctl("put", "-p", "app.far.k", "1")
+    cluster.ctl("move-subtree", "app.far", "--to", "new", timeout="60s")
+    client = Simple(endpoint(cluster.nodes[1]))
+    for leader in "32":  # Node 1 connects to node 2 last.
+        for group in "12":
+            cluster.ctl("--group", group, "transfer-leader", leader)
+        client(201, f"PUT keys/app/{leader}", "1")
+    client(200, "GET watch/app")
+    cluster.nodes[2].pause()
+
+    def is_served():
+        client.send("GET watch/app", initial=True)
+        return client.codec.loads(client.socket.recv())["status"] == 200
+
+    until(is_served, "a poll gets the state of both groups")
+    cluster.nodes[2].resume()
+
+
 def test_tokens_permissions_and_the_audit_apply_through_a_rotation(workspace):
     audit = os.path.join(workspace.path, "audit.log")
     guarded = Guarded(
@@ -86,7 +106,7 @@ def test_tokens_permissions_and_the_audit_apply_through_a_rotation(workspace):
     connect(token[:-2])(401, "GET keys/app/")
     client = connect(token + "\n")
     client(201, "PUT keys/app/k", "v")
-    client(403, "PUT keys/other")
+    client(403, "PUT keys/other", "")
     client(403, "GET watch/other")
     client(403, "POST transaction", {"once": "other", "then": [{"do": "get", "path": "app"}]})
     until(lambda: "alice" in guarded.run("audit", "app.k", audit, code=None).text, "a line")

@@ -81,7 +81,8 @@ static void s_log_refusal (zap_server_t *self, zap_domain_t domain, const zap_re
                  zap_domain_name (domain), request->address,
                  request->curve ? curve_key_text (&request->key, text) : "none",
                  domain == ZAP_NODES ? "the key is not a cluster key or node key of this cluster"
-                                     : "the key is not registered to any principal",
+                                     : "the key is not registered to any principal (a client with "
+                                       "a token needs the port of zmq-api)",
                  others);
 }
 

@@ -66,6 +66,7 @@ static const dtctl_guess_t s_guesses[] = {
     {"decrby", .advice = "incr KEY -NUMBER"},
     {"rename", .advice = "mv KEY NEW-KEY, which does not replace an existing key"},
     {"scan", .advice = S_LIST},
+    {"count", .advice = "ls -R --count-only PATH"},
     {"dbsize", .advice = "ls -R --count-only, which also counts directories"},
     {"flushall", .advice = "rm -r PATH for each name that dtctl ls shows"},
     {"hset", .advice = "put -p PATH.FIELD VALUE"},

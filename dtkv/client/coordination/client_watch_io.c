@@ -104,6 +104,21 @@ static void s_leave (dt_client_t *client, s_stream_t *stream)
     stream->lane.link = (stream->link + 1) % client->loop->link_count;
 }
 
+static uint32_t *s_host (dt_client_t *client, uint32_t group)
+{
+    return &client->watch_hosts[group % (sizeof client->watch_hosts / sizeof *client->watch_hosts)];
+}
+
+// Begin where the group was served last, or else at the node that was connected last. A program with
+// many short watches would otherwise wait for the same frozen node each time.
+static void s_aim (dt_client_t *client, s_stream_t *stream)
+{
+    const uint32_t host = *s_host (client, stream->group) - 1;
+    const bool is_ready =
+        host < client->loop->link_count && client->loop->links[host].state == LINK_READY;
+    stream->lane.link = is_ready ? host : UINT32_MAX;
+}
+
 // A connected node to open a stream at.
 static bool s_choose (dt_client_t *client, s_stream_t *stream)
 {
@@ -201,7 +216,7 @@ static void s_match_streams (dt_watch_t *self)
             stream->group = lane->group ? lane->group : self->group;
             stream->is_remembered =
                 !lane->group && !events->stays && self->group != client->options.group;
-            stream->lane.link = UINT32_MAX; // the node that worked last
+            s_aim (client, stream);
             stream->next = self->streams;
             self->streams = stream;
         }
@@ -458,6 +473,9 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
         return false; // of a stream that was left
     }
     int host = s_referral (self, link, reply);
+    if (sent == CLIENT_WATCH_SEND_ADD && reply->code == DT_SUCCESS) {
+        *s_host (self, stream->group) = link + 1;
+    }
     pthread_mutex_lock (&watch->mutex);
     stream->is_remembered &= reply->code != DT_SUCCESS;
     const bool is_unknown = reply->code == DT_UNKNOWN_GROUP && host < 0;

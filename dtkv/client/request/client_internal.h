@@ -261,6 +261,7 @@ struct dt_client {
     uint32_t watch_count;   // room
     uint32_t watch_free;    // none below is free
     uint32_t watch_tags;    // given last
+    uint32_t watch_hosts[64]; // By group, modulo: 1 + the link that served a stream last; or 0.
     uint32_t watches_links; // links_changes when all were looked at last
     int64_t watches_due_ms;
 };

@@ -2,6 +2,7 @@
 
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_routes.h"
+#include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
 #include "dtkv/service/txn/txn_json.h"
 
@@ -124,6 +125,29 @@ static void s_answer_marked (console_call_t *call, const txn_t *txn, const dt_no
                                     "results"));
 }
 
+// A repetition can be refused before its marker is looked at, as in a group that has become read-only.
+// "Not done" would then be a lie. A caller that gets 503 or 504 repeats it anyway.
+static bool s_answer_if_marked (console_call_t *call, const txn_t *txn, int code)
+{
+    const int status =
+        console_status (code, call->result ? call->result->outcome : DT_OUTCOME_NOT_DONE);
+    if (txn->once.path.bytes == 0 || status == 503 || status == 504) {
+        return false;
+    }
+    dt_result_t *result = NULL;
+    dt_node_t marker;
+    code = dt_client_get (call->client, dt_bytes (txn->once.path.data, txn->once.path.bytes),
+                          &(dt_call_options_t){.flags = DT_META}, &result);
+    const bool is_marked = code == DT_SUCCESS && dt_result_node (result, &marker);
+    if (is_marked) {
+        s_answer_marked (call, txn, &marker);
+    } else if (service_may_pass (code)) {
+        console_fail (call, code, result);
+    }
+    dt_result_free (&result);
+    return is_marked || service_may_pass (code);
+}
+
 static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn)
 {
     txn_results_t results;
@@ -131,6 +155,9 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
     const dt_result_t *result = call->result;
     txn_keep_marks (txn, &caller->base, result);
     console_caller_warn (caller);
+    if (!dt_code_is_success (code) && s_answer_if_marked (call, txn, code)) {
+        return;
+    }
     if (!txn_results (&results, txn, result)) {
         console_fail_reply (call, code);
     } else if (results.is_marked) {
@@ -139,6 +166,9 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
         const txn_statement_t *culprit = txn_culprit (txn, result);
         if (culprit) {
             console_error_field (call, "operation", console_json_number (culprit->line - 1));
+        } else if (txn->once.path.bytes > 0) {
+            console_error_field (call, "hint",
+                                 json_string ("the marker that once names may be the cause"));
         }
         if (txn->has_else) {
             console_error_field (call, "branch", json_string (results.holds ? "then" : "else"));

@@ -154,14 +154,14 @@ static bool s_read_option (const char *name, json_t *value, http_reader_t *reade
 {
     dt_buffer_t *out = &reader->parameters;
     dt_buffer_append (out, name, strlen (name) + 1);
-    if (json_is_number (value) || json_is_boolean (value)) {
+    if (json_is_integer (value) || json_is_boolean (value)) {
         console_json_append (out, json_incref (value));
         dt_buffer_append (out, "", 1);
         return true;
     }
     return s_encode (out, value, strcmp (name, "after") == 0 || strcmp (name, "path") == 0) ||
-           service_json_fail (problem, "the option %.60s must be a string, a number or a boolean",
-                              name);
+           service_json_fail (
+               problem, "the option %.60s must be a string, a whole number or a boolean", name);
 }
 
 // HTTP ignores an unknown header, but here it can only be a misspelt condition.
@@ -315,7 +315,8 @@ const char *console_frame_read_body (const console_frame_t *self, http_request_t
 {
     msgpack_slice_t body = self->body;
     if (body.bytes == 0) {
-        return NULL;
+        const bool is_key = s_has_route (request, "/v1/keys") && strrchr (request->target, '/')[1];
+        return is_key ? "a key needs its value in the field body; an empty value is \"\"" : NULL;
     }
     if (self->is_nested && s_has_route (request, "/v1/keys")) {
         return !self->is_msgpack && s_read_json_bytes (body, &request->body)
