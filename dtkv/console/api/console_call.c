@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_patch.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/console/api/console_body.h"
@@ -394,7 +395,7 @@ static uint32_t s_default_group (dt_client_t *client)
     (void) dt_client_groups (client, &group, 1);
     dt_result_t *result = NULL;
     dt_iterator_t items;
-    if (dt_client_status (client, &(dt_call_options_t){.timeout_ms = STATUS_MS}, &result) ==
+    if (client_group_status (client, &(dt_call_options_t){.timeout_ms = STATUS_MS}, &result) ==
             DT_SUCCESS &&
         dt_result_status (result, &items)) {
         for (dt_status_item_t item; dt_status_item_next (&items, &item);) {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_node.h"
@@ -44,7 +45,7 @@ static s_reading_t s_sample (dt_client_t *client, uint32_t group, uint32_t node_
     dt_result_t *result = NULL;
     int64_t wall_ms = 0, jump_ms = 0, ahead_node = 0;
     const int64_t before_ms = (int64_t) service_now_ms ();
-    const int code = dt_client_status (client, &options, &result);
+    const int code = client_group_status (client, &options, &result);
     const bool is_known = code == DT_SUCCESS && result->node_id == node_id &&
                           s_find_number (result, "wall_ms", &wall_ms);
     // The same alarm tells of another node that is ahead, which is measured here anyway.
