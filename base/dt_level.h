@@ -32,6 +32,7 @@
 //        change feeds that span groups;
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //    12  splices of `%types` in removals and kept versions, and moves that carry an inherited secret mark
+//        timers that take turns, schedules that count as writes, and rates for millions of keys
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -67,6 +68,8 @@ enum {
     DT_LEVEL_CORRECTIONS = 11,
     DT_LEVEL_LARGE_RULES = 11,
     DT_LEVEL_SPLICES = 12,
+    DT_LEVEL_TIMER_TURNS = 12,
+    DT_LEVEL_MANY_RATES = 12,
     DT_LEVEL_INHERITED_MARKS = 12,
     DT_LEVEL = 12, // of this version
 };

@@ -116,6 +116,7 @@
     X (TIME_OF_ANOTHER_LOG, "time-of-another-log",                                                 \
        "a new leader goes on from a time that it heard with another log")                          \
     X (EXPIRY_FORGOTTEN, "expiry-forgotten", "a leader ends what is due only once")                \
+    X (ONE_CLOCK_BELIEVED, "one-clock-believed", "a leader follows a jump of its own wall clock")  \
     X (TTL_KEEPS_LATER, "ttl-keeps-later", "the ttl actor ignores a deadline that comes earlier")  \
     X (WATCH_SLOW_LOSES, "watch-slow-loses",                                                       \
        "a change is not kept for a watcher whose window is full")                                  \
