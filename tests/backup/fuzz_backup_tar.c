@@ -62,7 +62,8 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         s_mend_checksum (stream.data + at);
     }
     backup_why_t why = {""};
-    const int rc = backup_tar_read (&(backup_tar_reader_t){&stream, s_read, s_begin, s_write}, &why);
+    const int rc =
+        backup_tar_read (&(backup_tar_reader_t){&stream, s_read, s_begin, s_write}, &why);
     dt_assert (rc ? *why.text : stream.read == bytes && stream.files > 0);
     free (stream.data);
     return 0;
