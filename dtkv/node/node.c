@@ -351,6 +351,7 @@ static int s_new_node (node_t *self)
         .lanes_count = self->hosts.count,
         .peer_port = self->ports.peers,
         .reserve = self->reserve,
+        .checks_files = true,
         .boot_id = self->env->entropy (self->env) | 1,
         .directory_id = data_dir_identity (self->data_dir)->id,
         .node_key = self->key,

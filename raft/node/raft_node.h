@@ -82,6 +82,7 @@ typedef struct {
     size_t lanes_count;           // too: 1 .. RAFT_LANES_MAX
     actor_host_t *peers;          // of the actor that talks with other nodes
     peer_port_t *peer_port;       // owned from here on; NULL: there are no other nodes
+    bool checks_files;            // A group stops if its files are deleted or replaced.
     disk_reserve_t *reserve;      // borrowed: of the disk, kept by the first lane's vfs; NULL:
                                   // there is none
     uint64_t boot_id;             // of this process, random; not 0

@@ -211,6 +211,13 @@ static uint32_t s_spares (const raft_node_options_t *options)
     return (uint32_t) (freed < SPARES_MAX ? freed : SPARES_MAX) + LOG_SPARES_DEFAULT;
 }
 
+// Each further group checks less often while it is idle, so that thousands of them cost little.
+static uint32_t s_check_ms (const raft_node_t *node)
+{
+    enum { FIRST_MS = 3000, FURTHER_MS = 250 };
+    return node->options.checks_files ? FIRST_MS + FURTHER_MS * (uint32_t) node->groups_count : 0;
+}
+
 static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_machine_t *machine)
 {
     const raft_node_options_t *options = &node->options;
@@ -235,6 +242,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                        .identity = identity,
                                                        .segment_bytes = segment_bytes,
                                                        .spares_max = spares_max,
+                                                       .check_ms = s_check_ms (node),
                                                        .env = s_env (node, self),
                                                        .reserve = options->reserve,
                                                    });

@@ -152,6 +152,9 @@ int log_store_mark (log_store_t *self);
 // Nothing is written for a while: give back the memory of empty write buffers. No I/O.
 void log_store_rest (log_store_t *self);
 
+// Whether a restart would not find the segment that is being written. It counts as a read.
+bool log_store_is_lost (log_store_t *self);
+
 // Do background work: make the next segment ready, at the pace at which the current one fills,
 // write index files of sealed segments, remove what readers held. Writes in pieces of at most 1
 // MiB. DT_ERR_NO_SPACE: the disk is too full; nothing is lost, call again later.

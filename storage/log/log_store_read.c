@@ -250,3 +250,16 @@ int log_store_read (log_store_t *self, uint64_t from, uint64_t max_index, size_t
     self->readers--;
     return rc;
 }
+
+bool log_store_is_lost (log_store_t *self)
+{
+    log_segment_t *segment = self->segment_count > 0 ? log_store_current (self) : NULL;
+    if (!segment || !segment->file || log_store_pin (self, segment) != 0) {
+        return false;
+    }
+    char path[LOG_PATH_BYTES];
+    log_segment_path (path, self->directory, segment->header.seq);
+    const bool is_lost = vfs_is_lost (self->vfs, path, segment->file) && !segment->dropped;
+    log_store_unpin (self, segment);
+    return is_lost;
+}

@@ -11,6 +11,8 @@
 // for a busy disk must not take it for idleness, and write even more.
 #define MARK_AFTER_NS (100 * INT64_C (1000000))
 
+enum { BUSY_CHECK_MS = 1000 }; // See log_writer_options_t.check_ms.
+
 static size_t s_message_bytes (uint16_t type)
 {
     switch (type) {
@@ -211,7 +213,12 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
 static void s_run_reads (void *argument)
 {
     log_writer_t *self = argument;
-    while (self->reads && !self->ending) {
+    while ((self->reads || self->is_check_due) && !self->ending) {
+        if (self->is_check_due) {
+            log_writer_check_files (self);
+            self->is_check_due = false;
+            continue;
+        }
         actor_message_t *message = self->reads;
         self->reads = message->next;
         if (!self->reads) {
@@ -226,15 +233,39 @@ static void s_run_reads (void *argument)
     fiber_condition_signal (self->rest);
 }
 
+static void s_start_reader (log_writer_t *self)
+{
+    if (!self->reading) {
+        self->reading = true;
+        log_writer_start_fiber (self, "read", s_run_reads);
+    }
+}
+
+static int64_t s_next_check_ns (const log_writer_t *self)
+{
+    if (self->options.check_ms == 0 || self->failed || !self->store) {
+        return FIBER_FOREVER;
+    }
+    const int64_t pause_ms = self->marked ? self->options.check_ms : BUSY_CHECK_MS;
+    return self->checked_ns + pause_ms * 1000000;
+}
+
+static void s_check_if_due (log_writer_t *self)
+{
+    const int64_t due_ns = s_next_check_ns (self);
+    if (due_ns != FIBER_FOREVER && fiber_now_ns () >= due_ns) {
+        self->checked_ns = fiber_now_ns ();
+        self->is_check_due = true;
+        s_start_reader (self);
+    }
+}
+
 static void s_queue_read (log_writer_t *self, actor_message_t *message)
 {
     message->next = NULL;
     *self->reads_tail = message;
     self->reads_tail = &message->next;
-    if (!self->reading) {
-        self->reading = true;
-        log_writer_start_fiber (self, "read", s_run_reads);
-    }
+    s_start_reader (self);
 }
 
 static void s_on_note (log_writer_t *self, uint64_t index)
@@ -402,7 +433,7 @@ static int64_t s_deadline_ns (const log_writer_t *self)
     if (self->dirty && !self->due) {
         return self->retry_ns;
     }
-    return self->marked ? FIBER_FOREVER : fiber_now_ns () + MARK_AFTER_NS;
+    return self->marked ? s_next_check_ns (self) : fiber_now_ns () + MARK_AFTER_NS;
 }
 
 static void s_run (void *argument)
@@ -425,6 +456,7 @@ static void s_run (void *argument)
             rc = actor_try_receive (self->actor, &message);
         }
         s_write_what_piled_up (self);
+        s_check_if_due (self);
     }
     s_await_flushers (self);
     self->ending = true;

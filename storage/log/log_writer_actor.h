@@ -30,6 +30,9 @@ typedef struct {
     uint32_t spares_max;           // log files kept for recycling; 0: default
     const disk_reserve_t *reserve; // borrowed: of the disk; NULL: there is none
     uint32_t stall_ms;             // a write that takes longer is a stall; 0: LOG_WRITER_STALL_MS
+    // How often an idle log checks that its files still exist. A log that is written to checks every
+    // second. 0: it never checks.
+    uint32_t check_ms;
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
 } log_writer_options_t;
 

@@ -29,6 +29,18 @@ void log_writer_fail (log_writer_t *self, int rc)
     log_writer_answer (self, failed);
 }
 
+void log_writer_check_files (log_writer_t *self)
+{
+    if (!self->failed && (hard_state_is_lost (self->hard_state) || log_store_is_lost (self->store))) {
+        dt_log_error (self->env, actor_name (self->actor),
+                      "the data directory, or %s in it, was deleted, moved or replaced, so no write "
+                      "would survive a restart. If it was moved, move it back. Otherwise replace "
+                      "this node, or restore a backup if it is the only one",
+                      self->directory);
+        log_writer_fail (self, DT_ERR_IO);
+    }
+}
+
 void log_writer_tell_full (log_writer_t *self, bool on)
 {
     if (self->full == on || self->failed || (!on && self->cut_waits)) {

@@ -44,6 +44,8 @@ struct log_writer {
     bool preparing;                // a fiber prepares segments
     fiber_condition_t *prepare;    // signalled when there is something to prepare
     bool reading;                  // a fiber reads
+    bool is_check_due;             // That fiber is to call log_writer_check_files.
+    int64_t checked_ns;            // When it was last asked to.
     fiber_condition_t *rest;       // signalled when one of these two has ended
     actor_message_t *reads;        // log_writer_read_t that wait, oldest first
     actor_message_t **reads_tail;  // where the next one goes
@@ -62,6 +64,8 @@ void log_writer_answer (log_writer_t *self, void *message);
 // log_writer_actor_disk.c
 // Tell the owner that the disk failed, once; from then on every request is dropped.
 void log_writer_fail (log_writer_t *self, int rc);
+// Fail if a restart would not find the files that are being written.
+void log_writer_check_files (log_writer_t *self);
 // Tell it that the disk is full, or has room again, when that is news.
 void log_writer_tell_full (log_writer_t *self, bool on);
 // After an append: refuse writes before one could have to wait for room [DISK-11].

@@ -375,3 +375,8 @@ int hard_state_failed (const hard_state_t *self)
 {
     return self->failed;
 }
+
+bool hard_state_is_lost (hard_state_t *self)
+{
+    return vfs_is_lost (self->vfs, self->path, self->file);
+}

@@ -64,6 +64,9 @@ int hard_state_put (hard_state_t *self, const hard_state_value_t *value);
 // enough blocks already.
 int hard_state_note (hard_state_t *self, uint64_t commit);
 
+// Whether a restart would not find the file. See vfs_ops_t.is_lost.
+bool hard_state_is_lost (hard_state_t *self);
+
 // The last durable value.
 hard_state_value_t hard_state_get (const hard_state_t *self);
 

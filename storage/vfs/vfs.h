@@ -46,6 +46,9 @@ typedef struct {
     int (*lock) (vfs_t *self, const char *path, int flags);
     // Bytes free for this process on the disk that holds a directory.
     int (*free_bytes) (vfs_t *self, const char *path, uint64_t *bytes);
+    // Whether a process that started now would not find this open file at the path, because the file
+    // or a directory above it was deleted, moved or replaced. False if in doubt. May be NULL.
+    bool (*is_lost) (vfs_t *self, const char *path, vfs_file_t *file);
 
     int (*close) (vfs_file_t *file); // the file is freed, whatever the result
     // The same, but the caller neither waits for its disk nor learns the result. NULL: not
@@ -82,5 +85,10 @@ struct vfs {
 struct vfs_file {
     const vfs_ops_t *ops;
 };
+
+static inline bool vfs_is_lost (vfs_t *self, const char *path, vfs_file_t *file)
+{
+    return self->ops->is_lost && self->ops->is_lost (self, path, file);
+}
 
 #endif // VFS_H

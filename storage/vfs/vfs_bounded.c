@@ -452,6 +452,17 @@ static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
     return s_self (vfs)->inner->ops->free_bytes (s_self (vfs)->inner, path, bytes);
 }
 
+static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
+{
+    const int rc = s_begin (s_file (file));
+    if (rc != 0) {
+        return rc == DT_ERR_NOT_FOUND;
+    }
+    const bool is_lost = vfs_is_lost (s_self (vfs)->inner, path, s_file (file)->inner);
+    (void) s_end (s_file (file), 0);
+    return is_lost;
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -462,6 +473,7 @@ static const vfs_ops_t s_ops = {
     .list = s_list,
     .lock = s_lock,
     .free_bytes = s_free_bytes,
+    .is_lost = s_is_lost,
     .close = s_close,
     .read = s_read,
     .write = s_write,

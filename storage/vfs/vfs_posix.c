@@ -17,6 +17,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "storage/vfs/unlink_posix.h"
@@ -30,6 +31,8 @@ struct vfs_posix {
     char *root;   // owned; for log lines
     int fd;       // of the root
     int locks[2]; // of the locked directory, and of the file in it; -1: none
+    // The root as a C string that stays valid if the program changes its working directory.
+    dt_buffer_t absolute;
 };
 
 typedef struct {
@@ -462,6 +465,19 @@ static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
     return 0;
 }
 
+static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
+{
+    dt_buffer_t whole = {0};
+    dt_buffer_printf (&whole, "%s/%s%c", (const char *) s_self (vfs)->absolute.data, path, 0);
+    struct stat named, opened;
+    const bool is_lost = stat ((const char *) whole.data, &named) != 0
+                             ? errno == ENOENT || errno == ENOTDIR
+                             : fstat (s_file (file)->fd, &opened) == 0 &&
+                                   (named.st_dev != opened.st_dev || named.st_ino != opened.st_ino);
+    dt_buffer_deinit (&whole);
+    return is_lost;
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -472,6 +488,7 @@ static const vfs_ops_t s_ops = {
     .list = s_list,
     .lock = s_lock,
     .free_bytes = s_free_bytes,
+    .is_lost = s_is_lost,
     .close = s_close,
     .read = s_read,
     .write = s_write,
@@ -526,6 +543,10 @@ int vfs_posix_new (const char *root, const dt_env_t *env, vfs_posix_t **self_p)
     self->vfs.ops = &s_ops;
     self->env = env;
     self->root = dt_strdup (root);
+    char *working = root[0] == '/' ? NULL : getcwd (NULL, 0);
+    dt_buffer_printf (&self->absolute, "%s%s%s%c", working ? working : "", working ? "/" : "", root,
+                      0);
+    free (working);
     self->fd = fd;
     self->locks[0] = -1;
     self->locks[1] = -1;
@@ -543,6 +564,7 @@ void vfs_posix_destroy (vfs_posix_t **self_p)
     s_unlock (self);
     close (self->fd);
     free (self->root);
+    dt_buffer_deinit (&self->absolute);
     free (self);
 }
 

@@ -315,6 +315,13 @@ static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
     return 0;
 }
 
+static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
+{
+    const vfs_sim_t *self = s_self (vfs);
+    return !sim_dead (self) &&
+           sim_path_node (self->disk, self->root, path) != sim_file_of (file)->node;
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -325,6 +332,7 @@ static const vfs_ops_t s_ops = {
     .list = s_list,
     .lock = s_lock,
     .free_bytes = s_free_bytes,
+    .is_lost = s_is_lost,
     .close = s_close,
     .read = sim_file_read,
     .write = sim_file_write,

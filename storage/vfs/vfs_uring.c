@@ -141,6 +141,12 @@ static void s_do_free_bytes (void *argument)
     call->rc = call->vfs->ops->free_bytes (call->vfs, call->path, &call->number);
 }
 
+static void s_do_is_lost (void *argument)
+{
+    s_call_t *call = argument;
+    call->number = vfs_is_lost (call->vfs, call->path, call->file);
+}
+
 static void s_do_close (void *argument)
 {
     s_call_t *call = argument;
@@ -483,6 +489,13 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
                      "write and fdatasync");
 }
 
+static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
+{
+    (void) vfs;
+    s_call_t call = {.path = path};
+    return s_call_file (s_file (file), s_do_is_lost, &call) == 0 && call.number != 0;
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -493,6 +506,7 @@ static const vfs_ops_t s_ops = {
     .list = s_list,
     .lock = s_lock,
     .free_bytes = s_free_bytes,
+    .is_lost = s_is_lost,
     .close = s_close,
     .close_later = s_close_later,
     .read = s_read,

@@ -28,6 +28,7 @@ typedef struct {
     bool has_cluster_actor;     // Likewise. It then also counts quotas across groups, as dtd does,
                                 // and the test cannot make node calls.
     bool may_reject_snapshots;  // Likewise. See sim_node_options_t.
+    bool checks_files;          // Likewise.
 } few_node_t;
 
 struct few_nodes {

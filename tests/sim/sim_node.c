@@ -331,6 +331,7 @@ static void s_start_node (sim_node_t *self)
         .lanes_count = lanes_count,
         .peer_port = self->peer_port,
         .reserve = self->reserve,
+        .checks_files = self->options.checks_files,
         .memory = &self->memory,
         .needs = dtkv_room_needed,
         .boot_id = self->options.env->entropy (self->options.env) | 1,

@@ -99,6 +99,7 @@ typedef struct {
     const char *seed;             // Its setting `seed`; may be NULL.
     raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
     bool may_reject_snapshots; // Otherwise sim_node_failure asserts that none is rejected.
+    bool checks_files;         // See raft_node_options_t.
 } sim_node_options_t;
 
 // Start a node on the disk: recovery begins with the next turns of the dispatcher.
