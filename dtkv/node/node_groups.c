@@ -125,6 +125,10 @@ static int s_settle (const s_work_t *work)
 {
     size_t left;
     int rc = group_steps_settle (work->groups->catalog, work->vfs, &left);
+    work->groups->is_unsettled = rc == DT_ERR_NO_SPACE;
+    if (work->groups->is_unsettled) {
+        return 0; // The groups are complete, and the catalog can record that later.
+    }
     return rc == 0 ? 0 : s_say (work, rc, "cannot finish creating a group");
 }
 
@@ -255,6 +259,9 @@ static int s_host (const s_work_t *work, const group_entry_t *entry, bool named)
     node_groups_t *self = work->groups;
     int rc = entry->state == GROUP_CREATING ? 0 : s_check_hard_state (work, entry->group_id);
     node_group_t group = {.group_id = entry->group_id, .existed = entry->state == GROUP_SERVING};
+    if (rc == 0 && !group.existed && self->is_unsettled) {
+        rc = group_steps_has_hard_state (work->vfs, group.group_id, &group.existed);
+    }
     rc = rc ? rc : s_read_definition (work, entry, &group.first);
     if (group.first) {
         group.settings = group.first->settings;

@@ -26,6 +26,7 @@ typedef struct {
     node_group_t *groups;     // owned; those of the settings first, in their order
     size_t count;
     size_t lost; // of them, those that existed and have no hard state: they cannot start
+    bool is_unsettled; // The disk was too full to record which new groups are complete.
 } node_groups_t;
 
 // Read or make the catalog of the data directory of a vfs, which is locked, and finish what is half

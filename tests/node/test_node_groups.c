@@ -120,6 +120,17 @@ START_TEST (a_first_start_with_many_groups_syncs_as_often_as_with_one)
 }
 END_TEST
 
+START_TEST (a_disk_that_fills_after_a_creation_does_not_prevent_a_start)
+{
+    ck_assert_int_eq (s_load (), 0);
+    s_put ("groups/5/hard_state");
+    vfs_sim_set_faults (s_disk, &(vfs_sim_faults_t){.capacity_bytes = 1});
+    ck_assert_int_eq (s_load (), 0);
+    ck_assert (s_groups.groups[0].existed);
+    ck_assert (!s_groups.groups[1].existed);
+}
+END_TEST
+
 START_TEST (a_group_that_lost_its_hard_state_is_not_begun_anew)
 {
     ck_assert_int_eq (s_load (), 0);
@@ -285,6 +296,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, groups_of_the_settings_are_the_first_catalog);
+    tcase_add_test (tcase, a_disk_that_fills_after_a_creation_does_not_prevent_a_start);
     tcase_add_test (tcase, a_first_start_with_many_groups_syncs_as_often_as_with_one);
     tcase_add_test (tcase, a_group_that_lost_its_hard_state_is_not_begun_anew);
     tcase_add_test (tcase, a_directory_older_than_its_catalog_keeps_its_groups);
