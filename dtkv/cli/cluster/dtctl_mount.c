@@ -14,6 +14,7 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/service/cluster/admin_dispute.h"
+#include "dtkv/service/cluster/admin_losses.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 
 static int s_take (dtctl_t *self, dt_bytes_t *path)
@@ -114,6 +115,35 @@ static int s_mount_by_moving (dtctl_t *self, dt_bytes_t path, uint32_t group, ui
     return rc;
 }
 
+static uint32_t s_group_of (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = {.timeout_ms = ADMIN_ASK_MS};
+    return admin_mounts_group_of (self->client, path, &options);
+}
+
+// Mount a path on a group, or unmount it if that is 0, and say what the subtree loses by that.
+static int s_switch (dtctl_t *self, dt_bytes_t path, uint32_t group,
+                     const dt_call_options_t *options, dt_result_t **result)
+{
+    service_caller_t *caller = DTCTL_CALLER (self);
+    const bool is_forced = options->flags & DT_FORCE;
+    admin_losses_t before = {0};
+    const bool is_known = !is_forced && admin_losses_collect (&before, caller, 0, path);
+    const uint32_t voters = is_known ? admin_losses_voters (caller, s_group_of (self, path)) : 0;
+    const int code = group ? dt_client_mount (self->client, path, group, options, result)
+                           : dt_client_unmount (self->client, path, options, result);
+    if (dt_code_is_success (code) && is_known) {
+        group = group ? group : s_group_of (self, path);
+        admin_losses_tell (&before, caller, group, path, "in its former group");
+        admin_losses_tell_voters (caller, group, path, voters);
+    } else if (dt_code_is_success (code) && is_forced && (*result)->operation != DT_OPERATION_GET) {
+        dtctl_complain ("note: any quotas and kept versions in the subtree stay behind in its former "
+                        "group; dtctl backup restore names those that a backup has");
+    }
+    admin_losses_deinit (&before);
+    return code;
+}
+
 static int dtctl_mount (dtctl_t *self)
 {
     uint64_t group;
@@ -139,7 +169,7 @@ static int dtctl_mount (dtctl_t *self)
     dt_result_t *result;
     dt_bytes_t mount;
     uint32_t there;
-    int code = dt_client_mount (self->client, path, (uint32_t) group, &options, &result);
+    int code = s_switch (self, path, (uint32_t) group, &options, &result);
     if (code == DT_MOVED && result && dt_result_moved (result, &mount, &there)) {
         dtctl_complain ("mount %s: the path is already mounted on group %" PRIu32
                         "; run dtctl unmount first",
@@ -191,7 +221,7 @@ static int dtctl_unmount (dtctl_t *self)
                      (dtctl_args_has (&self->args, "force") ? DT_FORCE : 0u);
     const dt_call_options_t options = s_options (self, flags);
     dt_result_t *result;
-    int code = dt_client_unmount (self->client, path, &options, &result);
+    int code = s_switch (self, path, 0, &options, &result);
     if (code == DT_BATCH_TOO_LARGE) {
         dtctl_complain (
             "unmount %s: the subtree is too large to remove in one request; first run "

@@ -63,6 +63,9 @@ void restore_mounts_plan (restore_t *self);
 // Carry that out, after all parts have been written. A refusal only makes the restore incomplete.
 int restore_mounts_remove (restore_t *self);
 
+// Warn of the quotas, kept versions and voters that a piece had in the backup, and lacks now.
+void restore_settings_tell (restore_t *self, const restore_piece_t *piece);
+
 // Correct the steps of a part so that every key ends with the right type.
 int restore_types_plan (restore_t *self, restore_part_t *part, const restore_piece_t *piece);
 

@@ -356,6 +356,9 @@ static int s_plan_keys (s_job_t *self, const restore_piece_t *piece)
     backup_queue_push (&self->covered, piece->group);
     const int rc = restore_keys_add (
         restore, piece, piece->top ? piece->top : &dtkv_store_tree (self->empty)->root->node);
+    if (rc == 0) {
+        restore_settings_tell (restore, piece);
+    }
     if (rc != 0 || self->is_file) {
         return rc ? rc : s_check_file (self, piece);
     }

@@ -1,6 +1,7 @@
 // admin_move_warning - the consequences of a move, in words.
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/dt_level.h"
 #include "base/dt_quantity.h"
@@ -61,6 +62,34 @@ static void s_warn_of_read_only (const admin_move_t *self, uint32_t group, dt_bu
                           " is read-only, so the move cannot proceed until you run "
                           "dtctl group set %" PRIu32 " read-only=default.",
                           group, group);
+    }
+}
+
+// A new target gets the source's own settings, but an existing one keeps what it has.
+static void s_warn_of_settings (const admin_move_t *self, dt_buffer_t *warning)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    dt_client_t *client = self->reconciler.caller->client;
+    const dt_call_options_t from = {.group = subtree->source, .timeout_ms = ADMIN_ASK_MS};
+    const dt_call_options_t to = {.group = subtree->target, .timeout_ms = ADMIN_ASK_MS};
+    dt_group_t source, target;
+    if (admin_read_config (client, from, &source, NULL) != DT_SUCCESS ||
+        admin_read_config (client, to, &target, NULL) != DT_SUCCESS) {
+        return;
+    }
+    for (uint32_t i = 0; i < source.settings_count; i++) {
+        const dt_group_setting_t *own = &source.settings[i];
+        const bool counts = own->given && strcmp (own->name, "machine") != 0 &&
+                            strcmp (own->name, "read-only") != 0;
+        for (uint32_t j = 0; counts && j < target.settings_count; j++) {
+            if (strcmp (own->name, target.settings[j].name) == 0 &&
+                own->value != target.settings[j].value) {
+                dt_buffer_printf (warning,
+                                  " The setting %s of group %" PRIu32
+                                  " does not move with the subtree; see dtctl group set.",
+                                  own->name, subtree->source);
+            }
+        }
     }
 }
 
@@ -150,6 +179,7 @@ void admin_move_write_warning (admin_move_t *self)
     s_warn_of_read_only (self, subtree->source, warning);
     s_warn_of_level (self, subtree->source, warning);
     if (self->destination != ADMIN_MOVE_TO_NEW) {
+        s_warn_of_settings (self, warning);
         s_warn_of_read_only (self, subtree->target, warning);
         s_warn_of_level (self, subtree->target, warning);
     }
