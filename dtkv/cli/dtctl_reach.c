@@ -1,7 +1,17 @@
 #include "dtkv/cli/dtctl_reach.h"
 
+#include <stdatomic.h>
+#include <string.h>
+
 #include "base/dt_level.h"
 #include "dtkv/service/cluster/admin_level.h"
+
+static atomic_bool s_lacks_key;
+
+bool dtctl_reach_lacks_key (void)
+{
+    return atomic_load (&s_lacks_key);
+}
 
 // The only way to a further node.
 static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options,
@@ -14,6 +24,12 @@ static int s_open (void *context, dt_client_t **client_p, const dt_client_option
     const int code = dtctl_open (&secret, client_p, options, why, DTCTL_ERROR_BYTES);
     dtctl_secret_deinit (&secret);
     dtctl_note_connections (code, why);
+    if (code == DT_DENIED && !self->secret.path && strncmp (self->endpoints, "ipc://", 6) == 0 &&
+        !atomic_exchange (&s_lacks_key, true)) {
+        dtctl_complain (
+            "note: the admin socket reaches only its own node. The nodes' other ports "
+            "need a client key, so running nodes may seem not to answer; add --key FILE");
+    }
     if (!dtctl_is_telling (code)) {
         why[0] = 0;
     }

@@ -18,4 +18,7 @@ uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group);
 // whether it has.
 bool dtctl_level_warn_of_delay (dtctl_t *self, uint32_t group);
 
+// Whether a node has refused this process, which came through an admin socket without a client key.
+bool dtctl_reach_lacks_key (void);
+
 #endif // DTCTL_REACH_H

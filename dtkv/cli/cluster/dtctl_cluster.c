@@ -155,6 +155,13 @@ static int dtctl_cluster (dtctl_t *self)
     uint32_t group = dtctl_group_id (self);
     dtctl_others_t others;
     dtctl_others_init (&others, self, config, group);
+    if (dtctl_reach_lacks_key ()) {
+        dtctl_complain ("cluster: the nodes cannot be checked without a client key; dtctl status "
+                        "shows this node");
+        dtctl_others_deinit (&others);
+        free (config);
+        return DTCTL_EXIT_DENIED;
+    }
     group = group ? group : others.view.catalog.first_group;
     const admin_probes_t *probes = &others.view.probes;
     const uint64_t reach = admin_probes_compare (probes, config, group, states);

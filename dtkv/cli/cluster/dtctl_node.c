@@ -84,6 +84,39 @@ static void s_status_item (dtctl_t *self, const dt_status_item_t *item)
     dt_buffer_deinit (&name);
 }
 
+// The library looks for a missing group until its time is up. So a node that may lack the first group is
+// asked briefly at first.
+static int s_ask_status (dtctl_t *self, const dt_call_options_t *options, dt_result_t **result)
+{
+    enum { BRIEF_MS = 200 };
+    uint32_t lowest = 0;
+    (void) dt_client_groups (self->client, &lowest, 1);
+    if (self->group == 0 && lowest != 1) {
+        dt_call_options_t brief = *options;
+        brief.timeout_ms = BRIEF_MS;
+        const int code = dt_client_status (self->client, &brief, result);
+        if (code == DT_SUCCESS || code == DT_UNKNOWN_GROUP) {
+            return code;
+        }
+        dt_result_free (result);
+    }
+    return dt_client_status (self->client, options, result);
+}
+
+// A node without groups has no replica that could answer.
+static int s_status_without_groups (dtctl_t *self)
+{
+    dtctl_output_simple (self->out, "%-28s none\n%-28s %" PRIu32 "\n", "role", "node",
+                         self->limits.node_id);
+    dtctl_output_begin (self->out);
+    dtctl_output_text (self->out, "role", "none");
+    dtctl_output_number (self->out, "node", self->limits.node_id);
+    dtctl_output_end (self->out);
+    dtctl_output_flush (self->out);
+    dtctl_complain ("note: this node is running, but hosts no group; see dtctl node ls");
+    return DTCTL_EXIT_OK;
+}
+
 static int dtctl_status (dtctl_t *self)
 {
     int rc = dtctl_connect (self);
@@ -94,7 +127,14 @@ static int dtctl_status (dtctl_t *self)
     dt_result_t *result;
     dt_iterator_t iterator;
     dt_status_item_t item;
-    int code = dt_client_status (self->client, &options, &result);
+    int code = s_ask_status (self, &options, &result);
+    if (code == DT_UNKNOWN_GROUP && self->group == 0) {
+        dt_result_free (&result);
+        if (dt_client_groups (self->client, &options.group, 1) == 0) {
+            return s_status_without_groups (self);
+        }
+        code = dt_client_status (self->client, &options, &result);
+    }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("status", dt_bytes (NULL, 0), code, &result);
     }
@@ -169,6 +209,8 @@ static int dtctl_info (dtctl_t *self)
 // clang-format off
 const dtctl_command_t dtctl_command_status = {
     "status", DTCTL_SECTION_MONITORING, "", "show the current state of one node",
+    "Without --group, it shows the first group, or another one if the node does not host that group.\n"
+    "\n"
     "  dtctl status\n"
     "  dtctl status -o json\n",
     NULL, 0, 0, dtctl_status};
