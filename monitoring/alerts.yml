@@ -141,6 +141,14 @@ groups:
           summary: "The disk of group {{ $labels.group }} on {{ $labels.instance }} is full, has stalled or has failed"
           description: "Free disk space, or check the disk. See docs/operate/TROUBLESHOOTING.md."
 
+      # The range keeps the alert firing while space is freed and filled again.
+      - alert: DongtingNodeCannotWrite
+        expr: min by (instance) (min_over_time(dongting_group_writes_ok[2m])) == 0
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot store all writes"
+          description: "Run dtctl cluster to see why. See docs/operate/TROUBLESHOOTING.md."
+
       - alert: DongtingDiskFillsUp
         expr: dongting_disk_free_bytes / dongting_disk_size_bytes < 0.1
         for: 5m
@@ -329,6 +337,31 @@ groups:
         annotations:
           summary: "The metrics of {{ $labels.instance }} lack some topics or consumers"
           description: "Raise metrics-topic-series. See docs/operate/MONITORING.md."
+
+      - alert: DongtingFeedStopped
+        expr: max by (group) (dongting_group_topic_feeds_stopped) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} change feeds in group {{ $labels.group }} have stopped for lack of a permission"
+          description: "The nodes' logs name them. Grant the permission, or set the source again. See docs/operate/MONITORING.md."
+
+      - alert: DongtingTimersHeld
+        expr: max by (group) (dongting_group_topic_timers_held) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} timers or schedules in group {{ $labels.group }} are held for lack of a permission"
+          description: "Grant the permission, or run dtctl timer resume. See docs/operate/MONITORING.md."
+
+      # A schedule that waits tries again at least once a minute.
+      - alert: DongtingSchedulesWait
+        expr: max by (group) (increase(dongting_group_topic_schedule_waits_total[3m])) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Schedules in group {{ $labels.group }} do not fire because there is no space for their messages"
+          description: "The leader's log says why. Trim the topic, or raise its quota. See docs/operate/MONITORING.md."
 
       - alert: DongtingClocksDiffer
         expr: dongting_group_clocks_ok == 0

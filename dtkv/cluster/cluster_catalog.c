@@ -284,6 +284,7 @@ bool cluster_node_equals (const cluster_node_t *self, const cluster_node_t *othe
            self->is_up == other->is_up && self->memory_bytes == other->memory_bytes &&
            self->memory_bytes_max == other->memory_bytes_max &&
            self->is_disk_full == other->is_disk_full &&
+           strcmp (self->sickness, other->sickness) == 0 &&
            self->disk_free_bytes == other->disk_free_bytes &&
            self->groups_unlisted == other->groups_unlisted;
 }

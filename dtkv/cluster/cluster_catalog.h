@@ -76,6 +76,7 @@ typedef struct {
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
     bool is_disk_full;         // It must not be given replicas.
     uint64_t disk_free_bytes;  // On the disk of its data directory, at least 1; 0 if not known.
+    char sickness[24];         // Of one of its replicas (raft_group_sickness), or empty.
     // Its groups hear from it but the reconciler does not, as after a downgrade. This is set only in
     // the reconciler's own view: it is neither sent nor compared.
     bool is_unreachable;

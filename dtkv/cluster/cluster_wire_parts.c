@@ -113,7 +113,7 @@ void cluster_wire_head (msgpack_codec_t codec, void *item, cluster_wire_form_t f
 
 static void s_observed_node (msgpack_codec_t codec, cluster_node_t *self)
 {
-    uint32_t rest = msgpack_codec_enter (codec, 5, 1);
+    uint32_t rest = msgpack_codec_enter (codec, 5, self->sickness[0] ? 2 : 1);
     msgpack_codec_bool (codec, &self->is_up);
     msgpack_codec_u64 (codec, &self->memory_bytes);
     msgpack_codec_u64 (codec, &self->memory_bytes_max);
@@ -123,6 +123,11 @@ static void s_observed_node (msgpack_codec_t codec, cluster_node_t *self)
         msgpack_codec_u64 (codec, &self->disk_free_bytes);
     } else {
         self->disk_free_bytes = 0;
+    }
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_text (codec, self->sickness, sizeof self->sickness);
+    } else if (self->sickness[0]) { // Only a reader gets here.
+        memset (self->sickness, 0, sizeof self->sickness);
     }
     msgpack_codec_leave (codec, rest);
 }

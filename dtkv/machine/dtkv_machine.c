@@ -15,6 +15,7 @@
 #include "dtkv/core/modules/topics/dtkv_job_copy.h"
 #include "dtkv/core/modules/topics/dtkv_schedule_ops.h"
 #include "dtkv/core/modules/topics/dtkv_takes_gone.h"
+#include "dtkv/core/modules/topics/dtkv_timer.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/core/ops/dtkv_review.h"
@@ -264,6 +265,10 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "topic_timers_fired", tree->topics->fired);
     protocol_status_add_uint (map, "topic_feed_reloads", tree->topics->feeds.reloads);
     protocol_status_add_uint (map, "topic_feed_outbox_bytes", tree->topics->taps.bytes);
+    protocol_status_add_uint (map, "topic_feeds_stopped", dtkv_feeds_count_stopped (tree));
+    protocol_status_add_uint (map, "topic_timers_held",
+                              dtkv_timers_count_held (tree, dtkv_store_cluster_time_ms (store)));
+    protocol_status_add_uint (map, "topic_schedule_waits", tree->topics->schedule_waits);
     protocol_status_add_uint (map, "queues", tree->topics->sums.queues);
     protocol_status_add_uint (map, "queue_jobs", tree->topics->sums.open_jobs);
     protocol_status_add_uint (map, "queue_dead_letters", tree->topics->sums.dead_letters);
@@ -282,14 +287,14 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
         protocol_status_add_uint (map, "index_offset", tree->index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 29 + has_offset;
+        return 32 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
     machine_history_t *history = s_of_const (self)->history;
-    return 31 + has_offset + (history ? machine_history_status (history, store, map) : 0);
+    return 34 + has_offset + (history ? machine_history_status (history, store, map) : 0);
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)

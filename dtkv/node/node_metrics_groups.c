@@ -24,7 +24,7 @@ static bool s_judge (const protocol_status_item_t *item, const char **suffix, do
     }
     *suffix = "_ok";
     *value = s_is (item->text, "ok");
-    return s_is (item->name, "disk") || s_is (item->name, "clocks");
+    return s_is (item->name, "disk") || s_is (item->name, "clocks") || s_is (item->name, "writes");
 }
 
 static bool s_is_name (const protocol_status_item_t *item)

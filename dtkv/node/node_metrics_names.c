@@ -147,6 +147,7 @@ static const struct {
     // A group: its disk, snapshots and backups.
     {"group_disk_ok", "1 if the group's disk is working."},
     {"group_disk_full", "1 if the group's disk is full."},
+    {"group_writes_ok", "0 if this replica cannot store all writes; dtctl cluster says why."},
     {"group_repairing",
      "1 if this replica has lost log entries and is fetching them from other nodes."},
     {"group_astray", "1 if this replica has diverged and is waiting for a snapshot."},
@@ -209,6 +210,9 @@ static const struct {
     {"group_topic_feed_reloads_total",
      "Reload messages that change feeds got instead of too many changes."},
     {"group_topic_feed_outbox_bytes", "Changes that wait for a change feed in another group."},
+    {"group_topic_feeds_stopped", "Change feeds that have stopped for lack of a permission."},
+    {"group_topic_timers_held", "Timers and schedules that are held for lack of a permission."},
+    {"group_topic_schedule_waits_total", "Times that a due schedule had to wait for space."},
     {"group_queues", "Number of work queues."},
     {"group_queue_jobs", "Jobs that are held by a worker or wait for an attempt."},
     {"group_queue_dead_letters", "Dead letters of the group's queues."},
@@ -266,6 +270,7 @@ static const metrics_item_t s_items[] = {
     {"topic_published", "group_topic_published_total", 1, false, false},
     {"topic_timers_fired", "group_topic_timers_fired_total", 1, false, false},
     {"topic_feed_reloads", "group_topic_feed_reloads_total", 1, false, false},
+    {"topic_schedule_waits", "group_topic_schedule_waits_total", 1, false, false},
     {"topic_disk_reads", "group_topic_disk_reads_total", 1, false, false},
     {"topic_repaired_blocks", "group_topic_repaired_blocks_total", 1, false, false},
 };

@@ -1,6 +1,7 @@
 // The scanner keeps the node's report up to date, and notices when the node leads the catalog group.
 // It scans only when another fiber needs the report.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -31,6 +32,7 @@ typedef struct {
     int64_t now_ns;
     bool needs_machines;
     bool is_disk_full;
+    const char *sickness; // Of the first replica that has one, or NULL.
 } s_scan_t;
 
 #define S_SET(replica, field, value)                                                               \
@@ -191,6 +193,7 @@ static void s_set_idle (cluster_replica_t *replica, uint32_t state)
 static void s_visit_core (void *argument, const raft_inspected_t *seen)
 {
     s_scan_t *scan = argument;
+    scan->sickness = scan->sickness ? scan->sickness : seen->sickness;
     cluster_replica_t *replica = cluster_report_find (&scan->actor->report, seen->group_id);
     if (!replica || replica->is_seen) {
         return;
@@ -311,6 +314,7 @@ static void s_read_facts (cluster_actor_t *self, const s_scan_t *scan)
     node->memory_bytes_max = options->memory ? options->memory->bytes_max : 0;
     node->is_disk_full =
         options->reserve ? disk_reserve_is_short (options->reserve) : scan->is_disk_full;
+    snprintf (node->sickness, sizeof node->sickness, "%s", scan->sickness ? scan->sickness : "");
 }
 
 static void s_scan (cluster_actor_t *self)

@@ -133,6 +133,7 @@ static void s_take_report (cluster_node_t *node, const s_facts_t *facts)
     node->memory_bytes = own->memory_bytes;
     node->memory_bytes_max = own->memory_bytes_max;
     node->is_disk_full = own->is_disk_full;
+    memcpy (node->sickness, own->sickness, sizeof node->sickness);
     node->disk_free_bytes = own->disk_free_bytes;
 }
 

@@ -471,7 +471,10 @@ static int s_judge (const raft_core_t *self, const raft_pending_read_t *read)
     if (confirmed && served) {
         return 1;
     }
-    if (s_is_abandoned (self)) {
+    // The others have continued without this follower, which takes no entries until it has space.
+    const bool is_left_behind = self->disk_full && self->role == RAFT_FOLLOWER && confirmed &&
+                                !read->wants_time && read->index > raft_log_last (self->log);
+    if (s_is_abandoned (self) || is_left_behind) {
         return DT_ERR_NOT_LEADER;
     }
     return read->deadline_ns <= self->now_ns ? DT_ERR_TIMEOUT : 0;
@@ -488,7 +491,7 @@ void raft_read_settle (raft_core_t *self, raft_effects_t *effects)
     s_ask_leader (self, effects);
     bool peers_wait = self->role == RAFT_LEADER && reads->lowest_index <= self->commit;
     if (!s_is_served (self, reads->lowest_index) && !peers_wait &&
-        reads->nearest_deadline_ns > self->now_ns && !s_is_abandoned (self)) {
+        reads->nearest_deadline_ns > self->now_ns && !s_is_abandoned (self) && !self->disk_full) {
         return;
     }
     uint32_t count = s_sort_out (reads);

@@ -35,6 +35,26 @@ static raft_room_t s_disk_room (const raft_group_t *self)
                                                                                   : RAFT_ROOM_ANY;
 }
 
+// The core's view of the memory and the reserve is outdated while the group sleeps.
+const char *raft_group_sickness (const raft_group_t *self)
+{
+    if (!self->core) {
+        return NULL;
+    }
+    raft_status_t status;
+    raft_core_status (self->core, &status);
+    const raft_topic_gate_t *gate = self->options.topic_gate;
+    const bool is_log_full = status.disk_full && self->disk_room == RAFT_ROOM_ANY;
+    const bool is_low = gate && self->env->now_ns (self->env) < atomic_load (&gate->low_until_ns);
+    return status.failed_rc != 0                                ? "replica failed"
+           : is_log_full || s_disk_room (self) != RAFT_ROOM_ANY ? "disk full"
+           : status.disk_stalls                                 ? "disk stalled"
+           : status.astray > 0                                  ? "state differs"
+           : s_memory_room (self) != RAFT_ROOM_ANY              ? "memory full"
+           : is_low                                             ? "disk nearly full"
+                                                                : NULL;
+}
+
 void raft_group_step (raft_group_t *self, raft_event_t *event)
 {
     event->now_ns = self->env->now_ns (self->env);

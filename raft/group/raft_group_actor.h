@@ -163,6 +163,10 @@ raft_index_t raft_group_member_index (const raft_group_t *self, raft_term_t *ter
 // Why the group has failed; 0: it has not. Any thread.
 int raft_group_failure (const raft_group_t *self);
 
+// The one definition of a sick replica: why it cannot take ordinary writes or publishes, for a reason
+// of its own node. A static text of at most 23 bytes, or NULL. Call it on the group's thread.
+const char *raft_group_sickness (const raft_group_t *self);
+
 // The same, or the error of its disk, which ends it as well but leaves the node nothing to give up.
 int raft_group_trouble (const raft_group_t *self);
 

@@ -193,6 +193,14 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "superseded", status.superseded);
     message->count = 15 + sizeof numbers / sizeof *numbers;
     message->count += s_add_setting_alarms (self->options.measures, pairs);
+    const char *sickness = raft_group_sickness (self);
+    protocol_status_add_text (pairs, "writes", sickness ? sickness : "ok");
+    message->count++;
+    if (self->options.topic_gate) {
+        protocol_status_add_uint (pairs, "topic_low_disk_node",
+                                  raft_group_low_disk_node (self, now_ns));
+        message->count++;
+    }
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));

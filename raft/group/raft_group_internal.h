@@ -149,6 +149,10 @@ struct raft_group {
     group_settings_t machine_settings;        // the machine was told last
     raft_node_id_t leader;                    // 0: not known
     raft_room_t memory_room, disk_room;       // the core was told last
+    // The other members that have reported low disk space, and until when each report counts.
+    raft_node_id_t low_nodes[RAFT_CONFIG_NODES_MAX];
+    int64_t low_until_ns[RAFT_CONFIG_NODES_MAX];
+    int64_t any_low_until_ns; // The latest of these times.
     uint32_t referred;                        // of nodes: clients are sent to one after the other
     raft_group_rules_t rules;                 // access rules on their way into the log
     bool unled;                               // the machine was told so
@@ -325,6 +329,9 @@ void raft_group_on_loaded (raft_group_t *self, snapshot_loaded_t *loaded);
 void raft_group_on_opened (raft_group_t *self, const log_writer_opened_t *opened);
 
 // --- raft_group_topics.c -------------------------------------------------------------------------
+
+// A voter that is low on disk space, if there is no quorum without such voters. Otherwise 0.
+raft_node_id_t raft_group_low_disk_node (const raft_group_t *self, int64_t now_ns);
 
 // Refuse the writes that publish, if the message files cannot take more. The batch may become empty.
 void raft_group_hold_publishes (raft_group_t *self, net_requests_t *requests);

@@ -119,7 +119,7 @@ void raft_group_propose_clock (raft_group_t *self)
     const raft_topic_gate_t *gate = self->options.topic_gate;
     // Only schedules heed it. Older releases must get the entry as they would have written it.
     const bool is_low = gate && raft_core_founded_level (self->core) >= DT_LEVEL_CORRECTIONS &&
-                        self->env->now_ns (self->env) < atomic_load (&gate->low_until_ns);
+                        raft_group_low_disk_node (self, self->env->now_ns (self->env)) != 0;
     raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK,
                                            .clock_operation = is_low ? RAFT_CLOCK_DISK_LOW : 0});
 }

@@ -349,14 +349,11 @@ uint32_t raft_machine_topic_status (const raft_machine_host_t *self, dt_buffer_t
     if (!gate) {
         return 0;
     }
-    const bool is_low = self->env->now_ns (self->env) < atomic_load (&gate->low_until_ns);
     protocol_status_add_uint (map, "topic_waiting_reads",
                               self->topic_waiters ? self->topic_waiters->count : 0);
     protocol_status_add_uint (map, "topic_disk_reads", atomic_load (&gate->disk_reads));
     protocol_status_add_uint (map, "topic_unwritten_bytes", atomic_load (&gate->unwritten));
     protocol_status_add_uint (map, "topic_damaged_files", atomic_load (&gate->damaged_files));
     protocol_status_add_uint (map, "topic_repaired_blocks", atomic_load (&gate->repaired_blocks));
-    protocol_status_add_uint (map, "topic_low_disk_node",
-                              is_low ? atomic_load (&gate->low_node) : 0);
-    return 6;
+    return 5;
 }

@@ -13,6 +13,9 @@
 
 #include "raft/core/raft_pace.h"
 
+// How long a report of low disk space counts.
+#define RAFT_TOPIC_LOW_NS INT64_C (2000000000)
+
 // What all groups of a node share.
 typedef struct {
     uint64_t bytes_max;              // For each of the next two.
@@ -25,9 +28,7 @@ typedef struct {
     raft_topic_budget_t *budget;     // Borrowed.
     atomic_uint_least64_t unwritten; // This group's part of the budget's.
     atomic_bool is_closed;           // Nothing more will be written.
-    _Atomic int64_t
-        low_until_ns;     // Until this time of the node's env, a member is low on disk space.
-    atomic_uint low_node; // That member.
+    _Atomic int64_t low_until_ns;    // Until this time of its env, this node is low on disk space.
     atomic_uint_least64_t damaged_files;
     atomic_uint_least64_t repaired_blocks;
     atomic_uint_least64_t disk_reads; // Reads by clients that could not be served from memory.

@@ -21,6 +21,7 @@ static void s_visit (const raft_inspection_t *inspection, const raft_hosted_t *h
     } else {
         replica.core = raft_group_core (hosted->group);
         replica.has_failed = raft_group_trouble (hosted->group) != 0;
+        replica.sickness = raft_group_sickness (hosted->group);
         replica.reads = raft_group_reads (hosted->group);
     }
     inspection->fn (inspection->argument, &replica);

@@ -17,7 +17,8 @@ typedef struct {
     uint32_t group_id;
     const raft_core_t *core; // NULL while the replica recovers.
     bool has_failed;
-    uint64_t reads; // Requests for reads since the replica was opened.
+    const char *sickness; // See raft_group_sickness.
+    uint64_t reads;       // Requests for reads since the replica was opened.
     dt_machine_t *machine;
 } raft_inspected_t;
 

@@ -24,7 +24,6 @@
 
 #define JOB_NS      (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
 #define CROSSING_NS (FILES_SECOND_NS / 2) // A request is repeated after a second at the earliest.
-#define LOW_NS      (2 * FILES_SECOND_NS)
 
 enum {
     FORMAT = 1,
@@ -131,16 +130,10 @@ static void s_on_blocks (raft_files_t *self, const peer_message_t *message, file
     fiber_condition_signal_all (self->changed);
 }
 
-static void s_close_gate (raft_files_t *self, uint32_t node_id)
-{
-    const dt_env_t *env = self->options.env;
-    atomic_store (&self->options.gate->low_node, node_id);
-    atomic_store (&self->options.gate->low_until_ns, env->now_ns (env) + LOW_NS);
-}
-
 void raft_files_announce_low (raft_files_t *self)
 {
-    s_close_gate (self, self->options.node_id);
+    const dt_env_t *env = self->options.env;
+    atomic_store (&self->options.gate->low_until_ns, env->now_ns (env) + RAFT_TOPIC_LOW_NS);
     const raft_node_list_t others = raft_files_others (self);
     for (uint32_t i = 0; i < others.count; i++) {
         s_send (self, others.ids[i], RAFT_MESSAGE_LOW_ON_SPACE, (files_range_t){0}, NULL);
@@ -312,10 +305,6 @@ static bool s_handle (raft_files_t *self, const peer_message_t *message)
     const uint8_t *data = message->data;
     if (message->bytes < 4 || bytes_get_u32 (data) != FORMAT) {
         return false;
-    }
-    if (message->kind == RAFT_MESSAGE_LOW_ON_SPACE) {
-        s_close_gate (self, message->node_id);
-        return true;
     }
     if (message->bytes < HEAD_BYTES) {
         return false;

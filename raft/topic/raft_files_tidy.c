@@ -141,8 +141,8 @@ static void s_watch_space (raft_files_t *self)
     if (is_low != self->is_low) {
         dt_log (self->options.env, is_low ? DT_LOG_WARN : DT_LOG_INFO,
                 actor_name (self->options.actor),
-                is_low ? "the disk of %s is nearly full, so the group refuses publishes; trim or "
-                         "remove a topic, or add disk space"
+                is_low ? "the disk of %s is nearly full, so publishes need a quorum without this "
+                         "node; trim or remove a topic, or add disk space"
                        : "the disk of %s has space for messages again",
                 self->directory);
     }

@@ -208,6 +208,7 @@ START_TEST (a_schedule_waits_while_its_topic_or_a_disk_is_full)
     EXPECT ("2030-01-01T01:00", "2030-01-01T01:00");
     EXPECT ("2030-01-01T02:00", "");
     EXPECT ("2030-01-01T03:00", "");
+    ck_assert_uint_eq (dtkv_store_tree (s_kv.store)->topics->schedule_waits, 2);
     dt_buffer_t warning = {0};
     dtkv_schedule_plan_zones (dtkv_store_tree (s_kv.store), &s_kv.body, &warning);
     ck_assert_ptr_nonnull (memmem (warning.data, warning.bytes, "t.@timers.s waits: ", 19));

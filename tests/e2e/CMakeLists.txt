@@ -33,7 +33,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               unloadable
               recovery
               spread
-              cross cross_operator tree_reads room
+              cross cross_operator tree_reads room health
               wall_clock schedules zmq_api zmq_api_cluster
               turns topics queues versions
               wire topics_faults topics_large backup_publishing

@@ -251,6 +251,10 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingQueueBlocked": [("dongting_queue_blocked", "", "3")],
     "DongtingQueueStalled": [("dongting_topic_consumer_lag_messages", "workers", "2")],
     "DongtingFeedReloaded": [("dongting_group_topic_feed_reloads_total", "", "+1")],
+    "DongtingFeedStopped": [("dongting_group_topic_feeds_stopped", "", "1")],
+    "DongtingTimersHeld": [("dongting_group_topic_timers_held", "", "1")],
+    "DongtingSchedulesWait": [("dongting_group_topic_schedule_waits_total", "", "+1")],
+    "DongtingNodeCannotWrite": [("dongting_group_writes_ok", 'instance="db3"', "0")],
     "DongtingHistoryShort": [
         ("dongting_group_history_full", "", "1"),
         ("dongting_group_history_saved", "", "1"),

@@ -276,9 +276,11 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     until(lambda: "tick" in messages("far.jobs"), "the schedule fires, and stays alice's")
     guarded.admin("access", "revoke", "alice", "publish", "far.jobs")
     until(is_held, "the schedule is held")
+    until(lambda: status("topic_timers_held") == 1, "the status counts it")
     before = messages("far.jobs")
     check_equal(guarded.admin("timer", "resume", "far.jobs").lines, ["1 timers resumed"])
     until(lambda: messages("far.jobs") != before, "the schedule continues")
+    until(lambda: status("topic_timers_held") == 0, "the status no longer counts it")
     guarded.admin("timer", "cancel", "far.jobs", "t")
 
     guarded.ask(alice, "topic", "add", "far.own.copy", "--source", "far.secret")
@@ -286,6 +288,7 @@ def test_revocation_ends_feeds_timers_and_waits_in_a_quiet_group(workspace: lib.
     check("the change feed far.own.copy is stopped" in said, said)
     logged = "feed_stopped, group 2: done: far.own.copy: the principal"
     until(lambda: logged in guarded.cluster.nodes[1].log(), "the node logs it")
+    until(lambda: status("topic_feeds_stopped") == 1, "the status counts it")
     guarded.admin("access", "grant", "alice", "read", "elsewhere")
     check_equal(guarded.admin("access", "revoke", "alice", "read", "elsewhere").err, "")
     check("may no longer watch" in guarded.ask(alice, "topic", "show", "far.own.copy").text, "why")

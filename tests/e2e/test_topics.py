@@ -136,6 +136,8 @@ def test_a_full_disk_of_a_follower_refuses_only_publishes(workspace):
             cluster.ctl("transfer-leader", "1")
         topic = Topic(cluster.nodes[cluster.leader(but=3)])
         topic.call(Op.TOPIC_SET, ["t", 1, []])
+        other = cluster.nodes[3 - cluster.leader(but=3)]
+        other.kill()  # The quorum now needs the small disk.
         end = 0
         while (
             reply := topic.ask(Op.PUBLISH, ["t", [[value(end + i)] for i in range(50)]])
@@ -144,8 +146,17 @@ def test_a_full_disk_of_a_follower_refuses_only_publishes(workspace):
             check(end < 30000, "more messages were accepted than the disk holds")
             Topic(small).verify(end - 1, end)
         check(reply.code == NO_SPACE and "node 3" in str(reply.extras), f"the refusal: {reply}")
+        other.start()
+        until(
+            lambda: topic.ask(Op.PUBLISH, ["t", [[value(end)]]]).code == 0,
+            "publishes continue without the small disk",
+        )
+        end += 1
+        check("disk nearly full" in cluster.ctl("cluster", code=6).text, "the node is named")
         small.kill()
         small.start()
+        cluster.caught_up()
+        other.kill()
         cluster.ctl("put", "key", "value")
         cluster.ctl("lock", "lock", "--", "true")
         topic.call(Op.POSITION_SET, ["t.c", end])

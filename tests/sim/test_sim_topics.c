@@ -537,6 +537,48 @@ START_TEST (a_leader_that_gave_up_a_dropped_file_takes_a_snapshot_that_it_can_se
 }
 END_TEST
 
+// --- one sick node
+
+static void s_restart_as_dtd (void)
+{
+    for (uint32_t node = 1; node <= FEW_NODES; node++) {
+        s_world.nodes[node].reserve_bytes = UINT64_C (256) * 1024;
+        s_world.nodes[node].checks_files = true;
+        s_restart (node);
+    }
+    few_nodes_lead (&s_world, 1);
+    few_nodes_pass (&s_world, 1000);
+}
+
+START_TEST (a_full_follower_counts_as_down)
+{
+    s_restart_as_dtd ();
+    vfs_sim_set_faults (s_disk (3), &(vfs_sim_faults_t){.capacity_bytes = 1});
+    for (int i = 0; i < 30; i++) {
+        s_publish (20);
+        few_nodes_pass (&s_world, 300);
+    }
+    ck_assert_int_eq (s_read (3, s_end - 1), DT_ERR_NOT_LEADER);
+    vfs_sim_set_faults (s_disk (3), NULL);
+    s_await_files (3, 60);
+}
+END_TEST
+
+START_TEST (a_node_whose_files_are_deleted_stops_and_harms_nobody)
+{
+    static const char *const paths[] = {"groups", "groups/1", "groups/1/log",
+                                        "groups/1/hard_state"};
+    s_restart_as_dtd ();
+    few_nodes_delete (&s_world, 3, paths[_i / 2]);
+    for (int i = 0; i < 4; i++) {
+        s_publish (_i % 2 ? BATCH : 0);
+        few_nodes_pass (&s_world, 1000);
+    }
+    ck_assert (sim_node_group_has_failed (s_world.lan.nodes[3].node, 1));
+    s_publish (BATCH);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("sim_topics");
@@ -559,6 +601,8 @@ int main (void)
                          sizeof s_garbles / sizeof *s_garbles);
     tcase_add_loop_test (tcase, a_node_that_was_away_fetches_only_what_it_lacks, 0, 3);
     tcase_add_test (tcase, a_slow_transfer_sends_each_block_once);
+    tcase_add_test (tcase, a_full_follower_counts_as_down);
+    tcase_add_loop_test (tcase, a_node_whose_files_are_deleted_stops_and_harms_nobody, 0, 8);
     tcase_add_test (tcase, a_leader_that_gave_up_a_dropped_file_takes_a_snapshot_that_it_can_send);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");

@@ -151,6 +151,11 @@ static json_t *s_show_groups (const cluster_catalog_t *catalog, s_range_t range)
 
 // --- nodes and plans -----------------------------------------------------------------------------
 
+static const char *s_sickness (const cluster_node_t *node)
+{
+    return node->is_up && node->state != CLUSTER_NODE_REMOVED ? node->sickness : "";
+}
+
 static json_t *s_show_nodes (const cluster_catalog_t *catalog)
 {
     json_t *list = json_array ();
@@ -170,6 +175,7 @@ static json_t *s_show_nodes (const cluster_catalog_t *catalog)
         json_object_set_new (self, "bytes", s_number (share.bytes));
         json_object_set_new (self, "disk_full",
                              node->is_up ? json_boolean (node->is_disk_full) : json_null ());
+        json_object_set_new (self, "problem", s_text_or_null (s_sickness (node)));
         json_array_append_new (list, self);
     }
     return list;
@@ -243,10 +249,14 @@ static json_t *s_show_health (const admin_cluster_t *view)
     // cluster_health counts a group whose members nobody has reported as unavailable.
     const uint32_t unavailable = health.groups_unavailable - view->groups_unknown;
     const bool is_known = view->is_complete && view->catalog.groups_count > 0;
-    const s_verdict_t verdict = unavailable > 0              ? UNAVAILABLE
-                                : !is_known                  ? UNKNOWN
-                                : health.groups_degraded > 0 ? DEGRADED
-                                                             : HEALTHY;
+    bool is_degraded = health.groups_degraded > 0;
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        is_degraded |= *s_sickness (&view->catalog.nodes[i]) != 0;
+    }
+    const s_verdict_t verdict = unavailable > 0 ? UNAVAILABLE
+                                : !is_known     ? UNKNOWN
+                                : is_degraded   ? DEGRADED
+                                                : HEALTHY;
     json_t *self = json_object ();
     json_object_set_new (self, "verdict", json_string (s_verdicts[verdict]));
     json_object_set_new (self, "complete", json_boolean (view->is_complete));

@@ -1985,6 +1985,7 @@ components:
         leaders: {type: integer, format: int64}
         bytes: {type: integer, format: int64}
         disk_full: {type: boolean, nullable: true}
+        problem: {type: string, nullable: true, description: Why the node cannot store all writes.}
     OverviewGroup:
       type: object
       required: [group, health, failures_tolerated, leader, voters, observers, healthy, changing, bytes]

@@ -120,7 +120,10 @@ export function nodeTable({ nodes }, insecure) {
     h('h2', {}, 'Nodes'),
     table(heads, present, (node) => [
       h('strong', {}, String(node.id)),
-      [lamp(node), node.disk_full && h('span.bad', {}, ', disk full')],
+      [
+        lamp(node),
+        (node.problem || node.disk_full) && h('span.bad', {}, `, ${node.problem ?? 'disk full'}`),
+      ],
       node.state,
       told(node.zone),
       count(node.replicas),

@@ -96,6 +96,26 @@ static bool s_tell_settings (service_caller_t *caller, uint32_t id, const admin_
     return state->setting_alarms[0];
 }
 
+// It covers every group that the view has asked about.
+static bool s_tell_sickness (service_caller_t *caller, uint32_t id, const admin_cluster_t *view)
+{
+    const admin_probe_t *probe = admin_probes_find (&view->probes, id);
+    service_ids_t groups = {0};
+    for (size_t i = 0; i < probe->replicas_count; i++) {
+        const admin_replica_t *replica = &probe->replicas[i];
+        if (probe->node.sickness[0] &&
+            strcmp (replica->status.sickness, probe->node.sickness) == 0) {
+            service_ids_add (&groups, replica->group.id);
+        }
+    }
+    if (groups.count > 0) {
+        service_warn (caller,
+                      "unhealthy: node %u cannot store all writes of %s: %s; its log says more", id,
+                      service_ids_text (&groups, "group"), probe->node.sickness);
+    }
+    return groups.count > 0;
+}
+
 // The status of the members, and then of the view's nodes, by one number. It is all zero for a node of
 // the view that is a member or is not admitted.
 static const admin_node_t *s_state_at (const dt_group_t *config, const admin_node_t *states,
@@ -130,6 +150,10 @@ bool admin_alarms_tell (service_caller_t *caller, const dt_group_t *config,
         uint32_t id;
         const admin_node_t *state = s_state_at (config, states, view, i, &id);
         has_any |= s_tell_settings (caller, id, state);
+        // With --group there is no catalog, and only that group counts.
+        if (state->answers && (view->catalog.nodes_count > 0 || state->sickness[0])) {
+            has_any |= s_tell_sickness (caller, id, view);
+        }
     }
     return has_any;
 }

@@ -99,6 +99,7 @@ static void s_take_answer (s_survey_t *self, size_t at)
     }
     node->is_up = true;
     node->is_disk_full = probe->node.is_disk_full;
+    memcpy (node->sickness, probe->node.sickness, sizeof node->sickness);
     node->memory_bytes = probe->node.memory_bytes;
     if (probe->node.version[0]) {
         memcpy (node->version, probe->node.version, sizeof node->version);

@@ -115,6 +115,9 @@ static void s_on_status (void *user, const dt_result_t *result)
     if (result->code == DT_SUCCESS && result->node_id == replica->node_id) {
         admin_node_read (&replica->status, result);
         probe->status = probe->status.answers ? probe->status : *status;
+        if (status->sickness[0]) {
+            memcpy (probe->node.sickness, status->sickness, sizeof probe->node.sickness);
+        }
     }
     if (s_runs (replica) && status->answers) {
         replica->is_healthy = strcmp (admin_node_health (status), "ok") == 0;
@@ -209,6 +212,9 @@ static bool s_list_replicas (admin_probe_t *self, admin_link_t *link)
             };
             admin_take_text (replica->words, sizeof replica->words, hosted.state);
             admin_take_text (replica->failure, sizeof replica->failure, hosted.failure);
+            if (state == ADMIN_HOSTED_FAILED) { // It may be unable to give its status.
+                snprintf (self->node.sickness, sizeof self->node.sickness, "replica failed");
+            }
         }
     }
     qsort (self->replicas, self->replicas_count, sizeof *self->replicas, s_compare_groups);

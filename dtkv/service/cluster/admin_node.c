@@ -88,6 +88,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } texts[] = {
         {"role", self->role, sizeof self->role},
         {"disk", self->disk, sizeof self->disk},
+        {"writes", self->sickness, sizeof self->sickness},
         {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
         {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
@@ -124,6 +125,9 @@ void admin_node_read (admin_node_t *self, const dt_result_t *result)
             s_take_item (self, &item);
         }
         self->answers = !items.malformed;
+        if (strcmp (self->sickness, "ok") == 0) {
+            self->sickness[0] = 0;
+        }
     }
 }
 
@@ -219,6 +223,7 @@ const char *admin_node_condition (const admin_node_t *self)
            : self->snapshot_rejected     ? "snapshot rejected"
            : self->damaged_files > 0     ? "damaged messages"
            : self->low_disk_node != 0    ? "publishes refused"
+           : self->sickness[0]           ? self->sickness
            : self->clock_ahead_node != 0 ? "clocks differ"
            : self->clock_jump_ms > 0     ? "clock jumped"
            : self->setting_alarms[0]     ? "setting alarm"

@@ -41,6 +41,7 @@ typedef struct {
     const char *why; // Borrowed. Why it does not answer; NULL or empty if that is not known.
     char role[16];
     char disk[64];
+    char sickness[24]; // See raft_group_sickness. Empty if there is none, or before version 0.5.0.
     uint64_t term;
     uint64_t commit_index;
     uint64_t applied_index;
@@ -94,7 +95,7 @@ const char *admin_node_health (const admin_node_t *self);
 
 // The health, or in place of "ok" a problem with which the node still counts towards the quorum:
 // "stale rules", "snapshot rejected", "damaged messages", "publishes refused", "clock jumped",
-// "clocks differ" or "setting alarm".
+// "clocks differ", "setting alarm", or its sickness.
 const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

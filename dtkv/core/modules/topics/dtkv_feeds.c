@@ -63,6 +63,15 @@ void dtkv_feeds_update (dtkv_tree_t *tree, const uint8_t *path, size_t bytes)
     dtkv_tree_listen (tree, DTKV_MODULE_topics, self->count + tree->topics->taps.count > 0);
 }
 
+uint64_t dtkv_feeds_count_stopped (const dtkv_tree_t *tree)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; tree->rules && i < tree->topics->feeds.count; i++) {
+        count += tree->topics->feeds.items[i].is_stopped;
+    }
+    return count;
+}
+
 // A feed of what anyone may watch reveals nothing. So one from before the rules continues in a cluster
 // that stays open, although `anyone` may not manage topics there.
 uint32_t dtkv_feed_lacks_at (const dtkv_access_t *rules, uint64_t writer, msgpack_slice_t topic,

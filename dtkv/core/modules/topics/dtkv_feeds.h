@@ -63,6 +63,8 @@ static inline bool dtkv_feed_is_stopped (const dtkv_node_t *key)
     return key->version % 2 == 0;
 }
 
+uint64_t dtkv_feeds_count_stopped (const dtkv_tree_t *tree);
+
 // The permissions that the feed's principal lacks, as bits of protocol_revoked.h.
 uint32_t dtkv_feed_lacks (const dtkv_access_t *rules, const dtkv_node_t *key);
 uint32_t dtkv_feed_lacks_at (const dtkv_access_t *rules, uint64_t writer, msgpack_slice_t topic,

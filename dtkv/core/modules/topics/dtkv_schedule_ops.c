@@ -163,6 +163,7 @@ uint64_t dtkv_schedule_wake (dtkv_tree_t *tree, dtkv_node_t *timer, const dtkv_c
             dtkv_timer_fire (tree, timer, &occurrence, (dtkv_topic_now_t){change->wall_ms, now_ms});
     }
     if (waits) {
+        tree->topics->schedule_waits++;
         const int64_t since_s =
             occurrence.missed_since_s ? occurrence.missed_since_s : occurrence.time_s;
         const dtkv_lifetime_t lifetime =

@@ -34,6 +34,9 @@ uint32_t dtkv_timer_lacks (const dtkv_access_t *rules, const dtkv_node_t *timer)
 // show the permission either, so that the timer has to wait for the last page.
 bool dtkv_timer_awaits_rules (const dtkv_access_t *rules, const dtkv_node_t *timer);
 
+// How many timers are held. If there may be any, it looks at every timer.
+uint64_t dtkv_timers_count_held (const dtkv_tree_t *tree, uint64_t now_ms);
+
 // The array of its messages.
 msgpack_slice_t dtkv_timer_batch (const dtkv_node_t *timer);
 

@@ -72,6 +72,21 @@ static void s_find_released_timers (dtkv_review_t *self)
     self->tree->topics->has_no_held_timer = !holds_any;
 }
 
+uint64_t dtkv_timers_count_held (const dtkv_tree_t *tree, uint64_t now_ms)
+{
+    if (!tree->rules || !tree->rules->in_force || tree->topics->has_no_held_timer) {
+        return 0;
+    }
+    const dtkv_deadlines_t *timers = &tree->temporaries.deadlines[DTKV_EXPIRY_TIMERS];
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < dtkv_deadlines_count (timers); i++) {
+        const dtkv_temporary_t *timer = dtkv_deadlines_at (timers, i);
+        count += dtkv_timer_is_held (&timer->lifetime, now_ms) &&
+                 dtkv_temporaries_is_in_tree (&tree->temporaries, timer);
+    }
+    return count;
+}
+
 // --- queues --------------------------------------------------------------------------------------
 
 // What the rules say about the holder that was last looked at in one queue.

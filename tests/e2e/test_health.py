@@ -1,0 +1,126 @@
+"""A node that cannot write says so everywhere, and no command drops settings in silence."""
+
+import os
+import re
+import shutil
+
+import lib
+from helpers.access import DENIED, Guarded
+from helpers.http_api import PORT, Api
+from lib import check, check_equal, until
+from test_metrics import samples, where
+
+
+def check_sick(node, group, problem):
+    metric = f'dongting_group_writes_ok{{group="{group}"}}'
+    until(lambda: samples(where(node)).get(metric) == 0, "the metric shows it", period_s=0.1)
+    said = node.ctl("cluster", code=6).err
+    check(re.search(f"cannot store all writes of .*{group}.*: {problem}", said), said)
+    until(
+        lambda: problem in [n["problem"] for n in Api(node)(200, "GET cluster/overview")["nodes"]],
+        "the console shows it",
+        period_s=0.1,
+    )
+    check(Api(node)(200, "GET cluster/overview")["health"]["verdict"] != "healthy", "the verdict")
+
+
+def test_a_node_notices_that_its_files_are_gone(workspace):
+    deleted, replaced, partly = (
+        workspace.node(name, console=PORT, metrics=PORT, groups="1,2") for name in "abc"
+    )
+    shutil.rmtree(deleted.data_dir)
+    os.rename(replaced.data_dir, replaced.data_dir + ".old")
+    shutil.copytree(
+        replaced.data_dir + ".old",
+        replaced.data_dir,
+        ignore=shutil.ignore_patterns("admin.sock", "reserve"),
+    )
+    shutil.rmtree(partly.data_dir + "/groups/2")
+    for node in deleted, replaced, partly:
+        node.wait_log("groups/2 in it, was deleted, moved or replaced")
+        check(node.ctl("-t", "500ms", "--group", "2", "put", "k", "v", code=None).code, "a write")
+    check_sick(partly, 2, "replica failed")
+    partly.ctl("put", "k", "v")
+    check(partly.ctl("group", "restart", "2", code=None).code, "it does not start empty")
+    for node in deleted, replaced, partly:
+        if node.alive():
+            node.kill()
+
+
+def test_full_memory_is_not_healthy(workspace):
+    cluster = lib.Cluster(workspace, console=PORT, metrics=PORT)
+    cluster.nodes[3].settings["memory_max"] = "4MiB"
+    cluster.start()
+    until(
+        lambda: Api(cluster.nodes[3])(200, "GET cluster/overview")["catalog"]["state"] == "ok",
+        "catalog",
+    )
+    for number in range(6):
+        words = ("put", "-p", f"big.{number}", "--file", "/dev/stdin")
+        cluster.ctl(*words, stdin=bytes(1000000), code=None)
+    check_sick(cluster.nodes[3], 1, "memory full")
+    cluster.ctl("rm", "-r", "big", "--yes")
+    until(lambda: cluster.ctl("cluster", code=None).code == 0, "the cluster is healthy again")
+
+
+def test_status_at_a_node_without_the_first_group(workspace):
+    cluster = lib.Cluster(workspace, groups="1,2")
+    cluster.start()
+    cluster.ctl("--group", "1", "member", "remove", "3", "--force")
+    cluster.ctl("group", "rm", "1", "--on", "3", "--yes")
+    status = cluster.nodes[3].ctl("status", "-o", "json").record()
+    check_equal((status["node"], status["group"]), (3, 2))
+    cluster.ctl("--group", "2", "member", "remove", "3", "--force")
+    cluster.ctl("group", "rm", "2", "--on", "3", "--yes")
+    status = cluster.nodes[3].ctl("status", "-o", "json").record()
+    check_equal((status["node"], status["role"]), (3, "none"))
+
+
+def test_a_missing_key_is_not_taken_for_a_lost_quorum(workspace):
+    guarded = Guarded(workspace, 3)
+    ran = guarded.ask_locally(1, "--key", "none", "cluster", code=DENIED)
+    check("--key FILE" in ran.err and not re.search("quorum|revive", ran.err), ran.err)
+    backup = os.path.join(workspace.path, "backup")
+    ran = guarded.ask_locally(1, "--key", "none", "backup", "save", backup, code=None)
+    check("--key FILE" in ran.err and not re.search("quorum|revive", ran.err), ran.err)
+
+
+def test_lost_settings_come_with_the_commands_that_bring_them_back(workspace):
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "team", "2")
+    node.ctl("put", "-p", "team.app.key", "value")
+    node.ctl("quota", "set", "team", "--keys", "50", "--bytes", "1MiB")
+    node.ctl("versions", "team.app", "--count", "5", "--age", "1h")
+    backup = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", backup)
+    check("quotas" in node.ctl("unmount", "--force", "team").err, "a forced unmount warns")
+    commands = re.findall("run: dtctl (.*)", node.ctl("backup", "restore", backup, "team").err)
+    check_equal(
+        commands,
+        ["quota set team --keys 50 --bytes 1048576", "versions team.app --count 5 --age 3600000ms"],
+    )
+    for command in commands:
+        node.ctl(*command.split())
+    check("warning" not in node.ctl("backup", "restore", backup, "team").err, "nothing is missing")
+
+
+def test_fewer_voters_and_other_group_settings_are_named(workspace):
+    cluster = lib.Cluster(workspace)
+    cluster.start()
+    cluster.ctl("group", "add", "2", "--voters", "1")
+    cluster.ctl("group", "set", "1", "history-bytes-max=1MiB")
+    cluster.ctl("put", "-p", "team.key", "value")
+    backup = os.path.join(workspace.path, "backup")
+    cluster.ctl("backup", "save", backup)
+    said = cluster.ctl("move-subtree", "team", "--to", "2", "--dry-run").err
+    check("history-bytes-max" in said, said)
+    for words in ("mount", "--replace", "team", "2"), ("backup", "restore", backup, "team"):
+        said = cluster.ctl(*words).err
+        check("1 voter instead of 3" in said, said)
+    cluster.ctl("quota", "set", "team", "--keys", "5")
+    said = cluster.ctl("unmount", "--remove", "team").err
+    check("dtctl quota set team --keys 5" in said, said)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
