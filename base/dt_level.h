@@ -33,6 +33,7 @@
 //        shares of what a group stores (dtkv/core/ops/dtkv_share.h)
 //    12  splices of `%types` in removals and kept versions, and moves that carry an inherited secret mark
 //        timers that take turns, schedules that count as writes, and rates for millions of keys
+//        sessions that a restore or a revival has made void
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -67,6 +68,7 @@ enum {
     DT_LEVEL_IMPORTED_VERSIONS = 11,
     DT_LEVEL_CORRECTIONS = 11,
     DT_LEVEL_LARGE_RULES = 11,
+    DT_LEVEL_VOID_SESSIONS = 12,
     DT_LEVEL_SPLICES = 12,
     DT_LEVEL_TIMER_TURNS = 12,
     DT_LEVEL_MANY_RATES = 12,

@@ -4,6 +4,7 @@
 // index therefore leaps. Tokens, versions and the ids of sessions and topics are all indexes.
 
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_void.h"
 #include "raft/core/raft_types.h"
 
 // These decide results, so they are a part of the state machine.
@@ -34,6 +35,9 @@ void dtkv_store_revive (dtkv_store_t *self, const dt_entry_t *entry)
     tree->forgotten = index + rise;
     if (tree->history) {
         dtkv_history_forget (tree->history, tree->forgotten);
+    }
+    if (self->agreed.voids_sessions) {
+        dtkv_void_sessions (self, index + rise);
     }
     DTKV_CALL (DTKV_ENTRY_ORDER, revive, self, index + rise, rise);
     tree->access_changes++; // Other nodes may hold lost rules, which these have to replace.

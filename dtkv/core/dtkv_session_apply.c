@@ -7,6 +7,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_closing.h"
 #include "dtkv/core/dtkv_store_sessions.h"
+#include "dtkv/core/dtkv_void.h"
 #include "dtkv/core/modules/cross/dtkv_claims.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -233,6 +234,9 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (dtkv_session_is_guest (session)) {
         return dtkv_answer_nil (body, DTKV_SESSION_UNKNOWN); // It is renewed in its home group.
     }
+    if (dtkv_void_refuses (self, session)) {
+        return dtkv_answer_nil (body, DTKV_SESSION_UNKNOWN);
+    }
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     s_pass_on (self, session);
@@ -318,6 +322,9 @@ static int s_refuse_share (const dtkv_store_t *self, const dtkv_session_t *sessi
 static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session,
                     const dtkv_kept_reply_t **kept)
 {
+    if (dtkv_void_refuses (self, session)) {
+        return DTKV_SESSION_UNKNOWN;
+    }
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     dtkv_sessions_ack (&self->sessions, session, entry->index, entry->session_ack);

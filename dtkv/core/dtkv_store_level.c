@@ -60,6 +60,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
     self->agreed.wall_timers = level >= DT_LEVEL_WALL_TIME;
     self->agreed.has_level_11 = level >= DT_LEVEL_CORRECTIONS;
+    self->agreed.voids_sessions = level >= DT_LEVEL_VOID_SESSIONS;
     self->agreed.splices_types = level >= DT_LEVEL_SPLICES;
     self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
     s_follow_level (self);

@@ -18,6 +18,7 @@ bool dtkv_config_read (const dt_entry_t *entry, dtkv_agreed_t *agreed)
             .large_removals = config->level >= DT_LEVEL_LARGE_REMOVALS,
             .wall_timers = config->level >= DT_LEVEL_WALL_TIME,
             .has_level_11 = config->level >= DT_LEVEL_CORRECTIONS,
+            .voids_sessions = config->level >= DT_LEVEL_VOID_SESSIONS,
             .splices_types = config->level >= DT_LEVEL_SPLICES,
             .carries_marks = config->level >= DT_LEVEL_INHERITED_MARKS,
             .key_bytes_max = (uint32_t) values[GROUP_SETTING_KEY_BYTES_MAX],

@@ -74,6 +74,31 @@ START_TEST (a_topic_that_is_hidden_by_a_move_keeps_its_id)
 }
 END_TEST
 
+// Runs 0 and 1 are at level 11, where nothing changes. Odd runs write, and even ones renew.
+START_TEST (a_session_keeps_its_keys_until_its_client_is_told_and_a_lease_stays)
+{
+    const bool voids = _i >= 2;
+    dtkv_store_tell_level (s_kv.store, voids ? DT_LEVEL : DT_LEVEL_REVIVAL);
+    kv_clock (&s_kv, 1000);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_SESSION_OPEN_AS, "[9223372036854775809 9000]"),
+                      0);
+    ck_assert_int_eq (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 9000), 0);
+    const uint64_t id = s_kv.context.session_id = dtkv_store_applied_index (s_kv.store);
+    ck_assert_int_eq (kv_put_temp (&s_kv, "owned", "1", 0, PROTOCOL_FLAG_OWNED), 0);
+    (void) s_revive (1, 0);
+    kv_clock (&s_kv, 1001);
+    ck_assert_int_eq (kv_get (&s_kv, "owned", 0), 0);
+
+    const int code =
+        _i % 2 ? kv_put (&s_kv, "a", "1", 0) : kv_session (&s_kv, PROTOCOL_SESSION_KEEPALIVE, id);
+    ck_assert_int_eq (code, voids ? DTKV_SESSION_UNKNOWN : 0);
+    kv_clock (&s_kv, 1002);
+    ck_assert_int_eq (kv_get (&s_kv, "owned", 0), voids ? DTKV_NOT_FOUND : 0);
+    ck_assert_int_eq (
+        kv_session (&s_kv, PROTOCOL_SESSION_KEEPALIVE, DTKV_SESSION_CLIENT_CHOSEN + 1), 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_revival");
@@ -84,6 +109,8 @@ int main (void)
     tcase_add_test (
         tcase, the_past_the_rules_and_the_ids_of_finished_topics_are_not_taken_for_the_lost_ones);
     tcase_add_test (tcase, a_topic_that_is_hidden_by_a_move_keeps_its_id);
+    tcase_add_loop_test (tcase, a_session_keeps_its_keys_until_its_client_is_told_and_a_lease_stays,
+                         0, 4);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

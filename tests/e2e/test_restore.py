@@ -418,5 +418,18 @@ def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.W
     )
 
 
+def test_a_restore_tells_the_client_of_a_session_but_keeps_a_lease(workspace):
+    node = workspace.node()
+    session = node.ctl("session", "open", "--ttl", "10m").text.strip()
+    lease = node.ctl("session", "open", "--ttl", "10m", "--id", "5").text.strip()
+    saved = os.path.join(workspace.path, "saved")
+    node.ctl("backup", "save", saved)
+    restored = workspace.node("restored", start=False)
+    lib.run([workspace.program("dtd"), "--restore", saved, "--data-dir", restored.data_dir])
+    check(session in restored.start().ctl("session", "ls").text.split(), "it is restored")
+    restored.ctl("session", "keepalive", session, code=3)
+    restored.ctl("session", "keepalive", lease)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -13,7 +13,7 @@ from lib import check, check_equal, until
 from helpers.access import DENIED
 from helpers.plans import World
 
-USAGE, REFUSED, UNAVAILABLE = 2, 4, 6
+USAGE, NOT_FOUND, REFUSED, UNAVAILABLE = 2, 3, 4, 6
 LEAP = 10**12
 
 
@@ -37,6 +37,7 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     world.catalog()
     world.add_group(7, "--voters", "3")
     operator = world.add("operator", "operate")
+    session = world.do("session", "open", "--ttl", "10m").text.strip()
     world.do("topic", "add", "log")
     world.do("publish", "log", "kept")
     world.ask_locally(3, "topic", "show", "log")
@@ -54,6 +55,8 @@ def test_lost_groups_are_revived_and_the_old_majority_is_refused(workspace):
     refused(world, "give --yes", "group", "revive", 1, code=USAGE)
     revived = world.do("group", "revive", "--all", "--yes", "-o", "json").record()
     check_equal((revived["group"], revived["source"], revived["refused"]), (1, 3, [1, 2]))
+    check_equal(revived["may_hold_halves"], [7])
+    world.do("session", "keepalive", session, code=NOT_FOUND)
     check(revived["last_index"] < lost_index, f"the last write is missing: {revived}")
     check(index_of_write(world, "new") > lost_index + LEAP // 2, "the index has leapt")
     check_equal(world.do("read", "log").lines, ["kept"])
@@ -131,7 +134,9 @@ def test_a_revival_finishes_the_moves_that_the_survivor_has_missed(workspace):
     world.nodes[5].start(wait=False)
     until(lambda: world.do("group", "revive", 7, "-n", code=None).code == 0, "it counts as lost")
 
-    said = world.do("group", "revive", 7, "--dry-run").err
+    ran = world.do("group", "revive", 7, "--dry-run")
+    check("groups since 2" in ran.text and "halves of them: 1, 8\n" in ran.text, ran.text)
+    said = ran.err
     check("move of up to group 1. The revival will remove" in said, said)
     said = world.do("group", "revive", 7, "--yes", code=UNAVAILABLE).err
     check("group 7 is revived and serving" in said, said)

@@ -547,7 +547,7 @@ static void s_restore (sim_all_t *self, sim_cluster_t *cluster, const sim_node_o
         sim_cluster_node_init (cluster, id, false);
         sim_all_backup_restore (self, cluster->nodes[id - 1].disk, &cluster->config, id);
     }
-    sim_all_compare (self, dump, "a restore");
+    sim_all_compare_restored (self, dump);
     s_set_read_only (self, false);
     s_set_busy (self, true);
     sim_cluster_pass (cluster, MS (1500));

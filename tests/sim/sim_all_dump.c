@@ -14,6 +14,8 @@
 
 enum { SHOWN_BYTES_MAX = 60, SHOWN_LINE_MAX = 150 };
 
+#define KEPT_REPLIES "\nbytes of kept replies: "
+
 typedef struct {
     sim_all_t *all;
     dt_buffer_t *text;
@@ -245,13 +247,49 @@ static void s_dump_versions (dump_t *self)
     dt_buffer_deinit (&paths);
 }
 
+// The size of a session's replies gets a line of its own.
+static void s_dump_sessions (dump_t *self)
+{
+    msgpack_cursor_t cursor = s_read (self, PROTOCOL_SESSION_LIST, (sim_fact_t){0}, "[ ]", "0");
+    self->masks = "";
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        const uint32_t count = msgpack_cursor_array (&cursor);
+        uint64_t kept = 0;
+        dt_buffer_printf (self->text, "\nsession ");
+        for (uint32_t i = 0; i < count; i++) {
+            if (i == 2) { // The time that it has left.
+                (void) msgpack_cursor_uint (&cursor);
+            } else if (i == 4) {
+                kept = msgpack_cursor_uint (&cursor);
+            } else if (!msgpack_cursor_take_nil (&cursor)) {
+                s_print (self, &cursor, 0);
+            }
+        }
+        if (kept > 0) {
+            dt_buffer_printf (self->text, KEPT_REPLIES "%" PRIu64, kept);
+        }
+    }
+}
+
+void sim_all_compare_restored (sim_all_t *self, const dt_buffer_t *before)
+{
+    dt_buffer_t expected = {0};
+    const char *rest = (const char *) before->data;
+    for (const char *line; (line = strstr (rest, KEPT_REPLIES)); rest = strchr (line + 1, '\n')) {
+        dt_buffer_append (&expected, rest, (size_t) (line - rest));
+    }
+    dt_buffer_append (&expected, rest, strlen (rest) + 1);
+    sim_all_compare (self, &expected, "a restore");
+    dt_buffer_deinit (&expected);
+}
+
 void sim_all_dump (sim_all_t *self, dt_buffer_t *text)
 {
     dt_buffer_clear (&self->hashes);
     for (dump_t dump = {self, text, .group = 1}; dump.group <= self->groups_count; dump.group++) {
         const sim_fact_t root = {0};
         s_dump_keys (&dump);
-        s_read (&dump, PROTOCOL_SESSION_LIST, root, "[ ]", "0*2");
+        s_dump_sessions (&dump);
         s_for_each (
             &dump, "",
             s_read (&dump, PROTOCOL_TOPIC_LIST, root, "[ $ ]", "0*10 0*16*30 0*16*39 0*16*3a"),

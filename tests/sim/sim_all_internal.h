@@ -208,5 +208,7 @@ bool sim_all_has_dumped_messages (sim_all_t *self, sim_fact_t topic, uint64_t fi
 void sim_all_dump (sim_all_t *self, dt_buffer_t *text);
 // Read everything again, and compare it with an earlier dump.
 void sim_all_compare (sim_all_t *self, const dt_buffer_t *before, const char *event);
+// The same after a restore, whose void sessions must have no replies.
+void sim_all_compare_restored (sim_all_t *self, const dt_buffer_t *before);
 
 #endif // SIM_ALL_INTERNAL_H

@@ -48,6 +48,40 @@ static void s_describe_nodes (dt_buffer_t *text, const char *what,
     }
 }
 
+// Any other tree may have shared a transaction with the group, because a mount point may be lost too.
+static void s_list_partners (const admin_revivals_t *work, uint32_t group_id, const char *separator,
+                             dt_buffer_t *list)
+{
+    const cluster_catalog_t *catalog = &work->view.catalog;
+    const cluster_group_t *own = cluster_catalog_group (catalog, group_id);
+    const char *before = "";
+    for (size_t i = 0; (!own || own->is_tree) && i < catalog->groups_count; i++) {
+        if (catalog->groups[i].is_tree && catalog->groups[i].id != group_id) {
+            dt_buffer_printf (list, "%s%" PRIu32, before, catalog->groups[i].id);
+            before = separator;
+        }
+    }
+}
+
+static void s_describe_halves (const admin_revivals_t *work, const admin_revival_t *item,
+                               dt_buffer_t *text)
+{
+    dt_buffer_t partners = {0};
+    s_list_partners (work, item->request.group, ", ", &partners);
+    if (partners.bytes > 0) {
+        dt_buffer_printf (text, "  may be torn: its transactions across groups ");
+        if (item->revived.last_wall_ms != 0) {
+            dt_buffer_printf (text, "since ");
+            dtctl_text_time (text, item->revived.last_wall_ms);
+        } else {
+            dt_buffer_printf (text, "after index %" PRIu64, item->revived.last_index);
+        }
+        dt_buffer_printf (text, "; groups that may hold halves of them: %s\n",
+                          (const char *) partners.data);
+    }
+    dt_buffer_deinit (&partners);
+}
+
 static void s_describe (const admin_revivals_t *work, const admin_revival_t *item,
                         dt_buffer_t *text)
 {
@@ -77,6 +111,7 @@ static void s_describe (const admin_revivals_t *work, const admin_revival_t *ite
         dt_buffer_printf (text, "  it holds the access rules: a lost change is undone on every "
                                 "node, so check dtctl access show\n");
     }
+    s_describe_halves (work, item, text);
     s_describe_nodes (text, "other members", &revived->invited);
     s_describe_nodes (text, "refused from then on", &revived->left_out);
 }
@@ -108,6 +143,12 @@ static void s_show (dtctl_t *ctl, const admin_revivals_t *work, const admin_revi
                        work->undoes_rules && item->request.group == work->view.catalog.rules.group);
     dtctl_view_output_ids (out, "other_members", &invited);
     dtctl_view_output_ids (out, "refused", &left_out);
+    dt_buffer_t partners = {0};
+    dt_buffer_printf (&partners, "[");
+    s_list_partners (work, item->request.group, ",", &partners);
+    dt_buffer_printf (&partners, "]");
+    dtctl_output_json (out, "may_hold_halves", partners.data, partners.bytes);
+    dt_buffer_deinit (&partners);
     dtctl_output_end (out);
 }
 
@@ -120,6 +161,7 @@ static void s_warn (void)
         "    so watchers are told of a gap and must read again.\n"
         "  - A lock, lease or session that only the lost nodes knew is gone. Its holder may go on\n"
         "    working until its next renewal fails, while the lock is granted again.\n"
+        "  - From feature level 12 on, running clients are told that their sessions are lost.\n"
         "  - Topics get new ids, because the offsets of lost messages are given out again. "
         "Readers\n"
         "    must open them again, and jobs whose completion was lost are delivered again.\n"

@@ -26,6 +26,8 @@ typedef struct {
     bool wall_timers;
     // The group has feature level 11, with all that base/dt_level.h lists. It is kept in the same way.
     bool has_level_11;
+    // The group's level has void sessions (dtkv_void.h). It is kept in the same way.
+    bool voids_sessions;
     // The group's level has the two changes of ADR 0117. They are kept in the same way.
     bool splices_types;
     bool carries_marks;

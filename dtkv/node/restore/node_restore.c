@@ -13,6 +13,7 @@
 #include "dtkv/backup/backup_spool.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/backup/backup_trees.h"
+#include "dtkv/core/dtkv_void.h"
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
 #include "dtkv/core/modules/quotas/dtkv_exchange.h"
@@ -155,6 +156,22 @@ static uint64_t s_step (const restore_t *self)
     return (most - own + 1) * NODE_RESTORE_STEP;
 }
 
+// At a lower level, an older version may restore the same backup on another node, and must reach the
+// same state.
+static void s_void_sessions (restore_t *self)
+{
+    const node_backup_t *backup = &self->backup;
+    dtkv_store_t *store = dtkv_machine_store (backup->machine);
+    if (backup->level >= DT_LEVEL_VOID_SESSIONS) {
+        dtkv_void_sessions (store, dtkv_store_applied_index (store));
+    } else if (dtkv_store_tree (store)->sessions->count > 0) {
+        dt_log_info (self->env, s_part,
+                     "group %" PRIu32 " was saved below feature level 12, so running clients keep "
+                     "their sessions; restart those that own keys or hold locks",
+                     backup->group_id);
+    }
+}
+
 // Indexes go on far above those that were ever given out.
 static int s_raise_index (restore_t *self)
 {
@@ -170,6 +187,7 @@ static int s_raise_index (restore_t *self)
         dtkv_tree_t *tree = dtkv_store_mover (dtkv_machine_store (backup->machine))->tree;
         dtkv_topics_raise_ids (tree->topics, step);
         dtkv_taps_restart (tree, backup->index + tree->index_offset, false);
+        s_void_sessions (self);
     }
     s_forget_other_groups (backup, backup->index - 1);
     s_drop_holds (self);
