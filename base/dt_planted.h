@@ -92,6 +92,7 @@
        "what a node under repair acknowledges is committed with its help")                         \
     X (STRANGERS_DISK_VOTES, "strangers-disk-votes",                                               \
        "the vote of a node that came with an empty directory counts")                              \
+    X (REJOINS_AS_ITSELF, "rejoins-as-itself", "a node that lost its disk keeps its id")           \
     X (LEASE_WITHOUT_GUARD, "lease-without-guard", "a lease lasts as long as a promise")           \
     X (REMOVED_FORGOTTEN, "removed-forgotten",                                                     \
        "the catalog of groups forgets those that were removed")                                    \

@@ -17,9 +17,9 @@ replicas: 3
 # The first nodes create the cluster. Do not change these two values afterwards.
 initialMembers: 3
 clusterId: 1
-# Set this to true once the cluster runs. Nodes that lose their volumes then cannot create a new, empty cluster.
+# If this is true, no node creates or restores a cluster, even if all volumes are lost. Set it after a restore.
 created: false
-# New node ids for Pods that have lost their volumes, such as {"2": 102}.
+# Other node ids for Pods, such as {"2": 102}. A Pod that has lost its volume needs one only with settings.rejoin=no.
 replaced: {}
 
 clusterDomain: cluster.local

@@ -23,12 +23,12 @@
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/dtd/dtd_notify.h"
 #include "dtkv/dtd/dtd_pid_file.h"
+#include "dtkv/dtd/dtd_rejoin.h"
 #include "dtkv/dtd/dtd_report.h"
 #include "dtkv/dtd/dtd_settings.h"
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_memory.h"
-#include "dtkv/node/node_seed.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "transport/protocol/protocol.h"
 
@@ -239,7 +239,11 @@ static int s_run (dtd_t *self)
     node_complaint_t complaint;
     dtd_backup_recipients_t recipients;
     int rc = dtd_backup_config_read_keys (&self->config.node, &recipients, &complaint);
-    rc = rc ? rc : node_seed_resolve (&self->config.node, &self->env, &complaint);
+    rc = rc ? rc : dtd_rejoin_resolve (&self->config.node, &self->env, &complaint);
+    if (rc == DT_ERR_CANCELLED) {
+        dt_log_info (&self->env, "dtd", "stopped");
+        return 0;
+    }
     if (rc != 0) {
         dt_log_error (&self->env, "dtd", "cannot start: %s", complaint.text);
         return rc;

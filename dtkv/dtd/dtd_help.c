@@ -15,7 +15,7 @@ static const struct {
 } s_sections[] = {
     {"basic settings", {"data-dir", "service", "pid-file"}},
     {"cluster",
-     {"*-id", "replicate", "members", "observers", "join", "seed", "groups", "zone",
+     {"*-id", "replicate", "members", "observers", "*join", "seed", "groups", "zone",
       "advertise-*"}},
     {"security", {"cluster-key", "insecure", "allow-plain", "admin-socket", "audit-*"}},
     {"console and APIs", {"console*", "zmq-*"}},

@@ -56,6 +56,16 @@ static const char *s_ask (void *client, uint32_t operation, uint32_t group_id, d
 
 // --- pages ---------------------------------------------------------------------------------------
 
+// A rolling restart must not move on while a node that has rejoined still waits for its replicas.
+static bool s_expects_groups (const dtd_metrics_t *self)
+{
+    if (!self->process.config->has_rejoined) {
+        return self->process.config->groups_count > 0;
+    }
+    const cluster_summary_t summary = node_cluster_summary (self->process.node);
+    return summary.generation == 0 || summary.plans_running > 0;
+}
+
 // Ask the node for everything. Topics come last, so that they cannot make a group late.
 static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
 {
@@ -69,7 +79,7 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
     if (up) {
         dt_buffer_t topic_groups = {0};
         const metrics_groups_t groups = {s_ask, self->client, self->env, deadline_ns, &self->complaints,
-                                         self->process.config->groups_count > 0, &topic_groups};
+                                         s_expects_groups (self), &topic_groups};
         cluster.hosted = metrics_add_groups (&self->text, &groups);
         if (topic_series_max > 0) {
             const bool is_complete = metrics_add_topics (&self->text, &groups, topic_series_max);

@@ -47,7 +47,7 @@ extern "C" {
 typedef struct dt_server dt_server_t;
 
 // One setting: {"election-time", "500ms"}. dt_server_setting lists them; they are those of the
-// program dtd. log-file, log-format, pid-file, metrics, console, zmq-api and stop-timeout have no effect in
+// program dtd. log-file, log-format, pid-file, rejoin, metrics, console, zmq-api and stop-timeout have no effect in
 // an embedded node, which logs a warning, and backup-dir is refused.
 typedef struct {
     const char *name;

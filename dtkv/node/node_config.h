@@ -60,6 +60,7 @@ typedef struct {
     const char *restore_key_file; // Borrowed. It opens an encrypted backup, and may be NULL.
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.
+    bool has_rejoined;  // `node_id` is not the configured one, because the node has lost its disk.
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

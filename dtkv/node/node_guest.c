@@ -17,9 +17,9 @@ enum {
 };
 
 // The beginnings of the names of settings that only dtd follows, and that only the store does.
-static const char *const s_of_program[] = {"log-file", "log-format", "pid-file",
-                                           "metrics",  "console",    "stop-timeout",
-                                           "backup-",  "zmq-api",    NULL};
+static const char *const s_of_program[] = {"log-file", "log-format", "pid-file",     "rejoin",
+                                           "metrics",  "console",    "stop-timeout", "backup-",
+                                           "zmq-api",  NULL};
 static const char *const s_of_store[] = {"history-", "watches-", "client-watch-", "zone", NULL};
 
 static bool s_is_among (const char *name, const char *const *beginnings)

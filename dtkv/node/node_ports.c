@@ -288,10 +288,8 @@ static int s_look_up (const char *host, int family, char address[INET6_ADDRSTRLE
     return rc;
 }
 
-// Copy an endpoint, and replace a host name in it by its first address, IPv4 before IPv6. Returns
-// whether it did. The name of a network interface stays, and so does a name that has no address,
-// which is logged. Waits for DNS.
-static bool s_resolve (const char *endpoint, const dt_env_t *env, char resolved[NODE_LISTEN_BYTES])
+bool node_ports_resolve (const char *endpoint, const dt_env_t *env,
+                         char resolved[NODE_LISTEN_BYTES])
 {
     char host[PROTOCOL_HOST_BYTES];
     char address[INET6_ADDRSTRLEN];
@@ -327,8 +325,8 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
     node_config_t resolved = *config;
     resolved.service = self->listens[0];
     resolved.replicate = self->listens[1];
-    bool is_named = s_resolve (config->service, env, resolved.service);
-    (void) s_resolve (config->replicate, env, resolved.replicate);
+    bool is_named = node_ports_resolve (config->service, env, resolved.service);
+    (void) node_ports_resolve (config->replicate, env, resolved.replicate);
     int rc = s_open (self, &resolved, pairs, threads, env, accounts);
     if (rc == 0 && is_named) {
         int host_end = (int) (strrchr (config->service, ':') - config->service);

@@ -9,6 +9,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/node/node_config.h"
+#include "dtkv/node/node_listen.h"
 #include "dtkv/node/node_threads.h"
 #include "transport/net/net_actor.h"
 #include "transport/peer/peer_port.h"
@@ -73,5 +74,11 @@ void node_ports_restrict (node_ports_t *self, node_plain_t allowed, const dt_env
 
 // Close what was not taken. Ports that were are closed before this.
 void node_ports_close (node_ports_t *self);
+
+// Copy an endpoint, and replace a host name in it by its first address, IPv4 before IPv6. Returns
+// whether it did. The name of a network interface stays, and so does a name that has no address,
+// which is logged. Waits for DNS.
+bool node_ports_resolve (const char *endpoint, const dt_env_t *env,
+                         char resolved[NODE_LISTEN_BYTES]);
 
 #endif // NODE_PORTS_H

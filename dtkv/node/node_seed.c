@@ -300,7 +300,7 @@ static int s_resolve (s_work_t *self)
         return 0;
     }
     rc = rc ? rc : s_save (self);
-    if (rc == 0) {
+    if (rc == 0 && !config->has_rejoined) {
         dt_log_info (self->env, s_part,
                      "this node belongs to cluster %" PRIu64 " now, and needs no seed to restart. "
                      "To give it replicas, run: dtctl node add %" PRIu32,

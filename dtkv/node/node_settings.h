@@ -159,6 +159,11 @@
        "Join the cluster of the node at this peer endpoint, like tcp://10.0.0.1:9331. The node learns " \
        "the cluster id and the members there and stores them, so restarts need no seed. It hosts no " \
        "group until `dtctl node add` gives it some.") \
+    X (bool, rejoin, "rejoin", CHOICE, "no", \
+       "Whether a node that has lost its disk replaces itself. yes: with an empty data directory, dtd " \
+       "first asks the other nodes. A former member comes back with a new id, and a new cluster is " \
+       "created only when all initial members run. Set it on all nodes, and keep `node-id` below " \
+       "1000000.", .choices = CHOICES ("no", "yes")) \
     X (char *, advertise_peer, "advertise-peer", ENDPOINT, "", \
        "Address at which other nodes reach this one, if that is not `replicate`: for a wildcard, NAT or " \
        "a proxy. It replaces any address that the cluster has for this node.") \

@@ -144,6 +144,7 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     self->options.book = node->book = cluster_actor_new_book (self, options);
     self->vfs = node->lanes[0].vfs;
     self->first_group = options->first_group;
+    self->rejoin_step = options->rejoin_step;
     self->unwrap = options->unwrap;
     cluster_node_t *facts = &self->facts;
     facts->id = node->node_id;

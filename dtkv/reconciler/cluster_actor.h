@@ -25,6 +25,7 @@ typedef struct {
     const char *seed;
     const char *zone;
     bool is_embedded;
+    uint32_t rejoin_step; // See cluster_rejoin.h. 0: as the reconciler, it lets no node rejoin.
     uint32_t first_group; // The group that holds the root of the tree; 0 if it is not known here.
     // For the simulator, which puts a checker around each state machine: returns the machine that
     // is inside. May be NULL.

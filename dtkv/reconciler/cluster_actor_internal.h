@@ -39,6 +39,7 @@ struct cluster_actor {
     raft_node_options_t options; // The node's. Its arrays are not used.
     vfs_t *vfs;
     uint32_t first_group;
+    uint32_t rejoin_step;
     dt_machine_t *(*unwrap) (dt_machine_t *machine);
     cluster_node_t facts; // What the settings say about this node, but for its addresses.
     raft_calls_t *calls;

@@ -349,6 +349,7 @@ void reconciler_start (cluster_actor_t *actor, uint32_t generation, uint64_t ter
     self->started_ns = fiber_now_ns ();
     self->port = (reconciler_port_t){.self = self,
                                      .env = actor->env,
+                                     .rejoin_step = actor->rejoin_step,
                                      .view = s_port_view,
                                      .refresh = s_port_refresh,
                                      .wait = s_port_wait,

@@ -206,6 +206,7 @@ static int s_round (reconciler_plans_t *self, uint64_t ignored_id, int64_t *poll
     }
     self->current_id = turn_id;
     *poll_ns = turn_id != 0 ? BUSY_POLL_NS : count > 0 ? WAIT_POLL_NS : IDLE_POLL_NS;
+    rc = rc ? rc : reconciler_plans_rejoin (self);
     return rc == 0 ? reconciler_plans_balance (self) : rc;
 }
 

@@ -45,6 +45,8 @@ typedef struct {
     // if no reply came. In that case the request may still be carried out. In place of a body, a
     // refusal may have its message followed by its reason.
     int (*call) (void *self, const reconciler_call_t *call, dt_buffer_t *reply);
+
+    uint32_t rejoin_step; // As in cluster_actor_options_t.
 } reconciler_port_t;
 
 // Assert that an edit has changed the plans only as README.md allows. It judges the change and not

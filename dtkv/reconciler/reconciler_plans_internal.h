@@ -2,6 +2,7 @@
 //
 //     reconciler_plans.c            the fibers, and which plan has its turn
 //     reconciler_plans_requests.c   submitting and cancelling, and continuous balancing
+//     reconciler_plans_rejoin.c     plans for nodes that have lost their disks
 //     reconciler_plans_life.c       the states of a plan and of its nodes, and its message
 //     reconciler_plans_turn.c       one turn of a running plan: planning, and starting steps
 //     reconciler_plans_subtree.c    a plan that moves a subtree
@@ -71,6 +72,7 @@ struct reconciler_plans {
     cluster_ids_t avoided; // The nodes that have just failed to take a replica of the catalog.
     int64_t transfer_ns;   // No transfer of leadership starts before then.
     int64_t balance_ns;    // Continuous balancing looks at the cluster next then.
+    int64_t rejoin_ns;     // It looks for rejoining nodes next then.
 };
 
 static inline const cluster_catalog_t *reconciler_plans_view (const reconciler_plans_t *self)
@@ -94,6 +96,13 @@ bool reconciler_plan_is_automatic (const cluster_plan_t *plan);
 
 // Submit a plan if continuous balancing is on and due, or cancel that plan if it is in the way.
 int reconciler_plans_balance (reconciler_plans_t *self);
+
+// Submit a plan as a client would. A goal that is refused is no error, and starts no plan.
+int reconciler_plans_submit (reconciler_plans_t *self, const cluster_goal_t *goal,
+                             const char *asked_by);
+
+// Submit or cancel the plans for rejoining nodes, if nodes may rejoin.
+int reconciler_plans_rejoin (reconciler_plans_t *self);
 
 // The node that a goal admits, and the node that it empties; 0 if there is none.
 uint32_t reconciler_goal_admits (const cluster_goal_t *goal);

@@ -221,6 +221,17 @@ static int s_submit (reconciler_plans_t *self, s_submission_t *submission, bool 
     return is_dry_run ? 0 : s_insert (self, submission);
 }
 
+int reconciler_plans_submit (reconciler_plans_t *self, const cluster_goal_t *goal,
+                             const char *asked_by)
+{
+    s_submission_t submission = {.plan = {.state = CLUSTER_PLAN_QUEUED, .goal = *goal}};
+    reconciler_format (submission.plan.asked_by, sizeof submission.plan.asked_by, "%s", asked_by);
+    cluster_steps_t steps = {0};
+    const int rc = s_submit (self, &submission, false, &steps);
+    cluster_steps_deinit (&steps);
+    return rc;
+}
+
 // Read the last elements of a request: an optional dry-run, and those of later versions.
 static bool s_read_dry_run (msgpack_cursor_t *cursor, uint32_t elements)
 {

@@ -155,12 +155,17 @@ static bool s_is_id_taken (const raft_keeper_t *self, uint32_t node_id, uint64_t
     return raft_seeds_disown (&self->seeds, node_id, directory_id ? directory_id : UINT64_MAX);
 }
 
-// The seeds are the best answer, because they follow changes of membership and know the rules.
-void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
+// Whether the node hosts groups that have yet to begin.
+static bool s_has_no_data (const raft_keeper_t *self)
 {
-    if (!raft_node_knows_rules (self->node)) {
-        return; // This node has only just started. The question is repeated.
-    }
+    const raft_node_replay_t replay = raft_node_replay (self->node);
+    return replay.groups > 0 && replay.is_done && !replay.has_entries &&
+           raft_node_failure (self->node) == 0;
+}
+
+// The seeds are the best answer, because they follow changes of membership and know the rules.
+static void s_write_members (const raft_keeper_t *self, dt_buffer_t *out)
+{
     raft_seeds_t *members = dt_memdup (&self->seeds, sizeof *members);
     const raft_config_t *known = self->options->contacts;
     if (members->count == 0 && known) {
@@ -174,16 +179,29 @@ void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
         (void) peer_book_resolve (self->options->book, node->id, node->directory_id, node->peer,
                                   node->service);
     }
-    uint32_t node_id = asked->base.node_id;
+    raft_seeds_write (members, out);
+    free (members);
+}
+
+void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
+{
+    const uint32_t node_id = asked->base.node_id;
+    const bool knows = raft_node_knows_rules (self->node);
+    const bool is_taken =
+        asked->is_id_taken || s_is_id_taken (self, node_id, asked->base.directory_id);
+    if (!knows && (is_taken || !s_has_no_data (self))) {
+        return; // This node has only just started. The question is repeated.
+    }
     peer_call_t *answer = peer_call_new (node_id, PEER_LINK_SEED_ANSWER);
     answer->base.is_answer = true;
     transport_route_copy (&answer->route, &asked->route);
-    msgpack_write_bool (&answer->base.head,
-                        asked->is_id_taken ||
-                            s_is_id_taken (self, node_id, asked->base.directory_id));
-    raft_seeds_write (members, &answer->base.head);
+    if (knows) {
+        msgpack_write_bool (&answer->base.head, is_taken);
+        s_write_members (self, &answer->base.head);
+    } else {
+        msgpack_write_nil (&answer->base.head); // The other founders wait for this (ADR 0132).
+    }
     actor_answer (self->actor, self->peers, &answer->base.message);
-    free (members);
 }
 
 static void s_offer (raft_keeper_t *self, const raft_seeds_t *offered)

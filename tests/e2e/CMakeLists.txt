@@ -27,7 +27,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               addresses
               consumers consumers_java
               homes lineage rules_unknown large_rules
-              engine revive
+              engine rejoin revive
               seed shares usage move_topics
               bystander greedy team
               unloadable

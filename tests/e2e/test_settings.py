@@ -19,6 +19,7 @@ VALUES = {
     "admin-socket": ("/srv/a", "/srv/b", "/srv/c"),
     "members": tuple(f"1=tcp://a{i}:1,tcp://a{i}:2 2=tcp://b:1,tcp://b:2" for i in range(3)),
     "observers": tuple(f"4=tcp://c{i}:1,tcp://c{i}:2" for i in range(3)),
+    "rejoin": ("yes", "no", "yes"),
     "join": ("yes", "no", "yes"),
     "seed": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
     "advertise-peer": ("tcp://a:1", "tcp://b:1", "tcp://c:1"),

@@ -261,6 +261,13 @@ def test_the_chart_creates_restarts_repairs_and_grows_a_cluster(workspace):
     dtctl("node", "replace", "2", "102", "--timeout", "2m")
     release.wait("readinessProbe", 2)
 
+    release.pods[3].stop()
+    shutil.rmtree(release.pods.pop(3).volumes["data"])
+    release.start(3)
+    lib.until(lambda: dtctl("plan", "ls").text.count("done") == 2, "node 3 rejoins", period_s=0.5)
+    release.wait("readinessProbe", 3)
+    check_equal(release.etcdctl(3, "get", "k").lines, ["k", "kept"])
+
     release.upgrade("replicas=4")
     release.start(4)
     dtctl("node", "add", "4", "--replicas", "4", "--timeout", "2m")

@@ -116,6 +116,8 @@ dt_test (test_sim_slices SOURCES test_sim_slices.c turns_world.c LINK dt_sim)
 dt_plant (test_sim_slices REQUEST_UNSLICED WORK_NOT_SUMMED)
 dt_test (test_sim_ttl SOURCES test_sim_ttl.c turns_world.c LINK dt_sim)
 dt_plant (test_sim_ttl TTL_KEEPS_LATER)
+dt_test (test_sim_rejoin SOURCES test_sim_rejoin.c LINK dt_sim dt_raft)
+dt_plant (test_sim_rejoin REJOINS_AS_ITSELF)
 
 # sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] [LONG_OPTIONS...] PLANTED bugs...)
 # The tests of a preset. The three series follow each other, from seed 1 on. Only the sample may run each seed twice.

@@ -265,6 +265,7 @@ static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
                                            .members = members ? members : self->config.members,
                                            .seed = self->options.seed,
                                            .zone = self->options.zone,
+                                           .rejoin_step = self->options.rejoin_step,
                                            .unwrap = self->options.unwrap,
                                            .first_group = self->config.join ? 0 : 1};
     self->cluster = cluster_actor_new (&actor, options);

@@ -97,6 +97,7 @@ typedef struct {
     const char *service; // Borrowed: where clients are told that they reach it. May be NULL.
     const raft_config_t *members; // Addresses in its settings. NULL: `bootstrap`, or `contacts`.
     const char *seed;             // Its setting `seed`; may be NULL.
+    uint32_t rejoin_step;         // See cluster_actor_options_t.
     raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
     bool may_reject_snapshots; // Otherwise sim_node_failure asserts that none is rejected.
     bool checks_files;         // See raft_node_options_t.

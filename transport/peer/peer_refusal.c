@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_error.h"
+#include "base/dt_rejoin.h"
 #include "transport/security/zap_rules.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
@@ -31,6 +32,12 @@ static void s_tell (const peer_links_t *links, const transport_route_t *route,
     dt_buffer_deinit (&frame);
 }
 
+// Unchanged settings keep naming the id that a node had before it rejoined. That is no mistake.
+static bool s_has_rejoined (uint32_t called_id, uint64_t found_id)
+{
+    return found_id > called_id && (found_id - called_id) % DT_REJOIN_STEP == 0;
+}
+
 // --- senders that are no peers -------------------------------------------------------------------
 
 static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
@@ -54,6 +61,9 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
     case PEER_REFUSAL_ADDRESSEE:
         if (header->from == links->node_id) {
             break; // This node has called itself, and reports that when the refusal arrives.
+        }
+        if (s_has_rejoined (header->to, links->node_id)) {
+            break;
         }
         dt_log_error (links->env, "peers",
                       "refused node %" PRIu32 " because it mistook this node (node %" PRIu32
@@ -241,6 +251,9 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
                       peer->node_id, peer->endpoint, refusal.expected, links->cluster_id);
         break;
     case PEER_REFUSAL_ADDRESSEE:
+        if (s_has_rejoined (peer->node_id, refusal.expected)) {
+            break;
+        }
         if (refusal.expected == links->node_id) {
             dt_log_warn (links->env, "peers",
                          "this node has the address of node %" PRIu32 ", %s. If it replaces that "

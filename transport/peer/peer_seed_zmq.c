@@ -45,7 +45,8 @@ static void s_on_frame (s_attempt_t *self, const uint8_t *data, size_t bytes)
     peer_part_t part;
     bool is_frame = peer_frame_read (&frame, data, bytes) == 0;
     while (is_frame && peer_frame_next (&frame, &part) == 1) {
-        if (part.group == 0 && part.kind == PEER_LINK_SEED_ANSWER) {
+        if (part.group == 0 && part.kind == PEER_LINK_SEED_ANSWER &&
+            (part.bytes > PEER_SEED_NIL_BYTES || self->question->accepts_empty)) {
             self->answer->cluster_id = frame.header.cluster_id;
             self->answer->node_id = frame.header.from;
             dt_buffer_append (&self->answer->body, part.data, part.bytes);

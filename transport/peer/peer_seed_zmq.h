@@ -9,12 +9,15 @@
 #include "base/dt_env.h"
 #include "transport/security/curve_key.h"
 
+enum { PEER_SEED_NIL_BYTES = 1 }; // A node without data answers with nil.
+
 typedef struct {
     const char *endpoint;        // The peer endpoint of the node to ask.
     const curve_keyring_t *keys; // The cluster keys, which are tried in turn. Without any: plain.
     uint32_t node_id;            // The id that this node wants to use.
     uint64_t directory_id;       // Of this node's data directory; 0 if it has none yet.
     int64_t deadline_ns;         // On the clock of the environment.
+    bool accepts_empty;          // The answer of a node without data counts too.
 } peer_seed_question_t;
 
 typedef enum {

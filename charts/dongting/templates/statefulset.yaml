@@ -32,7 +32,10 @@
 {{- /* Tar streams of backups need a temporary directory, and the image's file system is read-only. */}}
 {{- $temporary := list (dict "name" "TMPDIR" "value" "/var/lib/dongting") }}
 {{- range .Values.env }}{{ if eq .name "TMPDIR" }}{{ $temporary = list }}{{ end }}{{ end }}
-{{- $variables = concat $variables $zone $temporary }}
+{{- /* An older image would refuse a flag, but only reports a variable that it does not know. */}}
+{{- $rejoin := list (dict "name" "DTD_REJOIN" "value" "yes") }}
+{{- range .Values.env }}{{ if eq .name "DTD_REJOIN" }}{{ $rejoin = list }}{{ end }}{{ end }}
+{{- $variables = concat $variables $zone $temporary $rejoin }}
 {{- $environment := include "dongting.environment" (dict "root" . "values" .Values "own" $variables) }}
 {{- /* There are no default limits: a node sizes its memory-max by them, and they would starve a running cluster. */}}
 {{- $resources := .Values.resources | default (dict "requests" (dict "cpu" "250m" "memory" "512Mi")) }}

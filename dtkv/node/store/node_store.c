@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_rejoin.h"
 #include "dtkv/crossing/cross_service.h"
 #include "dtkv/crossing/home_guard.h"
 #include "dtkv/crossing/migrator.h"
@@ -87,6 +88,7 @@ static void s_serve (node_store_t *self, const peer_address_t *listening,
             .seed = config->seed,
             .zone = config->zone,
             .is_embedded = !config->steered,
+            .rejoin_step = config->rejoin ? DT_REJOIN_STEP : 0,
             .first_group = !config->join && config->groups_count > 0 ? config->groups[0] : 0,
         };
         self->cluster = cluster_actor_new (&cluster, options);

@@ -1,0 +1,74 @@
+"""Nodes that have lost their disks come back with unchanged settings, with encryption and access rules."""
+
+import os
+import shutil
+
+import lib
+from lib import check, check_equal, until
+from helpers.access import Guarded
+
+
+def lose_disk(node):
+    node.kill()
+    shutil.rmtree(node.data_dir)
+
+
+def waits(node, words):
+    node.wait_log(f"waits for the other nodes.*{words}", node.log_start)
+    check(not os.path.exists(node.data_dir), "a node that waits writes nothing")
+
+
+def await_nodes(ask, ids):
+    def is_whole():
+        ran = ask("node", "ls", "-o", "json", code=None)
+        states = ran.code == 0 and {row["id"]: row["state"] for row in ran.records()}
+        return states == dict.fromkeys(ids, "active") and ask("cluster", code=None).code == 0
+
+    until(is_whole, f"the cluster consists of {ids}", period_s=0.3)
+
+
+def test_emptied_nodes_wait_for_a_quorum_and_then_replace_themselves(workspace):
+    guarded = Guarded(workspace, 3, rejoin="yes")
+    one, two, three = guarded.cluster.nodes.values()
+    guarded.admin("group", "add", "7", "--voters", "1,2,3")
+    guarded.admin("mount", "far", "7")
+    guarded.admin("put", "far.key", "kept")
+    until(lambda: guarded.admin("catalog", "show", code=None).code == 0, "there is a catalog")
+
+    three.kill()
+    lose_disk(two)
+    one.kill()
+    os.rename(one.data_dir, one.data_dir + ".unmounted")
+    one.start(wait=False)
+    two.start(wait=False)
+    waits(two, "has no data; .* cannot be reached")
+    three.start(wait=False)
+    waits(one, "once the others have a quorum")
+    waits(two, "once the others have a quorum")
+    one.stop()
+    os.rename(one.data_dir + ".unmounted", one.data_dir)
+    one.start(wait=False)
+    await_nodes(guarded.admin, (1, 3, 1000002))
+
+    two.kill()
+    os.remove(os.path.join(two.data_dir, "joined"))  # As after a crash in its first start.
+    two.start()
+    lose_disk(one)
+    one.start(wait=False)
+    await_nodes(guarded.admin, (3, 1000001, 1000002))
+    three.kill()
+    two.restart(rejoin="no")
+    guarded.admin("put", "far.more", "with the votes of both new nodes")
+    check_equal(guarded.admin("get", "far.key").text.strip(), "kept")
+
+
+def test_a_node_that_was_added_later_keeps_the_founder_from_starting_over(workspace):
+    cluster = lib.Cluster(workspace, 1, spare=1).start()
+    cluster.join(2)
+    cluster.ctl("node", "add", "2", "--replicas", "2", timeout="30s")
+    lose_disk(cluster.nodes[1])
+    waits(cluster.nodes[1].start(wait=False, rejoin="yes"), "node 2 still runs")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
