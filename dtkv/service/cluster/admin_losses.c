@@ -8,10 +8,25 @@
 #include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 
-static void s_set (json_t **map, dt_bytes_t path, json_t *flags)
+static void s_set (json_t **map, dt_bytes_t path, json_t *command)
 {
     *map = *map ? *map : json_object ();
-    (void) json_object_setn_new_nocheck (*map, path.bytes ? path.data : "", path.bytes, flags);
+    (void) json_object_setn_new_nocheck (*map, path.bytes ? path.data : "", path.bytes, command);
+}
+
+// Write a path as a C string that is safe to paste into a shell.
+static const char *s_word (dt_buffer_t *out, dt_bytes_t path)
+{
+    const unsigned char *data = path.data;
+    bool is_plain = true;
+    for (size_t i = 0; i < path.bytes; i++) {
+        is_plain &= isalnum (data[i]) || (data[i] != 0 && strchr ("._-", data[i]));
+    }
+    dt_buffer_clear (out);
+    dt_buffer_printf (out, "%s", path.bytes == 0 ? "." : is_plain ? "" : "$'");
+    dt_escape (out, data, path.bytes, "\\'");
+    dt_buffer_printf (out, "%s%c", is_plain ? "" : "'", 0);
+    return (const char *) out->data;
 }
 
 void admin_losses_deinit (admin_losses_t *self)
@@ -32,7 +47,9 @@ void admin_losses_add_quota (admin_losses_t *self, dt_bytes_t path, const protoc
         {"disk", limits->disk_max, PROTOCOL_QUOTA_NONE},
         {"warn", limits->warn_percent, PROTOCOL_QUOTA_WARN},
     };
-    dt_buffer_t text = {0};
+    dt_buffer_t text = {0}, word = {0};
+    dt_buffer_printf (&text, "dtctl quota set %s", s_word (&word, path));
+    dt_buffer_deinit (&word);
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         if (flags[i].value != flags[i].usual) {
             dt_buffer_printf (&text, " --%s %" PRIu64, flags[i].name, flags[i].value);
@@ -46,9 +63,12 @@ void admin_losses_add_quota (admin_losses_t *self, dt_bytes_t path, const protoc
 void admin_losses_add_versions (admin_losses_t *self, dt_bytes_t path, dt_versions_limits_t limits)
 {
     if (limits.count > 0 || limits.keep_ms > 0) {
+        dt_buffer_t word = {0};
         s_set (&self->versions, path,
-               json_sprintf (" --count %" PRIu64 " --age %" PRIu64 "%s", limits.count,
-                             limits.keep_ms, limits.keep_ms > 0 ? "ms" : ""));
+               json_sprintf ("dtctl versions %s --count %" PRIu64 " --age %" PRIu64 "%s",
+                             s_word (&word, path), limits.count, limits.keep_ms,
+                             limits.keep_ms > 0 ? "ms" : ""));
+        dt_buffer_deinit (&word);
     }
 }
 
@@ -94,21 +114,6 @@ bool admin_losses_collect (admin_losses_t *self, service_caller_t *caller, uint3
     return is_read;
 }
 
-// Write a path as a C string that is safe to paste into a shell.
-static const char *s_word (dt_buffer_t *out, dt_bytes_t path)
-{
-    const unsigned char *data = path.data;
-    bool is_plain = true;
-    for (size_t i = 0; i < path.bytes; i++) {
-        is_plain &= isalnum (data[i]) || (data[i] != 0 && strchr ("._-", data[i]));
-    }
-    dt_buffer_clear (out);
-    dt_buffer_printf (out, "%s", path.bytes == 0 ? "." : is_plain ? "" : "$'");
-    dt_escape (out, data, path.bytes, "\\'");
-    dt_buffer_printf (out, "%s%c", is_plain ? "" : "'", 0);
-    return (const char *) out->data;
-}
-
 // Versions may also be kept for a directory above the path.
 static bool s_keeps_versions (const admin_losses_t *self, const char *path, size_t bytes)
 {
@@ -128,26 +133,26 @@ void admin_losses_tell (const admin_losses_t *self, service_caller_t *caller, ui
     dt_buffer_t text = {0};
     const char *key;
     size_t bytes;
-    json_t *flags;
+    json_t *command;
     if ((self->quotas || self->versions) && admin_losses_collect (&now, caller, group, path)) {
-        json_object_keylen_foreach (self->quotas, key, bytes, flags)
+        json_object_keylen_foreach (self->quotas, key, bytes, command)
         {
             if (!json_object_getn (now.quotas, key, bytes)) {
                 const char *word = s_word (&text, dt_bytes (key, bytes));
-                service_warn (caller,
-                              "warning: %s had a quota %s, but has none now. To set it again, run: "
-                              "dtctl quota set %s%s",
-                              word, when, word, json_string_value (flags));
+                service_warn (
+                    caller,
+                    "warning: %s had a quota %s, but has none now. To set it again, run: %s", word,
+                    when, json_string_value (command));
             }
         }
-        json_object_keylen_foreach (self->versions, key, bytes, flags)
+        json_object_keylen_foreach (self->versions, key, bytes, command)
         {
             if (!s_keeps_versions (&now, key, bytes)) {
                 const char *word = s_word (&text, dt_bytes (key, bytes));
                 service_warn (caller,
                               "warning: %s kept versions %s, but keeps none now. To keep those of "
-                              "future writes, run: dtctl versions %s%s",
-                              word, when, word, json_string_value (flags));
+                              "future writes, run: %s",
+                              word, when, json_string_value (command));
             }
         }
     }

@@ -13,7 +13,7 @@
 
 // The quotas and the limits of kept versions in a subtree. All zero is empty.
 typedef struct {
-    json_t *quotas;   // Owned, or NULL. Maps each path to the flags that set it again.
+    json_t *quotas;   // Owned, or NULL. Maps each path to the command that sets it again.
     json_t *versions; // The same.
 } admin_losses_t;
 
