@@ -33,16 +33,8 @@ add_library (dt_node_store_objects OBJECT ${sources})
 target_compile_options (dt_node_store_objects PRIVATE -fvisibility=hidden)
 target_link_libraries (dt_node_store_objects PRIVATE ${links})
 
-# A project that fetches this one can do without C++ or cctz. Its schedules are then all in UTC.
-if (PROJECT_IS_TOP_LEVEL)
-    find_library (DT_CCTZ_LIBRARY cctz REQUIRED)
-endif ()
-find_library (DT_CCTZ_LIBRARY cctz)
-if (DT_CCTZ_LIBRARY AND CMAKE_CXX_COMPILER_LOADED)
-    dt_library (dt_zones SOURCES node_zones.cpp LINK ${DT_CCTZ_LIBRARY})
-    set_source_files_properties (store/node_tree.c PROPERTIES COMPILE_DEFINITIONS DT_HAS_ZONES)
-    list (APPEND links dt_zones)
-endif ()
+dt_library (dt_zones SOURCES zones/node_tzif.c zones/node_zones.c LINK dt_base)
+list (APPEND links dt_zones)
 
 set (objects $<TARGET_OBJECTS:dt_node_objects> $<TARGET_OBJECTS:dt_node_store_objects>)
 dt_library (dt_node SOURCES ${objects} LINK ${links}) # For dtd and the tests.

@@ -3,10 +3,13 @@
 usage: test_cron.py CRON_TIMES [SEED]
 """
 
+import os
 import random
 import subprocess
 import sys
+import tempfile
 from datetime import datetime, timedelta, timezone
+from pathlib import Path
 from zoneinfo import ZoneInfo
 
 from croniter import croniter  # type: ignore
@@ -76,15 +79,47 @@ def at_a_change(draw: random.Random) -> Case:
     return start, name, f"{minutes[0]},{minutes[1]} {hour_field} * * *", times
 
 
-def main() -> None:
-    seed = int(sys.argv[2]) if len(sys.argv) > 2 else 1
-    draw = random.Random(seed)
-    cases = [in_utc(draw) for _ in range(600)] + [at_a_change(draw) for _ in range(300)]
+def at_noon(draw: random.Random, folder: Path) -> list[Case]:
+    """Five months in a row, for each zone in the folder."""
+    cases = []
+    for path in sorted(filter(Path.is_file, folder.rglob("*"))):
+        with path.open("rb") as file:
+            zone = ZoneInfo.from_file(file)
+        for first in (1, 8):
+            year, day = draw.randint(2026, 2045), draw.randint(1, 28)
+            noons = [datetime(year, first + i, day, 12, tzinfo=zone) for i in range(5)]
+            times = [int(noon.timestamp()) for noon in noons]
+            cases.append(
+                (times[0] - DAY_S, str(path.relative_to(folder)), f"0 12 {day} * *", times)
+            )
+    return cases
+
+
+def cut_short(folder: Path) -> list[Case]:
+    whole = (folder / "Europe/Berlin").read_bytes()
+    for length in range(len(whole)):
+        (folder / f"cut{length}").write_bytes(whole[:length])
+    return [(0, f"cut{length}", "@daily", []) for length in range(len(whole))]
+
+
+def compare(seed: int, cases: list[Case]) -> None:
     lines = "".join(f"{start} {zone} {text}\n" for start, zone, text, _ in cases)
     answers = subprocess.check_output([sys.argv[1]], input=lines, text=True).splitlines()
     assert len(answers) == len(cases)
     for case, answer in zip(cases, answers):
         assert [*map(int, answer.split())] == case[3], f"seed {seed}: {case}, but we have {answer}"
+
+
+def main() -> None:
+    seed = int(sys.argv[2]) if len(sys.argv) > 2 else 1
+    draw = random.Random(seed)
+    cases = [in_utc(draw) for _ in range(600)] + [at_a_change(draw) for _ in range(300)]
+    compare(seed, cases)
+    with tempfile.TemporaryDirectory() as folder:
+        source = "/usr/share/zoneinfo/tzdata.zi"
+        subprocess.check_call(["/usr/sbin/zic", "-b", "slim", "-d", folder, source])
+        os.environ["TZDIR"] = folder
+        compare(seed, cases + at_noon(draw, Path(folder)) + cut_short(Path(folder)))
 
 
 if __name__ == "__main__":

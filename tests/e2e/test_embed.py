@@ -36,7 +36,7 @@ def configure_with_only(workspace, library, *arguments):
     pkg_config = workspace.file(f"pkg-config-{library}", script)
     os.chmod(pkg_config, 0o755)
     # These have no file for pkg-config. CMake does not search for an entry that is empty.
-    hidden = [f"-DDT_{name}_LIBRARY=" for name in ("HTTP_PARSER", "JQ", "CCTZ")]
+    hidden = [f"-DDT_{name}_LIBRARY=" for name in ("HTTP_PARSER", "JQ")]
     environment = {"PKG_CONFIG": pkg_config, "CXX": "false", "LDFLAGS": "-Wl,--no-undefined"}
     lib.run(["cmake", "-GNinja", *hidden, *arguments], env=environment)
 

@@ -8,7 +8,7 @@
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/machine_removals.h"
 #include "dtkv/machine/session_machine.h"
-#include "dtkv/node/node_zones.h"
+#include "dtkv/node/zones/node_zones.h"
 
 enum { WATCH_STREAMS_MAX = 10000 }; // of a group
 
@@ -17,9 +17,7 @@ dt_machine_t *node_tree_new (const node_config_t *config, const dtkv_store_optio
 {
     dt_machine_t *machine = dtkv_machine_new (store);
     dtkv_machine_let_save_history (machine, env);
-#ifdef DT_HAS_ZONES
     dtkv_machine_use_zones (machine, (dtkv_zones_t){.read = node_zones_read});
-#endif
     if (shares) {
         dtkv_machine_count_memory (machine, shares->memory);
         dtkv_machine_heed (machine, shares->rules);

@@ -3,17 +3,9 @@
 #ifndef NODE_ZONES_H
 #define NODE_ZONES_H
 
-#ifdef __cplusplus
-extern "C" {
-#endif
-
 #include "dtkv/core/modules/topics/dtkv_zone.h"
 
 // It notices when a zone's file has changed. The argument is not used.
 dtkv_zone_read_fn node_zones_read;
-
-#ifdef __cplusplus
-}
-#endif
 
 #endif // NODE_ZONES_H
