@@ -580,3 +580,13 @@ const raft_config_at_t *raft_core_config (const raft_core_t *self)
 {
     return self->configs ? raft_config_stack_latest (self->configs) : NULL;
 }
+
+raft_role_t raft_core_role (const raft_core_t *self)
+{
+    return self->role;
+}
+
+raft_term_t raft_core_term (const raft_core_t *self)
+{
+    return self->hard_state.term;
+}

@@ -261,6 +261,10 @@ uint32_t raft_core_newest_level (const raft_core_t *self);
 // The level in force. 0 if the group is still being founded, or its configuration is not known.
 uint32_t raft_core_founded_level (const raft_core_t *self);
 
+// As in raft_status_t, but cheap enough for each step.
+raft_role_t raft_core_role (const raft_core_t *self);
+raft_term_t raft_core_term (const raft_core_t *self);
+
 // The term of the last entry of the log, or the current term if that one is not known.
 raft_term_t raft_core_last_term (const raft_core_t *self);
 

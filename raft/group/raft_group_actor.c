@@ -63,17 +63,13 @@ void raft_group_step (raft_group_t *self, raft_event_t *event)
         event->now_ns = self->effects.next_deadline_ns; // the time it should be
     }
     event->suspended_ns = dt_env_suspended_ns (self->env);
-    event->wall_ms = (uint64_t) self->env->wall_ms (self->env);
-    if (self->options.measures) {
-        raft_wall_watch_see (self->options.measures->wall, event->now_ns + event->suspended_ns,
-                             (int64_t) event->wall_ms);
-    }
-    raft_group_limit_wall_time (self, event);
+    event->wall_ms = raft_group_wall_ms (self, event->now_ns + event->suspended_ns);
     event->memory_room = self->memory_room = s_memory_room (self);
     event->disk_room = self->disk_room = s_disk_room (self);
     raft_core_trace_from (self->core, dt_env_log_level (self->env));
     raft_core_catch_up_at (self->core, raft_group_catch_up_rate (self));
     raft_core_step (self->core, event, &self->effects);
+    raft_group_compare_clocks (self, event->now_ns, event->kind == RAFT_EVENT_APPLIED);
 }
 
 // --- requests ------------------------------------------------------------------------------------
@@ -304,7 +300,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     self->sharded_index = applied->is_sharded ? applied->index + applied->index_offset : 0;
     uint64_t due_ms = applied->due_ms == UINT64_MAX ? 0 : applied->due_ms;
     uint64_t wall_due_ms = applied->wall_due_ms == UINT64_MAX ? 0 : applied->wall_due_ms;
-    raft_group_note_wall_timers (self, applied);
+    raft_group_note_wall_timers (self, applied->wall_due_ms != UINT64_MAX);
     raft_group_step (
         self, &(raft_event_t){
                   .kind = RAFT_EVENT_APPLIED,
@@ -312,7 +308,6 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
                               applied->index_offset, wall_due_ms},
               });
     raft_group_tell_leadership (self);
-    raft_group_tell_wall_time (self);
     raft_group_replay_more (self);
     raft_orphans_on_applied (self);
     if (applied->may_want_copies) {
@@ -326,15 +321,14 @@ static void s_on_due (raft_group_t *self)
     self->ttl_due_ns = RAFT_NEVER_NS;
     if (self->core) {
         raft_group_propose_clock (self);
-        if (self->wall.is_ahead) {
-            raft_group_tell_wall_time (self);
-        }
+        raft_group_compare_clocks (self, self->env->now_ns (self->env), false);
     }
 }
 
 static void s_send_deadline (raft_group_t *self)
 {
-    const int64_t clock_ns = self->core ? raft_core_clock_due_ns (self->core) : RAFT_NEVER_NS;
+    const bool may_propose = self->core && !raft_group_awaits_clocks (self);
+    const int64_t clock_ns = may_propose ? raft_core_clock_due_ns (self->core) : RAFT_NEVER_NS;
     const int64_t wall_ns = raft_group_wall_due_ns (self);
     const int64_t due_ns = wall_ns < clock_ns ? wall_ns : clock_ns;
     if (due_ns < self->ttl_due_ns) {

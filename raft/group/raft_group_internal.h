@@ -68,11 +68,13 @@ typedef struct {
 
 // The comparison of wall clocks (raft_group_wall.c).
 typedef struct {
-    bool has_timers;       // The group has timers for a time of day.
-    bool is_ahead;         // The last event had the time of the other voters.
-    raft_term_t told_term; // Of the log when the other replicas were last told the wall time,
-    int64_t told_ns;       // and when that was.
-    int64_t until_ns;      // Timers may have fired lately, so clocks are compared until then; or 0.
+    bool has_timers;        // The group has timers for a time of day,
+    bool had_timers;        // or has had some since the last round of questions.
+    bool has_heard;         // Another voter has told its clock.
+    bool must_ask;          // The next round is due at once.
+    raft_term_t round_term; // Of the last round,
+    int64_t round_ns;       // and when that was.
+    int64_t asked_ms;       // As in the last question.
     raft_clocks_t clocks;
 } raft_group_wall_t;
 
@@ -213,16 +215,17 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why);
 // Tell raft_times what has changed: after each round of events, and when the actor has ended.
 void raft_group_tell_time (raft_group_t *self, bool has_ended);
 
-// raft_group_wall.c. Tell the other replicas the wall time, if the group has or recently had timers
-// for a time of day, and they were not told lately. Call it after entries were applied.
-void raft_group_tell_wall_time (raft_group_t *self);
-// Note what the machine reports about such timers. Call it before the core gets that report.
-void raft_group_note_wall_timers (raft_group_t *self, const machine_applied_t *applied);
-// Tell a node that has just become reachable, because it has missed what was sent before.
+// raft_group_wall.c. The time of day for an event. `passed_ns` includes the time of suspension.
+uint64_t raft_group_wall_ms (raft_group_t *self, int64_t passed_ns);
+// Ask the other replicas for their clocks, if that is due. Call it after each step of the core.
+void raft_group_compare_clocks (raft_group_t *self, int64_t now_ns, bool has_applied);
+// Note whether the machine has timers for a time of day, before the core gets that report.
+void raft_group_note_wall_timers (raft_group_t *self, bool has_timers);
+// Ask a node that has just become reachable, because it has missed what was sent before.
 void raft_group_retell_wall_time (raft_group_t *self, raft_node_id_t node_id);
-// Replace the event's wall time by that of most voters, if this node's is known to be ahead of it.
-void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event);
-// When a leader that does so has to call raft_group_tell_wall_time; otherwise RAFT_NEVER_NS.
+// Whether a CLOCK entry must wait, because it would fire timers by this node's clock alone.
+bool raft_group_awaits_clocks (const raft_group_t *self);
+// When raft_group_compare_clocks has to be called even without a step; or RAFT_NEVER_NS.
 int64_t raft_group_wall_due_ns (const raft_group_t *self);
 void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer); // Consumes the message.
 

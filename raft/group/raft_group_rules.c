@@ -115,6 +115,9 @@ void raft_group_refuse_large_rules (raft_group_t *self, net_requests_t *requests
 // A log that refuses the rules refuses all writes too. Leases must still end there.
 void raft_group_propose_clock (raft_group_t *self)
 {
+    if (raft_group_awaits_clocks (self)) {
+        return;
+    }
     (void) raft_group_renew_rules (self, false);
     const raft_topic_gate_t *gate = self->options.topic_gate;
     // Only schedules heed it. Older releases must get the entry as they would have written it.

@@ -1,18 +1,14 @@
-// The replicas of a group with timers for a time of day compare their wall clocks (ADR 0065).
+// The replicas of a group tell each other their wall clocks, for raft_clocks.h (ADR 0131).
 //
-// A message can be delayed, so it only proves that its sender's clock is ahead. Each replica therefore
-// tells all others, and the node whose clock is behind raises the alarm. Such timers need feature
-// level 11, so no older node gets this message.
+//     [ wall-ms, purpose, confirmed-ms, asked-ms ]
 //
-// The receiver answers with its own time. If most voters have answered that the leader's clock is ahead,
-// the leader goes by their clocks, and keeps asking them until the difference is gone. A delayed answer
-// only makes timers late.
+// An answer repeats the question's asked-ms, which shows how long it took. Version 0.4.0 has only the first
+// two elements. Earlier ones do not know the message, so it needs feature level 11.
 //
-// A message is lost unless both nodes have reached each other, and a quiet group does not repeat it. So
-// a replica also asks each node that it reaches. Whichever of two replicas asks last gets through, and
-// the answer completes the comparison. A wrong clock may have fired all timers by then, so the
-// comparing outlasts them.
+// A candidate's question precedes its request for votes, so it has answers before it writes an entry. In a
+// group with timers for a time of day, followers ask too, and a node that is behind another raises the alarm.
 
+#include "base/dt_level.h"
 #include "raft/group/raft_group_internal.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -23,112 +19,146 @@
 
 typedef enum {
     PURPOSE_TELL = 0, // The answer to a time that was not ahead.
-    PURPOSE_ASK = 1,  // The receiver answers in any case.
-    PURPOSE_WARN = 2, // The answer to a time that was ahead.
+    PURPOSE_ASK = 1,
+    PURPOSE_WARN = 2, // The answer to a time that was ahead. Version 0.4.0 needs the distinction.
 } s_purpose_t;
 
-static void s_send (raft_group_t *self, raft_node_id_t node_id, s_purpose_t purpose)
+static int64_t s_passed_ms (const raft_group_t *self)
 {
+    return (self->env->now_ns (self->env) + dt_env_suspended_ns (self->env)) / MS;
+}
+
+static void s_send (raft_group_t *self, raft_node_id_t node_id, s_purpose_t purpose,
+                    int64_t asked_ms)
+{
+    const raft_clocks_t *clocks = &self->wall.clocks;
+    const int64_t confirmed_ms = clocks->is_confirmed ? s_passed_ms (self) + clocks->offset_ms : 0;
     peer_message_t *peer = peer_message_new ();
     peer->node_id = node_id;
     peer->group_id = self->options.group_id;
     peer->kind = RAFT_MESSAGE_WALL_TIME;
     peer->channel = PEER_CONTROL;
-    msgpack_write_array (&peer->head, purpose == PURPOSE_TELL ? 1 : 2);
+    msgpack_write_array (&peer->head, 4);
     msgpack_write_uint (&peer->head, (uint64_t) self->env->wall_ms (self->env));
-    if (purpose != PURPOSE_TELL) {
-        msgpack_write_uint (&peer->head, purpose);
-    }
+    msgpack_write_uint (&peer->head, purpose);
+    msgpack_write_uint (&peer->head, (uint64_t) confirmed_ms);
+    msgpack_write_uint (&peer->head, (uint64_t) asked_ms);
     actor_answer (self->actor, self->peers, &peer->message);
+}
+
+static void s_ask (raft_group_t *self, raft_node_id_t node_id)
+{
+    self->wall.asked_ms = s_passed_ms (self);
+    s_send (self, node_id, PURPOSE_ASK, self->wall.asked_ms);
+}
+
+static bool s_can_ask (const raft_group_t *self)
+{
+    return self->peers && self->core && raft_core_founded_level (self->core) >= DT_LEVEL_WALL_TIME;
+}
+
+// Whether other clocks have a say.
+static bool s_has_other_voters (const raft_group_t *self)
+{
+    return s_can_ask (self) && raft_core_config (self->core)->config.voters.count > 1;
+}
+
+static bool s_is_in_doubt (const raft_group_t *self)
+{
+    return !raft_clocks_agree (&self->wall.clocks) && s_has_other_voters (self) &&
+           raft_core_role (self->core) == RAFT_LEADER;
+}
+
+uint64_t raft_group_wall_ms (raft_group_t *self, int64_t passed_ns)
+{
+    raft_group_wall_t *wall = &self->wall;
+    const int64_t own_ms = self->env->wall_ms (self->env);
+    if (self->options.measures) {
+        raft_wall_watch_see (self->options.measures->wall, passed_ns, own_ms);
+    }
+    if (!s_has_other_voters (self)) {
+        wall->clocks.has_started = false;
+    }
+    wall->must_ask |= raft_clocks_see (&wall->clocks, own_ms - passed_ns / MS);
+    return (uint64_t) (passed_ns / MS + wall->clocks.offset_ms);
+}
+
+bool raft_group_awaits_clocks (const raft_group_t *self)
+{
+    return self->wall.has_timers && !self->wall.has_heard && s_has_other_voters (self);
 }
 
 int64_t raft_group_wall_due_ns (const raft_group_t *self)
 {
-    const bool asks = self->wall.is_ahead && self->leader == self->options.node_id;
-    return asks ? self->wall.told_ns + ASK_AGAIN_NS : RAFT_NEVER_NS;
+    return self->wall.has_timers && s_is_in_doubt (self) ? self->wall.round_ns + ASK_AGAIN_NS
+                                                         : RAFT_NEVER_NS;
 }
 
-void raft_group_note_wall_timers (raft_group_t *self, const machine_applied_t *applied)
+void raft_group_note_wall_timers (raft_group_t *self, bool has_timers)
 {
-    self->wall.has_timers = applied->wall_due_ms != UINT64_MAX;
-    if (applied->used_wall_time) {
-        self->wall.until_ns = self->env->now_ns (self->env) + RAFT_WALL_ALARM_MS * MS;
-    }
-}
-
-static bool s_compares (const raft_group_t *self)
-{
-    const raft_group_wall_t *wall = &self->wall;
-    return self->peers && (wall->has_timers ||
-                           (wall->until_ns != 0 && self->env->now_ns (self->env) < wall->until_ns));
+    self->wall.must_ask |= has_timers && !self->wall.had_timers;
+    self->wall.had_timers |= has_timers;
+    self->wall.has_timers = has_timers;
 }
 
 void raft_group_retell_wall_time (raft_group_t *self, raft_node_id_t node_id)
 {
-    const raft_config_at_t *at = raft_core_config (self->core);
-    if (s_compares (self) && at && raft_config_is_member (&at->config, node_id)) {
-        s_send (self, node_id, PURPOSE_ASK);
+    if (self->wall.has_timers && s_can_ask (self) &&
+        raft_config_is_member (&raft_core_config (self->core)->config, node_id)) {
+        s_ask (self, node_id);
     }
 }
 
-void raft_group_tell_wall_time (raft_group_t *self)
+void raft_group_compare_clocks (raft_group_t *self, int64_t now_ns, bool has_applied)
 {
     raft_group_wall_t *wall = &self->wall;
-    if (!s_compares (self)) {
+    const raft_role_t role = raft_core_role (self->core);
+    if (!wall->has_timers && role != RAFT_LEADER && role != RAFT_CANDIDATE) {
         return;
     }
-    const int64_t now_ns = self->env->now_ns (self->env);
-    const raft_term_t term = raft_core_last_term (self->core);
-    if (term == wall->told_term && now_ns - wall->told_ns < REPEAT_NS &&
-        now_ns < raft_group_wall_due_ns (self)) {
+    const raft_term_t term = raft_core_term (self->core);
+    const int64_t waited_ns = now_ns - wall->round_ns;
+    const bool is_due = wall->must_ask || term != wall->round_term ||
+                        (has_applied && waited_ns >= REPEAT_NS) ||
+                        (waited_ns >= ASK_AGAIN_NS && s_is_in_doubt (self));
+    if (!is_due || !s_can_ask (self)) {
         return;
     }
-    wall->told_term = term;
-    wall->told_ns = now_ns;
+    wall->must_ask = false;
+    wall->had_timers = wall->has_timers;
+    wall->round_term = term;
+    wall->round_ns = now_ns;
     for (uint32_t i = 0; i < self->nodes.count; i++) {
         if (self->nodes.items[i].id != self->options.node_id) {
-            s_send (self, self->nodes.items[i].id, PURPOSE_ASK);
+            s_ask (self, self->nodes.items[i].id);
         }
     }
 }
 
-void raft_group_limit_wall_time (raft_group_t *self, raft_event_t *event)
+static void s_hear (raft_group_t *self, const raft_clock_reading_t *reading, bool is_answer)
 {
     raft_group_wall_t *wall = &self->wall;
-    wall->is_ahead = false;
-    if (wall->clocks.count == 0 || !wall->has_timers || !raft_core_config (self->core)) {
+    if (wall->has_timers && self->options.measures) {
+        raft_wall_watch_compare (self->options.measures->wall, reading->node_id, reading->wall_ms);
+    }
+    if (!s_has_other_voters (self)) {
         return;
     }
-    const uint64_t wall_ms = (uint64_t) raft_clocks_limit (
-        &wall->clocks, &raft_core_config (self->core)->config.voters, (int64_t) event->wall_ms,
-        (event->now_ns + event->suspended_ns) / MS);
-    wall->is_ahead = wall_ms != event->wall_ms;
-    event->wall_ms = wall_ms;
+    const raft_clocks_group_t group = {self->options.node_id,
+                                       &raft_core_config (self->core)->config.voters,
+                                       (int64_t) self->last_wall_ms};
+    (void) raft_group_wall_ms (self, reading->passed_ms * MS);
+    raft_clocks_hear (&wall->clocks, &group, reading);
+    wall->has_heard |= wall->clocks.count > 0 ||
+                       (is_answer && raft_node_list_has (group.voters, reading->node_id));
+    if (wall->has_timers && raft_core_role (self->core) == RAFT_LEADER) {
+        raft_group_propose_clock (self); // A timer may be due by now.
+    }
 }
 
-static void s_hear (raft_group_t *self, raft_node_id_t node_id, int64_t wall_ms, uint64_t purpose)
+static int64_t s_read_ms (msgpack_cursor_t *cursor)
 {
-    const dt_env_t *env = self->env;
-    const raft_clock_reading_t reading = {
-        .node_id = node_id,
-        .wall_ms = wall_ms,
-        .own_wall_ms = env->wall_ms (env),
-        .passed_ms = (env->now_ns (env) + dt_env_suspended_ns (env)) / MS,
-        .is_warning = purpose == PURPOSE_WARN,
-    };
-    if (wall_ms - reading.own_wall_ms >= RAFT_WALL_JUMP_MS && purpose != PURPOSE_WARN) {
-        s_send (self, node_id, PURPOSE_WARN);
-    } else if (purpose == PURPOSE_ASK) {
-        s_send (self, node_id, PURPOSE_TELL);
-    }
-    const raft_config_at_t *at = self->core ? raft_core_config (self->core) : NULL;
-    if (!at) {
-        return;
-    }
-    raft_clocks_hear (&self->wall.clocks, &at->config.voters, &reading);
-    if (self->wall.is_ahead) { // A timer may be due by now.
-        raft_group_propose_clock (self);
-    }
+    return (int64_t) msgpack_cursor_uint_max (cursor, INT64_MAX / 4);
 }
 
 void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer)
@@ -136,11 +166,20 @@ void raft_group_on_wall_time (raft_group_t *self, peer_message_t *peer)
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, peer->data, peer->bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
-    const uint64_t wall_ms = msgpack_cursor_uint_max (&cursor, INT64_MAX / 2);
+    raft_clock_reading_t reading = {.node_id = peer->node_id, .passed_ms = s_passed_ms (self)};
+    reading.wall_ms = s_read_ms (&cursor);
     const uint64_t purpose = elements > 1 ? msgpack_cursor_uint (&cursor) : PURPOSE_TELL;
-    if (elements > 0 && cursor.rc == 0 && !peer->stranger && self->options.measures) {
-        raft_wall_watch_compare (self->options.measures->wall, peer->node_id, (int64_t) wall_ms);
-        s_hear (self, peer->node_id, (int64_t) wall_ms, purpose);
+    reading.confirmed_ms = elements > 2 ? s_read_ms (&cursor) : 0;
+    const int64_t asked_ms = elements > 3 ? s_read_ms (&cursor) : self->wall.asked_ms;
+    reading.is_prompt = purpose != PURPOSE_ASK && asked_ms <= reading.passed_ms &&
+                        reading.passed_ms - asked_ms < RAFT_WALL_JUMP_MS;
+    if (elements > 0 && cursor.rc == 0 && !peer->stranger) {
+        s_hear (self, &reading, purpose != PURPOSE_ASK);
+        if (purpose == PURPOSE_ASK) {
+            const bool is_ahead =
+                reading.wall_ms - self->env->wall_ms (self->env) >= RAFT_WALL_JUMP_MS;
+            s_send (self, peer->node_id, is_ahead ? PURPOSE_WARN : PURPOSE_TELL, asked_ms);
+        }
     }
     peer_message_destroy (&peer);
 }

@@ -59,9 +59,9 @@ static void s_look (raft_wall_watch_t *self)
     (void) s_raise (self, jump_ms, 0);
     dt_log_warn (
         env, "clock",
-        "the wall clock has jumped %s by %.1f s. In the groups that this node leads, timers "
-        "for a time of day follow it, and fire that much %s. Check time synchronization",
-        is_forward ? "forward" : "back", (double) jump_ms / 1000, is_forward ? "sooner" : "later");
+        "the wall clock has jumped %s by %.1f s. Timers for a time of day follow it only if the "
+        "clocks of most voters of their group do the same. Check time synchronization",
+        is_forward ? "forward" : "back", (double) jump_ms / 1000);
 }
 
 void raft_wall_watch_see (raft_wall_watch_t *self, int64_t passed_ns, int64_t wall_ms)
@@ -86,8 +86,8 @@ void raft_wall_watch_compare (raft_wall_watch_t *self, uint32_t node_id, int64_t
         dt_log_warn (env, "clock",
                      "the wall clock of node %" PRIu32
                      " is %.1f s ahead of this node's. Timers for "
-                     "a time of day follow the clock of their group's leader, so they may fire "
-                     "early or late. Check time synchronization on both nodes",
+                     "a time of day follow the clocks of most voters of their group. "
+                     "Check time synchronization on both nodes",
                      node_id, (double) ahead_ms / 1000);
     }
 }

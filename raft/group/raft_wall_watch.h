@@ -1,8 +1,7 @@
 // raft_wall_watch - notices that the node's wall clock has jumped or is behind another node's, and raises
 // an alarm.
 //
-// Timers for a time of day follow the leader's wall clock. Every node watches its own, because any voter
-// may lead next. The groups report both clocks with each of their events, so the watch needs no timer. A
+// The groups report both clocks with each of their events, so the watch needs no timer. A
 // leader with deadlines has such an event within a second of a jump (raft_ttl_actor.h).
 //
 // After raft_wall_watch_init, any thread may use it.
@@ -34,8 +33,7 @@ void raft_wall_watch_init (raft_wall_watch_t *self, const dt_env_t *env);
 // time for which the machine was suspended.
 void raft_wall_watch_see (raft_wall_watch_t *self, int64_t passed_ns, int64_t wall_ms);
 
-// Another node's wall clock has shown `wall_ms`. If that is ahead, a change of leaders between the two
-// nodes acts like a jump, so it raises the same alarm.
+// Another node's wall clock has shown `wall_ms`. If that is ahead, it raises the same alarm.
 void raft_wall_watch_compare (raft_wall_watch_t *self, uint32_t node_id, int64_t wall_ms);
 
 // The other node, while an alarm of that kind lasts. Otherwise 0.

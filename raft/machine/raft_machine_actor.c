@@ -150,8 +150,6 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     applied->index = self->applied;
     applied->due_ms = self->machine->ops->due_ms (self->machine);
     applied->wall_due_ms = s_wall_due_ms (self);
-    applied->used_wall_time = self->used_wall_time;
-    self->used_wall_time = false;
     applied->index_offset = s_index_offset (self);
     applied->is_sharded = self->talk.is_sharded && self->talk.is_sharded (self->machine);
     applied->stopped = stopped;
@@ -430,9 +428,6 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
                 (void) raft_machine_end_timing (self);
             }
         } else {
-            // A deadline can be set and pass between two reports to the group.
-            self->used_wall_time |=
-                entry.type == DT_ENTRY_CLOCK && s_wall_due_ms (self) != UINT64_MAX;
             raft_machine_begin_timing (self);
             code = ops->apply (self->machine, &entry, &self->body);
             timed_ns = raft_machine_end_timing (self);

@@ -142,7 +142,6 @@ typedef struct {
     uint64_t index_offset; // as raft_machine_talk_t says, after that entry
     uint64_t wall_due_ms;  // The same; UINT64_MAX if the machine has no such deadline.
     bool is_sharded;       // As raft_machine_talk_t says, after that entry.
-    bool used_wall_time;   // Since the last report, a CLOCK entry was applied with such a deadline set.
     bool stopped;         // the machine cannot carry out the next one
     uint64_t mark_index;  // what the state was lately: after this entry, 0: not said,
     uint64_t mark_digest; // its digest

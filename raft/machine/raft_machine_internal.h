@@ -70,7 +70,6 @@ struct raft_machine_host {
     bool push_more;                 // now
     bool ending;                    // streams are to end
     bool mark_told;                 // the group knows the digest that was taken last
-    bool used_wall_time;            // For the next machine_applied_t.
     net_requests_t **waiting;       // owned: one query each, for which it was too early
     size_t waiting_count;           //
     uint64_t asked_at;              // entry after which they were asked last

@@ -1,88 +1,98 @@
-// Which wall time node 1 goes by, after what the other voters have told it.
+// Which time a replica goes by. It is node 1, and all times are offsets from the right one.
 
 #include <check.h>
 
 #include "raft/group/raft_clocks.h"
-#include "raft/group/raft_wall_watch.h"
 #include "tests/run_suite.h"
 
-enum { OWN_MS = 1000000, PASSED_MS = 500 };
+enum { RIGHT_MS = 100000000, HOUR_MS = 3600000 };
 
 static raft_clocks_t s_clocks;
 static raft_node_list_t s_voters;
+static raft_clocks_group_t s_group;
+static raft_clock_reading_t s_next;
 
-static void s_setup (void)
+static void s_see (int hours)
+{
+    (void) raft_clocks_see (&s_clocks, RIGHT_MS + (int64_t) hours * HOUR_MS);
+}
+
+static void s_start (uint32_t voters, int hours)
 {
     s_clocks = (raft_clocks_t){0};
-    s_voters = (raft_node_list_t){.count = 3, .ids = {1, 2, 3}};
+    s_voters = (raft_node_list_t){.count = voters, .ids = {1, 2, 3, 4, 5}};
+    s_group = (raft_clocks_group_t){1, &s_voters, RIGHT_MS};
+    s_next = (raft_clock_reading_t){.is_prompt = true};
+    s_see (hours);
 }
 
-static void s_hear (raft_node_id_t id, int64_t behind_ms, bool is_warning)
+// Returns by how many hours the replica's time is wrong afterwards.
+static int64_t s_hear (raft_node_id_t node_id, int hours)
 {
-    raft_clocks_hear (
-        &s_clocks, &s_voters,
-        &(raft_clock_reading_t){id, OWN_MS - behind_ms, OWN_MS, PASSED_MS, is_warning});
+    s_next.node_id = node_id;
+    s_next.wall_ms = s_next.passed_ms + RIGHT_MS + (int64_t) hours * HOUR_MS;
+    raft_clocks_hear (&s_clocks, &s_group, &s_next);
+    return (s_clocks.offset_ms - RIGHT_MS) / HOUR_MS;
 }
 
-// By how much the time is set back, a second after the readings.
-static int64_t s_set_back_ms (void)
+START_TEST (a_jump_counts_as_far_as_most_voters_have_made_it)
 {
-    return OWN_MS + 1000 -
-           raft_clocks_limit (&s_clocks, &s_voters, OWN_MS + 1000, PASSED_MS + 1000);
-}
-
-START_TEST (a_majority_sets_the_time_back_to_its_latest_clock)
-{
-    s_hear (2, 9000, true);
-    s_hear (2, 9000, true);
-    ck_assert_int_eq (s_set_back_ms (), 0);
-    s_hear (3, 5000, true);
-    ck_assert_int_eq (s_set_back_ms (), 5000);
-}
-END_TEST
-
-START_TEST (only_a_warning_begins_a_difference_but_any_reading_changes_it)
-{
-    s_hear (2, 9000, true);
-    s_hear (3, 5000, false);
-    ck_assert_int_eq (s_set_back_ms (), 0);
-    s_hear (3, 5000, true);
-    s_hear (3, RAFT_WALL_JUMP_MS, false);
-    ck_assert_int_eq (s_set_back_ms (), RAFT_WALL_JUMP_MS);
-    s_hear (3, RAFT_WALL_JUMP_MS - 1, false);
-    ck_assert_int_eq (s_set_back_ms (), 0);
+    const int sign = _i ? 1 : -1;
+    s_start (5, 0);
+    ck_assert_int_eq (s_hear (2, 0), 0);
+    ck_assert_int_eq (s_hear (3, 0), 0);
+    s_see (3 * sign);
+    ck_assert_int_eq (s_hear (2, 2 * sign), 0);
+    ck_assert_int_eq (s_hear (2, 2 * sign), 0);
+    ck_assert_int_eq (s_hear (9, 2 * sign), 0); // It does not vote.
+    ck_assert_int_eq (s_hear (3, 0), 0);
+    ck_assert_int_eq (s_hear (4, sign), sign);
+    ck_assert (!raft_clocks_agree (&s_clocks));
+    s_see (sign);
+    ck_assert (raft_clocks_agree (&s_clocks));
 }
 END_TEST
 
-START_TEST (only_voters_count)
+START_TEST (old_and_delayed_readings_vouch_for_nothing)
 {
-    s_hear (2, 5000, true);
-    s_hear (4, 5000, true);
-    ck_assert_int_eq (s_set_back_ms (), 0);
-    s_hear (3, 5000, true);
-    s_voters.ids[2] = 4;
-    ck_assert_int_eq (s_set_back_ms (), 0);
+    s_start (3, 0);
+    ck_assert_int_eq (s_hear (2, 0), 0);
+    ck_assert_int_eq (s_hear (2, 1), 0);
+    s_next.passed_ms += 2000;
+    ck_assert_int_eq (s_hear (3, 1), 0);
+    s_next.is_prompt = false;
+    ck_assert_int_eq (s_hear (2, -1), 0);
+    ck_assert_int_eq (s_hear (3, -1), 0);
 }
 END_TEST
 
-START_TEST (a_clock_that_was_corrected_is_used_again)
+START_TEST (the_log_decides_between_two_clocks_after_a_start)
 {
-    s_hear (2, 5000, true);
-    s_hear (3, 5000, true);
-    ck_assert_int_eq (raft_clocks_limit (&s_clocks, &s_voters, OWN_MS - 4000, PASSED_MS),
-                      OWN_MS - 4000);
+    const int hours = _i ? 1 : -1;
+    s_start (3, hours);
+    ck_assert_int_eq (s_hear (2, 0), 0);
+    s_start (3, 0);
+    ck_assert_int_eq (s_hear (2, hours), 0);
+}
+END_TEST
+
+START_TEST (a_node_that_starts_takes_the_confirmed_time_of_another)
+{
+    s_start (3, -1);
+    s_group.logged_ms = 0;
+    s_next.confirmed_ms = RIGHT_MS;
+    ck_assert_int_eq (s_hear (2, 0), 0);
 }
 END_TEST
 
 int main (void)
 {
     Suite *suite = suite_create ("raft_clocks");
-    TCase *tcase = tcase_create ("facts");
-    tcase_add_checked_fixture (tcase, s_setup, NULL);
-    tcase_add_test (tcase, a_majority_sets_the_time_back_to_its_latest_clock);
-    tcase_add_test (tcase, only_a_warning_begins_a_difference_but_any_reading_changes_it);
-    tcase_add_test (tcase, only_voters_count);
-    tcase_add_test (tcase, a_clock_that_was_corrected_is_used_again);
-    suite_add_tcase (suite, tcase);
+    TCase *tests = tcase_create ("raft_clocks");
+    tcase_add_loop_test (tests, a_jump_counts_as_far_as_most_voters_have_made_it, 0, 2);
+    tcase_add_test (tests, old_and_delayed_readings_vouch_for_nothing);
+    tcase_add_loop_test (tests, the_log_decides_between_two_clocks_after_a_start, 0, 2);
+    tcase_add_test (tests, a_node_that_starts_takes_the_confirmed_time_of_another);
+    suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -118,6 +118,7 @@ dt_test (test_sim_ttl SOURCES test_sim_ttl.c turns_world.c LINK dt_sim)
 dt_plant (test_sim_ttl TTL_KEEPS_LATER)
 dt_test (test_sim_rejoin SOURCES test_sim_rejoin.c LINK dt_sim dt_raft)
 dt_plant (test_sim_rejoin REJOINS_AS_ITSELF)
+dt_plant (test_sim_time ONE_CLOCK_BELIEVED)
 
 # sim_preset (name SAMPLE seeds MANY seeds LONG seeds [OPTIONS of the sample...] [LONG_OPTIONS...] PLANTED bugs...)
 # The tests of a preset. The three series follow each other, from seed 1 on. Only the sample may run each seed twice.

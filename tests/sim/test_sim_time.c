@@ -1,9 +1,11 @@
 // Deadlines of a quiet group across restarts and jumps of the wall clock, on whole nodes.
 
 #include <check.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_topics.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
@@ -14,6 +16,7 @@ enum { GROUP = 1, TTL_MS = 60000, QUIET_MS = 41000, OUTAGE_MS = 7000, LOST_MS = 
 enum { DAY_MS = 86400000 };
 
 static few_nodes_t s_world;
+static uint32_t s_leader;  // Where timers are set.
 static int64_t s_start_ms; // When the deadline was asked for.
 
 static int64_t s_now_ms (void)
@@ -39,6 +42,7 @@ static void s_start_all (void)
 static void s_setup (bool sleeps)
 {
     few_nodes_init (&s_world, 1);
+    s_leader = 1;
     s_end_all (sim_node_kill);
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
         s_world.nodes[id].sleep_after_ms = sleeps ? 1000 : 0;
@@ -51,6 +55,7 @@ static void s_setup (bool sleeps)
 static void s_teardown (void)
 {
     few_nodes_deinit (&s_world);
+    dt_planted_bug = DT_PLANTED_NONE;
 }
 
 static void s_put_temporary (void)
@@ -193,7 +198,7 @@ END_TEST
 
 static void s_add_topic (void)
 {
-    few_request_t request = {1, GROUP, PROTOCOL_TOPIC_SET, {0}, true};
+    few_request_t request = {s_leader, GROUP, PROTOCOL_TOPIC_SET, {0}, true};
     msgpack_write_array (&request.body, 3);
     msgpack_write_text (&request.body, "t");
     msgpack_write_uint (&request.body, 1);
@@ -206,7 +211,7 @@ static few_request_t s_begin_timer (uint32_t arguments)
 {
     s_add_topic ();
     s_start_ms = s_now_ms ();
-    few_request_t request = {1, GROUP, PROTOCOL_TIMER_SET, {0}, true};
+    few_request_t request = {s_leader, GROUP, PROTOCOL_TIMER_SET, {0}, true};
     msgpack_write_array (&request.body, arguments);
     msgpack_write_text (&request.body, "t");
     msgpack_write_text (&request.body, "timer");
@@ -263,16 +268,21 @@ static uint64_t s_messages (void)
     return dtkv_topics_find (dtkv_store_tree (s_store (2))->topics, (const uint8_t *) "t", 1)->end;
 }
 
-// The clocks come back while the group sleeps, or while all nodes are down.
-START_TEST (a_schedule_recovers_from_clocks_that_were_far_ahead)
+static void s_set_schedule (const char *cron)
 {
-    s_setup (true);
     few_request_t request = s_begin_timer (7);
     msgpack_write_nil (&request.body);
     msgpack_write_uint (&request.body, 0);
     msgpack_write_uint (&request.body, 0);
-    msgpack_write_text (&request.body, "* * * * *");
+    msgpack_write_text (&request.body, cron);
     ck_assert_uint_eq (few_nodes_ask (&s_world, request), DTKV_SUCCESS);
+}
+
+// The clocks come back while the group sleeps, or while all nodes are down.
+START_TEST (a_schedule_recovers_from_clocks_that_were_far_ahead)
+{
+    s_setup (true);
+    s_set_schedule ("* * * * *");
     s_world.lan.epoch_ms += INT64_C (200) * DAY_MS;
     few_nodes_pass (&s_world, 5000);
     ck_assert_uint_gt (s_messages (), 0);
@@ -353,14 +363,64 @@ START_TEST (nodes_compare_clocks_when_they_reach_each_other)
 }
 END_TEST
 
-START_TEST (nodes_compare_clocks_although_the_last_timer_has_fired)
+START_TEST (a_leader_that_starts_ahead_needs_only_one_voter_to_keep_the_time)
 {
     s_restart_ahead_and_apart ();
-    s_hand_over_to_node_3 (); // One warning is too few to hold the timer back.
-    ck_assert_uint_eq (dtkv_store_wall_due_ms (s_store (3)), UINT64_MAX);
+    s_hand_over_to_node_3 ();
     s_cut_node_2_from_node_3 (false);
-    few_nodes_pass (&s_world, 5000);
+    s_expect_firing (TTL_MS, 100);
     ck_assert (few_nodes_logged (&s_world, "2 warn clock: the wall clock of node 3 is"));
+}
+END_TEST
+
+// Whether a schedule for each second keeps its pace, and its messages have the right time.
+static bool s_keeps_time (void)
+{
+    few_nodes_pass (&s_world, 10000);
+    const dtkv_topic_t *topic = dtkv_topics_at (dtkv_store_tree (s_store (2))->topics, 0);
+    return llabs ((int64_t) topic->end - (s_now_ms () - s_start_ms) / 1000) <= 1 &&
+           llabs ((int64_t) topic->time_ms - s_world.lan.epoch_ms - s_now_ms ()) < 1200;
+}
+
+enum { IS_BEHIND = 1, ONE_IS_DOWN = 2, JUMPS_LATER = 4, STARTS_WRONG = 8, WRONG_CLOCKS = 12 };
+
+// The clock of node 3, which leads, is wrong by two hours for a while.
+static bool s_survives_wrong_clock (int how)
+{
+    const int64_t wrong_ms = how & IS_BEHIND ? -7200000 : 7200000;
+    s_setup (true);
+    s_world.lan.epoch_ms += DAY_MS; // No clock may show a time before 1970.
+    s_put_temporary ();
+    few_nodes_pass (&s_world, 1000);
+    if (how & STARTS_WRONG) {
+        few_nodes_crash (&s_world, 3);
+        s_set_clock (3, wrong_ms);
+        few_nodes_start (&s_world, 3);
+        few_nodes_pass (&s_world, 3000);
+    }
+    s_hand_over_to_node_3 ();
+    if (how & ONE_IS_DOWN) {
+        few_nodes_crash (&s_world, 1);
+    }
+    s_set_clock (3, how & JUMPS_LATER ? 0 : wrong_ms);
+    s_leader = 3;
+    s_set_schedule ("* * * * * *");
+    s_set_clock (3, wrong_ms);
+    const bool has_kept_time = s_keeps_time ();
+    s_set_clock (3, 0);
+    return has_kept_time && s_keeps_time ();
+}
+
+START_TEST (one_wrong_clock_is_neither_followed_nor_stored)
+{
+    ck_assert (s_survives_wrong_clock (_i));
+}
+END_TEST
+
+START_TEST (one_clock_believed_is_found)
+{
+    dt_planted_bug = DT_PLANTED_ONE_CLOCK_BELIEVED;
+    ck_assert (!s_survives_wrong_clock (JUMPS_LATER | _i));
 }
 END_TEST
 
@@ -429,7 +489,9 @@ int main (void)
     tcase_add_test (tests, a_jump_of_the_wall_clock_raises_an_alarm_and_ends_no_key);
     tcase_add_loop_test (tests, a_leader_whose_clock_is_ahead_goes_by_most_voters, 0, 2);
     tcase_add_test (tests, nodes_compare_clocks_when_they_reach_each_other);
-    tcase_add_test (tests, nodes_compare_clocks_although_the_last_timer_has_fired);
+    tcase_add_test (tests, a_leader_that_starts_ahead_needs_only_one_voter_to_keep_the_time);
+    tcase_add_loop_test (tests, one_wrong_clock_is_neither_followed_nor_stored, 0, WRONG_CLOCKS);
+    tcase_add_loop_test (tests, one_clock_believed_is_found, 0, 2);
     tcase_add_loop_test (tests, a_timer_waits_only_while_most_clocks_are_behind, 0, 2);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
