@@ -201,6 +201,24 @@ static void s_add_job (s_pager_t *self, const dtkv_job_t *job)
     s_add (self);
 }
 
+static void s_send_rates (s_pager_t *self, const dtkv_node_t *node, const dtkv_key_rates_t *rates)
+{
+    s_begin (self, PROTOCOL_FILL_QUEUE, 2);
+    msgpack_write_bin (&self->fields, dtkv_node_name (node), node->name_bytes);
+    msgpack_write_uint (&self->fields, self->then_ms);
+    for (size_t part = 0; self->rc == 0 && part < DTKV_KEY_RATES_PARTS; part++) {
+        const dtkv_facts_t rows = dtkv_key_rates_part (rates, part);
+        for (size_t i = 0; i < rows.count; i++) {
+            msgpack_write_array (&self->item, 3);
+            msgpack_write_uint (&self->item, rows.items[i].id);
+            msgpack_write_uint (&self->item, rows.items[i].at);
+            msgpack_write_uint (&self->item, rows.items[i].count);
+            s_add (self);
+        }
+    }
+    s_flush (self);
+}
+
 // The settings come with the last jobs, because a keyed queue begins at once to add jobs of its own.
 static void s_send_queue (s_pager_t *self, const dtkv_node_t *node)
 {
@@ -230,14 +248,20 @@ static void s_send_queue (s_pager_t *self, const dtkv_node_t *node)
     for (size_t i = 0; i < settings; i++) {
         msgpack_write_uint (&self->fields, queue->settings[i]);
     }
+    const bool is_large = dtkv_key_rates_is_large (&queue->flow.limited);
     if (has_flow) {
+        dtkv_flow_t sent = queue->flow; // It owns nothing.
+        sent.limited = is_large ? (dtkv_key_rates_t){0} : sent.limited;
         dt_buffer_t flow = {0};
-        dtkv_flow_write (&queue->flow, &flow);
+        dtkv_flow_write (&sent, &flow);
         msgpack_write_bin (&self->fields, flow.data, (uint32_t) flow.bytes);
         msgpack_write_uint (&self->fields, self->then_ms);
         dt_buffer_deinit (&flow);
     }
     s_send (self);
+    if (is_large) {
+        s_send_rates (self, node, &queue->flow.limited);
+    }
 }
 
 // --- keys ----------------------------------------------------------------------------------------

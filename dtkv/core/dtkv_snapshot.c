@@ -285,7 +285,7 @@ static bool s_next_modules (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
         const bool is_done = !module->save || module->save (self->store, end, out);
         // Without the duty `format`, older programs would take a new kind of record for damage.
         dt_assert (out->bytes == start || out->data[start] <= DTKV_RECORD_ROW ||
-                   self->header.required > DTKV_SNAPSHOT_ONE_TREE);
+                   self->header.required > DTKV_SNAPSHOT_MANY_RATES);
         if (!is_done) {
             return false;
         }

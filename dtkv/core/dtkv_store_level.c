@@ -29,6 +29,8 @@ static void s_follow_level (dtkv_store_t *self)
     s_follow_rights (self);
     tree->has_shares = self->agreed.has_level_11; // They came with the same level.
     tree->splices_types = self->agreed.splices_types;
+    tree->has_timer_turns = self->agreed.has_timer_turns;
+    tree->has_many_rates = self->agreed.has_many_rates;
     self->types.carries_marks = self->agreed.carries_marks;
     tree->rules = self->agreed.has_level_11 ? &self->access : NULL;
     DTKV_CALL (DTKV_ENTRY_ORDER, hooks->follow_level, self);
@@ -62,6 +64,8 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
     self->agreed.has_level_11 = level >= DT_LEVEL_CORRECTIONS;
     self->agreed.voids_sessions = level >= DT_LEVEL_VOID_SESSIONS;
     self->agreed.splices_types = level >= DT_LEVEL_SPLICES;
+    self->agreed.has_timer_turns = level >= DT_LEVEL_TIMER_TURNS;
+    self->agreed.has_many_rates = level >= DT_LEVEL_MANY_RATES;
     self->agreed.carries_marks = level >= DT_LEVEL_INHERITED_MARKS;
     s_follow_level (self);
 }

@@ -534,7 +534,8 @@ raft_copies_wanted_t dtkv_machine_wants_copies (const dt_machine_t *self)
 {
     const dtkv_topics_t *topics = dtkv_store_tree (s_of_const (self)->store)->topics;
     const dtkv_topic_sums_t *sums = &topics->sums;
-    if (sums->queues_low > 0 || topics->zones_to_check.bytes > 0 || s_wants_rewind (s_of_const (self))) {
+    if (sums->queues_low > 0 || topics->zones_to_check.bytes > 0 || topics->pauses.bytes > 0 ||
+        s_wants_rewind (s_of_const (self))) {
         return RAFT_COPIES_URGENT;
     }
     return sums->open_jobs + sums->dead_letters + sums->queues_behind > 0 ? RAFT_COPIES_MAYBE

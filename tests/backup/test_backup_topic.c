@@ -273,6 +273,27 @@ START_TEST (a_queue_keeps_its_rates_parked_keys_and_cancellations)
 }
 END_TEST
 
+START_TEST (the_rates_of_very_many_keys_are_restored_in_bounded_pages)
+{
+    enum { KEYS = 21000 };
+    APPLY (s_saved, QUEUE_SET, SUCCESS, "['t.q' 1 [nil nil nil nil nil nil 0 0 0 0 nil 1 60000]]");
+    dtkv_topics_t *topics = kv_group_topics (&s_saved);
+    dtkv_topic_t *topic = dtkv_topics_edit (topics, s_topic (&s_saved));
+    for (uint64_t i = 1; i <= KEYS; i++) {
+        dtkv_queue_count_start (topic->queues[0], UINT64_MAX / KEYS * i, 1,
+                                dtkv_store_cluster_time_ms (s_saved.kv.store));
+    }
+    dtkv_topics_keep (topics, topic);
+    APPLY (s_saved, TAKE, SUCCESS, "['t.q' 1]");
+    s_restore ("[]");
+    const dtkv_key_rates_t *rates = &s_topic (&s_live)->queues[0]->flow.limited;
+    ck_assert_uint_eq (rates->count, KEYS);
+    ck_assert_uint_le (dtkv_key_rates_oldest (rates) / 1000000,
+                       dtkv_store_cluster_time_ms (s_live.kv.store));
+    ck_assert_uint_lt (s_longest_page, 65536);
+}
+END_TEST
+
 START_TEST (an_unfinished_topic_can_only_be_removed_or_restored_again)
 {
     s_save_one_of_everything ();
@@ -454,6 +475,7 @@ int main (void)
     tcase_add_test (tcase, consumers_jobs_timers_and_producers_are_as_they_were);
     tcase_add_test (tcase, an_ordered_queue_with_several_pages_of_jobs_keeps_its_order);
     tcase_add_test (tcase, a_queue_keeps_its_rates_parked_keys_and_cancellations);
+    tcase_add_test (tcase, the_rates_of_very_many_keys_are_restored_in_bounded_pages);
     tcase_add_test (tcase, an_unfinished_topic_can_only_be_removed_or_restored_again);
     tcase_add_test (tcase, only_the_named_topic_is_replaced_and_its_readers_are_told);
     tcase_add_test (tcase, no_restore_begins_in_a_subtree_that_is_moving);

@@ -19,9 +19,10 @@ static dtkv_store_options_t s_options (kv_group_t *self)
 
 static void s_agree (kv_group_t *self)
 {
-    dtkv_store_agree (
-        self->kv.store,
-        &(dtkv_agreed_t){.quotas = true, .large_removals = true, .has_level_11 = true});
+    dtkv_store_agree (self->kv.store, &(dtkv_agreed_t){.quotas = true,
+                                                       .large_removals = true,
+                                                       .has_level_11 = true,
+                                                       .has_many_rates = true});
     dtkv_store_tell_sender (self->kv.store, 1);
 }
 

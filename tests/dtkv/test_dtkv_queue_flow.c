@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/modules/topics/dtkv_job_copy.h"
 #include "tests/dtkv/kv_topic_move.h"
@@ -150,6 +151,22 @@ static int s_work (void)
     return offset;
 }
 
+// Returns how many jobs could start.
+static int s_work_in_batches (void)
+{
+    int done = 0;
+    for (int idle = 0; idle < 2; s_lead ()) {
+        const int token = s_take (1000, 0);
+        const int first = s_held (token);
+        const int count = (int) s_queue ()->jobs.sums.counts[PROTOCOL_JOB_HELD];
+        ck_assert (count == 0 ||
+                   s_apply (PROTOCOL_SETTLE, "['a.q' %d 0 %d %d]", token, first, count) == 0);
+        idle = count ? 0 : idle + 1;
+        done += count;
+    }
+    return done;
+}
+
 // As a client does it.
 static bool s_cancel (int offset)
 {
@@ -214,17 +231,7 @@ START_TEST (a_queue_that_cannot_look_further_says_so)
 {
     SET ("0 0 0 0 nil 1 %d]]", HOUR_MS);
     s_publish (100000, 0, 15000);
-    int done = 0;
-    for (int idle = 0; idle < 2; s_lead ()) {
-        const int token = s_take (1000, 0);
-        const int first = s_held (token);
-        const int count = (int) s_queue ()->jobs.sums.counts[PROTOCOL_JOB_HELD];
-        ck_assert (count == 0 ||
-                   s_apply (PROTOCOL_SETTLE, "['a.q' %d 0 %d %d]", token, first, count) == 0);
-        idle = count ? 0 : idle + 1;
-        done += count;
-    }
-    ck_assert_int_eq (done, 15000);
+    ck_assert_int_eq (s_work_in_batches (), 15000);
     ck_assert_int_eq (s_blocked (), PROTOCOL_BLOCKED_KEYS);
 }
 END_TEST
@@ -396,6 +403,45 @@ START_TEST (many_keys_neither_fill_the_table_of_rates_nor_exceed_them)
 }
 END_TEST
 
+START_TEST (below_level_12_a_queue_has_rates_for_20000_keys)
+{
+    dtkv_store_tell_level (s_kv ()->store, DT_LEVEL_MANY_RATES - 1);
+    SET ("0 0 0 0 nil 1 %d]]", HOUR_MS);
+    s_publish (21000, 0, 21000);
+    ck_assert_int_eq (s_work_in_batches (), 20000);
+}
+END_TEST
+
+// Old keys are forgotten, and new ones come, after the target has got the table.
+START_TEST (the_rates_of_very_many_keys_survive_a_restart_and_a_move)
+{
+    SET ("0 0 0 0 nil 1 %d]]", HOUR_MS);
+    s_publish (5000, 0, 5000);
+    ck_assert_int_eq (s_work_in_batches (), 5000);
+    kv_clock (s_kv (), s_now_ms () + HOUR_MS - 1000);
+    s_publish (40000, 5000, 40000);
+    ck_assert_int_eq (s_work_in_batches (), 40000);
+    kv_group_restart (s_move.source);
+    kv_topic_move_begin (&s_move);
+    for (const dtkv_topic_t *copy = NULL;
+         !copy || copy->queue_count == 0 || copy->queues[0]->flow.limited.count < 20000;
+         copy = dtkv_topics_at (kv_group_topics (s_move.target), 0)) {
+        ck_assert_int_eq (kv_topic_move_advance (&s_move, 1 << 17), 0);
+    }
+    kv_clock (s_kv (), s_now_ms () + 2000);
+    s_publish (9000, 45000, 9000);
+    ck_assert_int_eq (s_work_in_batches (), 9000);
+    kv_topic_move_freeze (&s_move);
+    ck_assert_int_eq (kv_topic_move_step (&s_move, DTKV_STEP_SWITCH), 0);
+    kv_topic_move_finish (&s_move);
+    ck_assert_uint_eq (s_queue ()->flow.limited.count, 49000);
+    s_publish (2000, 44000, 2000);
+    ck_assert_int_eq (s_work_in_batches (), 0);
+    kv_clock (s_kv (), s_now_ms () + HOUR_MS + 1000);
+    ck_assert_int_eq (s_work_in_batches (), 2000);
+}
+END_TEST
+
 // A worker of several partitions or priorities gives back the jobs of all but one.
 START_TEST (a_job_that_is_given_back_unstarted_costs_nothing_of_a_rate)
 {
@@ -538,6 +584,8 @@ int main (void)
     tcase_add_loop_test (tcase, waiting_takes_are_served_at_nearly_the_rate_and_never_above_it, 0,
                          2);
     tcase_add_loop_test (tcase, a_batch_below_the_rate_starts_at_once, 0, 2);
+    tcase_add_test (tcase, below_level_12_a_queue_has_rates_for_20000_keys);
+    tcase_add_test (tcase, the_rates_of_very_many_keys_survive_a_restart_and_a_move);
     tcase_add_test (tcase, many_keys_neither_fill_the_table_of_rates_nor_exceed_them);
     tcase_add_loop_test (tcase, a_job_that_is_given_back_unstarted_costs_nothing_of_a_rate, 0, 2);
     tcase_add_loop_test (tcase, parallel_takes_get_their_rate_back_in_any_order, 0, 2);

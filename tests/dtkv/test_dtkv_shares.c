@@ -8,6 +8,7 @@
 
 #include "base/dt_level.h"
 #include "dtkv/core/modules/topics/dtkv_job_copy.h"
+#include "dtkv/core/modules/topics/dtkv_schedule_ops.h"
 #include "tests/dtkv/permit_fixture.h"
 #include "tests/run_suite.h"
 
@@ -567,6 +568,77 @@ START_TEST (a_present_principals_lease_does_not_hide_those_of_a_removed_one)
 }
 END_TEST
 
+// --- timers --------------------------------------------------------------------------------------
+
+static void s_set_schedules (int count)
+{
+    permit_kv.context.wall_ms = UINT64_C (1900000000000);
+    DO (TOPIC_SET, SUCCESS, "['t.a.t' 1 []]");
+    for (int i = 0; i < count; i++) {
+        DO (TIMER_SET, SUCCESS, "['t.a.t' 's%d' [['v']] nil 0 0 '* * * * * *']", i);
+    }
+}
+
+static void s_tick (uint64_t ms)
+{
+    permit_kv.context.wall_ms += ms;
+    kv_clock (&permit_kv, dtkv_store_cluster_time_ms (permit_kv.store) + ms);
+}
+
+// Below feature level 12, the oldest come first.
+START_TEST (a_backlog_of_schedules_does_not_delay_the_timers_of_another_team)
+{
+    dtkv_store_tell_level (permit_kv.store, DT_LEVEL_TIMER_TURNS - (uint32_t) _i);
+    s_set_schedules (2000);
+    permit_ask_as (BOB);
+    DO (TOPIC_SET, SUCCESS, "['t.b.t' 1 []]");
+    DO (TIMER_SET, SUCCESS, "['t.b.t' 'delay' [['v']] 9000]");
+    DO (TIMER_SET, SUCCESS, "['t.b.t' 'time' [['v']] 0 1900000009000]");
+    DO (TIMER_SET, SUCCESS, "['t.b.t' 'later' [['v']] 90000]");
+    s_tick (20000);
+    ck_assert_uint_eq (dtkv_topics_at (s_topics (), 1)->end, _i ? 0 : 2);
+    dtkv_store_check (permit_kv.store);
+}
+END_TEST
+
+// Act as a leader, and return how many messages the schedules publish meanwhile.
+static uint64_t s_fired_in (int seconds)
+{
+    const uint64_t before = s_topics ()->fired;
+    permit_ask_as (0);
+    for (int i = 0; i < 10 * seconds; i++) {
+        s_tick (100);
+        dt_buffer_t warning = {0};
+        dt_buffer_clear (&permit_kv.body);
+        dtkv_schedule_plan_zones (dtkv_store_tree (permit_kv.store), &permit_kv.body, &warning);
+        dt_buffer_deinit (&warning);
+        ck_assert (permit_kv.body.bytes == 0 || kv_apply (&permit_kv, DTKV_ZONE_SET) == 0);
+    }
+    return s_topics ()->fired - before;
+}
+
+START_TEST (schedules_keep_to_the_limit_on_writes)
+{
+    permit_rules ("@access.limits.alice", "writes 10");
+    permit_ask_as (ALICE);
+    s_set_schedules (100);
+    (void) s_fired_in (20);
+    const uint64_t fired = s_fired_in (30);
+    ck_assert_uint_ge (fired, 280);
+    ck_assert_uint_le (fired, 320);
+    s_restart ();
+    permit_ask_as (ALICE);
+    for (int i = 9; i < 100; i++) {
+        DO (TIMER_CANCEL, SUCCESS, "['t.a.t' 's%d']", i);
+    }
+    (void) s_fired_in (30);
+    const uint64_t before = s_topics ()->fired;
+    s_tick (20000); // Within the limit, an outage drops nothing.
+    (void) s_fired_in (5);
+    ck_assert_uint_eq (s_topics ()->fired - before, UINT64_C (9) * 25);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_shares");
@@ -602,6 +674,9 @@ int main (void)
     tcase_add_loop_test (tcase, jobs_and_copies_have_no_shares_without_rules_or_below_their_level,
                          0, 3);
     tcase_add_test (tcase, a_present_principals_lease_does_not_hide_those_of_a_removed_one);
+    tcase_add_loop_test (tcase, a_backlog_of_schedules_does_not_delay_the_timers_of_another_team, 0,
+                         2);
+    tcase_add_test (tcase, schedules_keep_to_the_limit_on_writes);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -238,7 +238,7 @@ START_TEST (restore_tells_a_newer_format_from_damage)
     dtkv_limits_t limits = kv_program_limits ();
     dtkv_store_t *store = NULL;
     s_small_stream (false, &stream);
-    stream.data[8] = DTKV_SNAPSHOT_ONE_TREE + 1;
+    stream.data[8] = DTKV_SNAPSHOT_UNKNOWN;
     ck_assert_int_eq (kv_restore (&stream, 100, &limits, &store), DT_ERR_NEWER_FORMAT);
     dt_buffer_deinit (&stream);
 }

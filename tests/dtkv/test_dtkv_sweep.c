@@ -448,7 +448,7 @@ START_TEST (removed_temporary_keys_do_not_expire_and_belong_to_no_session)
                 s_step_snapshot (1 + s_below (200000));
             } else {
                 const uint64_t epoch = index->epoch;
-                const bool has_backlog = index->deadlines[DTKV_EXPIRY_KEYS].due.count > 512;
+                const bool has_backlog = index->deadlines[DTKV_EXPIRY_KEYS].due_count > 512;
                 const int code = s_transact_with_temporaries (*session, sessions[step % SESSIONS]);
                 at_limit += code == DTKV_TOO_MANY_OWNED;
                 removed_while_due += has_backlog && index->epoch != epoch;

@@ -31,6 +31,9 @@ typedef struct {
     // The group's level has the two changes of ADR 0117. They are kept in the same way.
     bool splices_types;
     bool carries_marks;
+    // The same for the changes to timers (ADR 0102) and to the rates of keys (ADR 0103).
+    bool has_timer_turns;
+    bool has_many_rates;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

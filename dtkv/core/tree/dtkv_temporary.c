@@ -237,6 +237,21 @@ dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, dtkv_expiry_t
     return NULL;
 }
 
+dtkv_node_t *dtkv_temporaries_due_in_turn (dtkv_temporaries_t *self, dtkv_expiry_t kind,
+                                           uint64_t until_ms, raft_pacer_t *pacer, uint32_t turn)
+{
+    dtkv_deadlines_t *deadlines = &self->deadlines[kind];
+    for (dtkv_temporary_t *next; (next = dtkv_deadlines_overdue (deadlines, until_ms));) {
+        if (dtkv_temporaries_is_in_tree (self, next)) {
+            dtkv_deadlines_make_due (deadlines, next);
+        } else {
+            dtkv_temporaries_purge (self, next->node);
+        }
+        raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
+    }
+    return dtkv_deadlines_next_in_turn (deadlines, until_ms, turn);
+}
+
 uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t id)
 {
     dtkv_owner_t *owner = self->owners_count ? s_owner (self, id) : NULL;

@@ -22,7 +22,8 @@ struct dtkv_temporary {
     uint64_t changed_index;   // entry that last changed the lifetime
     dtkv_node_t *node;        // whose it is; NULL: in no tree
     uint32_t heap_slot;       // Its position in a heap of dtkv_deadlines_t,
-    bool is_due;              // and which of the two that is.
+    bool is_due;              // whether that is one of the second heaps,
+    uint16_t due_heap;        // and which.
     dtkv_temporary_t *before; // among those of the owner, in no order
     dtkv_temporary_t *behind;
 };
@@ -127,6 +128,11 @@ uint64_t dtkv_temporaries_wall_due_ms (const dtkv_temporaries_t *self);
 // is charged to `pacer`, which may be NULL. It looks only at the nodes of one kind.
 dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, dtkv_expiry_t kind, uint64_t until_ms,
                                          struct raft_pacer *pacer);
+
+// The same among the timers of one writer: the next from `turn` on that has one due (dtkv_deadlines.h).
+dtkv_node_t *dtkv_temporaries_due_in_turn (dtkv_temporaries_t *self, dtkv_expiry_t kind,
+                                           uint64_t until_ms, struct raft_pacer *pacer,
+                                           uint32_t turn);
 
 // How many nodes a session owns. After a large removal, the first call has to visit them.
 uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t id);

@@ -101,6 +101,8 @@ typedef struct dtkv_tree {
     const struct dtkv_sessions *sessions; // Likewise, for dtkv_owner.h.
     bool has_shares;             // The group's level has shares of what it stores (ADR 0082).
     bool splices_types;          // As in dtkv_agreed_t.
+    bool has_timer_turns;        // As in dtkv_agreed_t.
+    bool has_many_rates;         // The same.
     bool had_large_types;        // Since it was loaded: a `%types` key of DTKV_TYPES_LARGE_BYTES.
 } dtkv_tree_t;
 

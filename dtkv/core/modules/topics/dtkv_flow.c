@@ -9,7 +9,7 @@ enum { HEAD_WORDS = 11, HEAD_BYTES = 8 * HEAD_WORDS, ROW_BYTES = 24 };
 void dtkv_flow_clear (dtkv_flow_t *self)
 {
     dtkv_facts_clear (&self->parked);
-    dtkv_facts_clear (&self->limited);
+    dtkv_key_rates_clear (&self->limited);
     dtkv_facts_clear (&self->cancelled);
     *self = (dtkv_flow_t){0};
 }
@@ -18,7 +18,7 @@ dtkv_flow_t dtkv_flow_copy (const dtkv_flow_t *self)
 {
     dtkv_flow_t copy = *self;
     copy.parked = dtkv_facts_copy (&self->parked);
-    copy.limited = dtkv_facts_copy (&self->limited);
+    copy.limited = dtkv_key_rates_copy (&self->limited);
     copy.cancelled = dtkv_facts_copy (&self->cancelled);
     return copy;
 }
@@ -43,7 +43,7 @@ void dtkv_flow_shift (dtkv_flow_t *self, uint64_t shift_ms)
     uint64_t shift_ns = shift_ms * 1000000;
     self->starts.at += self->starts.count ? shift_ns : 0;
     self->wake_ms = 0; // No take waits here yet.
-    dtkv_facts_revise (&self->limited, s_shift_row, &shift_ns);
+    dtkv_key_rates_revise (&self->limited, s_shift_row, &shift_ns);
 }
 
 bool dtkv_flow_is_sound (const dtkv_flow_t *self, uint64_t first, uint64_t next, uint64_t end)
@@ -69,7 +69,7 @@ void dtkv_flow_write (const dtkv_flow_t *self, dt_buffer_t *out)
         self->parked.count, self->limited.count, self->cancelled.count};
     dtkv_words_write (head, HEAD_WORDS, out);
     dtkv_facts_write (&self->parked, out);
-    dtkv_facts_write (&self->limited, out);
+    dtkv_key_rates_write (&self->limited, out);
     dtkv_facts_write (&self->cancelled, out);
 }
 
@@ -81,7 +81,7 @@ int64_t dtkv_flow_read (dtkv_flow_t *self, const uint8_t *data, size_t bytes)
     uint64_t head[HEAD_WORDS];
     data = dtkv_words_read (data, head, HEAD_WORDS);
     const uint64_t parked = head[8], limited = head[9], cancelled = head[10];
-    if (parked > PROTOCOL_PARKED_KEYS_MAX || limited > PROTOCOL_LIMITED_KEYS_MAX ||
+    if (parked > PROTOCOL_PARKED_KEYS_MAX || limited > UINT32_MAX ||
         cancelled > PROTOCOL_CANCELLED_MAX) {
         return DT_ERR_CORRUPT;
     }
@@ -92,7 +92,7 @@ int64_t dtkv_flow_read (dtkv_flow_t *self, const uint8_t *data, size_t bytes)
     dtkv_flow_t flow = {
         head[0], head[1], head[2], head[3], head[4], head[5], {0}, {0, head[6], head[7]}, {0}, {0}};
     if (!dtkv_facts_read (&flow.parked, data, parked) ||
-        !dtkv_facts_read (&flow.limited, data + parked * ROW_BYTES, limited) ||
+        !dtkv_key_rates_read (&flow.limited, data + parked * ROW_BYTES, limited) ||
         !dtkv_facts_read (&flow.cancelled, data + (parked + limited) * ROW_BYTES, cancelled)) {
         dtkv_flow_clear (&flow);
         return DT_ERR_CORRUPT;

@@ -5,7 +5,7 @@
 #ifndef DTKV_FLOW_H
 #define DTKV_FLOW_H
 
-#include "dtkv/core/modules/topics/dtkv_facts.h"
+#include "dtkv/core/modules/topics/dtkv_key_rates.h"
 
 typedef struct {
     uint64_t turn;         // In a fair queue, the key that has had the last turn.
@@ -22,8 +22,8 @@ typedef struct {
     // With a rate, `at` is the last start by the even schedule, in ns. The lower half of `count` has the
     // recent starts, and the upper half what a refund needs. It is zero before the first.
     dtkv_fact_t starts;
-    dtkv_facts_t limited;   // The same for each key that has recently started a job.
-    dtkv_facts_t cancelled; // The offsets that must not become jobs.
+    dtkv_key_rates_t limited; // The same for each key that has recently started a job.
+    dtkv_facts_t cancelled;   // The offsets that must not become jobs.
 } dtkv_flow_t;
 
 // Leaves it zeroed.

@@ -46,6 +46,7 @@ typedef struct {
     uint64_t jobs_max;    // The topic has space for jobs until that count is so high.
     raft_topic_outbox_t *outbox;
     bool may_park; // The group is at feature level 11.
+    bool has_many_rates; // As in dtkv_agreed_t.
 } dtkv_queue_context_t;
 
 static inline uint64_t dtkv_queue_jobs_left (const dtkv_queue_context_t *context)
@@ -125,11 +126,13 @@ static inline void dtkv_queue_note_due (dtkv_queue_t *self, uint64_t due_ms)
 typedef struct {
     uint64_t group_jobs;
     uint64_t jobs_left; // What dtkv_topics_jobs_left returns.
+    bool has_many_rates;
 } dtkv_queue_space_t;
 
 static inline dtkv_queue_space_t dtkv_queue_space (const dtkv_queue_context_t *context)
 {
-    return (dtkv_queue_space_t){*context->group_jobs, dtkv_queue_jobs_left (context)};
+    return (dtkv_queue_space_t){*context->group_jobs, dtkv_queue_jobs_left (context),
+                                context->has_many_rates};
 }
 
 // Whether a keyed queue has as many jobs as it makes without looking at their keys.
@@ -185,7 +188,7 @@ uint64_t dtkv_queue_key_rate_wait (const dtkv_queue_t *self, uint64_t key,
                                    const dtkv_queue_context_t *context);
 
 // Whether the queue remembers the rates of as many keys as it may.
-bool dtkv_queue_limits_all_keys (const dtkv_queue_t *self, uint64_t jobs_left);
+bool dtkv_queue_limits_all_keys (const dtkv_queue_t *self, dtkv_queue_space_t space);
 
 // Forget the keys whose rates no longer depend on their earlier jobs. Returns when the next one follows.
 uint64_t dtkv_queue_forget_rates (dtkv_queue_t *self, const dtkv_queue_context_t *context);

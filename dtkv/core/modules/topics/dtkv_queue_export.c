@@ -31,13 +31,14 @@ static void s_write_record (dt_buffer_t *record, dt_buffer_t *out)
     dt_buffer_deinit (record);
 }
 
-static void s_write_head (const dtkv_queue_t *queue, dt_buffer_t *out)
+static void s_write_head (const dtkv_queue_t *queue, bool keeps_rates, dt_buffer_t *out)
 {
     dtkv_queue_t head = *queue;
     dt_buffer_t record = {0};
     head.take_count = head.flow.wake_ms = 0;
+    head.flow.limited = keeps_rates ? (dtkv_key_rates_t){0} : head.flow.limited;
     dtkv_queue_record_write_queue (&head, &record);
-    msgpack_write_uint (out, DTKV_IMPORT_QUEUE);
+    msgpack_write_uint (out, keeps_rates ? DTKV_IMPORT_LARGE_QUEUE : DTKV_IMPORT_QUEUE);
     s_write_record (&record, out);
 }
 
@@ -86,13 +87,43 @@ static bool s_compare_next (dtkv_queue_export_t *self, const dtkv_queue_t *old_q
     return job != NULL;
 }
 
+static void s_compare_rates (dtkv_facts_t old, dtkv_facts_t rows, dt_buffer_t *out)
+{
+    for (size_t i = 0, j = 0; i < old.count || j < rows.count;) {
+        if (j == rows.count || (i < old.count && old.items[i].id < rows.items[j].id)) {
+            msgpack_write_uint (out, DTKV_IMPORT_RATE_GONE);
+            msgpack_write_uint (out, old.items[i++].id);
+            continue;
+        }
+        const dtkv_fact_t row = rows.items[j++];
+        const dtkv_fact_t *was =
+            i < old.count && old.items[i].id == row.id ? &old.items[i++] : NULL;
+        if (!was || was->at != row.at || was->count != row.count) {
+            msgpack_write_uint (out, DTKV_IMPORT_RATE);
+            msgpack_write_uint (out, row.id);
+            msgpack_write_uint (out, row.at);
+            msgpack_write_uint (out, row.count);
+        }
+    }
+}
+
 // False if `out` has reached `end` bytes before the queue is finished.
 static bool s_write_queue (dtkv_queue_export_t *self, const dtkv_queue_t *old,
                            const dtkv_queue_t *queue, size_t end, dt_buffer_t *out)
 {
     // Each page repeats the head. Its tables can be large, and must leave space for jobs.
-    end += dtkv_flow_rows (&queue->flow) * sizeof (dtkv_fact_t);
-    s_write_head (queue, out);
+    const dtkv_key_rates_t *rates = &queue->flow.limited;
+    const bool is_large = dtkv_key_rates_is_large (rates);
+    end += (dtkv_flow_rows (&queue->flow) - (is_large ? rates->count : 0)) * sizeof (dtkv_fact_t);
+    s_write_head (queue, is_large, out);
+    while (is_large && self->rate_parts < DTKV_KEY_RATES_PARTS) {
+        const size_t part = self->rate_parts++;
+        s_compare_rates (old ? dtkv_key_rates_part (&old->flow.limited, part) : (dtkv_facts_t){0},
+                         dtkv_key_rates_part (rates, part), out);
+        if (out->bytes >= end) {
+            return false;
+        }
+    }
     while (s_compare_next (self, old, queue, out)) {
         if (out->bytes >= end) {
             return false;
@@ -117,7 +148,7 @@ bool dtkv_queue_export (dtkv_queue_export_t *self, const dtkv_topic_t *old,
         } else if (old_queue == queue || s_write_queue (self, old_queue, queue, end, out)) {
             self->old_queues++;
             self->queues++;
-            self->old_jobs = self->jobs = 0;
+            self->old_jobs = self->jobs = self->rate_parts = 0;
         }
     }
     return false;

@@ -13,6 +13,7 @@ typedef struct {
     size_t old_jobs;
     size_t queues;
     size_t jobs;
+    size_t rate_parts; // The same for the parts of a large table of rates.
 } dtkv_queue_export_t;
 
 // A job as it is sent. Its session stays behind, so it names that session's principal instead.

@@ -101,7 +101,8 @@ uint64_t dtkv_queue_keys_wanted (const dtkv_queue_t *self, dtkv_queue_space_t sp
 
 uint64_t dtkv_queue_keys_needed (const dtkv_queue_t *self)
 {
-    const dtkv_queue_space_t little = {PROTOCOL_GROUP_JOBS_MAX / 2, PROTOCOL_GROUP_JOBS_MAX / 2};
+    const dtkv_queue_space_t little = {.group_jobs = PROTOCOL_GROUP_JOBS_MAX / 2,
+                                       .jobs_left = PROTOCOL_GROUP_JOBS_MAX / 2};
     if (!s_makes_jobs (self, little)) {
         return 0;
     }

@@ -108,8 +108,8 @@ static dtkv_fact_t s_without_start (s_rate_t rate, dtkv_fact_t starts, uint64_t 
 
 static dtkv_fact_t s_starts_of (const dtkv_queue_t *self, uint64_t key)
 {
-    const dtkv_fact_t *row = dtkv_facts_find (&self->flow.limited, key);
-    row = row ? row : dtkv_facts_find (&self->flow.limited, 0);
+    const dtkv_fact_t *row = dtkv_key_rates_find (&self->flow.limited, key);
+    row = row ? row : dtkv_key_rates_find (&self->flow.limited, 0);
     return row ? *row : (dtkv_fact_t){0};
 }
 
@@ -120,10 +120,10 @@ uint64_t dtkv_queue_rate_wait (const dtkv_queue_t *self, uint64_t cluster_ms)
                : 0;
 }
 
-bool dtkv_queue_limits_all_keys (const dtkv_queue_t *self, uint64_t jobs_left)
+bool dtkv_queue_limits_all_keys (const dtkv_queue_t *self, dtkv_queue_space_t space)
 {
-    return self->flow.limited.count >=
-           (jobs_left ? PROTOCOL_LIMITED_KEYS_MAX : PROTOCOL_QUEUE_JOBS_ASSURED);
+    const uint64_t most = space.has_many_rates ? DTKV_KEY_RATES_MAX : PROTOCOL_LIMITED_KEYS_MAX;
+    return self->flow.limited.count >= (space.jobs_left ? most : PROTOCOL_QUEUE_JOBS_ASSURED);
 }
 
 // A key that cannot be remembered waits until another one is forgotten.
@@ -133,8 +133,8 @@ uint64_t dtkv_queue_key_rate_wait (const dtkv_queue_t *self, uint64_t key,
     if (!self->settings[PROTOCOL_QUEUE_KEY_RATE] || key == 0) {
         return 0;
     }
-    if (dtkv_queue_limits_all_keys (self, dtkv_queue_jobs_left (context)) &&
-        !dtkv_facts_find (&self->flow.limited, key)) {
+    if (dtkv_queue_limits_all_keys (self, dtkv_queue_space (context)) &&
+        !dtkv_key_rates_find (&self->flow.limited, key)) {
         return UINT64_MAX;
     }
     return s_wait (s_rate (self, PROTOCOL_QUEUE_KEY_RATE, context->cluster_ms),
@@ -144,7 +144,6 @@ uint64_t dtkv_queue_key_rate_wait (const dtkv_queue_t *self, uint64_t key,
 typedef struct {
     s_rate_t rate;
     uint64_t kept_ns;    // How long a row stays after its last start.
-    uint64_t next_ms;    // When the first of the remaining rows can go.
     uint64_t counted_ns; // For how long the starts of the removed rows still count.
 } s_forgetting_t;
 
@@ -152,9 +151,7 @@ static bool s_is_kept (void *context, dtkv_fact_t *row)
 {
     s_forgetting_t *self = context;
     const uint64_t left_ns = s_ns_until (&self->rate, row->at + self->kept_ns);
-    if (left_ns > 0) {
-        self->next_ms = dtkv_least (self->next_ms, s_ms_after (&self->rate, left_ns));
-    } else {
+    if (left_ns == 0) {
         self->counted_ns =
             dtkv_most (self->counted_ns, s_ns_until (&self->rate, row->at + self->rate.period_ns));
     }
@@ -163,19 +160,25 @@ static bool s_is_kept (void *context, dtkv_fact_t *row)
 
 uint64_t dtkv_queue_forget_rates (dtkv_queue_t *self, const dtkv_queue_context_t *context)
 {
-    dtkv_facts_t *limited = &self->flow.limited;
+    dtkv_key_rates_t *limited = &self->flow.limited;
     const s_rate_t rate = s_rate (self, PROTOCOL_QUEUE_KEY_RATE, context->cluster_ms);
-    s_forgetting_t forgetting = {rate, rate.period_ns, UINT64_MAX, 0};
+    s_forgetting_t forgetting = {rate, rate.period_ns, 0};
     if (limited->count >= KEYS_REMEMBERED ||
-        dtkv_queue_limits_all_keys (self, dtkv_queue_jobs_left (context))) {
+        dtkv_queue_limits_all_keys (self, dtkv_queue_space (context))) {
         forgetting.kept_ns = dtkv_least (rate.interval_ns, rate.period_ns);
     }
-    dtkv_facts_revise (limited, s_is_kept, &forgetting);
-    if (forgetting.counted_ns > 0 && !dtkv_facts_find (limited, 0)) { // Or that one is later.
-        const uint64_t at = rate.now_ns + forgetting.counted_ns - rate.period_ns;
-        dtkv_facts_put (limited, (dtkv_fact_t){0, at, UINT32_MAX});
+    dtkv_key_rates_revise_old (limited, rate.now_ns - forgetting.kept_ns, s_is_kept, &forgetting);
+    uint64_t next_ms = UINT64_MAX;
+    if (limited->count > 0) {
+        const uint64_t end_ns = dtkv_key_rates_oldest (limited) + forgetting.kept_ns;
+        next_ms = s_ms_after (&rate, dtkv_most (s_ns_until (&rate, end_ns), 1));
     }
-    return forgetting.next_ms;
+    const dtkv_fact_t *shared = dtkv_key_rates_find (limited, 0);
+    if (forgetting.counted_ns > (shared ? s_ns_until (&rate, shared->at + rate.period_ns) : 0)) {
+        const uint64_t at = rate.now_ns + forgetting.counted_ns - rate.period_ns;
+        dtkv_key_rates_put (limited, (dtkv_fact_t){0, at, UINT32_MAX});
+    }
+    return next_ms;
 }
 
 void dtkv_queue_count_start (dtkv_queue_t *self, uint64_t key, uint64_t token, uint64_t cluster_ms)
@@ -186,10 +189,10 @@ void dtkv_queue_count_start (dtkv_queue_t *self, uint64_t key, uint64_t token, u
                                      flow->starts, 0, token);
     }
     if (self->settings[PROTOCOL_QUEUE_KEY_RATE] && key != 0) {
-        dtkv_facts_put (&flow->limited,
-                        s_with_start (self, s_rate (self, PROTOCOL_QUEUE_KEY_RATE, cluster_ms),
-                                      s_starts_of (self, key), key, token));
-        dt_assert (flow->limited.count <= PROTOCOL_LIMITED_KEYS_MAX);
+        dtkv_key_rates_put (&flow->limited,
+                            s_with_start (self, s_rate (self, PROTOCOL_QUEUE_KEY_RATE, cluster_ms),
+                                          s_starts_of (self, key), key, token));
+        dt_assert (flow->limited.count <= (size_t) 2 * DTKV_KEY_RATES_MAX);
     }
 }
 
@@ -200,9 +203,9 @@ void dtkv_queue_uncount_start (dtkv_queue_t *self, const dtkv_job_t *job, uint64
         flow->starts = s_without_start (s_rate (self, PROTOCOL_QUEUE_RATE, cluster_ms),
                                         flow->starts, job->token);
     }
-    const dtkv_fact_t *row = job->key ? dtkv_facts_find (&flow->limited, job->key) : NULL;
+    const dtkv_fact_t *row = job->key ? dtkv_key_rates_find (&flow->limited, job->key) : NULL;
     if (row) {
-        dtkv_facts_put (
+        dtkv_key_rates_put (
             &flow->limited,
             s_without_start (s_rate (self, PROTOCOL_QUEUE_KEY_RATE, cluster_ms), *row, job->token));
     }
@@ -230,8 +233,8 @@ void dtkv_queue_follow_settings (dtkv_queue_t *self, uint64_t cluster_ms)
     }
     if (self->settings[PROTOCOL_QUEUE_KEY_RATE]) {
         s_rate_t rate = s_rate (self, PROTOCOL_QUEUE_KEY_RATE, cluster_ms);
-        dtkv_facts_revise (&flow->limited, s_shorten, &rate);
+        dtkv_key_rates_revise (&flow->limited, s_shorten, &rate);
     } else {
-        dtkv_facts_clear (&flow->limited);
+        dtkv_key_rates_clear (&flow->limited);
     }
 }

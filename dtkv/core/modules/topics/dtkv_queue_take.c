@@ -69,7 +69,7 @@ protocol_blocked_t dtkv_queue_explain (const dtkv_queue_t *self, uint64_t end, u
     const bool take_is_limited =
         flow->wake_ms > 0 &&
         (self->take_count > 0 || (cluster_ms > 0 && flow->wake_ms > cluster_ms));
-    if (take_is_limited && dtkv_queue_limits_all_keys (self, space.jobs_left)) {
+    if (take_is_limited && dtkv_queue_limits_all_keys (self, space)) {
         return PROTOCOL_BLOCKED_KEYS;
     }
     const bool is_limited =
@@ -269,13 +269,13 @@ static uint32_t s_hand_out_keyed (dtkv_queue_t *self, const dtkv_take_t *take,
 {
     const uint64_t next_forgotten_ms =
         self->flow.limited.count > 0 ? dtkv_queue_forget_rates (self, context) : 0;
-    search->looks += self->flow.limited.count;
+    search->looks += dtkv_least (self->flow.limited.count, PROTOCOL_LIMITED_KEYS_MAX);
     s_share_out (self, search);
     dtkv_job_t *job =
         self->jobs.sums.counts[PROTOCOL_JOB_READY] > 0
             ? s_first_of_free_key (self, dtkv_holder_session (take->session), context, search)
             : NULL;
-    if (search->wake_ms && dtkv_queue_limits_all_keys (self, dtkv_queue_jobs_left (context))) {
+    if (search->wake_ms && dtkv_queue_limits_all_keys (self, dtkv_queue_space (context))) {
         s_note_wake (search, next_forgotten_ms);
     }
     const bool takes_turn = job && self->settings[PROTOCOL_QUEUE_FAIR];

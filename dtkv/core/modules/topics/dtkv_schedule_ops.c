@@ -4,6 +4,7 @@
 #include "base/dt_escape.h"
 #include "dtkv/core/modules/cross/dtkv_claims.h"
 #include "dtkv/core/modules/topics/dtkv_publish.h"
+#include "dtkv/core/modules/topics/dtkv_schedule_limit.h"
 #include "dtkv/core/modules/topics/dtkv_timer.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -141,6 +142,16 @@ static dtkv_path_t s_path (const dtkv_node_t *timer, dt_buffer_t *text)
     return path;
 }
 
+// Let an occurrence stand for all that are due.
+static void s_merge_due (dtkv_schedule_t *schedule, uint64_t wall_ms, dtkv_occurrence_t *occurrence)
+{
+    const int64_t since_s =
+        occurrence->missed_since_s ? occurrence->missed_since_s : occurrence->time_s;
+    while (dtkv_schedule_advance (schedule, wall_ms, occurrence)) {
+        occurrence->missed_since_s = since_s;
+    }
+}
+
 uint64_t dtkv_schedule_wake (dtkv_tree_t *tree, dtkv_node_t *timer, const dtkv_change_t *change,
                              uint64_t now_ms)
 {
@@ -152,6 +163,9 @@ uint64_t dtkv_schedule_wake (dtkv_tree_t *tree, dtkv_node_t *timer, const dtkv_c
     const int64_t after_s = schedule.after_s;
     dtkv_occurrence_t occurrence = {0};
     const bool is_due = dtkv_schedule_advance (&schedule, change->wall_ms, &occurrence);
+    if (is_due && dtkv_schedule_is_paused (tree, timer)) {
+        s_merge_due (&schedule, change->wall_ms, &occurrence);
+    }
     const bool waits =
         is_due && (tree->topics->is_disk_low || !s_has_space (tree, timer, &path, NULL));
     if (waits || !dtkv_zone_is_utc (schedule.zone_name)) {
@@ -159,8 +173,9 @@ uint64_t dtkv_schedule_wake (dtkv_tree_t *tree, dtkv_node_t *timer, const dtkv_c
     }
     uint64_t work = WAKE_WORK + (occurrence.missed_since_s ? SEARCH_WORK : 0);
     if (is_due && !waits) {
-        work +=
-            dtkv_timer_fire (tree, timer, &occurrence, (dtkv_topic_now_t){change->wall_ms, now_ms});
+        const dtkv_topic_now_t now = {change->wall_ms, now_ms};
+        work += dtkv_timer_fire (tree, timer, &occurrence, now);
+        dtkv_schedule_count (tree, timer, &path, occurrence, now);
     }
     if (waits) {
         tree->topics->schedule_waits++;
@@ -322,6 +337,24 @@ void dtkv_schedule_plan_zones (const dtkv_tree_t *tree, dt_buffer_t *payload, dt
     if (noted->bytes > 0) {
         memmove (noted->data, paths.place, noted->bytes);
     }
+    dt_buffer_append (payload, tree->topics->pauses.data, tree->topics->pauses.bytes);
+    dt_buffer_clear (&tree->topics->pauses);
+}
+
+static bool s_pause (dtkv_tree_t *tree, msgpack_slice_t text, msgpack_cursor_t *cursor,
+                     const dtkv_change_t *change, uint64_t now_ms)
+{
+    const uint64_t until_ms = msgpack_cursor_uint_max (cursor, now_ms + DTKV_TTL_MS_MAX);
+    dtkv_path_t path;
+    if (cursor->rc != 0 || dtkv_path_parse (&path, text.data, text.bytes, &DTKV_LIMITS_WIDEST)) {
+        return false;
+    }
+    dtkv_schedule_t schedule;
+    dtkv_node_t *timer = s_find (tree, text, &schedule);
+    if (timer && !dtkv_claims_keep_node (tree, timer)) {
+        dtkv_schedule_pause (tree, timer, &path, until_ms, change, now_ms);
+    }
+    return true;
 }
 
 bool dtkv_schedule_set_zones (dtkv_tree_t *tree, msgpack_slice_t payload,
@@ -330,6 +363,12 @@ bool dtkv_schedule_set_zones (dtkv_tree_t *tree, msgpack_slice_t payload,
     msgpack_cursor_t cursor = dtkv_cursor_of (payload.data, payload.bytes);
     while (msgpack_cursor_left (&cursor) > 0) {
         const msgpack_slice_t text = msgpack_cursor_bytes (&cursor);
+        if (tree->has_timer_turns && msgpack_cursor_take_nil (&cursor)) {
+            if (!s_pause (tree, text, &cursor, change, now_ms)) {
+                return false;
+            }
+            continue;
+        }
         const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
         dtkv_zone_t zone;
         dtkv_zone_read (&zone, &cursor);

@@ -38,6 +38,7 @@ msgpack_slice_t dtkv_schedule_unknown_zone (const dtkv_zones_t *zones, uint16_t 
 
 // Check some of the noted schedules, and append the payload of DTKV_ZONE_SET if any needs it. If one
 // lacks its zone or waits for space, `warning` gets a text for the log, without a zero at its end.
+// The payload also gets the noted pauses (dtkv_schedule_limit.h).
 void dtkv_schedule_plan_zones (const dtkv_tree_t *tree, dt_buffer_t *payload, dt_buffer_t *warning);
 
 // Apply that entry. Schedules that are gone, or cannot be changed now, are left out. False if it is

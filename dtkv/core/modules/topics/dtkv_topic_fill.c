@@ -289,6 +289,7 @@ static void s_read_flow (s_page_t *self, uint64_t next, dtkv_flow_t *flow)
     const uint64_t then_ms = msgpack_cursor_uint (fields);
     dtkv_require (fields,
                   dtkv_flow_read (flow, record.data, record.bytes) > 0 &&
+                      !dtkv_key_rates_is_large (&flow->limited) &&
                       dtkv_flow_is_sound (flow, self->topic->first, next, self->topic->end));
     dtkv_flow_shift (flow, self->context->now_ms - then_ms);
 }
@@ -343,17 +344,64 @@ static int s_fill_queue_at (s_page_t *self, const dtkv_path_t *path, uint32_t el
     return code;
 }
 
+static dtkv_fact_t s_read_rate (msgpack_cursor_t *items, uint64_t shift_ms)
+{
+    dtkv_require_array (items, 3);
+    dtkv_fact_t row = {.id = msgpack_cursor_uint (items)};
+    row.at = msgpack_cursor_uint (items) + shift_ms * 1000000;
+    row.count = msgpack_cursor_uint (items);
+    return row;
+}
+
+// The rows of a large table of rates follow the queue's settings.
+static int s_fill_rates_at (s_page_t *self, const dtkv_path_t *path)
+{
+    dtkv_context_t *context = self->context;
+    const dtkv_node_t *node = dtkv_tree_find (context->tree, path->data, path->bytes);
+    if (!node || !dtkv_consumer_is_queue (node)) {
+        return DTKV_WRONG_CONSUMER;
+    }
+    dtkv_found_queue_t found = {.topic = self->topic};
+    found.at = dtkv_topic_find_queue (self->topic, node->create_index);
+    const dtkv_queue_t *old = self->topic->queues[found.at];
+    const uint64_t shift_ms = context->now_ms - msgpack_cursor_uint (&self->fields);
+    msgpack_cursor_t trial = self->items;
+    for (uint32_t i = 0; i < self->count && trial.rc == 0; i++) {
+        (void) s_read_rate (&trial, 0);
+    }
+    if (self->fields.rc != 0 || trial.rc != 0 || !old->settings[PROTOCOL_QUEUE_KEY_RATE] ||
+        old->flow.limited.count + self->count > DTKV_KEY_RATES_MAX) {
+        return s_refuse (self, "a queue");
+    }
+    if (dtkv_share_applies (context) &&
+        !dtkv_topics_jobs_left (context->tree->topics, self->topic)) {
+        return dtkv_refuse (
+            context->why, PROTOCOL_REASON_OVER_SHARE,
+            "the rates of the queue's keys would exceed the share of their directory; "
+            "raise its quota, or have an administrator restore the topic");
+    }
+    dtkv_queue_t *queue = dtkv_consumer_open_queue (context, &found);
+    for (uint32_t i = 0; i < self->count; i++) {
+        dtkv_key_rates_put (&queue->flow.limited, s_read_rate (&self->items, shift_ms));
+    }
+    return 0;
+}
+
 static int s_fill_queue (s_page_t *self)
 {
     const uint32_t elements = msgpack_cursor_array (&self->fields);
     const msgpack_slice_t name = msgpack_cursor_bytes (&self->fields);
-    if (self->fields.rc != 0 || (elements != 1 && elements != 6 && elements != FLOW_ELEMENTS)) {
+    const bool has_rates = elements == 2 && self->context->tree->has_many_rates;
+    if (self->fields.rc != 0 ||
+        (elements != 1 && !has_rates && elements != 6 && elements != FLOW_ELEMENTS)) {
         return s_refuse (self, "a queue");
     }
     dt_buffer_t text = {0};
     dtkv_path_t path;
     int code = s_consumer_path (self, name, &text, &path);
-    code = code ? code : s_fill_queue_at (self, &path, elements);
+    if (code == 0) {
+        code = has_rates ? s_fill_rates_at (self, &path) : s_fill_queue_at (self, &path, elements);
+    }
     dt_buffer_deinit (&text);
     return code;
 }

@@ -1,6 +1,7 @@
 #include "dtkv/core/modules/topics/dtkv_topic_import.h"
 
 #include "base/dt_assert.h"
+#include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/topics/dtkv_message.h"
 #include "dtkv/core/modules/topics/dtkv_queue_record.h"
@@ -14,7 +15,8 @@ typedef struct {
     uint64_t index;      // The highest one that has been given out.
     dtkv_topic_t *topic; // It is being edited; or NULL.
     dtkv_queue_t *queue; // One of that topic; or NULL.
-    bool lacks_level;    // A queue needs a higher feature level than the group has.
+    uint64_t kind;       // Of the current record.
+    int lacked_level;    // The feature level that a queue needs, if the group lacks it; or 0.
 } s_import_t;
 
 static void s_end_queue (s_import_t *self)
@@ -141,8 +143,10 @@ static bool s_take_queue (s_import_t *self)
         return false;
     }
     const size_t at = dtkv_topic_find_queue (topic, queue->id);
-    self->lacks_level = dtkv_queue_has_flow (queue) && !self->tree->has_shares;
-    if (self->lacks_level || queue->take_count > 0 || at == PROTOCOL_TOPIC_QUEUES_MAX) {
+    self->lacked_level =
+        dtkv_queue_has_flow (queue) && !self->tree->has_shares ? DT_LEVEL_CORRECTIONS : 0;
+    if (self->lacked_level || queue->take_count > 0 || at == PROTOCOL_TOPIC_QUEUES_MAX ||
+        dtkv_key_rates_is_large (&queue->flow.limited)) {
         dtkv_queue_release (&queue);
         return false;
     }
@@ -152,6 +156,11 @@ static bool s_take_queue (s_import_t *self)
         dtkv_queue_t *old = dtkv_topic_open_queue (topic, at);
         queue->jobs = old->jobs;
         old->jobs = (dtkv_jobs_t){0};
+        if (self->kind == DTKV_IMPORT_LARGE_QUEUE) {
+            dtkv_key_rates_clear (&queue->flow.limited);
+            queue->flow.limited = old->flow.limited;
+            old->flow.limited = (dtkv_key_rates_t){0};
+        }
         dtkv_queue_release (&old);
         topic->queues[at] = queue;
     }
@@ -231,6 +240,27 @@ static bool s_remove_jobs (s_import_t *self)
     return true;
 }
 
+// While its changes arrive, a table can have the rows of both versions.
+static bool s_take_rate (s_import_t *self)
+{
+    dtkv_fact_t row = {.id = msgpack_cursor_uint (&self->cursor)};
+    row.at = msgpack_cursor_uint (&self->cursor);
+    row.count = msgpack_cursor_uint (&self->cursor);
+    if (!self->queue || self->queue->flow.limited.count / 2 >= DTKV_KEY_RATES_MAX) {
+        return false;
+    }
+    dtkv_key_rates_put (&self->queue->flow.limited, row);
+    return true;
+}
+
+static bool s_remove_rate (s_import_t *self)
+{
+    if (self->queue) {
+        dtkv_key_rates_remove (&self->queue->flow.limited, msgpack_cursor_uint (&self->cursor));
+    }
+    return self->queue != NULL;
+}
+
 int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, size_t topics_max,
                        uint64_t *index, dt_buffer_t *why)
 {
@@ -238,14 +268,19 @@ int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, size_t topics
         [DTKV_IMPORT_TOPIC] = s_take_topic,        [DTKV_IMPORT_TOPIC_GONE] = s_remove_topic,
         [DTKV_IMPORT_MESSAGES] = s_take_messages,  [DTKV_IMPORT_QUEUE] = s_take_queue,
         [DTKV_IMPORT_QUEUE_GONE] = s_remove_queue, [DTKV_IMPORT_JOB] = s_take_job,
-        [DTKV_IMPORT_JOBS_GONE] = s_remove_jobs,
+        [DTKV_IMPORT_JOBS_GONE] = s_remove_jobs,   [DTKV_IMPORT_LARGE_QUEUE] = s_take_queue,
+        [DTKV_IMPORT_RATE] = s_take_rate,          [DTKV_IMPORT_RATE_GONE] = s_remove_rate,
     };
     dt_assert (tree->hidden.top);
     s_import_t self = {.tree = tree, .index = *index};
     msgpack_cursor_init (&self.cursor, records.data, records.bytes);
     while (self.cursor.rc == 0 && msgpack_cursor_left (&self.cursor) > 0) {
-        const uint64_t kind = msgpack_cursor_uint (&self.cursor);
-        if (kind == 0 || kind > DTKV_IMPORT_JOBS_GONE || !handlers[kind](&self)) {
+        self.kind = msgpack_cursor_uint (&self.cursor);
+        if (self.kind > DTKV_IMPORT_JOBS_GONE && !tree->has_many_rates) {
+            self.lacked_level = DT_LEVEL_MANY_RATES;
+        }
+        if (self.kind == 0 || self.kind > DTKV_IMPORT_RATE_GONE || self.lacked_level ||
+            !handlers[self.kind](&self)) {
             msgpack_cursor_fail (&self.cursor);
         }
         raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
@@ -257,9 +292,10 @@ int dtkv_topic_import (dtkv_tree_t *tree, msgpack_slice_t records, size_t topics
                             "the target would have more than %zu topics or %d queues", topics_max,
                             PROTOCOL_QUEUES_MAX);
     }
-    if (self.lacks_level) { // With the code that version 0.3.0 has for this record.
+    if (self.lacked_level) { // With the code that version 0.3.0 has for this record.
         return dtkv_refuse (why, DTKV_CLIENT_REQ_ERROR,
-                            "a queue needs feature level 11 in the target; run dtctl level raise");
+                            "a queue needs feature level %d in the target; run dtctl level raise",
+                            self.lacked_level);
     }
     return self.cursor.rc == 0 ? 0 : DTKV_CLIENT_REQ_ERROR;
 }

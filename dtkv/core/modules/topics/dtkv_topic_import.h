@@ -21,6 +21,10 @@ typedef enum {
     // Whether it keeps the copy that it has, and a bin with its record. A new job is the queue's last.
     DTKV_IMPORT_JOB = 6,
     DTKV_IMPORT_JOBS_GONE = 7, // The first offset, and the last one.
+    // From feature level 12 on. As DTKV_IMPORT_QUEUE, but the queue keeps the rates of its keys.
+    DTKV_IMPORT_LARGE_QUEUE = 8,
+    DTKV_IMPORT_RATE = 9,       // id, at, count: a row of dtkv_key_rates.h.
+    DTKV_IMPORT_RATE_GONE = 10, // id
 } dtkv_import_kind_t;
 
 // Apply a run of records. Each new topic raises *index by one, and names its files after the result.

@@ -33,6 +33,8 @@ void dtkv_topics_deinit (dtkv_topics_t *self)
     dt_buffer_deinit (&self->selected);
     dt_buffer_deinit (&self->lost_path);
     dt_buffer_deinit (&self->zones_to_check);
+    dt_buffer_deinit (&self->pauses);
+    dtkv_facts_clear (&self->scheduled);
     dtkv_feeds_deinit (&self->feeds);
     dtkv_taps_deinit (&self->taps);
 }

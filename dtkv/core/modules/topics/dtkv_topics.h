@@ -55,6 +55,8 @@ typedef struct dtkv_topics {
     uint64_t lost_jobs;          // Jobs without a copy that it has deleted, and nobody has logged.
     dt_buffer_t lost_path;       // The topic of the last one.
     dt_buffer_t zones_to_check;  // Paths of schedules, for the leader (dtkv_schedule_ops.h).
+    dt_buffer_t pauses;          // Also for the leader (dtkv_schedule_limit.h).
+    dtkv_facts_t scheduled; // By principal: until when its schedules have used its limit, in us.
     dtkv_zones_t zones;          // This node's own.
     bool has_no_held_timer;      // It may be false although there is none.
     bool is_disk_low;            // The current CLOCK entry says so.
@@ -97,7 +99,8 @@ dtkv_topics_context (dtkv_topics_t *self, const dtkv_topic_t *topic, dtkv_topic_
                                   &self->before.jobs_and_takes,
                                   topic->jobs_max,
                                   self->outbox,
-                                  self->tree->has_shares};
+                                  self->tree->has_shares,
+                                  self->tree->has_many_rates};
 }
 
 // How many more jobs and waiting takes a topic's queues may have, beyond those that each is assured of.
@@ -107,7 +110,7 @@ static inline dtkv_queue_space_t dtkv_topics_space (const dtkv_topics_t *self,
                                                     const dtkv_topic_t *topic)
 {
     return (dtkv_queue_space_t){dtkv_topics_totals (self)->jobs_and_takes,
-                                dtkv_topics_jobs_left (self, topic)};
+                                dtkv_topics_jobs_left (self, topic), self->tree->has_many_rates};
 }
 
 // The topic at a position; NULL beyond the end.
