@@ -23,6 +23,7 @@ dt_test (test_dtkv_schedule SOURCES test_dtkv_schedule.c LINK dt_kv_model dt_zon
 dt_program (cron_times SOURCES cron_times.c LINK dt_dtkv_core dt_zones)
 add_test (NAME dtkv_cron COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cron.py $<TARGET_FILE:cron_times>)
 dt_fuzz (fuzz_dtkv_cron SOURCES fuzz_dtkv_cron.c LINK dt_dtkv_core)
+dt_fuzz (fuzz_node_tzif SOURCES fuzz_node_tzif.c LINK dt_zones)
 dt_test (test_dtkv_queue SOURCES test_dtkv_queue.c LINK dt_kv_model)
 dt_test (test_dtkv_queue_flow SOURCES test_dtkv_queue_flow.c LINK dt_kv_model)
 dt_test (test_dtkv_topic SOURCES test_dtkv_topic.c LINK dt_kv_model)
