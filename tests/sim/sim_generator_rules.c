@@ -89,7 +89,7 @@
 #define RULE_BATCH_PUT         KEYS, 3, "[ [ items*item ] +PARENTS~ATOMIC~PREVIOUS~SEQUENTIAL ] => key"
 #define RULE_BATCH_REMOVE      KEYS, 1, "[ [ items*key ] ~ATOMIC+ABSENT_OK~RECURSIVE ]"
 #define RULE_COMPARE_AND_SET   KEYS, 2, "?key [ $ comparison value|value|nil ~PREVIOUS~KEEP_TTL ] => - key"
-#define RULE_MOVE              KEYS, 4, "?key [ $ key|new-key|new-key +PARENTS ] => - key"
+#define RULE_MOVE              KEYS, 4, "?key [ $ key|new-key|'archive.port +PARENTS ] => - key"
 #define RULE_INCREMENT         KEYS, 2, "[ counter 0..1000|9223372036854775807|1|1 +PARENTS~KEEP_TTL ] => key"
 #define RULE_RANGE_LIST        KEYS, 1, "[ directory nil|name nil|name ~REVERSE+ABSENT_OK~META~COUNT_ONLY 1..100 ]"
 #define RULE_RANGE_REMOVE      KEYS, 1, "[ directory nil|name nil|name +ABSENT_OK~PREVIOUS ]"
