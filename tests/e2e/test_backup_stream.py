@@ -77,7 +77,9 @@ def test_a_job_needs_only_the_permission_backup(workspace):
     guarded = Guarded(workspace, 3)
     guarded.admin("topic", "add", "far.t")
     guarded.admin("move-subtree", "far", "--to", "new", "--timeout", "60s")
-    job, other = guarded.add("job", "backup"), guarded.add("other", "all .", "operate")
+    job, other = guarded.add("job", "backup"), guarded.add(
+        "other", "all .", "read @access", "operate"
+    )
     guarded.admin("txn", "then put k v", "publish far.t " + "m" * 100000)
     guarded.ask(other, "backup", "save", "-", code=DENIED)
     ran = guarded.ask(job, "backup", "save", "-")
@@ -87,6 +89,8 @@ def test_a_job_needs_only_the_permission_backup(workspace):
         guarded.ask(job, *command.split(), code=DENIED)
     for command in (
         "put P 1",
+        "mkdir P",
+        "quota set P --keys 1",
         "mount P 2",
         "topic add P",
         "forget --versions P",

@@ -552,7 +552,7 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     if (adds && count > 2) {
         rc = dtctl_key_line (self->args.arguments[2], line, sizeof line);
     } else if (count > 2 && strcmp (self->args.arguments[2], "backup") == 0) {
-        (void) snprintf (line, sizeof line, "admin " DTKV_PERMIT_BACKUP_PATH);
+        (void) snprintf (line, sizeof line, "read " DTKV_PERMIT_BACKUP_PATH);
         rc = count > 3
                  ? dtctl_usage (self, "the permission backup covers everything, and takes no path")
                  : 0;
@@ -638,7 +638,7 @@ const dtctl_command_t dtctl_command_access = {
     "The verb `all` stands for list, read, watch, write and lock. Use . as PATH for the whole tree.\n"
     "`publish` allows only publishing. `create` allows managing topics, queues and kept versions.\n"
     "The verb `operate` takes no path, and allows the principal to manage nodes and groups.\n"
-    "`backup` takes none either, and allows only backups. It is shown as admin @access.backup.\n"
+    "`backup` takes none either, and allows only backups. It is shown as read @access.backup.\n"
     "\n"
     "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"
     "                         Run it on a node's machine, as root or as the node's user. It creates\n"

@@ -471,10 +471,19 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
 }
 
+static void s_find_backup (void *is_found, const dtkv_grant_t *grant)
+{
+    static const char path[] = DTKV_PERMIT_BACKUP_PATH;
+    *(bool *) is_found |= (grant->rights & PROTOCOL_RIGHT_READ) &&
+                          grant->path_bytes == sizeof path - 1 &&
+                          memcmp (grant->path, path, sizeof path - 1) == 0;
+}
+
 static bool s_may_back_up (const dtkv_permit_t *self)
 {
-    static const uint8_t path[] = DTKV_PERMIT_BACKUP_PATH;
-    return dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_ADMIN, path, sizeof path - 1);
+    bool is_found = false;
+    dtkv_access_each_grant (self->access, self->who, s_find_backup, &is_found);
+    return is_found;
 }
 
 bool dtkv_permit_for_backup (const dtkv_permit_t *self, uint32_t operation)

@@ -34,8 +34,8 @@ int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_reque
 int dtkv_permit_path (const dtkv_permit_t *self, uint32_t rights, const uint8_t *path,
                       size_t bytes);
 
-// The permission `backup` is stored as `admin` on this path, which holds nothing. So it needs no feature
-// level. Whoever had that grant before, through `@access`, could give itself any other.
+// The permission `backup` is stored as `read` on exactly this path, which holds nothing. So it needs no
+// feature level. A grant on a directory above the path does not count.
 #define DTKV_PERMIT_BACKUP_PATH DTKV_ACCESS_PATH ".backup"
 
 // Whether a backup needs this operation, and the principal has that permission. None of them is a write.
