@@ -119,11 +119,26 @@ START_TEST (a_reader_that_has_gone_is_noticed_before_and_after_a_write)
 }
 END_TEST
 
+START_TEST (a_simple_text_can_be_long)
+{
+    int ends[2];
+    ck_assert_int_eq (pipe (ends), 0);
+    dtctl_output_t *out = dtctl_output_new (ends[1], DTCTL_FORMAT_SIMPLE, false);
+    dtctl_output_simple (out, "%3000d", 1);
+    ck_assert_int_eq (dtctl_output_destroy (&out, NULL), 0);
+    char text[4096];
+    ck_assert_int_eq (read (ends[0], text, sizeof text), 3000);
+    close (ends[0]);
+    close (ends[1]);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("output");
     tcase_add_test (tcase, simple_is_the_lines_and_nothing_of_the_records);
     tcase_add_test (tcase, json_is_one_object_a_line_with_large_numbers_as_strings);
+    tcase_add_test (tcase, a_simple_text_can_be_long);
     tcase_add_test (tcase, hex_takes_the_place_of_base64);
     tcase_add_test (tcase, a_table_lines_its_columns_up);
     tcase_add_test (tcase, a_write_that_fails_is_told_at_the_end);

@@ -121,17 +121,18 @@ void dtctl_output_simple (dtctl_output_t *self, const char *format, ...)
     if (self->format != DTCTL_FORMAT_SIMPLE) {
         return;
     }
-    char line[512];
+    char *line;
     va_list args;
     va_start (args, format);
-    int bytes = vsnprintf (line, sizeof line, format, args);
+    int bytes = vasprintf (&line, format, args);
     va_end (args);
-    dt_assert (bytes >= 0 && bytes < (int) sizeof line);
+    dt_assert (bytes >= 0);
     if (self->is_terminal) {
         s_append_harmless (self, line);
     } else {
         dt_buffer_append (&self->pending, line, (size_t) bytes);
     }
+    free (line);
     s_flush_when_much (self);
 }
 
