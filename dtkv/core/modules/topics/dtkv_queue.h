@@ -45,7 +45,7 @@ typedef struct {
     uint64_t *group_jobs; // The jobs and waiting takes of the group. New jobs are added to it.
     uint64_t jobs_max;    // The topic has space for jobs until that count is so high.
     raft_topic_outbox_t *outbox;
-    bool may_park; // The group is at feature level 11.
+    bool may_park;       // The group is at feature level 11.
     bool has_many_rates; // As in dtkv_agreed_t.
 } dtkv_queue_context_t;
 

@@ -57,9 +57,9 @@ typedef struct dtkv_topics {
     dt_buffer_t zones_to_check;  // Paths of schedules, for the leader (dtkv_schedule_ops.h).
     dt_buffer_t pauses;          // Also for the leader (dtkv_schedule_limit.h).
     dtkv_facts_t scheduled; // By principal: until when its schedules have used its limit, in us.
-    dtkv_zones_t zones;          // This node's own.
-    bool has_no_held_timer;      // It may be false although there is none.
-    bool is_disk_low;            // The current CLOCK entry says so.
+    dtkv_zones_t zones;     // This node's own.
+    bool has_no_held_timer; // It may be false although there is none.
+    bool is_disk_low;       // The current CLOCK entry says so.
     dtkv_feeds_t feeds;
     dtkv_taps_t taps;
     dt_buffer_t open;         // The topics that the current entry is changing.
