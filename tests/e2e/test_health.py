@@ -102,6 +102,11 @@ def test_lost_settings_come_with_the_commands_that_bring_them_back(workspace):
     for command in commands:
         node.ctl(*command.split())
     check("warning" not in node.ctl("backup", "restore", backup, "team").err, "nothing is missing")
+    check_equal(node.ctl("mv", "team.app.key", "team.app.other").err, "")
+    check_equal(
+        re.findall("run: dtctl (.*)", node.ctl("mv", "team", "crew").err),
+        [command.replace("team", "crew") for command in commands],
+    )
 
 
 def test_fewer_voters_and_other_group_settings_are_named(workspace):
@@ -114,7 +119,13 @@ def test_fewer_voters_and_other_group_settings_are_named(workspace):
     cluster.ctl("backup", "save", backup)
     said = cluster.ctl("move-subtree", "team", "--to", "2", "--dry-run").err
     check("history-bytes-max" in said, said)
-    for words in ("mount", "--replace", "team", "2"), ("backup", "restore", backup, "team"):
+    cluster.ctl("put", "other", "value")
+    for words in (
+        ("mount", "--replace", "team", "2"),
+        ("backup", "restore", backup, "team"),
+        ("backup", "restore", backup, "team", "--to", "team.copy"),
+        ("mv", "other", "team.other"),
+    ):
         said = cluster.ctl(*words).err
         check("1 voter instead of 3" in said, said)
     cluster.ctl("quota", "set", "team", "--keys", "5")

@@ -115,12 +115,6 @@ static int s_mount_by_moving (dtctl_t *self, dt_bytes_t path, uint32_t group, ui
     return rc;
 }
 
-static uint32_t s_group_of (dtctl_t *self, dt_bytes_t path)
-{
-    const dt_call_options_t options = {.timeout_ms = ADMIN_ASK_MS};
-    return admin_mounts_group_of (self->client, path, &options);
-}
-
 // Mount a path on a group, or unmount it if that is 0, and say what the subtree loses by that.
 static int s_switch (dtctl_t *self, dt_bytes_t path, uint32_t group,
                      const dt_call_options_t *options, dt_result_t **result)
@@ -129,11 +123,11 @@ static int s_switch (dtctl_t *self, dt_bytes_t path, uint32_t group,
     const bool is_forced = options->flags & DT_FORCE;
     admin_losses_t before = {0};
     const bool is_known = !is_forced && admin_losses_collect (&before, caller, 0, path);
-    const uint32_t voters = is_known ? admin_losses_voters (caller, s_group_of (self, path)) : 0;
+    const uint32_t voters = is_known ? admin_losses_voters (caller, admin_losses_group (caller, path)) : 0;
     const int code = group ? dt_client_mount (self->client, path, group, options, result)
                            : dt_client_unmount (self->client, path, options, result);
     if (dt_code_is_success (code) && is_known) {
-        group = group ? group : s_group_of (self, path);
+        group = group ? group : admin_losses_group (caller, path);
         admin_losses_tell (&before, caller, group, path, "in its former group");
         admin_losses_tell_voters (caller, group, path, voters);
     } else if (dt_code_is_success (code) && is_forced && (*result)->operation != DT_OPERATION_GET) {

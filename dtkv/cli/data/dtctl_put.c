@@ -15,6 +15,7 @@
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/wire/client_paths.h"
+#include "dtkv/service/cluster/admin_losses.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/tree/document_move.h"
 #include "dtkv/service/tree/document_put.h"
@@ -454,6 +455,19 @@ static int s_check_not_mounted (dtctl_t *self, dt_bytes_t from)
     return holder != 0 ? DTCTL_EXIT_PRECONDITION : 0;
 }
 
+// Quotas and kept versions stay at their path, so they can still be read after a rename.
+static void s_tell_losses (service_caller_t *caller, const document_move_t *move, uint32_t source)
+{
+    admin_losses_t left = {.new_name = move->to};
+    (void) admin_losses_collect (&left, caller, 0, move->from);
+    admin_losses_tell (&left, caller, 0, move->to, "under its former name");
+    admin_losses_deinit (&left);
+    const uint32_t target = admin_losses_group (caller, move->to);
+    if (target != source) {
+        admin_losses_tell_voters (caller, target, move->to, admin_losses_voters (caller, source));
+    }
+}
+
 static int dtctl_move (dtctl_t *self)
 {
     dt_bytes_t from;
@@ -477,6 +491,7 @@ static int dtctl_move (dtctl_t *self)
     }
     dtctl_caller_t caller = dtctl_caller (self);
     document_move_t move = {.caller = &caller.base, .from = from, .to = to, .flags = s_parents (self)};
+    const uint32_t group = admin_losses_group (&caller.base, from);
     int code = document_move (&move);
     dt_result_t *result = move.result;
     if (code == DT_IS_TEMP_NODE) {
@@ -490,6 +505,7 @@ static int dtctl_move (dtctl_t *self)
         bool source = code == DT_NOT_FOUND || code == DT_IS_LOCK_NODE;
         return dtctl_fail_free (source ? "mv" : "mv to", source ? from : to, code, &result);
     }
+    s_tell_losses (&caller.base, &move, group);
     s_report (self, to, "moved", result);
     dtctl_output_end (self->out);
     dt_result_free (&result);

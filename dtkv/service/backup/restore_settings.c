@@ -19,6 +19,13 @@ static bool s_is_in (const restore_piece_t *piece, const uint8_t *path, size_t b
 
 void restore_settings_tell (restore_t *self, const restore_piece_t *piece)
 {
+    if (piece->top && piece->group != piece->saved->id) {
+        uint32_t voters = 0;
+        for (size_t i = 0; i < piece->saved->members_count; i++) {
+            voters += piece->saved->members[i].is_voter;
+        }
+        admin_losses_tell_voters (self->caller, piece->group, restore_bytes (&piece->to), voters);
+    }
     const dt_bytes_t path = restore_bytes (&piece->from);
     if (!piece->top ||
         dtkv_bytes_compare (path.data, path.bytes, piece->to.data, piece->to.bytes) != 0) {
@@ -46,12 +53,4 @@ void restore_settings_tell (restore_t *self, const restore_piece_t *piece)
     }
     admin_losses_tell (&saved, self->caller, piece->group, path, "in the backup");
     admin_losses_deinit (&saved);
-
-    if (piece->group != piece->saved->id) {
-        uint32_t voters = 0;
-        for (size_t i = 0; i < piece->saved->members_count; i++) {
-            voters += piece->saved->members[i].is_voter;
-        }
-        admin_losses_tell_voters (self->caller, piece->group, path, voters);
-    }
 }

@@ -6,6 +6,7 @@
 
 #include "base/dt_escape.h"
 #include "dtkv/service/cluster/admin_link.h"
+#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_quotas.h"
 
 static void s_set (json_t **map, dt_bytes_t path, json_t *command)
@@ -84,6 +85,20 @@ static int s_on_failure (void *context, const admin_quotas_failure_t *failure)
     return failure->code != DT_NOT_FOUND;
 }
 
+// Where a setting of the subtree `top` belongs now. A setting above the subtree does not follow a rename.
+static bool s_place (const admin_losses_t *self, dt_bytes_t top, dt_bytes_t *path,
+                     dt_buffer_t *space)
+{
+    if (self->new_name.bytes == 0 || path->bytes < top.bytes) {
+        return self->new_name.bytes == 0;
+    }
+    dt_buffer_clear (space);
+    dt_buffer_append (space, self->new_name.data, self->new_name.bytes);
+    dt_buffer_append (space, (const char *) path->data + top.bytes, path->bytes - top.bytes);
+    *path = dt_bytes (space->data, space->bytes);
+    return true;
+}
+
 bool admin_losses_collect (admin_losses_t *self, service_caller_t *caller, uint32_t group,
                            dt_bytes_t path)
 {
@@ -94,9 +109,13 @@ bool admin_losses_collect (admin_losses_t *self, service_caller_t *caller, uint3
                                         .skips_mounted = true,
                                         .on_failure = s_on_failure};
     admin_quotas_t quotas = {0};
+    dt_buffer_t space = {0};
     bool is_read = admin_quotas_collect (&quotas, &query) == 0;
     for (size_t i = 0; i < quotas.count; i++) {
-        admin_losses_add_quota (self, quotas.rows[i].quota.path, &quotas.rows[i].quota.limits);
+        dt_bytes_t place = quotas.rows[i].quota.path;
+        if (s_place (self, path, &place, &space)) {
+            admin_losses_add_quota (self, place, &quotas.rows[i].quota.limits);
+        }
     }
     admin_quotas_deinit (&quotas);
 
@@ -108,8 +127,11 @@ bool admin_losses_collect (admin_losses_t *self, service_caller_t *caller, uint3
         dt_client_versions_list (caller->client, path, &query.options, &result) == DT_SUCCESS &&
         dt_result_versions (result, &items, &has_mounts);
     for (dt_versions_info_t info; is_read && dt_versions_info_next (&items, &info);) {
-        admin_losses_add_versions (self, info.path, info.limits);
+        if (s_place (self, path, &info.path, &space)) {
+            admin_losses_add_versions (self, info.path, info.limits);
+        }
     }
+    dt_buffer_deinit (&space);
     dt_result_free (&result);
     return is_read;
 }
@@ -158,6 +180,12 @@ void admin_losses_tell (const admin_losses_t *self, service_caller_t *caller, ui
     }
     dt_buffer_deinit (&text);
     admin_losses_deinit (&now);
+}
+
+uint32_t admin_losses_group (service_caller_t *caller, dt_bytes_t path)
+{
+    const dt_call_options_t options = {.timeout_ms = admin_link_brief_ms (&caller->cluster)};
+    return admin_mounts_group_of (caller->client, path, &options);
 }
 
 uint32_t admin_losses_voters (service_caller_t *caller, uint32_t group)

@@ -1,4 +1,4 @@
-// admin_losses - tells the user what a subtree loses when it changes its group or is restored.
+// admin_losses - tells the user what a subtree loses when it changes its group or name, or is restored.
 //
 // All of this is advice. What cannot be read, for example for lack of a permission, is passed over.
 
@@ -13,8 +13,9 @@
 
 // The quotas and the limits of kept versions in a subtree. All zero is empty.
 typedef struct {
-    json_t *quotas;   // Owned, or NULL. Maps each path to the command that sets it again.
-    json_t *versions; // The same.
+    json_t *quotas;      // Owned, or NULL. Maps each path to the command that sets it again.
+    json_t *versions;    // The same.
+    dt_bytes_t new_name; // If it is set, the subtree is collected as if it had this path.
 } admin_losses_t;
 
 void admin_losses_deinit (admin_losses_t *self);
@@ -30,6 +31,9 @@ bool admin_losses_collect (admin_losses_t *self, service_caller_t *caller, uint3
 // says when it had the setting, such as "in the backup".
 void admin_losses_tell (const admin_losses_t *self, service_caller_t *caller, uint32_t group,
                         dt_bytes_t path, const char *when);
+
+// The group that holds a path; 0 for the client's own.
+uint32_t admin_losses_group (service_caller_t *caller, dt_bytes_t path);
 
 // The number of a group's voters, or 0 if it is not known.
 uint32_t admin_losses_voters (service_caller_t *caller, uint32_t group);
