@@ -53,3 +53,36 @@ uint32_t cluster_rejoin_heir (const cluster_catalog_t *view, const cluster_node_
     }
     return 0;
 }
+
+static bool s_has_predecessor (const cluster_catalog_t *copy, const cluster_node_t *own)
+{
+    for (size_t i = 0; i < copy->nodes_count; i++) {
+        const cluster_node_t *other = &copy->nodes[i];
+        const bool must_go =
+            other->state == CLUSTER_NODE_DRAINING ||
+            (other->state == CLUSTER_NODE_ACTIVE && strcmp (other->peer, own->peer) == 0);
+        if (must_go && other != own && other->id % DT_REJOIN_STEP == own->id % DT_REJOIN_STEP) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const char *cluster_rejoin_wait (const cluster_catalog_t *copy, uint32_t id, bool has_reconciler)
+{
+    const cluster_node_t *own = cluster_catalog_node (copy, id);
+    const bool is_admitted = own && own->state != CLUSTER_NODE_NEW;
+    if (is_admitted && (own->state == CLUSTER_NODE_REMOVED || !s_has_predecessor (copy, own))) {
+        return NULL;
+    }
+    if (!has_reconciler) {
+        return "this node is rejoining, and waits for a leader of the cluster's catalog. Check the "
+               "catalog's voters with `dtctl catalog show`, and start those that are down. If most "
+               "of them have lost their data, run `dtctl catalog rebuild` at a node that has not";
+    }
+    if (!is_admitted) {
+        return "this node is rejoining, and waits to be admitted. If `dtctl plan ls` shows no plan "
+               "for that within a minute, use dtctl node replace or dtctl node add";
+    }
+    return "this node is rejoining, and waits for its replicas; see dtctl plan ls";
+}

@@ -19,8 +19,7 @@ typedef struct {
     cluster_ids_t running;  // These have answered as nodes of the cluster.
     cluster_ids_t members;  // Of the first group, by the newest answer.
     bool is_taken;          // Some node knows the id with another data directory.
-    bool
-        may_have_survivor; // A node that is no initial member calls this one, or has had no time to.
+    bool may_have_survivor; // A node that was added later has called, or has had no time to.
 } cluster_rejoin_census_t;
 
 typedef enum {
@@ -35,5 +34,9 @@ cluster_rejoin_verdict_t cluster_rejoin_judge (const cluster_rejoin_census_t *ce
 // The node that now runs in the seat and at the address of one that is down; 0 if there is none.
 uint32_t cluster_rejoin_heir (const cluster_catalog_t *view, const cluster_node_t *node,
                               uint32_t step);
+
+// What a node with a new id still waits for, by its copy of the catalog, and what the operator can do.
+// The text is static. NULL once the node has taken over from its former ids.
+const char *cluster_rejoin_wait (const cluster_catalog_t *copy, uint32_t id, bool has_reconciler);
 
 #endif // CLUSTER_REJOIN_H

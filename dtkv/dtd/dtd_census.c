@@ -171,10 +171,14 @@ static int s_ask_all (s_work_t *self, uint32_t id)
         s_ask (self, &self->contacts[i]);
         rc = s_pause (0);
     }
-    census->may_have_survivor = self->env->now_ns (self->env) - self->called_ns < LISTEN_NS;
-    if (census->may_have_survivor && self->caller != 0) {
-        dt_buffer_printf (&self->findings, "; node %" PRIu32 " still runs in this cluster",
-                          (uint32_t) self->caller);
+    // A caller that has fallen silent may still have the data.
+    const bool is_recent = self->env->now_ns (self->env) - self->called_ns < LISTEN_NS;
+    census->may_have_survivor = is_recent || self->caller != 0;
+    if (self->caller != 0) {
+        dt_buffer_printf (&self->findings, "; node %" PRIu32 " %s", (uint32_t) self->caller,
+                          is_recent ? "still runs in this cluster"
+                                    : "has stopped calling, but may have data (start it, or "
+                                      "restart this node to give that data up)");
     }
     return rc;
 }

@@ -57,13 +57,15 @@ static const char *s_ask (void *client, uint32_t operation, uint32_t group_id, d
 // --- pages ---------------------------------------------------------------------------------------
 
 // A rolling restart must not move on while a node that has rejoined still waits for its replicas.
-static bool s_expects_groups (const dtd_metrics_t *self)
+// Neither may it if the node has come back with a disk from before it rejoined.
+static void s_check_rejoin (dtd_metrics_t *self)
 {
-    if (!self->process.config->has_rejoined) {
-        return self->process.config->groups_count > 0;
-    }
     const cluster_summary_t summary = node_cluster_summary (self->process.node);
-    return summary.generation == 0 || summary.plans_running > 0;
+    if (summary.rejoin_wait) {
+        dt_buffer_printf (&self->complaints, "node: %s\n", summary.rejoin_wait);
+    } else if (summary.is_removed && self->process.config->rejoin) {
+        dt_buffer_printf (&self->complaints, "node: this node was removed from the cluster\n");
+    }
 }
 
 // Ask the node for everything. Topics come last, so that they cannot make a group late.
@@ -71,6 +73,7 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
 {
     int64_t deadline_ns = self->env->now_ns (self->env) + PAGE_NS;
     dt_buffer_clear (&self->complaints);
+    s_check_rejoin (self);
     metrics_add_process (&self->text, &self->process);
     metrics_add (&self->text, "log_lines_lost_total", (double) dtd_log_lost (self->log));
     bool up = s_connect (self);
@@ -78,8 +81,10 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
     metrics_cluster_t cluster = {self->process.config, self->process.node, self->backup, {0}};
     if (up) {
         dt_buffer_t topic_groups = {0};
-        const metrics_groups_t groups = {s_ask, self->client, self->env, deadline_ns, &self->complaints,
-                                         s_expects_groups (self), &topic_groups};
+        const metrics_groups_t groups = {
+            s_ask,        self->client,      self->env,
+            deadline_ns,  &self->complaints, self->process.config->groups_count > 0,
+            &topic_groups};
         cluster.hosted = metrics_add_groups (&self->text, &groups);
         if (topic_series_max > 0) {
             const bool is_complete = metrics_add_topics (&self->text, &groups, topic_series_max);

@@ -96,8 +96,7 @@ int dtd_rejoin_resolve (node_config_t *config, const dt_env_t *env, node_complai
             dt_log_warn (env, "rejoin",
                          "node %" PRIu32
                          " has been a member, but %s has no data. It rejoins as node "
-                         "%" PRIu32 ". If `dtctl plan ls` shows no plan for that within a minute, "
-                         "use dtctl node replace or dtctl node add",
+                         "%" PRIu32,
                          config->node_id, config->data_dir, result.node_id);
         }
     }

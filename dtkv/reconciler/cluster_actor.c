@@ -11,6 +11,8 @@
 
 #define ROUND_NS  CLUSTER_MS (500)
 #define REMOVE_NS CLUSTER_MS (5000)
+#define STALL_NS  CLUSTER_MS (5000)
+#define REMIND_NS CLUSTER_MS (60000)
 
 fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument)
 {
@@ -91,6 +93,18 @@ static void s_search (cluster_actor_t *self)
     cluster_catalog_deinit (&known);
 }
 
+static void s_log_stalled_rejoin (cluster_actor_t *self)
+{
+    const char *wait = cluster_actor_summary (self).rejoin_wait;
+    if (wait != self->rejoin_wait) {
+        self->rejoin_wait = wait;
+        self->next_rejoin_log_ns = fiber_now_ns () + STALL_NS;
+    } else if (wait && fiber_now_ns () >= self->next_rejoin_log_ns) {
+        dt_log_warn (self->env, "rejoin", "%s", wait);
+        self->next_rejoin_log_ns = fiber_now_ns () + REMIND_NS;
+    }
+}
+
 static void s_round (cluster_actor_t *self)
 {
     cluster_actor_rely_on_copy (self, false);
@@ -99,6 +113,7 @@ static void s_round (cluster_actor_t *self)
     cluster_actor_remove_outdated (self);
     cluster_actor_leave (self);
     cluster_actor_supersede (self);
+    s_log_stalled_rejoin (self);
     if (self->must_outgrow_rival) {
         cluster_actor_outgrow_rival (self);
         self->must_outgrow_rival = false;
@@ -145,6 +160,7 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     self->vfs = node->lanes[0].vfs;
     self->first_group = options->first_group;
     self->rejoin_step = options->rejoin_step;
+    self->has_rejoined = options->has_rejoined;
     self->unwrap = options->unwrap;
     cluster_node_t *facts = &self->facts;
     facts->id = node->node_id;

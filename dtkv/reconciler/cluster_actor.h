@@ -25,6 +25,7 @@ typedef struct {
     const char *seed;
     const char *zone;
     bool is_embedded;
+    bool has_rejoined;    // The node has lost a disk, and has taken a new id.
     uint32_t rejoin_step; // See cluster_rejoin.h. 0: as the reconciler, it lets no node rejoin.
     uint32_t first_group; // The group that holds the root of the tree; 0 if it is not known here.
     // For the simulator, which puts a checker around each state machine: returns the machine that
@@ -56,6 +57,9 @@ typedef struct {
     uint64_t plan_steps_done; // By all plans that the catalog lists.
 
     uint32_t reconciler; // The reconciler that this node has heard from lately; 0 if there is none.
+
+    bool is_removed;         // This node was removed from the cluster.
+    const char *rejoin_wait; // See cluster_rejoin_wait. NULL for a node that has never rejoined.
 
     // The rest is valid only on the reconciler, once all nodes have had time to report.
     bool is_reconciler;

@@ -6,6 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/cluster/cluster_rejoin.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "storage/node/record_file.h"
 
@@ -126,6 +127,7 @@ static void s_summarize (cluster_actor_t *self)
     summary->settings = copy->settings;
     summary->backup = copy->backup;
     summary->groups = (uint32_t) copy->groups_count;
+    summary->is_removed = cluster_actor_is_removed (self);
     summary->nodes = 0;
     for (size_t i = 0; i < copy->nodes_count; i++) {
         uint32_t state = copy->nodes[i].state;
@@ -217,6 +219,10 @@ cluster_summary_t cluster_actor_summary (cluster_actor_t *self)
     cluster_summary_t summary = self->summary;
     if (self->env->now_ns (self->env) - self->heard_ns > CLUSTER_SILENT_NS) {
         summary.reconciler = 0;
+    }
+    if (self->has_rejoined) {
+        summary.rejoin_wait =
+            cluster_rejoin_wait (&self->copy, self->facts.id, summary.reconciler != 0);
     }
     pthread_mutex_unlock (&self->lock);
     return summary;

@@ -40,6 +40,7 @@ struct cluster_actor {
     vfs_t *vfs;
     uint32_t first_group;
     uint32_t rejoin_step;
+    bool has_rejoined;
     dt_machine_t *(*unwrap) (dt_machine_t *machine);
     cluster_node_t facts; // What the settings say about this node, but for its addresses.
     raft_calls_t *calls;
@@ -101,6 +102,9 @@ struct cluster_actor {
     bool has_logged_removal;  // The log says so already.
     uint32_t dismissed;       // The removed node that this one has last told so; 0 if none.
     int64_t dismissed_ns;     // When that was. The link to that node is kept for a while.
+
+    const char *rejoin_wait;    // As in the summary, in the last round.
+    int64_t next_rejoin_log_ns; // It is not logged before this time.
 
     dt_buffer_t stored_book;      // What the file of `options.book`, which is owned, holds.
     uint64_t stored_book_version; // The book had this version then.

@@ -79,7 +79,10 @@ void cluster_actor_leave (cluster_actor_t *self)
     if (cluster_actor_is_removed (self) && !self->has_logged_removal) {
         dt_log_warn (self->env, CLUSTER_LOG_PART,
                      "this node was removed from the cluster; stop it. To use the machine again, "
-                     "start it with a new id and an empty data directory");
+                     "start it with %s",
+                     self->rejoin_step != 0 ? "the same settings and its newer data directory, if "
+                                              "it has rejoined with one, or else an empty one"
+                                            : "a new id and an empty data directory");
     }
     self->has_logged_removal = cluster_actor_is_removed (self);
 }

@@ -32,10 +32,11 @@ static void s_tell (const peer_links_t *links, const transport_route_t *route,
     dt_buffer_deinit (&frame);
 }
 
-// Unchanged settings keep naming the id that a node had before it rejoined. That is no mistake.
+// Unchanged settings keep naming the id that a node had before it rejoined, and a node that is back on
+// its old disk is called by its newer id. Neither is a wrong address.
 static bool s_has_rejoined (uint32_t called_id, uint64_t found_id)
 {
-    return found_id > called_id && (found_id - called_id) % DT_REJOIN_STEP == 0;
+    return found_id % DT_REJOIN_STEP == called_id % DT_REJOIN_STEP;
 }
 
 // --- senders that are no peers -------------------------------------------------------------------

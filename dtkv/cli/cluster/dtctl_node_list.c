@@ -75,7 +75,9 @@ static int s_list (dtctl_t *self)
         return rc;
     }
     const cluster_catalog_t *catalog = &view.catalog;
+    bool has_new_node = false;
     for (size_t i = 0; i < catalog->nodes_count; i++) {
+        has_new_node |= catalog->nodes[i].state == CLUSTER_NODE_NEW;
         if (catalog->nodes[i].state != CLUSTER_NODE_REMOVED ||
             dtctl_args_has (&self->args, "all")) {
             s_show (self, catalog, &catalog->nodes[i]);
@@ -86,8 +88,12 @@ static int s_list (dtctl_t *self)
                         "operate permission");
     } else if (catalog->reconciler == 0 && catalog->generation != 0) {
         dtctl_complain ("note: the cluster's catalog has no quorum, or node %" PRIu32
-                        " cannot reach its leader, so dtctl asked the nodes itself",
+                        " cannot reach its leader, so dtctl asked the nodes itself. The list may "
+                        "be incomplete or outdated",
                         self->limits.node_id);
+    } else if (catalog->generation == 0 && has_new_node) {
+        dtctl_complain ("note: the node that was asked has no copy of the cluster's catalog. The "
+                        "list may be incomplete or outdated; ask an active node with --endpoint");
     }
     admin_alarms_tell_gaps (DTCTL_CALLER (self), &view);
     rc = view.is_complete ? 0 : DTCTL_EXIT_UNAVAILABLE;

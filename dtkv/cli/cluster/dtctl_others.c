@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/dt_rejoin.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl_caller.h"
@@ -120,7 +121,7 @@ static void s_tell_groups (const cluster_catalog_t *catalog, bool unavailable)
 // Returns the number of nodes that belong to the cluster.
 static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
 {
-    service_ids_t down = {0}, idle = {0}, waiting = {0};
+    service_ids_t down = {0}, idle = {0}, waiting = {0}, stalled = {0};
     uint32_t count = 0;
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
@@ -130,7 +131,8 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
         if (belongs && !node->is_up) {
             service_ids_add (has_replicas ? &down : &idle, node->id);
         } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
-            service_ids_add (&waiting, node->id);
+            const bool is_stalled = node->id > DT_REJOIN_STEP && catalog->reconciler == 0;
+            service_ids_add (is_stalled ? &stalled : &waiting, node->id);
         }
     }
     if (down.count > 0 && dtctl_was_over_connections ()) {
@@ -144,6 +146,12 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
     if (idle.count > 0) {
         dtctl_view_remark ("note: down, but without replicas: %s",
                            service_ids_text (&idle, "node"));
+    }
+    if (stalled.count > 0) {
+        dtctl_view_remark (
+            "note: waiting for the cluster's catalog to have a quorum: %s. If most of its voters "
+            "have lost their data, run `dtctl catalog rebuild` at a node that has not",
+            service_ids_text (&stalled, "node"));
     }
     if (waiting.count > 0) {
         dtctl_view_remark ("note: waiting for dtctl node add: %s",

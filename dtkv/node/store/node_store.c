@@ -88,6 +88,7 @@ static void s_serve (node_store_t *self, const peer_address_t *listening,
             .seed = config->seed,
             .zone = config->zone,
             .is_embedded = !config->steered,
+            .has_rejoined = config->has_rejoined,
             .rejoin_step = config->rejoin ? DT_REJOIN_STEP : 0,
             .first_group = !config->join && config->groups_count > 0 ? config->groups[0] : 0,
         };
