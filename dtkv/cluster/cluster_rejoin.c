@@ -84,5 +84,7 @@ const char *cluster_rejoin_wait (const cluster_catalog_t *copy, uint32_t id, boo
         return "this node is rejoining, and waits to be admitted. If `dtctl plan ls` shows no plan "
                "for that within a minute, use dtctl node replace or dtctl node add";
     }
-    return "this node is rejoining, and waits for its replicas; see dtctl plan ls";
+    return "this node is rejoining, and waits for its replicas; see `dtctl plan ls`. If the lost "
+           "disk held the only replica of a group, give that group up with `dtctl group rm ID "
+           "--force`";
 }
