@@ -199,7 +199,7 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self);
 // such an entry, in ms since 1970.
 uint64_t dtkv_store_wall_due_ms (const dtkv_store_t *self);
 
-// Tell the store this node's wall clock. Only reads use it, for the time that those timers have left.
+// Tell the store the time of day. Only reads use it, for the time that those timers have left.
 void dtkv_store_tell_wall_time (dtkv_store_t *self, uint64_t wall_ms);
 
 // Digest of the whole state (dtkv_digest.h): equal on replicas that applied the same entries.

@@ -139,6 +139,7 @@ static void s_read (raft_group_t *self, const raft_effect_t *effect)
         raft_group_queue_snapshot (self, effect);
     } else if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);
+        requests->wall_shift_ms = raft_group_wall_shift_ms (self);
         requests->passed.leaderless_ns = s_leaderless_ns (self, requests);
         requests->passed.agreed_ns = self->env->now_ns (self->env);
         raft_group_to_machine (self, &requests->message);

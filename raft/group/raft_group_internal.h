@@ -217,6 +217,8 @@ void raft_group_tell_time (raft_group_t *self, bool has_ended);
 
 // raft_group_wall.c. The time of day for an event. `passed_ns` includes the time of suspension.
 uint64_t raft_group_wall_ms (raft_group_t *self, int64_t passed_ns);
+// That time minus the node's wall clock. It is 0 at a follower that does not ask for the clocks.
+int64_t raft_group_wall_shift_ms (const raft_group_t *self);
 // Ask the other replicas for their clocks, if that is due. Call it after each step of the core.
 void raft_group_compare_clocks (raft_group_t *self, int64_t now_ns, bool has_applied);
 // Note whether the machine has timers for a time of day, before the core gets that report.

@@ -83,6 +83,12 @@ uint64_t raft_group_wall_ms (raft_group_t *self, int64_t passed_ns)
     return (uint64_t) (passed_ns / MS + wall->clocks.offset_ms);
 }
 
+int64_t raft_group_wall_shift_ms (const raft_group_t *self)
+{
+    const bool asks = self->wall.has_timers || raft_core_role (self->core) == RAFT_LEADER;
+    return asks ? self->wall.clocks.offset_ms - self->wall.clocks.own_offset_ms : 0;
+}
+
 bool raft_group_awaits_clocks (const raft_group_t *self)
 {
     return self->wall.has_timers && !self->wall.has_heard && s_has_other_voters (self);

@@ -572,7 +572,8 @@ void raft_machine_on_reads (raft_machine_host_t *self, net_requests_t *requests)
         self->talk.tell_time (self->machine, requests->cluster_ms);
     }
     if (self->talk.tell_wall_time) {
-        self->talk.tell_wall_time (self->machine, (uint64_t) self->env->wall_ms (self->env));
+        const int64_t wall_ms = self->env->wall_ms (self->env) + requests->wall_shift_ms;
+        self->talk.tell_wall_time (self->machine, (uint64_t) wall_ms);
     }
     const int64_t limit_ns =
         dt_planted (DT_PLANTED_READS_UNSLICED) ? INT64_MAX : RAFT_MACHINE_SLICE_NS;

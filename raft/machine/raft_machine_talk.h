@@ -27,7 +27,7 @@ typedef enum {
 typedef struct {
     // The group's time, before reads.
     void (*tell_time) (dt_machine_t *machine, uint64_t cluster_ms);
-    // This node's wall clock, before reads.
+    // The group's time of day, before reads.
     void (*tell_wall_time) (dt_machine_t *machine, uint64_t wall_ms);
     // As dt_machine_ops_t.due_ms, but by the leader's wall clock. It is never 0.
     uint64_t (*wall_due_ms) (const dt_machine_t *machine);

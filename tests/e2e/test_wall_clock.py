@@ -105,6 +105,8 @@ def test_the_node_whose_clock_is_in_the_minority_is_marked(workspace: Workspace)
     ran = cluster.ctl("cluster", code=6)
     check_equal([line[0] for line in ran.lines if "clocks differ" in line], ["3"])
     check("ahead of most others" in ran.err, ran.err)
+    _lead(cluster, 1, 3)
+    until(lambda: _hours_left(cluster.nodes[3], "at") == 1, "reads go by the group's time")
 
 
 def test_revert_allows_for_the_clocks_of_a_mounted_group(workspace: Workspace) -> None:

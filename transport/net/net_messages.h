@@ -140,6 +140,7 @@ typedef struct net_requests {
     uint32_t by_node;        // The node whose call this is (net_calls.h); 0 for clients.
     uint32_t age_ms_max;     // of a stale read; 0: no bound; one for the whole batch
     uint64_t cluster_ms;     // a read on its way to the machine: the group's time; 0: not known
+    int64_t wall_shift_ms;   // With it: the group's time of day minus this node's wall clock.
     uint8_t read_mode;       // one for the whole batch
     dt_blob_t *blob;         // owned reference: bodies and traces
     net_client_t *clients;   // owned
