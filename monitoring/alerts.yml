@@ -360,8 +360,8 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations:
-          summary: "Schedules in group {{ $labels.group }} do not fire because there is no space for their messages"
-          description: "The leader's log says why. Trim the topic, or raise its quota. See docs/operate/MONITORING.md."
+          summary: "Schedules in group {{ $labels.group }} wait for space or for their principal's limit on writes"
+          description: "The leader's log says why. Trim the topic, or raise the quota or the limit. See docs/operate/MONITORING.md."
 
       - alert: DongtingClocksDiffer
         expr: dongting_group_clocks_ok == 0

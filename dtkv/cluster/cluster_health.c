@@ -1,6 +1,7 @@
 #include "dtkv/cluster/cluster_health.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "dtkv/cluster/cluster_topology.h"
 
@@ -34,6 +35,23 @@ bool cluster_health_is_degraded (const cluster_group_t *group)
     return s_count_healthy (group, &group->voters) < group->voters.count ||
            s_count_healthy (group, &group->observers) < group->observers.count ||
            s_count_healthy (group, &group->next_voters) < group->next_voters.count;
+}
+
+bool cluster_health_is_disabling (const char *sickness)
+{
+    return strcmp (sickness, "disk full") == 0 || strcmp (sickness, "disk stalled") == 0;
+}
+
+void cluster_health_discount_sick (cluster_catalog_t *catalog)
+{
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (node->is_disk_full || cluster_health_is_disabling (node->sickness)) {
+            for (size_t k = 0; k < catalog->groups_count; k++) {
+                cluster_ids_remove (&catalog->groups[k].healthy, node->id);
+            }
+        }
+    }
 }
 
 typedef struct {

@@ -21,6 +21,13 @@ typedef struct {
 
 cluster_health_t cluster_health (const cluster_catalog_t *catalog);
 
+// Whether a replica with this sickness (raft_group_sickness) is of no use to a quorum for writes.
+bool cluster_health_is_disabling (const char *sickness);
+
+// Take the nodes with such a sickness out of `healthy`, before the reconciler's view is shown. Plans
+// must not use the result: those nodes still vote, and their replicas can be moved away.
+void cluster_health_discount_sick (cluster_catalog_t *catalog);
+
 // How many more of the group's voters may fail. Negative if it has no quorum.
 int cluster_health_tolerates (const cluster_group_t *group);
 

@@ -560,6 +560,7 @@ uint16_t dtkv_machine_plan_copy (dt_machine_t *self, dt_buffer_t *plan, dt_buffe
         msgpack_write_nil (payload);
         return DTKV_REWIND;
     }
+    machine_warnings_of_pauses (&s_of (self)->warnings, &topics->pauses, now_ms);
     dt_buffer_t warning = {0};
     dtkv_schedule_plan_zones (dtkv_store_tree (store), payload, &warning);
     if (warning.bytes > 0 && s_of (self)->warnings.env) {

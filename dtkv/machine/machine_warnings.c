@@ -56,6 +56,28 @@ void machine_warnings_of_schedule (machine_warnings_t *self, const dt_buffer_t *
     }
 }
 
+void machine_warnings_of_pauses (machine_warnings_t *self, const dt_buffer_t *pauses,
+                                 uint64_t now_ms)
+{
+    if (!self->env || pauses->bytes == 0 || now_ms < self->pause_quiet_ms) {
+        return;
+    }
+    msgpack_cursor_t cursor = dtkv_cursor_of (pauses->data, pauses->bytes);
+    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    (void) msgpack_cursor_take_nil (&cursor);
+    if (msgpack_cursor_uint (&cursor) <= now_ms) { // It was noted under an earlier leader.
+        return;
+    }
+    dt_buffer_t shown = {0};
+    dt_escape (&shown, path.data, dtkv_least (path.bytes, SHOWN_BYTES), "");
+    dt_log_warn (self->env, s_part,
+                 "group %" PRIu32 ": schedules such as %.*s exceed their principal's limit on "
+                 "writes, so they take turns; cancel some, or raise the limit with dtctl limit set",
+                 self->group_id, (int) shown.bytes, (const char *) shown.data);
+    dt_buffer_deinit (&shown);
+    self->pause_quiet_ms = now_ms + 10 * QUIET_MS;
+}
+
 void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const dt_entry_t *entry)
 {
     dtkv_topics_t *topics = dtkv_store_tree (store)->topics;

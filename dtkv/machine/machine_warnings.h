@@ -18,6 +18,7 @@ typedef struct {
     uint64_t quiet_ms;          // Further losses are added up until this wall time.
     uint64_t broken_promises;   // The store's count after the last entry.
     uint64_t schedule_quiet_ms; // No schedule is logged before this cluster time.
+    uint64_t pause_quiet_ms;    // The same for pauses, which would drown out the other warnings.
 } machine_warnings_t;
 
 void machine_warnings_init (machine_warnings_t *self, const dt_env_t *env, uint32_t group_id);
@@ -28,6 +29,10 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
 // Log what this node, as leader, has found wrong with a schedule. `now_ms` is the cluster time.
 void machine_warnings_of_schedule (machine_warnings_t *self, const dt_buffer_t *text,
                                    uint64_t now_ms);
+
+// Log that this node, as leader, is about to propose these pauses (dtkv_schedule_limit.h).
+void machine_warnings_of_pauses (machine_warnings_t *self, const dt_buffer_t *pauses,
+                                 uint64_t now_ms);
 
 // See `on_blind` in dtkv_watch.h. It changes nothing, so the watch actor may call it.
 void machine_warnings_of_blind_watch (void *warnings, msgpack_slice_t path);

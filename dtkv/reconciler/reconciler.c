@@ -95,7 +95,11 @@ static void s_summarize (reconciler_t *self)
 {
     cluster_actor_t *actor = self->actor;
     if (self->is_ready && !self->is_over) {
-        const cluster_health_t health = cluster_health (&self->view);
+        cluster_catalog_t shown = {0};
+        cluster_catalog_copy (&shown, &self->view);
+        cluster_health_discount_sick (&shown);
+        const cluster_health_t health = cluster_health (&shown);
+        cluster_catalog_deinit (&shown);
         pthread_mutex_lock (&actor->lock);
         actor->summary.is_reconciler = true;
         actor->summary.health = health;

@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import subprocess
 
 import lib
 from helpers.access import DENIED, Guarded
@@ -61,6 +62,57 @@ def test_full_memory_is_not_healthy(workspace):
     check_sick(cluster.nodes[3], 1, "memory full")
     cluster.ctl("rm", "-r", "big", "--yes")
     until(lambda: cluster.ctl("cluster", code=None).code == 0, "the cluster is healthy again")
+
+
+def test_a_full_disk_counts_as_a_failure_everywhere(workspace):
+    cluster = lib.Cluster(workspace, console=PORT, metrics=PORT, segment_size="1MiB")
+    first, small = cluster.nodes[1], cluster.nodes[3]
+    names = "failures_tolerated", "groups_degraded", "groups_unavailable"
+
+    def figures():
+        health = Api(first)(200, "GET cluster/overview")["health"]
+        pages = [samples(where(node)) for node in cluster.nodes.values()]
+        metrics = {name: value for page in pages for name, value in page.items()}
+        return [health[n] for n in names], [metrics.get(f"dongting_cluster_{n}") for n in names]
+
+    def expect(*wanted):
+        until(lambda: figures() == (list(wanted),) * 2, f"both show {wanted}", period_s=0.1)
+
+    def fill():
+        cluster.ctl("put", "k", "--file", "/dev/stdin", stdin=bytes(200000))
+        return "no space left" in small.log()
+
+    os.mkdir(small.data_dir)
+    lib.mount_small(small.data_dir, 64)
+    try:
+        cluster.start()
+        cluster.ctl("transfer-leader", "1")
+        cluster.ctl("group", "add", "2", "--voters", "1,3")
+        expect(0, 0, 0)
+        filler = os.path.join(small.data_dir, "filler")
+        subprocess.run(["cp", "/dev/zero", "--sparse=never", filler], capture_output=True)
+        until(fill, "the node runs out of space")
+        check_sick(small, 1, "disk full")
+        expect(-1, 1, 1)
+        said = first.ctl("cluster", code=6).err
+        check("group 1 is degraded" in said and "group 2 is unavailable" in said, said)
+    finally:
+        small.kill()
+        subprocess.run(["umount", "-l", small.data_dir], check=False)
+
+
+def test_schedules_above_a_limit_are_logged_and_counted(workspace):
+    guarded = Guarded(workspace, metrics=PORT)
+    node, key = guarded.cluster.nodes[1], guarded.add("noisy", "write app")
+    guarded.admin("mkdir", "app")
+    guarded.admin("topic", "add", "app.t")
+    for name in "abcde":
+        guarded.ask(key, "timer", "set", "app.t", name, "--cron", "* * * * * *", "v")
+    metric = 'dongting_group_topic_schedule_waits_total{group="1"}'
+    check(not samples(where(node)).get(metric), "nothing waits without a limit")
+    guarded.admin("limit", "set", "noisy", "writes", "1")
+    node.wait_log("schedules such as app.t.* exceed their principal's limit on writes")
+    until(lambda: samples(where(node)).get(metric), "the metric counts it", period_s=0.1)
 
 
 def test_status_at_a_node_without_the_first_group(workspace):

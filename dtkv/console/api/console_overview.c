@@ -305,6 +305,9 @@ static void s_look (console_call_t *call, uint64_t question)
     const s_range_t range = {.offset = (uint32_t) question, .limit = (uint32_t) (question >> 32)};
     admin_cluster_t view = {0};
     if (console_overview_view (call, &view)) {
+        if (!view.is_surveyed) { // A survey has judged each replica.
+            cluster_health_discount_sick (&view.catalog);
+        }
         console_answer_json (call, 200, s_show (&view, range));
     }
     admin_cluster_deinit (&view);

@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_walk.h"
+#include "dtkv/cluster/cluster_health.h"
 #include "dtkv/service/cluster/admin_cluster.h"
 #include "dtkv/service/service_retry.h"
 #include "raft/core/raft_types.h"
@@ -120,7 +121,8 @@ static void s_on_status (void *user, const dt_result_t *result)
         }
     }
     if (s_runs (replica) && status->answers) {
-        replica->is_healthy = strcmp (admin_node_health (status), "ok") == 0;
+        replica->is_healthy = strcmp (admin_node_health (status), "ok") == 0 &&
+                              !cluster_health_is_disabling (status->sickness);
         replica->state =
             strcmp (status->role, "leader") == 0 ? ADMIN_HOSTED_LEADS : ADMIN_HOSTED_FOLLOWS;
         replica->group.bytes = status->bytes;

@@ -60,6 +60,7 @@ void dtkv_schedule_pause (dtkv_tree_t *tree, dtkv_node_t *timer, const dtkv_path
     const uint64_t left_ms =
         dtkv_left (deadline_ms, is_wall ? DTKV_DEADLINE_WALL + change->wall_ms : now_ms);
     if ((is_wall || dtkv_schedule_is_paused (tree, timer)) && now_ms + left_ms < until_ms) {
+        tree->topics->schedule_waits++;
         dtkv_tree_renew (tree, change, timer, path,
                          &(dtkv_lifetime_t){.ttl_ms = PAUSED_TTL_MS, .deadline_ms = until_ms});
     }

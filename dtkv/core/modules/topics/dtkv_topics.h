@@ -51,7 +51,7 @@ typedef struct dtkv_topics {
     uint64_t changes;            // How many entries have changed a topic.
     uint64_t published;          // How many messages this store has appended.
     uint64_t fired;              // How many timers have fired in it.
-    uint64_t schedule_waits;     // How often a due schedule has found no space in it.
+    uint64_t schedule_waits;     // How often a schedule has had to wait for space or its turn.
     uint64_t lost_jobs;          // Jobs without a copy that it has deleted, and nobody has logged.
     dt_buffer_t lost_path;       // The topic of the last one.
     dt_buffer_t zones_to_check;  // Paths of schedules, for the leader (dtkv_schedule_ops.h).
