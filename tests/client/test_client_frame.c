@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_frame.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_request.h"
@@ -156,6 +157,24 @@ START_TEST (header_says_client_principal_session_and_ack)
 }
 END_TEST
 
+START_TEST (the_lanes_of_former_principals_are_freed)
+{
+    client_lanes_t lanes = {0};
+    client_lanes_find (&lanes, &(client_key_t){0})->link = 5;
+    client_lanes_find (&lanes, &(client_key_t){.principal = 1})->link = 6;
+    client_lanes_find (&lanes, &(client_key_t){.principal = 2})->dirty = true;
+    for (uint64_t principal = 3; principal < 1000; principal++) {
+        client_lane_reserve (client_lanes_find (&lanes, &(client_key_t){.principal = principal}), 1,
+                             CLIENT);
+        ck_assert_uint_eq (client_lanes_find (&lanes, &(client_key_t){.principal = 1})->link, 6);
+        client_lanes_sweep (&lanes);
+        ck_assert_uint_eq (lanes.count, 4);
+    }
+    ck_assert_uint_eq (client_lanes_find (&lanes, &(client_key_t){0})->link, 5);
+    client_lanes_deinit (&lanes);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("client_frame");
@@ -167,6 +186,7 @@ int main (void)
     tcase_add_test (tcase, frames_taken_one_by_one_share_an_arena);
     tcase_add_test (tcase, reserved_room_may_stay_unused);
     tcase_add_test (tcase, header_says_client_principal_session_and_ack);
+    tcase_add_test (tcase, the_lanes_of_former_principals_are_freed);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -95,6 +95,7 @@ typedef struct {
     client_lane_t *recent; // found last
     client_lane_t *dirty;
     bool own; // of the I/O thread
+    int64_t sweep_ms; // When the next sweep is due.
 } client_lanes_t;
 
 // What is needed to submit: one for all other threads, one for the I/O thread.

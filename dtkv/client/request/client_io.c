@@ -9,6 +9,7 @@
 
 enum {
     OWN_FREE_MIN = 64, // below that many free slots other threads get those of callbacks
+    SWEEP_MS = 2000,   // Longer than the pause before a retry, which needs its lane's link.
 };
 
 // Take over the frames of one shared lane.
@@ -57,6 +58,11 @@ bool client_io_exchange (dt_client_t *self, bool idle)
         shared->lanes.dirty = lane->next_dirty;
         lane->dirty = false;
         s_take_lane (self, lane);
+    }
+    if (self->loop->now_ms >= self->own.lanes.sweep_ms) {
+        self->own.lanes.sweep_ms = self->loop->now_ms + SWEEP_MS;
+        client_lanes_sweep (&shared->lanes);
+        client_lanes_sweep (&self->own.lanes);
     }
     s_give_slots (self, idle);
     if (atomic_exchange (&self->locks_poked, false) || self->watches_poked) {

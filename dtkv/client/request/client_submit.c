@@ -165,10 +165,10 @@ static size_t s_key_place (const client_lanes_t *lanes, const client_key_t *key)
     return place;
 }
 
-static void s_lanes_grow (client_lanes_t *lanes)
+static void s_lanes_rebuild (client_lanes_t *lanes, size_t capacity)
 {
     client_lanes_t larger = *lanes;
-    larger.capacity = lanes->capacity ? lanes->capacity * 2 : 16;
+    larger.capacity = capacity;
     larger.table = dt_zalloc (larger.capacity, sizeof *larger.table);
     for (size_t i = 0; i < lanes->capacity; i++) {
         if (lanes->table[i]) {
@@ -185,7 +185,7 @@ client_lane_t *client_lanes_find (client_lanes_t *lanes, const client_key_t *key
         return lanes->recent;
     }
     if (lanes->count * 2 >= lanes->capacity) {
-        s_lanes_grow (lanes);
+        s_lanes_rebuild (lanes, lanes->capacity ? lanes->capacity * 2 : 16);
     }
     size_t place = s_key_place (lanes, key);
     if (!lanes->table[place]) {
@@ -201,7 +201,29 @@ client_lane_t *client_lanes_find (client_lanes_t *lanes, const client_key_t *key
         lanes->count++;
     }
     lanes->recent = lanes->table[place];
+    lanes->recent->is_used = true;
     return lanes->recent;
+}
+
+void client_lanes_sweep (client_lanes_t *lanes)
+{
+    const size_t count = lanes->count;
+    lanes->recent = NULL;
+    for (size_t i = 0; i < lanes->capacity; i++) {
+        client_lane_t *lane = lanes->table[i];
+        if (lane && lane->key.principal && !lane->is_used && !lane->dirty) {
+            client_lane_deinit (lane);
+            free (lane);
+            lanes->table[i] = NULL;
+            lanes->count--;
+        } else if (lane) {
+            lane->is_used = false;
+            lane->route = NULL;
+        }
+    }
+    if (lanes->count < count) {
+        s_lanes_rebuild (lanes, lanes->capacity);
+    }
 }
 
 void client_lanes_deinit (client_lanes_t *lanes)

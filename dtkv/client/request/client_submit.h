@@ -47,6 +47,10 @@ void client_request_end (client_request_t *self, const client_call_t *call, uint
 client_lane_t *client_lanes_find (client_lanes_t *lanes, const client_key_t *key);
 void client_lanes_deinit (client_lanes_t *lanes);
 
+// Free the lanes of principals that were not used since the last sweep, because principals come and go.
+// Shared lanes forget their routes, so sweep both sides together.
+void client_lanes_sweep (client_lanes_t *lanes);
+
 void client_free_push (dt_client_t *self, client_free_t *list, uint32_t slot);
 // CLIENT_NO_SLOT: the list is empty.
 uint32_t client_free_pop (dt_client_t *self, client_free_t *list);

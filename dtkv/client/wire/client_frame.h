@@ -86,6 +86,7 @@ struct client_lane {
     int64_t away_ms;             // until then not to the node that is to answer
     bool dirty;                  // in the list
     bool own;                    // an I/O thread's lane
+    bool is_used;                // It was looked up since the last sweep.
 };
 
 // Room for `bytes` of one request at the end of the lane's open frame; opens and closes frames
