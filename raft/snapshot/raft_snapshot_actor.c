@@ -131,6 +131,9 @@ static int s_prune_once (raft_snapshots_t *self)
 // The backup may have many other groups to fetch first.
 static void s_keep (raft_snapshots_t *self, uint64_t index)
 {
+    if (self->files && fiber_now_ns () < self->kept.until_ns) {
+        raft_files_pin (self->files, self->kept.index); // That snapshot is no longer kept.
+    }
     self->kept.index = index;
     self->kept.until_ns = fiber_now_ns () + 3600 * INT64_C (1000000000);
     if (self->files) {
