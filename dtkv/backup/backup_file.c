@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/dt_aligned.h"
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
@@ -50,8 +51,7 @@ backup_file_t *backup_file_new (int fd, const char *name, const backup_key_t *ke
                                 backup_why_t *why)
 {
     // The state of the hash needs a stricter alignment than malloc gives.
-    backup_file_t *self = aligned_alloc (_Alignof(backup_file_t), sizeof *self);
-    dt_assert (self);
+    backup_file_t *self = dt_aligned_new (_Alignof(backup_file_t), sizeof *self);
     memset (self, 0, sizeof *self);
     self->fd = fd;
     self->why = why;
@@ -72,7 +72,7 @@ void backup_file_destroy (backup_file_t **self_p)
     }
     (void) close (self->fd); // A file that matters has been synced.
     sodium_memzero (self, sizeof *self);
-    free (self);
+    dt_aligned_free (self);
     *self_p = NULL;
 }
 

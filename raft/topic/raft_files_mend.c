@@ -4,6 +4,7 @@
 // different places repair each other. Durable, sound blocks are never written again, unless the chain of
 // checksums shows that they come from another history. That happens after a replica has diverged.
 
+#include "base/dt_aligned.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/topic/raft_files_internal.h"
@@ -181,7 +182,7 @@ int raft_files_mend (raft_files_t *self, files_mend_t *mend)
     s_mender_t mender = {
         .handle = {.files = self, .id = mend->extent.id},
         .mend = mend,
-        .piece = dt_malloc_aligned (TOPIC_BLOCK_BYTES, PIECE_BYTES),
+        .piece = dt_aligned_new (TOPIC_BLOCK_BYTES, PIECE_BYTES),
         .received = dt_malloc (PIECE_BYTES),
     };
     int rc = s_mend_from (&mender, mend->from);
@@ -192,7 +193,7 @@ int raft_files_mend (raft_files_t *self, files_mend_t *mend)
         rc = DT_ERR_TIMEOUT;
     }
     raft_files_close (&mender.handle);
-    free (mender.piece);
+    dt_aligned_free (mender.piece);
     free (mender.received);
     return rc;
 }

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "base/dt_aligned.h"
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
@@ -289,7 +290,7 @@ static void s_run (raft_files_t *self, int queue)
     s_reader_t *reader = dt_zalloc (1, sizeof *reader);
     reader->handle.files = self;
     reader->window = queue == COLD
-                         ? dt_malloc_aligned (TOPIC_BLOCK_BYTES, WINDOW_BLOCKS * TOPIC_BLOCK_BYTES)
+                         ? dt_aligned_new (TOPIC_BLOCK_BYTES, WINDOW_BLOCKS * TOPIC_BLOCK_BYTES)
                          : NULL;
     for (size_t sent = 0; !raft_turns_is_empty (self->reads[queue]);) {
         char *job = (char *) raft_turns_next (self->reads[queue]).job;
@@ -305,7 +306,7 @@ static void s_run (raft_files_t *self, int queue)
     raft_turns_destroy (&self->reads[queue]);
     dt_buffer_deinit (&reader->items);
     dt_buffer_deinit (&reader->body);
-    free (reader->window);
+    dt_aligned_free (reader->window);
     free (reader);
     raft_files_end_task (self, FILES_READ_HOT + queue);
 }

@@ -4,6 +4,7 @@
 // or until they take too much memory. Whole blocks are only appended, so a power cut never damages a
 // block that a snapshot names.
 
+#include "base/dt_aligned.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -86,7 +87,7 @@ static void s_write_file (raft_files_t *self, raft_file_t *file, uint8_t *buffer
 static void s_run (void *argument)
 {
     raft_files_t *self = argument;
-    uint8_t *buffer = dt_malloc_aligned (TOPIC_BLOCK_BYTES, FILES_WRITE_BLOCKS * TOPIC_BLOCK_BYTES);
+    uint8_t *buffer = dt_aligned_new (TOPIC_BLOCK_BYTES, FILES_WRITE_BLOCKS * TOPIC_BLOCK_BYTES);
     while (self->queue_first) {
         raft_file_t *file = self->queue_first;
         self->queue_first = file->next;
@@ -95,7 +96,7 @@ static void s_run (void *argument)
             s_write_file (self, file, buffer);
         }
     }
-    free (buffer);
+    dt_aligned_free (buffer);
     if (self->fibers[FILES_SCRUB] == 0) {
         raft_files_scrub (self);
     }

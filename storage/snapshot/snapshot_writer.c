@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_aligned.h"
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
@@ -47,7 +48,7 @@ static void s_free (snapshot_writer_t **self_p)
     snapshot_writer_t *self = *self_p;
     self->store->users--;
     free (self->config);
-    free (self->chunk);
+    dt_aligned_free (self->chunk);
     free (self);
     *self_p = NULL;
 }
@@ -86,8 +87,8 @@ int snapshot_writer_begin (snapshot_store_t *store, const snapshot_meta_t *meta,
     self->store = store;
     store->users++;
     self->config = dt_memdup (meta->config, meta->config_bytes);
-    self->chunk = dt_malloc_aligned (SNAPSHOT_HEADER_ALIGN,
-                                     SNAPSHOT_CHUNK_HEADER_BYTES + SNAPSHOT_CHUNK_BYTES);
+    self->chunk = dt_aligned_new (SNAPSHOT_HEADER_ALIGN,
+                                  SNAPSHOT_CHUNK_HEADER_BYTES + SNAPSHOT_CHUNK_BYTES);
     self->header.identity = store->identity;
     self->header.meta = *meta;
     self->header.meta.config = self->config;

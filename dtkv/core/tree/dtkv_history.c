@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_aligned.h"
 #include "base/dt_assert.h"
 #include "base/dt_copy.h"
 #include "base/dt_memory.h"
@@ -201,7 +202,7 @@ static dtkv_history_chunk_t *s_add_chunk (dtkv_history_t *self, size_t bytes, si
         room = large_bytes_max / SMALL_CHUNK_DIVISOR;
     }
     room = room > bytes ? room / LINE_BYTES * LINE_BYTES : bytes;
-    dtkv_history_chunk_t *chunk = dt_malloc_aligned (LINE_BYTES, sizeof *chunk + room);
+    dtkv_history_chunk_t *chunk = dt_aligned_new (LINE_BYTES, sizeof *chunk + room);
     *chunk = (dtkv_history_chunk_t){
         .ahead = self->newest,
         .serial = self->chunks_made++,

@@ -8,6 +8,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_aligned.h"
 #include "dtkv/core/tree/dtkv_history.h"
 
 enum { DTKV_HISTORY_LINE_BYTES = 64 }; // Events begin at a multiple of this.
@@ -31,7 +32,7 @@ static inline void dtkv_history_chunk_release (dtkv_history_chunk_t *self)
 {
     if (atomic_fetch_sub_explicit (&self->references, 1, memory_order_acq_rel) == 1) {
         dtkv_history_chunk_shorten (self, 0);
-        free (self);
+        dt_aligned_free (self);
     }
 }
 
