@@ -4,7 +4,7 @@
 usage: soak.py BUILD [--minutes 10]
 
 The amount of data stays the same throughout. The first half of the run warms the nodes up. The run fails
-if a figure's median in the last quarter exceeds that of the third by more than a tenth, plus its noise.
+if a figure's median in the last quarter exceeds that of the third by more than 5 %, plus its noise.
 """
 
 from __future__ import annotations
@@ -108,7 +108,7 @@ def soak(workspace, seconds):
     for (name, node), quarters in sorted(samples.items()):
         medians = [statistics.median(quarter) for quarter in quarters]
         print(f"{name:12}{node:6}", *(f"{median:7.0f}" for median in medians))
-        if medians[3] > 1.1 * medians[2] + NOISE[name]:
+        if medians[3] > 1.05 * medians[2] + NOISE[name]:
             growing.append(f"{name} of {node}")
     lib.check_equal(growing, [], "what has not levelled off")
 
