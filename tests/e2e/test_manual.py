@@ -96,6 +96,11 @@ def test_tour(workspace):
         page.leave_to("node/install_and_build.sh", "cmake --install", "cc hello.c")
 
 
+def test_zeromq(workspace):
+    with Page(workspace, "use/ZEROMQ.md") as page:  # Its blocks form one program.
+        page.leave_to("e2e/test_zmq_demos.py", *["import dongting"] * len(page.left))
+
+
 def test_keys(workspace):
     with Page(workspace, "use/KEYS.md") as page:
         node(page)
