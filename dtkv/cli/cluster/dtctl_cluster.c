@@ -50,7 +50,8 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
     bool can_go_back = known && admin_level_can_go_back (program->needs, program->version);
     // That there is no way back matters during an upgrade, but not in a new cluster.
     if (known && !can_go_back && !program->is_mixed && !*program->needs.obstacle) {
-        dtctl_output_simple (out, "  version %s", program->version);
+        dtctl_output_simple (out, "  version %s, level %u", program->version,
+                             (unsigned) program->needs.level);
     } else if (*program->version) {
         dtctl_output_simple (out, "  version %s, %s%s", program->version,
                              can_go_back ? "can go back to "
