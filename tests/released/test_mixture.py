@@ -230,9 +230,9 @@ class Writer:
         self.numbers = [*self.numbers[-10:], reply.index]
         if operation == Op.SESSION_OPEN:
             self.sessions = [*self.sessions[-3:], reply.body[0]]
-        elif operation == Op.LOCK and reply.body:
-            self.grants = [*self.grants[-3:], [body[0], reply.body[0]]]
         # A number that comes twice gets the reply of another operation.
+        elif operation == Op.LOCK and isinstance(reply.body, list) and reply.body:
+            self.grants = [*self.grants[-3:], [body[0], reply.body[0]]]
         elif (
             operation == Op.TAKE
             and isinstance(reply.body, list)
