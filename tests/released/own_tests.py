@@ -16,6 +16,13 @@ METRICS_PORT_IN_USE = (
     "check_equal(other.process.wait(lib.WAIT_S), 10)",
     'other.wait_log("cannot listen on"); other.kill()',
 )
+NEW_FIELDS = (
+    "http_openapi",  # The description tells clients to ignore new fields.
+    "from openapi import Client, Description",
+    "import openapi; from openapi import Client, Description; _strict = openapi.strict; "
+    "openapi.strict = lambda schema: {name: value for name, value in _strict(schema).items() "
+    'if name != "additionalProperties" or name in schema}',
+)
 # Where a release was wrong: by release and by today's program that is right, (file, what its test expects, what is right).
 CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     "0.1.0": {
@@ -85,13 +92,7 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 'says(run(node, "topic add f --source far.x", 4), "has been removed")',
                 'run(node, "topic add g --source far.x"); run(node, "topic rm -y g")',
             ),
-            (
-                "http_openapi",  # The description tells clients to ignore new fields.
-                "from openapi import Client, Description",
-                "import openapi; from openapi import Client, Description; _strict = openapi.strict; "
-                "openapi.strict = lambda schema: {name: value for name, value in _strict(schema).items() "
-                'if name != "additionalProperties" or name in schema}',
-            ),
+            NEW_FIELDS,
             # Documents, copies and moves cross mount points.
             (
                 "http_documents",
@@ -116,7 +117,7 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 r"""b"False\n").err.count("is a boolean"), 1)""",
             ),
         ),
-        "dtd": (("types", r'b" 0x10\n"', r'b"16\n"'),),
+        "dtd": (("types", r'b" 0x10\n"', r'b"16\n"'), NEW_FIELDS),
     },
 }
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
