@@ -484,7 +484,7 @@ static void s_on_news (console_call_t *call)
             s_say (self, "away", s_show_error (self, DT_DENIED), &self->piece);
             (void) s_send (self);
         } else if (console_call_now_ms (call) - self->spoke_ms > QUIET_MS) {
-            // An id alone is no event, but EventSource keeps it.
+            // An id alone is not an event, but EventSource keeps it.
             s_say_id (self, &self->piece);
             dt_buffer_printf (&self->piece, self->id.bytes > 0 ? "\n" : ":\n\n");
             (void) s_send (self);
