@@ -1,9 +1,14 @@
-"""One turn of puts from Python, for scripts/bench-report. A failed put ends the program.
+"""One turn of puts or jobs from Python, for scripts/bench-report. A wrong reply ends the program.
 
-usage: report_puts.py threads|tasks ENDPOINTS|REDIS_PORT COUNT SECONDS"""
+usage: report_puts.py threads|tasks|bare|jobs ENDPOINTS|REDIS_PORT COUNT SECONDS
+
+bare: puts through pyzmq alone, without a session, at one unencrypted node. COUNT must be 1.
+jobs: a loop that takes a job, acknowledges it, and waits for each reply. COUNT must be 1."""
 
 import asyncio
+import itertools
 import json
+import math
 import os
 import sys
 import time
@@ -12,13 +17,16 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../dtkv/client/python"))
 
 import dongting.aio  # noqa: E402
+import msgpack  # noqa: E402
 import redis.asyncio  # noqa: E402
+import zmq  # noqa: E402
 
 WAY, ADDRESS, COUNT, SECONDS = sys.argv[1], sys.argv[2], int(sys.argv[3]), float(sys.argv[4])
 KEY = os.environ.get("BENCH_KEY") or None
 PATHS = [f"script.k{number}" for number in range(COUNT)]
 VALUE = b"v" * 256
-counts = []  # Each caller appends the number of its puts.
+JOBS = math.ceil(1000 * SECONDS)  # In each phase, which ends when they are done.
+counts = []  # Each caller appends the number of its puts or jobs.
 
 
 def phases():
@@ -58,7 +66,68 @@ async def by_tasks(client, method):
             await asyncio.gather(*(work(path, end) for path in PATHS))
 
 
-if WAY == "tasks" and ADDRESS.isdigit():
+def bare_put(socket):
+    numbers, pack = itertools.count(1), msgpack.Packer().pack
+
+    def put(path, value):
+        number = next(numbers)
+        socket.send(pack([number, dongting.do.PUT, 0, 10000, [path.encode(), value, flags]]))
+        reply = msgpack.unpackb(socket.recv(), strict_map_key=False)
+        assert reply[0] == number and reply[1] in model.good, reply
+
+    model = dongting.do.put("key", VALUE)
+    flags = model.body[2]
+    socket.rcvtimeo, socket.linger = 10000, 0
+    socket.connect(dongting.endpoints.to_address(ADDRESS))
+    return put
+
+
+def our_jobs(store):
+    store.topic_add("script_jobs")
+    store.queue_add("script_jobs", "workers")
+    with store.publisher("script_jobs") as publisher:
+        for _ in range(2 * JOBS):
+            publisher.publish(VALUE)
+    offsets = iter(range(publisher.last_offset + 1 - 2 * JOBS, publisher.last_offset + 1))
+    for job in store.work("script_jobs", "workers", drain=True):
+        with job:
+            assert (job.offset, job.value) == (next(offsets), VALUE), job
+        yield
+    store.topic_remove("script_jobs")
+
+
+def redis_jobs(client):
+    client.xgroup_create("script_jobs", "workers", mkstream=True)
+    pipeline = client.pipeline(transaction=False)
+    for _ in range(2 * JOBS):
+        pipeline.xadd("script_jobs", {"m": VALUE})
+    for name in pipeline.execute():
+        ((_, jobs),) = client.xreadgroup("workers", "one", {"script_jobs": ">"}, 1, 1000)
+        assert jobs == [(name, {b"m": VALUE})], jobs
+        assert client.xack("script_jobs", "workers", name) == 1
+        yield
+    client.delete("script_jobs")
+
+
+def by_loop(jobs):
+    for _ in phases():
+        for _ in range(JOBS):
+            next(jobs)
+        counts.append(JOBS)
+    assert not list(jobs), "a job has come twice"
+
+
+if WAY in ("bare", "jobs") and COUNT != 1:
+    sys.exit(__doc__)
+elif WAY == "bare":
+    with zmq.Context() as context, context.socket(zmq.DEALER) as dealer:
+        by_threads(bare_put(dealer))
+elif WAY == "jobs" and ADDRESS.isdigit():
+    by_loop(redis_jobs(redis.Redis(host="127.0.0.1", port=int(ADDRESS))))
+elif WAY == "jobs":
+    with dongting.connect(ADDRESS, key=KEY) as opened:
+        by_loop(our_jobs(opened))
+elif WAY == "tasks" and ADDRESS.isdigit():
     asyncio.run(by_tasks(redis.asyncio.Redis(host="127.0.0.1", port=int(ADDRESS)), "set"))
 elif WAY == "tasks":
     asyncio.run(by_tasks(dongting.aio.connect(ADDRESS, key=KEY), "put"))
