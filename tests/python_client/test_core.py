@@ -378,6 +378,8 @@ class Groups(unittest.TestCase):
             [2, 3, 2, 0, 0],
         )
         self.assertEqual(places.route([b"a.x", b"a.b.x"]), 0)
+        self.assertEqual(places.lowest([b"a.x", b"a.b.x"]), 2)
+        self.assertEqual(places.lowest([b"a.x", b"a.b.x", b"b"]), 0)
         places.learn(b"a", 4)
         self.assertEqual(places.route([b"a.b.x"]), 4)
         places.forget(4)

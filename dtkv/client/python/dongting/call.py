@@ -87,7 +87,7 @@ class Call:
         self.began = engine.kernel.now
         self.deadline = self.began + options.timeout
         self.home = group  # where it begins, and begins anew
-        self.group = group if request.attaches else engine.places.route(request.places) or group
+        self.group = group if request.attaches else engine.places.lowest(request.places) or group
         self.lane = lane  # which session of the group
         self.link: Optional[Link] = None
         self.session: Optional[Session] = None

@@ -1,6 +1,6 @@
 """Which subtree lives in which group, as nodes said it. Only a help: who is asked for what lives elsewhere says so."""
 
-from typing import Dict, Sequence
+from typing import Dict, List, Sequence
 
 
 def move_pause(pauses: int) -> float:
@@ -37,8 +37,29 @@ class Places:
         return self._groups.get(path, 0)
 
     def route(self, paths: Sequence[bytes]) -> int:
-        """The group all of these live in; 0: the store's own, also when they differ, as that one alone can tell."""
+        """The group all of these live in; 0: the store's own, also when they differ."""
         if not self._groups:
             return 0
         groups = {self._find(path) for path in paths}
         return groups.pop() if len(groups) == 1 else 0
+
+    def _way(self, path: bytes) -> List[int]:
+        """The groups of the mount points at and above a path, from the top down."""
+        way = []
+        while path:
+            if path in self._groups:
+                way.append(self._groups[path])
+            path = path.rpartition(b".")[0]
+        return way[::-1]
+
+    def lowest(self, paths: Sequence[bytes]) -> int:
+        """The group that gets a request: as `route`, but for several groups the one in which the ways to them part."""
+        if not self._groups:
+            return 0
+        group = self.route(paths)
+        if not group and len(paths) > 1:
+            for level in zip(*map(self._way, paths)):
+                if len(set(level)) > 1:
+                    break
+                group = level[0]
+        return group
