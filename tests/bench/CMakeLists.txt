@@ -2,6 +2,9 @@
 set (CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/dtkv/bench)
 
 dt_program (bare_bench SOURCES bare_bench.c bare_dialect.c LINK dt_bench)
+dt_need (ZMQ libzmq)
+dt_need (URING liburing)
+dt_program (floor_bench SOURCES floor_bench.c floor_bench_link.c floor_bench_node.c LINK PkgConfig::ZMQ PkgConfig::URING)
 dt_program (event_bench SOURCES event_bench.c LINK dt_bench dt_dtkv_core)
 dt_program (kv_core_bench SOURCES kv_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (step_core_bench SOURCES step_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)

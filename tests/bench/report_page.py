@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 import statistics
 from pathlib import Path
@@ -24,9 +25,10 @@ class Comparison(NamedTuple):
     ours: list[Turn]
     theirs: list[Turn]
 
-    def ratios(self) -> tuple[float, float, float]:
-        """The lowest, median and highest ratio of the rates in one turn."""
-        each = [one.per_second / two.per_second for one, two in zip(self.ours, self.theirs)]
+    def ratios(self, field: str = "per_second") -> tuple[float, float, float]:
+        """The lowest, median and highest ratio of a figure in one turn."""
+        pairs = zip(self.ours, self.theirs)
+        each = [getattr(one, field) / getattr(two, field) for one, two in pairs]
         return min(each), statistics.median(each), max(each)
 
 
@@ -39,10 +41,28 @@ def table(head: tuple[str, ...], rows: list[tuple[str, ...]]) -> str:
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
 
 
-def comparison_table(comparisons: list[Comparison], has_costs: bool = True) -> str:
-    def cost(turn: Turn) -> str:
-        return "+".join(number(us) for us in (turn.servers_us, turn.client_us) if us)
+def cost(turn: Turn) -> str:
+    return "+".join(number(us) for us in (turn.servers_us, turn.client_us) if us)
 
+
+def costs_table(comparisons: list[Comparison]) -> str:
+    rows = []
+    for each in comparisons:
+        both = median(each.ours), median(each.theirs)
+        rates, calls, switches = (
+            " / ".join(number(getattr(turn, field), 3) for turn in both)
+            for field in ("per_second", "system_calls", "switches")
+        )
+        if math.isnan(both[0].system_calls):
+            calls = "not counted"
+        rates += f": **{number(each.ratios()[1])}**"
+        times = f"{' / '.join(map(cost, both))}: **{number(each.ratios('servers_us')[1], 3)}**"
+        rows.append((each.work, each.other, rates, times, calls, switches))
+    head = ("work", "compared with", "per second", "µs", "system calls", "context switches")
+    return table(head, rows)
+
+
+def comparison_table(comparisons: list[Comparison], has_costs: bool = True) -> str:
     rows = []
     for each in comparisons:
         ours, theirs = median(each.ours), median(each.theirs)

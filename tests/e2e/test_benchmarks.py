@@ -129,20 +129,25 @@ def test_bench_topics(workspace):
 
 
 def test_bench_report(workspace):
+    short = ("--turns", "1", "--seconds", "0.1", "--keys", "1000")
+    rows = ("--rows", "floor-put", "spread-1", "connections", "across-1")
+    text = output_of(workspace, "bench-report", *short, *rows, "--beside", workspace.build)
+    pair = rf"{NUMBER} / {NUMBER}"
+    costs = rf"\| {pair}: .*\*\* \| ({pair}|not counted) \| {pair} \|$"
+    check_lines(text, costs, 12)
+    check_lines(text, r"\| the other build \|", 4)
     for peer in queue_servers.nats, queue_servers.redis:
-        peer(workspace, 1)  # The test is skipped if one is missing or too old.
+        peer(workspace, 1)  # The rest is skipped if one is missing or too old.
     pages = []
     for name in "README.md", "docs/reference/PERFORMANCE.md":
         places = re.findall(r"<!-- .* -->\n", Path(lib.ROOT, name).read_text())
         pages.append(Path(workspace.file(name, "".join(places))))
-    short = ("--turns", "1", "--seconds", "0.1", "--keys", "1000")
     output_of(workspace, "bench-report", *short, "--write", workspace.path)
-    for page, rows in zip(pages, (8, 27)):
+    for page, rows in zip(pages, (9, 28)):
         check_lines(page.read_text(), r"\| [1-9][\d,.]* \| (etcd|NATS|Redis) ", rows)
         check_lines(page.read_text(), r"-->\n+<!-- end", 0)
     check_equal(len(list(pages[1].parent.glob("*.png"))), 2, "charts")
-    text = output_of(workspace, "bench-report", *short, "--beside", workspace.build)
-    check_lines(text, rf"\| the other build \| {NUMBER} \|", 6)
+    check_lines(pages[1].read_text(), costs, 13)
 
 
 def test_bench_watches(workspace):
