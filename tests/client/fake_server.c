@@ -1,5 +1,6 @@
 #include "tests/client/fake_server.h"
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,6 +59,7 @@ struct fake_server {
 
     fake_held_t held[HELD_MAX]; // the thread's
     size_t held_count;
+    int placeholder; // Holds the port while there is no router.
 };
 
 static void s_bind (fake_server_t *self)
@@ -333,6 +335,22 @@ static void s_message (fake_server_t *self)
     zmq_msg_close (&identity);
 }
 
+// Wait until libzmq has closed the listener, and keep the tests that run beside this one off its port.
+static void s_hold_port (fake_server_t *self)
+{
+    const struct sockaddr_in address = {
+        .sin_family = AF_INET,
+        .sin_port = htons ((uint16_t) atoi (strrchr (self->endpoint, ':') + 1)),
+        .sin_addr = {htonl (INADDR_LOOPBACK)},
+    };
+    const int fd = self->placeholder = socket (AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    dt_assert (setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof (int)) == 0);
+    for (int i = 0; bind (fd, (const struct sockaddr *) &address, sizeof address) != 0; i++) {
+        dt_assert (i < 10000);
+        usleep (200);
+    }
+}
+
 // Do what other threads asked for; false: stop.
 static bool s_obey (fake_server_t *self)
 {
@@ -348,8 +366,10 @@ static bool s_obey (fake_server_t *self)
     if (self->down && self->router) {
         zmq_close (self->router);
         self->router = NULL;
+        s_hold_port (self);
     } else if (!self->down && !self->router) {
         s_bind (self);
+        close (self->placeholder);
     }
     self->is_down = !self->router;
     pthread_cond_broadcast (&self->changed);
@@ -372,6 +392,8 @@ static void *s_run (void *server)
     s_send_held (self, true);
     if (self->router) {
         zmq_close (self->router);
+    } else {
+        close (self->placeholder);
     }
     return NULL;
 }

@@ -139,6 +139,12 @@ def test_a_restore_that_cannot_fit_its_quota_changes_nothing(workspace: Workspac
     node = workspace.node(groups="1,2")
     _fill(node)
     node.ctl("topic", "set", "app.feed", "--max-bytes", "64KiB")
+    lib.until(
+        lambda: re.search(
+            r'"copied_bytes": ?[1-9]', node.ctl("queue", "show", "app.jobs", "q", "-ojson").text
+        ),
+        "the dead letter is copied, which counts for the quota",
+    )
     folder = os.path.join(workspace.path, "backup")
     node.ctl("backup", "save", folder)
     restore = ("backup", "restore", folder, "app")

@@ -18,11 +18,11 @@ from lib import check, check_equal, until
 def free_row(count):
     """A port P for a cluster of so many nodes, reserved in the same way as those of lib.free_ports.
 
-    The first node takes P - 1 for peers, P for clients, P + 2 for its console and P + 4 for a gateway. Each further
-    node takes ports that are 10 higher."""
+    The first node takes P - 1 for peers, P for clients, P + 2 for its console, P + 3 for zmq-api and P + 4 for a
+    gateway. Each further node takes ports that are 10 higher."""
     while True:
         first = 10001 + secrets.randbelow(9800)
-        if all(lib.claim_port(first + 10 * i + j) for i in range(count) for j in (-1, 0, 2, 4)):
+        if all(lib.claim_port(first + 10 * i + j) for i in range(count) for j in range(-1, 5)):
             return first
 
 

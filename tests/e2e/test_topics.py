@@ -137,7 +137,14 @@ def test_a_full_disk_of_a_follower_refuses_only_publishes(workspace):
         topic = Topic(cluster.nodes[cluster.leader(but=3)])
         topic.call(Op.TOPIC_SET, ["t", 1, []])
         other = cluster.nodes[3 - cluster.leader(but=3)]
-        other.kill()  # The quorum now needs the small disk.
+        other.kill()
+        until(
+            lambda: [
+                each.get("active") for each in topic.call(Op.CONFIG_GET, None)["members"]
+            ].count(False)
+            == 1,
+            "the leader knows that the quorum needs the small disk",
+        )
         end = 0
         while (
             reply := topic.ask(Op.PUBLISH, ["t", [[value(end + i)] for i in range(50)]])
