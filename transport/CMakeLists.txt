@@ -22,7 +22,7 @@ dt_library (dt_accounts SOURCES client_accounts.c LINK dt_protocol dt_base Threa
 # The edges to ZeroMQ.
 dt_library (dt_transport_zmq
     SOURCES peer/peer_keys.c peer/peer_port_zmq.c port_zmq.c port_zmq_ledger.c security/curve_zmq.c security/key_file_posix.c security/zap_server_zmq.c transport_context.c zmq_edge.c
-            peer/peer_seed_zmq.c peer/peer_vacancy_zmq.c security/pending_handshakes_linux.c zmq_census.c
+            peer/peer_seed_zmq.c peer/peer_vacancy_zmq.c security/pending_handshakes_linux.c work_alarm_linux.c zmq_census.c
     LINK dt_accounts dt_resolver dt_protocol dt_security dt_base PkgConfig::ZMQ Threads::Threads)
 
 add_subdirectory (zmtp)

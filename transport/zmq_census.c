@@ -4,11 +4,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/dt_memory.h"
 #include "transport/security/pending_handshakes_linux.h"
 #include "transport/security/zap_rules.h"
+#include "transport/work_alarm_linux.h"
 
 enum {
     PAGE_COUNTERS = 1024,
@@ -23,6 +26,7 @@ enum {
 };
 
 #define LOOK_NS    INT64_C (10000000)    // Between two looks at the size of the process.
+#define WORK_NS    INT64_C (5000000)     // Of processor time, in which it cannot grow by much.
 #define BUSY_NS    INT64_C (10000)       // For each connection: the shortest pause,
 #define IDLE_NS    INT64_C (200000)      // and the pause, beyond a second, when nothing happens.
 #define SECOND_NS  INT64_C (1000000000)  // Also how long a new connection is followed closely.
@@ -72,6 +76,8 @@ struct zmq_census {
     int statm;                   // /proc/self/statm, or -1.
     uint64_t low_pages[2];       // The least size and resident size since the last sweep.
     int64_t look_ns, swept_ns;   // When the next look is due, and the last sweep was.
+    int64_t worked_ns;           // The processor time of the process at the last look.
+    work_alarm_t *alarm;         // Owned; NULL until the process is first idle.
     int64_t changed_ns;          // When a connection last began or ended.
     int64_t log_ns[2];           // No log line before this time: about connections, about input.
     uint64_t unlogged[2];        // Connections closed or refused without a log line.
@@ -442,7 +448,33 @@ static bool s_may_sweep (const zmq_census_t *self, int64_t now_ns)
     return now_ns - self->swept_ns >= (int64_t) self->count * BUSY_NS;
 }
 
-static long s_on_tick (void *argument)
+static bool s_is_limited (int resource)
+{
+    struct rlimit limit;
+    return getrlimit (resource, &limit) != 0 || limit.rlim_cur != RLIM_INFINITY;
+}
+
+// It takes processor time to fill memory, but hardly any to reserve addresses.
+static bool s_may_rest (zmq_census_t *self)
+{
+    struct timespec worked;
+    clock_gettime (CLOCK_PROCESS_CPUTIME_ID, &worked);
+    const int64_t before_ns = self->worked_ns;
+    self->worked_ns = worked.tv_sec * SECOND_NS + worked.tv_nsec;
+    if (self->worked_ns - before_ns >= WORK_NS || s_is_limited (RLIMIT_AS) ||
+        s_is_limited (RLIMIT_DATA)) {
+        return false;
+    }
+    self->alarm = self->alarm ? self->alarm : work_alarm_new ();
+    return self->alarm != NULL;
+}
+
+static int64_t s_next_sweep_ns (const zmq_census_t *self)
+{
+    return self->swept_ns + SECOND_NS + (int64_t) self->count * IDLE_NS;
+}
+
+static long s_on_tick (void *argument, int *fd)
 {
     zmq_census_t *self = argument;
     if (self->count == 0) {
@@ -451,11 +483,14 @@ static long s_on_tick (void *argument)
     const int64_t now_ns = self->env->now_ns (self->env);
     if (now_ns >= self->look_ns) {
         self->look_ns = now_ns + LOOK_NS;
-        const bool is_due = s_has_grown (self) || now_ns - self->changed_ns < SECOND_NS ||
-                            now_ns - self->swept_ns > SECOND_NS + (int64_t) self->count * IDLE_NS;
-        if (is_due && s_may_sweep (self, now_ns)) {
+        const bool is_changing = s_has_grown (self) || now_ns - self->changed_ns < SECOND_NS;
+        if ((is_changing || now_ns > s_next_sweep_ns (self)) && s_may_sweep (self, now_ns)) {
             s_sweep (self, now_ns);
             (void) s_has_grown (self); // Growth counts from here.
+        }
+        if (!is_changing && s_may_rest (self)) {
+            *fd = work_alarm_set (self->alarm, WORK_NS);
+            return (long) ((s_next_sweep_ns (self) - now_ns) / 1000000) + 1;
         }
     }
     return (long) ((self->look_ns - now_ns) / 1000000) + 1;
@@ -560,6 +595,7 @@ void zmq_census_destroy (zmq_census_t **self_p)
     if (self->statm >= 0) {
         close (self->statm);
     }
+    work_alarm_destroy (&self->alarm);
     free (self->seen);
     free (self->places);
     free (self->connections);

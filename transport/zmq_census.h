@@ -13,6 +13,7 @@
 // The census runs on the thread of a zap_server. It measures when the process has grown, after a
 // connection was accepted, and otherwise about once a second. So a pool can be exceeded by what
 // arrives in some tens of milliseconds. The connections of other nodes have pools of their own.
+// While the process is idle, the census does not look at its size.
 
 #ifndef ZMQ_CENSUS_H
 #define ZMQ_CENSUS_H

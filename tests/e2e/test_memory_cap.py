@@ -54,7 +54,7 @@ class Capped:
         self.uses_libzmq = encrypts or "replicate" in settings  # At the port under load.
         # With more processors, libzmq would serve the plain ports too.
         processors = ",".join(map(str, sorted(os.sched_getaffinity(0))[:4]))
-        workspace.node_prefix = ["taskset", "-c", processors, "prlimit", f"--as={self.cap}"]
+        workspace.node_prefix = ["taskset", "-c", processors, "prlimit", f"--as={self.cap}:"]
         dongting._keys.clear()  # An earlier test may have chosen a key.
         self.key = os.path.join(workspace.path, "client.key")
         if encrypts:
@@ -484,6 +484,33 @@ def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.
     capped.run(many_connections, half_sent_frames, *CLIENT_LOADS)
     capped.use_admin_socket()
     capped.run(*CLIENT_LOADS)  # Connections and unfinished frames are not limited here (QUOTAS.md).
+
+
+def test_an_idle_node_rests_and_still_notices_a_flood(workspace: lib.Workspace) -> None:
+    capped = Capped(workspace, 700, encrypts=True)
+    pid = capped.node.process.pid
+    # Under a container's cap, only resident memory counts.
+    resource.prlimit(pid, resource.RLIMIT_AS, (resource.RLIM_INFINITY,) * 2)
+
+    def figure(name: str, status: Path) -> int:
+        return int(re.findall(rf"^{name}:\s+(\d+)", status.read_text(), re.M)[0])
+
+    def rests() -> bool:
+        before = sum(figure("voluntary_ctxt_switches", each) for each in threads)
+        time.sleep(0.2)
+        return sum(figure("voluntary_ctxt_switches", each) for each in threads) - before < 4
+
+    with capped.opened:
+        connections = [capped.greet() for _ in range(capped.cap // FRAME_BYTES)]
+        tasks = Path(f"/proc/{pid}/task").iterdir()
+        threads = [each / "status" for each in tasks if (each / "comm").read_text() == "dtd\n"]
+        until(rests, "the threads that watch the node sleep")
+        frame = struct.pack(">BQ", LONG, FRAME_BYTES) + bytes(FRAME_BYTES - 1)
+        for connection in connections:
+            push(connection, frame)
+        peak = figure("VmHWM", Path(f"/proc/{pid}/status")) * 1024
+        print(f"  peak memory: {peak // MIB} MiB")
+        check(peak < capped.cap // 2, "the flood was noticed late")
 
 
 def test_the_peer_port_survives_a_memory_cap(workspace: lib.Workspace) -> None:

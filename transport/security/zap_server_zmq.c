@@ -295,17 +295,19 @@ static void *s_run (void *argument)
     zap_server_t *self = argument;
     bool works = true;
     while (works && !atomic_load (&self->ends)) {
-        zmq_pollitem_t items[1 + WATCHED_MAX] = {{.socket = self->socket, .events = ZMQ_POLLIN}};
+        zmq_pollitem_t items[2 + WATCHED_MAX] = {{.socket = self->socket, .events = ZMQ_POLLIN}};
         int ears = s_open_ears (self);
         for (int i = 0; i < ears; i++) {
             items[1 + i] = (zmq_pollitem_t){.socket = self->ears[i], .events = ZMQ_POLLIN};
         }
+        zmq_pollitem_t *observed = &items[1 + ears];
+        *observed = (zmq_pollitem_t){.fd = -1, .events = ZMQ_POLLIN};
         long wait_ms = s_enforce (self);
         if (ears > 0 && self->observer.tick) {
-            const long tick_ms = self->observer.tick (self->observer.argument);
+            const long tick_ms = self->observer.tick (self->observer.argument, &observed->fd);
             wait_ms = wait_ms < 0 || (tick_ms >= 0 && tick_ms < wait_ms) ? tick_ms : wait_ms;
         }
-        if (zmq_poll (items, 1 + ears, wait_ms) < 0) {
+        if (zmq_poll (items, 1 + ears + (observed->fd >= 0), wait_ms) < 0) {
             works = errno == EINTR;
             continue;
         }

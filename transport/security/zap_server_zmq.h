@@ -38,8 +38,9 @@ typedef struct {
     // Returns `who` if a client with a valid key may have one more connection, and otherwise
     // ZAP_OVER_OWN_LIMIT or ZAP_OVER_SHARE.
     uint64_t (*admits) (void *argument, uint64_t who);
-    // Returns the milliseconds until the next call is due; -1: none is.
-    long (*tick) (void *argument);
+    // Returns the milliseconds until the next call is due; -1: none is. It may set *fd, and is then also
+    // called when that can be read.
+    long (*tick) (void *argument, int *fd);
     // A TCP connection has ended. May be NULL.
     void (*closed) (void *argument);
 } zap_observer_t;
