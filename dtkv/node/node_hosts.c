@@ -15,8 +15,9 @@ static actor_host_t *s_add (node_hosts_t *self, const char *name)
 
 static void s_add_spread (node_hosts_t *self)
 {
-    self->peers = s_add (self, "net");
-    self->lanes[0].raft = s_add (self, "raft");
+    self->fronts[0] = s_add (self, "net");
+    // All that other nodes send is for the raft actors, so a thread between them would only pass it on.
+    self->peers = self->lanes[0].raft = s_add (self, "raft");
     self->lanes[0].disk = s_add (self, "disk");
     self->lanes[0].machine = s_add (self, "machine");
     self->lanes[0].ttl = s_add (self, "ttl");
@@ -52,7 +53,9 @@ static void s_add_hosts (node_hosts_t *self, bool spread)
 {
     if (spread) {
         s_add_spread (self);
-    } else if (self->count > 1) {
+        return;
+    }
+    if (self->count > 1) {
         s_add_lanes (self);
     } else {
         actor_host_t *host = self->peers = s_add (self, "node");
