@@ -3,7 +3,9 @@
 usage: report_puts.py threads|tasks|bare|jobs ENDPOINTS|REDIS_PORT COUNT SECONDS
 
 bare: puts through pyzmq alone, without a session, at one unencrypted node. COUNT must be 1.
-jobs: a loop that takes a job, acknowledges it, and waits for each reply. COUNT must be 1."""
+jobs: a loop that takes a job, acknowledges it, and waits for each reply. COUNT must be 1.
+
+BENCH_CLIENT may name the folder that holds another version of the package."""
 
 import asyncio
 import itertools
@@ -14,7 +16,8 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../dtkv/client/python"))
+CLIENT = os.path.join(os.path.dirname(__file__), "../../dtkv/client/python")
+sys.path.insert(0, os.environ.get("BENCH_CLIENT") or CLIENT)
 
 import dongting.aio  # noqa: E402
 import msgpack  # noqa: E402
