@@ -1,6 +1,6 @@
 # The Python package in dtkv/client/python, with Debian's pyzmq and msgpack.
 foreach (name any_lock any_watch any_write core lasting
-         arguments document hosts merge move outages partition_core queue_core topic_core)
+         arguments document hosts merge move outages partition_core queue_core sockets topic_core)
     add_test (NAME python_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
 endforeach ()
 

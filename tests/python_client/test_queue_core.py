@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """The pure worker of the Python client, with a node that answers late or refuses. No test takes any time."""
 
+import gc
 import unittest
+import weakref
 from typing import Any, Dict, List
 
 from world import Answer, Asked, World
@@ -51,6 +53,16 @@ class Workers(unittest.TestCase):
             [[do.FAIL, 0, 1, None, "the job timeout has passed"], []],
         )
         self.assertRaises(dongting.NotHeld, self.world.result, job.take.extend_job(job.claim))
+
+    def test_a_finished_take_is_freed_without_the_garbage_collector(self) -> None:
+        gc.disable()
+        self.addCleanup(gc.enable)
+        worker, takes = self.worker(), weakref.WeakSet()
+        for _ in range(10):
+            (job,) = self.world.result(worker.next(1))
+            job.claim.settled = True
+            takes.add(job.take)
+        self.assertEqual(set(takes), {job.take})
 
     def test_jobs_that_were_lost_during_a_pause_are_not_handed_out(self) -> None:
         worker = self.worker(drain=True)

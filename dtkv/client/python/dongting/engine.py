@@ -51,6 +51,10 @@ class Options(NamedTuple):
     wait: float = 0.0  # the node may hold the request for so long without counting as silent
     persists: Optional[Callable[[], bool]] = None  # while true, an outage restarts the timeout
 
+    def persisting(self, persists: Optional[Callable[[], bool]]) -> "Options":
+        """Every job needs this, and `_replace` is slow."""
+        return Options(self.timeout, self.guards, self.stale, self.min_index, self.wait, persists)
+
     def elsewhere(self) -> "Options":
         """For another group. An index means nothing there, but a linearizable read includes that write too."""
         return self._replace(min_index=0, stale=None) if self.min_index else self
@@ -209,7 +213,7 @@ class Engine:
         claims, refused = request.claims, None
         persists = options.persists or (lambda: any(claim.working() for claim in claims))
         try:
-            return await self._do(request, options._replace(persists=persists))
+            return await self._do(request, options.persisting(persists))
         except DongtingError as error:
             refused = error
             if error.code in UNAVAILABLE and any(claim.lost for claim in claims):

@@ -7,6 +7,7 @@ and in tests that need no time at all.
 
 import heapq
 import logging
+import types
 from collections import deque
 from typing import (
     Any,
@@ -87,7 +88,13 @@ class Promise(Generic[T]):
     def __await__(self) -> Generator["Promise[Any]", None, T]:
         while not self.known:  # a task that was cancelled is called once more by what it waited for
             yield self
-        return self.result()
+        return self._value if self._error is None else self.result()
+
+    @types.coroutine
+    def until_known(self) -> Generator["Promise[Any]", None, None]:
+        """Await it without raising its error. For a promise that may long outlive the wait, use `Kernel.wait`."""
+        while not self.known:
+            yield self
 
 
 class Task(Promise[T]):
@@ -199,7 +206,8 @@ class Kernel:
         while True:
             while self._timers and (self._timers[0][0] <= self.now or self._timers[0][2].known):
                 _, _, promise, value = heapq.heappop(self._timers)
-                promise.resolve(value)
+                if not promise.known:
+                    promise.resolve(value)
             if not self.ready:
                 return self._timers[0][0] if self._timers else FOREVER
             while self.ready:

@@ -440,6 +440,11 @@ class Links:
         self._dirty[link.address] = link
         return number
 
+    def awaited(self, address: str) -> int:
+        """How many requests and streams wait for a node. None do once its connection has ended."""
+        link = self._links[address]
+        return len(link.waiting) + len(link.streams)
+
     def size_of(self, body: Any) -> int:
         """The encoded size of a reply's body."""
         return len(self._pack(body))

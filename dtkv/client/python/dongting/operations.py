@@ -1225,7 +1225,9 @@ def settling(
 
 def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
     """Acknowledge a job, or a list of jobs atomically. If one is lost, NotHeld fails the whole request or transaction."""
-    listed = [jobs] if isinstance(jobs, Claimed) else to_list("jobs", jobs, Claimed, "job")
+    if isinstance(jobs, Claimed):
+        return settling([jobs._claim], ACK)
+    listed = to_list("jobs", jobs, Claimed, "job")
     runs: Dict[Tuple[bytes, int, int], List[Claim]] = {}
     for number, claim in enumerate(sorted(job._claim for job in listed)):
         runs.setdefault((claim.path, claim.token, claim.offset - number), []).append(claim)

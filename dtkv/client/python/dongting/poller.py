@@ -6,7 +6,7 @@ The functions of `select` are looked up when they are used, so that eventlet and
 import os
 import select
 from itertools import chain, starmap
-from typing import List, Optional, Set
+from typing import Iterable, List, Optional, Set
 
 
 class _Pipe(List[int]):
@@ -22,6 +22,7 @@ class Poller:
         self._pipe: Optional[_Pipe] = None  # between `open` and `close`
         self._pid = os.getpid()
         self._fds: Set[int] = set()
+        self.woken = False  # `wait` returns at once until `reset` is called
         # eventlet removes poll(). Its select() has no limit on descriptor numbers, unlike the system's.
         self._poll = select.poll() if hasattr(select, "poll") else None
 
@@ -45,21 +46,24 @@ class Poller:
         if self._poll:
             self._poll.unregister(fd)
 
-    def wait(self, seconds: float) -> List[int]:
-        """The added descriptors that are readable. The list is empty after `wake`, or when the time is over."""
+    def wait(self, seconds: float) -> Iterable[int]:
+        """The added descriptors that are readable. There may be none after `wake`, or when the time is over."""
         pipe = self._pipe
         if not pipe:
-            return []
+            return ()
         if self._poll:
-            ready = [fd for fd, _ in self._poll.poll(seconds * 1000 + 0.999)]
+            ready = dict(self._poll.poll(seconds * 1000 + 0.999))
         else:
-            ready = list(select.select(list(self._fds), [], [], seconds)[0])
-        if pipe[0] in ready:
-            ready.remove(pipe[0])
-            # A green thread in a forked child must not consume the parent's wake-up.
-            if os.getpid() == self._pid:
-                os.read(pipe[0], 4096)
+            ready = dict.fromkeys(select.select(list(self._fds), [], [], seconds)[0], 0)
+        self.woken = ready.pop(pipe[0], None) is not None
         return ready
+
+    def reset(self) -> None:
+        """If `woken`, consume all wake-ups. This is separate from `wait`, so that it can follow the urgent work."""
+        pipe, self.woken = self._pipe, False
+        # A green thread in a forked child must not consume the parent's wake-up.
+        if pipe and os.getpid() == self._pid:
+            os.read(pipe[0], 4096)
 
     def wake(self) -> None:
         """Any thread may call this."""

@@ -9,10 +9,10 @@ from types import TracebackType
 from typing import (
     Any,
     Callable,
+    ContextManager,
     Dict,
     Generic,
     Iterable,
-    Iterator,
     List,
     Optional,
     Sequence,
@@ -297,7 +297,8 @@ class BaseJob(Claimed):
         return f"<Job {self.offset} of {self._claim.path!r}, attempt {self.attempt}>"
 
     async def _conclude(self, error: Error, options: Options) -> None:
-        options = options._replace(timeout=release_timeout(options, error))
+        if error is not None:
+            options = options._replace(timeout=release_timeout(options, error))
         await self._take.conclude(self._claim, error, options)
 
 
@@ -353,14 +354,9 @@ def check_publishers(engine: Engine) -> None:
         publisher.check()
 
 
-@contextlib.contextmanager
-def keeping(error: Error) -> Iterator[None]:
+def keeping(error: Error) -> ContextManager[None]:
     """A failure of the cleanup must not replace the exception that leaves a `with` block."""
-    try:
-        yield
-    except DongtingError:
-        if error is None:
-            raise
+    return contextlib.nullcontext() if error is None else contextlib.suppress(DongtingError)
 
 
 class View:

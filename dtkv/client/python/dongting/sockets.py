@@ -67,6 +67,7 @@ class Sockets:
         self._pairs: Dict[str, Pair] = {}
         self._fresh: Set[str] = set()  # the addresses whose sockets may have something to read
         self._events = False  # their monitors may, too
+        self._reported = ""  # the address whose descriptor has last been reported, until `pump`
         self._addresses: Dict[int, str] = {}  # by descriptor
         self._monitors: Set[int] = set()  # their descriptors
 
@@ -190,7 +191,8 @@ class Sockets:
     def look(self, fd: int) -> None:
         """A descriptor has something to read."""
         if fd in self._addresses:
-            self._fresh.add(self._addresses[fd])
+            self._reported = self._addresses[fd]
+            self._fresh.add(self._reported)
             self._events = self._events or fd in self._monitors
 
     def look_at_all(self) -> None:
@@ -204,11 +206,16 @@ class Sockets:
             return False
         fresh, self._fresh = self._fresh, set()
         events, self._events = self._events, False
+        reported, self._reported = self._reported, ""
         found = False
         for address in fresh:
             pair = self._pairs.get(address)
             if pair is None:
                 continue
+            if address == reported and not events and self.links.awaited(address) == 1:
+                found = True
+                if self._read_only_reply(address, pair):
+                    continue
             frames = self._read(pair.dealer, pair.dealer.recv)
             changes = self._read(pair.monitor, pair.monitor.recv_multipart) if events else ()
             if frames or changes:
@@ -220,6 +227,18 @@ class Sockets:
                 if self._pairs.get(address) is pair:
                     self._take_event(address, *struct.unpack("=HI", event[0]))
         return found
+
+    def _read_only_reply(self, address: str, pair: Pair) -> bool:
+        """Read one frame without asking the socket before and after, which costs more than the read. False: read on.
+
+        The descriptor is then silent until the next request is sent. Nobody waits for what may arrive before that.
+        """
+        try:
+            frame = pair.dealer.recv(NOBLOCK)
+        except zmq.Again:
+            return False
+        self.links.received(address, frame)
+        return not self.links.awaited(address)
 
     def _read(self, socket: Any, receive: Callable[[int], Any]) -> List[Any]:
         """Asking first is cheaper than the exception of an empty socket, and keeps the interpreter lock."""

@@ -93,6 +93,8 @@ class Runner(Process):
         due = self.engine.run(clock.now())
         if self._sockets.pump():
             return
+        if self._poller.woken:  # before the look at the queue, or a wake-up could be lost
+            self._poller.reset()
         self._asleep = True
         if not self._queue and not (self._closer and self._closer.known):
             for fd in self._poller.wait(clock.sleep_until(due)):
@@ -101,8 +103,10 @@ class Runner(Process):
 
     def post(self, callback: Callable[[], None]) -> None:
         """Have the thread call this. Does nothing once the store has ended."""
-        if not self.is_here():
-            return
+        if self.is_here():
+            self._hand_over(callback)
+
+    def _hand_over(self, callback: Callable[[], None]) -> None:
         try:
             self._queue.append(callback)
             if self._asleep:
@@ -128,7 +132,7 @@ class Runner(Process):
         try:
             self._tasks.add(task)
             self.check()
-            self.post(task.step)
+            self._hand_over(task.step)
             while not done.acquire(True, wake_s):
                 pass
             self._tasks.discard(task)

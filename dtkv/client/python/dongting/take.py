@@ -73,6 +73,8 @@ class Take:
         self.options = options
         self._worker_runs = working
         self._worker_persists = persists
+        # As a method, this would form a cycle with the call, and leave each take to the garbage collector.
+        self._is_in_grace = lambda: persists() and not working()
         self._partitioned = partitioned
         self._engine = engine
         self._kernel = kernel = engine.kernel
@@ -85,11 +87,12 @@ class Take:
         self._losses = engine.links.losses  # when the leader last heard of this take
         self._releases = True  # False: take_end is needless, or would return a used attempt
         self._timer: Promise[bool] = Promise(kernel)  # True: the job timeout has passed
+        self._first_look: Promise[None] = Promise(kernel)  # at the lease
         self.ending: Promise[str] = Promise(kernel)  # the reason for unsettled jobs
         if is_ahead:  # It outlasts an outage with its ack, or nobody would learn of its job.
-            options = options._replace(persists=persists)
+            options = options.persisting(persists)
         elif follows_jobs:  # An idle worker need not wait for the cluster.
-            options = options._replace(persists=self._is_in_grace)
+            options = options.persisting(self._is_in_grace)
         self._call = Call(engine, raw(do.TAKE, body), options, engine.group, 0)
         self.asked = kernel.spawn(self._ask())
         self.ended = kernel.background(self._finish())
@@ -97,9 +100,6 @@ class Take:
 
     def _working(self) -> bool:
         return self._worker_persists() and not (self._partitioned and self.ending.known)
-
-    def _is_in_grace(self) -> bool:
-        return self._worker_persists() and not self._worker_runs()
 
     def is_over(self) -> bool:
         session = self._call.session
@@ -177,7 +177,7 @@ class Take:
         if error is not None:
             claim.note(error)
             if not isinstance(error, Exception):  # Ctrl-C or a cancellation
-                options = options._replace(persists=lambda: False)
+                options = options.persisting(lambda: False)
             elif getattr(error, "returncode", None) in SHUTDOWN_CODES:
                 claim.interrupted |= await self._is_stopping()
             claim.interrupted |= self._is_interrupted()
@@ -212,7 +212,7 @@ class Take:
     async def _give_back(self, claims: List[Claim], reason: str, deadline: float) -> bool:
         """Each job has its own request: a range would be refused if an ack of unknown outcome had settled one."""
         kernel = self._kernel
-        options = self.options._replace(persists=lambda: self._working() and kernel.now < deadline)
+        options = self.options.persisting(lambda: self._working() and kernel.now < deadline)
         calls = [kernel.spawn(self._give_one_back(claim, reason, options)) for claim in claims]
         fates: Dict[str, List[int]] = {}
         codes = set()
@@ -250,7 +250,7 @@ class Take:
 
     async def extend(self, persists: Optional[Callable[[], bool]] = None) -> Reply:
         sent, losses = self._kernel.now, self._engine.links.losses
-        reply = await self._engine.ask(self.extension(), self.options._replace(persists=persists))
+        reply = await self._engine.ask(self.extension(), self.options.persisting(persists))
         if reply.code == SUCCESS:
             self._losses = max(self._losses, losses)
             self._renewed = max(self._renewed, sent)
@@ -269,6 +269,7 @@ class Take:
     def end(self, reason: str = UNSETTLED) -> None:
         """Stop extending the lease, fail the unsettled jobs and release the unstarted ones, in the background."""
         self.ending.resolve(reason)
+        self._first_look.resolve(None)  # releases its timer
 
     async def _ask(self) -> Reply:
         reply = await self._call.run()
@@ -302,33 +303,42 @@ class Take:
             self._kernel.at(self.timeout_at, timer, True)
 
     def _hold(self) -> None:
-        if not self.holding:
-            self.holding = True
-            self._kernel.background(self._keep())
+        """Most takes end before their lease needs a look, so a timer starts the task that keeps it."""
+        if self.holding:
+            return
+        self.holding, sent = True, self._renewed
 
-    async def _keep(self) -> None:
-        sent = self._renewed
-        while not await self._kernel.wait(
-            self.ending, min(sent + self.lease / 3, self._kernel.now + LOOK_S)
-        ):
-            if self._kernel.now < sent + self.lease / 3 and not self._is_unheard():
-                continue
-            sent = self._kernel.now
-            reply = await self.extend(lambda: not self.ending.known and not self._is_overdue())
-            if reply.code != SUCCESS and self._is_overdue():
-                self.end(GIVEN_UP)
+        def start() -> None:
+            if not self.ending.known:
+                self._kernel.background(self._keep(sent))
+
+        self._first_look.then(start)
+        self._kernel.at(self._next_look(sent), self._first_look, None)
+
+    def _next_look(self, sent: float) -> float:
+        return min(sent + self.lease / 3, self._kernel.now + LOOK_S)
+
+    async def _keep(self, sent: float) -> None:
+        while not self.ending.known:
+            if self._kernel.now >= sent + self.lease / 3 or self._is_unheard():
+                sent = self._kernel.now
+                reply = await self.extend(lambda: not self.ending.known and not self._is_overdue())
+                if reply.code != SUCCESS and self._is_overdue():
+                    self.end(GIVEN_UP)
+            await self._kernel.wait(self.ending, self._next_look(sent))
 
     def _is_overdue(self) -> bool:
         """A worker that has other partitions to serve waits for this one only as long as the lease."""
         return self._partitioned and self._kernel.now > self._renewed + self._lease_ms / 1000
 
     async def _finish(self) -> None:
+        reason = await self.ending
         if (await self.asked).code == OUTCOME_UNKNOWN and not self._worker_runs():
             log.warning("%r: %s", to_text(self._path), UNANSWERED)
-        await self.fail_unsettled(await self.ending)
+        await self.fail_unsettled(reason)
         has_more = self.unstarted or self._unread > 0 or not self.read_all
         if self._token and self._releases and has_more:
-            options = self.options._replace(persists=self._is_in_grace if self.holding else None)
+            options = self.options.persisting(self._is_in_grace if self.holding else None)
             reply = await self._engine.ask(raw(do.TAKE_END, [self._path, self._token]), options)
             if self.holding and reply.code not in (SUCCESS, *GONE):
                 log.warning("unstarted jobs may lose an attempt: %r", do.refusal(reply, self._path))

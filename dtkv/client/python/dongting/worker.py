@@ -96,7 +96,7 @@ class Worker:
         deadline = kernel.now + to_seconds("timeout", timeout)
         search = self._search = kernel.spawn(self._find(deadline))
         try:
-            await kernel.wait(search, FOREVER)
+            await search.until_known()
             take = None if self.stopped else search.result()
             if take and not take.is_over():
                 self._take = take
