@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measure a bystander's longest wait on three nodes, during work on many keys of 256 bytes.
+"""Measure a bystander's longest wait on three encrypted nodes, during work on many keys of 256 bytes.
 
 The bystander puts a key of its own at the leader and reads it back, one request at a time. Meanwhile a probe syncs a
 file on the nodes' disk, which is that of TMPDIR. Each measurement lasts until the nodes have finished the work that
@@ -25,11 +25,13 @@ sys.dont_write_bytecode = True
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / "e2e"), str(TESTS / "etcd")]
 
+import dongting_client  # noqa: E402
 import etcd_lib  # noqa: E402
 import lib  # noqa: E402
+from helpers.access import Guarded  # noqa: E402
 from operation_names import Op  # noqa: E402
 
-NAMES = ("idle", "snapshot", "quota", "expiry", "delete")
+NAMES = ("load", "idle", "snapshot", "backup", "quota", "expiry", "delete")
 SUCCESSES = (0, 3)  # SUCCESS and SUCCESS_OVERWRITE
 VALUE = b"v" * 256
 BATCH = 2000
@@ -38,9 +40,11 @@ WAIT_S = 300
 
 
 class Connection:
-    def __init__(self, endpoint: str) -> None:
+    def __init__(self, endpoint: str, key: str) -> None:
         self.socket = zmq.Context.instance().socket(zmq.DEALER)
-        self.socket.rcvtimeo, self.socket.linger = 60000, 0
+        self.socket.rcvtimeo = 60000
+        dongting_client.use_key(key)
+        dongting_client.configure(self.socket)
         self.socket.connect(endpoint)
 
     def ask(self, operation: int, *body: Any) -> Any:
@@ -68,15 +72,20 @@ def processor_s(node: lib.Node) -> float:
 class Bench:
     def __init__(self, workspace: lib.Workspace, keys: int) -> None:
         self.workspace, self.keys = workspace, keys
-        self.cluster = lib.Cluster(workspace).start()
-        self.leader = self.cluster.nodes[self.cluster.leader()]
-        self.leader.ctl("mkdir", "etcd")
+        self.guarded = Guarded(workspace, 3)
+        self.cluster = self.guarded.cluster
+        self.leader = self.cluster.nodes[self.guarded.leader()]
+        self.key = self.guarded.add("loader", "all .")
+        self.ctl("mkdir", "etcd")
         self.steps = {"wait_ms": self.bystander(), "disk_ms": self.probe()}
         for steps in self.steps.values():
             next(steps)  # Connect, and create the file.
 
+    def ctl(self, *words: str, code: int | None = 0) -> lib.Ran:
+        return self.guarded.run("--endpoint", self.leader.endpoint, *words, code=code)
+
     def bystander(self) -> Iterator[None]:
-        connection = Connection(self.leader.endpoint)
+        connection = Connection(self.leader.endpoint, self.guarded.add("bystander", "all ."))
         for n in itertools.count():
             connection.ask(Op.PUT, "bystander", b"%d" % n)
             yield
@@ -91,7 +100,7 @@ class Bench:
                 yield
 
     def count(self) -> int:
-        return int(self.leader.ctl("ls", "--count-only", "etcd").text)
+        return int(self.ctl("ls", "--count-only", "etcd").text)
 
     def is_quiet(self) -> bool:
         """Whether no node writes a snapshot, or uses a third of a processor."""
@@ -100,8 +109,13 @@ class Bench:
         drafts = pathlib.Path(self.workspace.path).glob("*/**/snapshots/*.tmp")
         return max(processor_s(n) - s for n, s in before.items()) < 0.5 / 3 and not any(drafts)
 
-    def load(self, deadline: float | None = None) -> None:
-        connection = Connection(self.leader.endpoint)
+    def do_nodes_agree(self) -> bool:
+        ask = self.guarded.ask_locally
+        states = [ask(number, "status", "-o", "json").record() for number in self.cluster.nodes]
+        return len({(state["applied_index"], state["digest"]) for state in states}) == 1
+
+    def fill(self, deadline: float | None = None) -> None:
+        connection = Connection(self.leader.endpoint, self.key)
         for first in range(0, self.keys, BATCH):
             ttl = [max(1, int(1000 * (deadline - time.monotonic())))] if deadline else []
             puts = [
@@ -110,8 +124,8 @@ class Bench:
             ]
             connection.ask(Op.TRANSACTION, [], puts)
 
-    def measure(self, work: Callable[[], object]) -> dict[str, float]:
-        lib.check_equal(self.count(), self.keys, "the number of keys")
+    def measure(self, work: Callable[[], object], has_keys: bool = True) -> dict[str, float]:
+        lib.check_equal(self.count(), self.keys if has_keys else 0, "the number of keys")
         stop = threading.Event()
         with concurrent.futures.ThreadPoolExecutor() as pool:
             found = {name: pool.submit(longest_ms, how, stop) for name, how in self.steps.items()}
@@ -121,29 +135,40 @@ class Bench:
                 lib.until(self.is_quiet, "the nodes are quiet", WAIT_S)
             finally:
                 stop.set()
-        self.cluster.settle()
+        lib.until(self.do_nodes_agree, "all nodes have applied the same")
         return {name: future.result() for name, future in found.items()}
+
+    def load(self) -> dict[str, float]:
+        found = self.measure(self.fill, has_keys=False)
+        lib.check_equal(self.count(), self.keys, "the number of keys")
+        return found
 
     def idle(self) -> dict[str, float]:
         return self.measure(lambda: time.sleep(2))
 
     def snapshot(self) -> dict[str, float]:
         path = os.path.join(self.workspace.path, "saved")
-        found = self.measure(lambda: self.leader.ctl("snapshot", "save", path, wait_s=WAIT_S))
+        found = self.measure(lambda: self.ctl("snapshot", "save", path))
         lib.check(os.path.getsize(path) > self.keys * len(VALUE), "the file has all values")
-        self.leader.ctl("snapshot", "status", path)
+        self.ctl("snapshot", "status", path)
+        return found
+
+    def backup(self) -> dict[str, float]:
+        path = os.path.join(self.workspace.path, "backup")
+        found = self.measure(lambda: self.ctl("backup", "save", path))
+        self.ctl("backup", "verify", path)
         return found
 
     def quota(self) -> dict[str, float]:
         words = ("quota", "set", "etcd", "--keys", str(self.keys))
-        found = self.measure(lambda: self.leader.ctl(*words))
-        refusal = self.leader.ctl("put", "etcd.more", "v", code=None)
+        found = self.measure(lambda: self.ctl(*words))
+        refusal = self.ctl("put", "etcd.more", "v", code=None)
         lib.check(refusal.code != 0 and "quota" in refusal.err, "the quota refuses another key")
-        self.leader.ctl("quota", "rm", "etcd")
+        self.ctl("quota", "rm", "etcd")
         return found
 
     def delete(self) -> dict[str, float]:
-        gateway = etcd_lib.Gateway(self.workspace, self.cluster.endpoints).start()
+        gateway = etcd_lib.Gateway(self.workspace, self.cluster.endpoints, "dtetcd", "--key", self.key).start()
         # With the default limit, the events would not fit into the history, and would cost nothing.
         lib.until(lambda: "history-bytes-max" in gateway.log(), "the gateway enlarges the history")
 
@@ -159,11 +184,13 @@ class Bench:
         return found
 
     def expiry(self) -> dict[str, float]:
+        self.ctl("rm", "--recursive", "etcd")
+        self.ctl("mkdir", "etcd")
         deadline, load_s = 0.0, 2 + self.keys / 50000
         while time.monotonic() > deadline - 0.5:  # A slow machine needs a later deadline.
             start = time.monotonic()
             deadline = start + load_s
-            self.load(deadline)
+            self.fill(deadline)
             load_s = 1.5 * (time.monotonic() - start)
         time.sleep(max(0, deadline - 0.5 - time.monotonic()))
         return self.measure(lambda: lib.until(lambda: not self.count(), "all expire", WAIT_S, 0.5))
@@ -176,16 +203,15 @@ def main() -> None:
     parser.add_argument("--only", choices=NAMES, action="append", help="may be repeated")
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
+    sys.setswitchinterval(0.001)  # The bystander must not wait for the loader's thread.
     names = [name for name in NAMES if name in (options.only or NAMES)]
     workspace, found = lib.Workspace(options.build), {}
     try:
         bench = Bench(workspace, options.keys)
-        if "expiry" in names:
-            found["expiry"] = bench.expiry()
-        if names != ["expiry"]:
-            bench.load()
-            lib.until(bench.is_quiet, "the nodes are quiet", WAIT_S)
-        found = {name: found.get(name) or getattr(bench, name)() for name in names}
+        for name in names:
+            if name not in ("load", "expiry") and not bench.count():
+                bench.load()
+            found[name] = getattr(bench, name)()
     finally:
         workspace.close(sys.exc_info()[0] is not None)
     if options.json:

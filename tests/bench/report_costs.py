@@ -82,7 +82,7 @@ ROWS = {
     "floor-bulk": Row(
         "put, 2,000 in flight",
         "the floor",
-        lambda on: (bulk(on.compact, "put"), floor_calls(on.floor, "put", 250, 8)),
+        lambda on: (bulk(on.compact, "put"), floor_calls(on.floor, "put", 1000, 2)),
     ),
     "spread-1": Row(
         "`spread`: put, one at a time",

@@ -90,12 +90,13 @@ def dongting(
     workspace: lib.Workspace, nodes: int, is_encrypted: bool, keys: int, placement: str = "compact"
 ) -> System:
     """The leader's address comes first. An encrypted cluster has access rules too."""
+    settings = {"placement": placement, "heartbeat": "100ms"}  # Tests halve this default.
     if is_encrypted:
-        guarded = Guarded(workspace, nodes, placement=placement)
+        guarded = Guarded(workspace, nodes, **settings)
         cluster, leader, ctl = guarded.cluster, guarded.leader(), guarded.admin
         key = guarded.add("program", "all .")
     else:
-        cluster = lib.Cluster(workspace, nodes, placement=placement).start()
+        cluster = lib.Cluster(workspace, nodes, **settings).start()
         leader, ctl, key = cluster.leader(), cluster.ctl, ""
     ctl("topic", "add", "bench")
     ordered = sorted(cluster.nodes.values(), key=lambda node: node is not cluster.nodes[leader])
@@ -297,6 +298,7 @@ def floor_calls(system: System, work: str, batch: int, window: int) -> Load:
 
 def idle(system: System) -> Load:
     """No client. A second counts as one operation."""
+    time.sleep(3.5)  # Groups stop their heartbeats after three seconds.
 
     def load(plan: Plan) -> Turn:
         whole = math.ceil(plan.seconds)  # Some timers fire once a second.
