@@ -13,6 +13,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "storage/topic/topic_file.h"
+#include "storage/vfs/unlink_posix.h"
 
 static const char s_draft[] = ".draft";
 static const char s_ready[] = ".ready";
@@ -139,7 +140,7 @@ static int s_transfer_one (void *context, const char *file, const backup_name_t 
         (name->kind == BACKUP_NAME_MANIFEST && self->action == MOVE_DATA)) {
         return 0;
     }
-    return s_errno (self->action == UNLINK ? unlinkat (self->from, file, 0)
+    return s_errno (self->action == UNLINK ? unlink_posix (self->from, file)
                     : self->action == LINK ? linkat (self->from, file, self->to, file, 0)
                                            : renameat (self->from, file, self->to, file));
 }
@@ -359,7 +360,7 @@ int backup_dir_create_file (const backup_dir_t *self, const char *name, const ba
 int backup_dir_remove_file (const backup_dir_t *self, const char *name)
 {
     dt_assert (self->is_draft);
-    int error = s_errno (unlinkat (self->inner_fd, name, 0));
+    int error = s_errno (unlink_posix (self->inner_fd, name));
     return s_report (self, error == ENOENT ? 0 : error, "write to");
 }
 

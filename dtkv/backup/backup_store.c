@@ -18,6 +18,7 @@
 #include "base/dt_quantity.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_replace.h"
+#include "storage/vfs/unlink_posix.h"
 
 #define KEPT     ".kept"
 #define REMOVING ".removing"
@@ -104,7 +105,7 @@ static int s_rename (const backup_store_t *self, const char *from, const char *t
 static int s_unlink (void *context, const char *file, const backup_name_t *name)
 {
     const backup_dir_t *dir = context;
-    if (name->kind != BACKUP_NAME_OTHER && unlinkat (dir->fd, file, 0) != 0) {
+    if (name->kind != BACKUP_NAME_OTHER && unlink_posix (dir->fd, file) != 0) {
         const int error = errno;
         dt_log_error (dir->env, BACKUP_LOG_PART, "cannot remove %s/%s: %s", dir->path, file,
                       strerror (error));

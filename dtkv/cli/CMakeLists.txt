@@ -17,7 +17,7 @@ list (APPEND tested
     run/dtctl_supervisor.c
     shell/dtctl_bash.c
     shell/dtctl_completion.c)
-dt_library (dt_ctl SOURCES ${tested} LINK dt_service dt_protocol dt_base PkgConfig::JANSSON m)
+dt_library (dt_ctl SOURCES ${tested} LINK dt_service dt_protocol dt_storage_posix dt_base PkgConfig::JANSSON m)
 
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list (REMOVE_ITEM sources ${tested})

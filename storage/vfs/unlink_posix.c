@@ -5,6 +5,7 @@
 #include <libgen.h>
 #include <signal.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -26,17 +27,18 @@ static bool s_is_sole_user (int fd)
            fcntl (fd, F_SETLEASE, F_WRLCK) == 0 && fcntl (fd, F_SETLEASE, F_UNLCK) == 0;
 }
 
-static bool s_sync_parent (int directory_fd, const char *path)
+// Returns 0 or an errno.
+static int s_sync_parent (int directory_fd, const char *path)
 {
     char *copy = dt_strdup (path);
     const int fd = openat (directory_fd, dirname (copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     free (copy);
     if (fd < 0) {
-        return false;
+        return errno;
     }
-    const bool is_synced = fsync (fd) == 0;
+    const int error = fsync (fd) == 0 ? 0 : errno;
     close (fd);
-    return is_synced;
+    return error;
 }
 
 // After an error, closing the file frees the rest at once.
@@ -47,22 +49,49 @@ static void s_shrink (int fd, off_t bytes)
     }
 }
 
-int unlink_posix (int directory_fd, const char *path)
+// Keep a large file from being freed when it loses its name. Returns -1 for anything else.
+static int s_hold (int directory_fd, const char *path)
 {
     struct stat st;
     const bool is_large = fstatat (directory_fd, path, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
                           S_ISREG (st.st_mode) && st.st_size > STEP_BYTES;
-    const int fd =
-        is_large ? openat (directory_fd, path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
-    const int rc = unlinkat (directory_fd, path, 0);
-    const int error = errno;
-    if (fd >= 0) {
-        // Without the sync, a crash could bring the name back with a shortened file behind it.
-        if (rc == 0 && s_is_sole_user (fd) && s_sync_parent (directory_fd, path)) {
-            s_shrink (fd, st.st_size);
-        }
-        close (fd);
+    return is_large ? openat (directory_fd, path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC)
+                    : -1;
+}
+
+// Close what s_hold has returned, and free the file if nothing else refers to it. Returns rc, the
+// result of removing the name, unless the disk fails: the caller's own sync might not notice that.
+static int s_release (int fd, int directory_fd, const char *path, int rc)
+{
+    if (fd < 0) {
+        return rc;
     }
+    int error = errno;
+    // Without the sync, a crash could bring the name back with a shortened file behind it.
+    if (rc == 0 && s_is_sole_user (fd)) {
+        const int sync_error = s_sync_parent (directory_fd, path);
+        if (sync_error == 0) {
+            s_shrink (fd, lseek (fd, 0, SEEK_END));
+        } else if (sync_error == EIO) {
+            rc = -1;
+            error = sync_error;
+        }
+    }
+    close (fd);
     errno = error;
     return rc;
+}
+
+int unlink_posix (int directory_fd, const char *path)
+{
+    const int fd = s_hold (directory_fd, path);
+    const int rc = unlinkat (directory_fd, path, 0);
+    return s_release (fd, directory_fd, path, rc);
+}
+
+int unlink_posix_replace (const char *from, const char *to)
+{
+    const int fd = s_hold (AT_FDCWD, to);
+    const int rc = rename (from, to);
+    return s_release (fd, AT_FDCWD, to, rc);
 }

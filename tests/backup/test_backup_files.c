@@ -11,7 +11,9 @@
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_reader.h"
+#include "dtkv/backup/backup_store.h"
 #include "tests/backup/backup_fixture.h"
+#include "tests/large_file.h"
 #include "tests/run_suite.h"
 
 static int calls_left; // The call to the disk that takes this to 0 goes wrong.
@@ -84,6 +86,29 @@ START_TEST (a_cluster_that_lost_writes_does_not_replace_its_backup)
     assert_logged ("holds group 2 at index 2, but the group is now only at index 1");
     ck_assert_int_eq (fixture_verify ("b", NULL), 0);
 }
+
+START_TEST (a_replaced_backup_is_freed_in_steps)
+{
+    ck_assert_int_eq (fixture_save (), 0);
+    const int old = large_file_observe ("b/group-2.snapshot");
+    ck_assert_int_eq (fixture_save (), 0);
+    large_file_assert_shrunk (old);
+    fixture_assert_current ();
+}
+END_TEST
+
+START_TEST (a_backup_that_the_schedule_removes_is_freed_in_steps)
+{
+    backup_store_t store;
+    backup_store_init (&store, ".", 1, 1, &env);
+    ck_assert_int_eq (fixture_save (), 0);
+    const int old = large_file_observe ("b/group-2.snapshot");
+    ck_assert_int_eq (rename ("b", store.unfinished), 0);
+    ck_assert_int_eq (backup_store_open (&store), 0);
+    large_file_assert_shrunk (old);
+    backup_store_deinit (&store);
+}
+END_TEST
 
 // The second backup lacks a group, so it also has to preserve the first. Returns whether the fault
 // came before the second backup had finished.
@@ -352,6 +377,8 @@ int main (void)
     tcase_add_checked_fixture (tests, fixture_setup, fixture_teardown);
     tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);
     tcase_add_loop_test (tests, a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup, 0, 2);
+    tcase_add_test (tests, a_replaced_backup_is_freed_in_steps);
+    tcase_add_test (tests, a_backup_that_the_schedule_removes_is_freed_in_steps);
     tcase_add_test (tests, every_file_and_directory_of_a_backup_is_synced);
     tcase_add_test (tests, a_large_file_is_synced_while_it_is_written_and_a_failure_counts);
     tcase_add_test (tests, files_are_private_unless_the_old_backup_was_shared);

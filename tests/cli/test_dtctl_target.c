@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "dtkv/cli/text/dtctl_target.h"
+#include "tests/large_file.h"
 #include "tests/run_suite.h"
 
 // Each test stands in a directory of its own.
@@ -217,6 +218,21 @@ START_TEST (a_secret_replaces_nothing_unless_it_is_meant)
 }
 END_TEST
 
+START_TEST (a_large_replaced_file_is_freed_in_steps_unless_it_is_kept)
+{
+    s_save ("file", "first");
+    const int first = large_file_observe ("file");
+    ck_assert_int_eq (link ("file", "kept"), 0);
+    s_save ("file", "second");
+    struct stat st;
+    ck_assert_int_eq (stat ("kept", &st), 0);
+    ck_assert_int_eq (st.st_size, LARGE_FILE_BYTES);
+    s_save ("kept", "third");
+    s_expect ("kept", "third");
+    large_file_assert_shrunk (first);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("target");
@@ -231,6 +247,7 @@ int main (void)
     tcase_add_test (tcase, what_cannot_be_written_is_named_and_nothing_is_left);
     tcase_add_test (tcase, the_longest_name_has_room_for_a_draft);
     tcase_add_test (tcase, a_secret_replaces_nothing_unless_it_is_meant);
+    tcase_add_test (tcase, a_large_replaced_file_is_freed_in_steps_unless_it_is_kept);
     Suite *suite = suite_create ("dtctl_target");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

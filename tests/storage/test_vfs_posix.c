@@ -13,6 +13,7 @@
 #include "base/dt_error.h"
 #include "storage/vfs/disk_kind_posix.h"
 #include "storage/vfs/vfs_posix.h"
+#include "tests/large_file.h"
 #include "tests/run_suite.h"
 #include "tests/storage/dirty_pages.h"
 #include "tests/storage/quiet_env.h"
@@ -351,13 +352,9 @@ START_TEST (unlinking_a_large_file_spares_its_readers_and_its_other_names)
         ck_assert_int_eq (lseek (fd, 0, SEEK_END), BYTES);
         close (fd);
     }
-    // A descriptor with O_PATH cannot read, so it does not count as a user of the file.
-    struct stat st;
-    const int fd = open (other, O_PATH);
+    const int fd = large_file_observe (other);
     ck_assert_int_eq (vfs->ops->unlink (vfs, "b"), 0);
-    ck_assert_int_eq (fstat (fd, &st), 0);
-    close (fd);
-    ck_assert_int_lt (st.st_size, BYTES / 2);
+    large_file_assert_shrunk (fd);
     ck_assert_int_eq (vfs->ops->unlink (vfs, "b"), DT_ERR_NOT_FOUND);
 }
 END_TEST

@@ -11,6 +11,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
+#include "storage/vfs/unlink_posix.h"
 
 enum {
     S_LINKS_MAX = 40, // as the kernel has it
@@ -247,7 +248,7 @@ static int s_put_in_place (dtctl_target_t *self)
         }
         // This file system has no links.
     }
-    return rename (self->draft, self->path) == 0 ? 0 : errno;
+    return unlink_posix_replace (self->draft, self->path) == 0 ? 0 : errno;
 }
 
 int dtctl_target_finish (dtctl_target_t *self)
