@@ -146,16 +146,20 @@ class Bench:
     def idle(self) -> dict[str, float]:
         return self.measure(lambda: time.sleep(2))
 
+    def save_twice(self, command: str, path: str) -> dict[str, float]:
+        """The second backup also has to free the first one's space."""
+        return self.measure(lambda: [self.ctl(command, "save", path) for _ in range(2)])
+
     def snapshot(self) -> dict[str, float]:
         path = os.path.join(self.workspace.path, "saved")
-        found = self.measure(lambda: self.ctl("snapshot", "save", path))
+        found = self.save_twice("snapshot", path)
         lib.check(os.path.getsize(path) > self.keys * len(VALUE), "the file has all values")
         self.ctl("snapshot", "status", path)
         return found
 
     def backup(self) -> dict[str, float]:
         path = os.path.join(self.workspace.path, "backup")
-        found = self.measure(lambda: self.ctl("backup", "save", path))
+        found = self.save_twice("backup", path)
         self.ctl("backup", "verify", path)
         return found
 
@@ -168,7 +172,9 @@ class Bench:
         return found
 
     def delete(self) -> dict[str, float]:
-        gateway = etcd_lib.Gateway(self.workspace, self.cluster.endpoints, "dtetcd", "--key", self.key).start()
+        gateway = etcd_lib.Gateway(
+            self.workspace, self.cluster.endpoints, "dtetcd", "--key", self.key
+        ).start()
         # With the default limit, the events would not fit into the history, and would cost nothing.
         lib.until(lambda: "history-bytes-max" in gateway.log(), "the gateway enlarges the history")
 
@@ -184,7 +190,7 @@ class Bench:
         return found
 
     def expiry(self) -> dict[str, float]:
-        self.ctl("rm", "--recursive", "etcd")
+        self.ctl("rm", "--recursive", "--yes", "etcd")
         self.ctl("mkdir", "etcd")
         deadline, load_s = 0.0, 2 + self.keys / 50000
         while time.monotonic() > deadline - 0.5:  # A slow machine needs a later deadline.

@@ -130,14 +130,21 @@ def test_bench_topics(workspace):
 
 def test_bench_report(workspace):
     short = ("--turns", "1", "--seconds", "0.1", "--keys", "1000")
-    rows = ("--rows", "floor-put", "spread-1", "connections", "across-1")
-    text = output_of(workspace, "bench-report", *short, *rows, "--beside", workspace.build)
     pair = rf"{NUMBER} / {NUMBER}"
     costs = rf"\| {pair}: .*\*\* \| ({pair}|not counted) \| {pair} \|$"
-    check_lines(text, costs, 12)
-    check_lines(text, r"\| the other build \|", 4)
-    for peer in queue_servers.nats, queue_servers.redis:
-        peer(workspace, 1)  # The rest is skipped if one is missing or too old.
+    beside = ("--rows", "floor-put", "--beside", workspace.build)
+    text = output_of(workspace, "bench-report", *short, *beside)
+    check_lines(text, costs, 3)
+    check_lines(text, r"\| the other build \|")
+    try:
+        queue_servers.nats(workspace, 1)
+    except lib.Skipped:  # Debian 12's is too old. These parts do not need it.
+        queue_servers.redis(workspace, 1)
+        text = output_of(workspace, "bench-report", *short, "--only", "headline", "costs", "pauses")
+        check_lines(text, costs, 13)
+        check_lines(text, rf"(\| {NUMBER} ms ){{2}}\|$", 7)
+        raise
+    queue_servers.redis(workspace, 1)
     pages = []
     for name in "README.md", "docs/reference/PERFORMANCE.md":
         places = re.findall(r"<!-- .* -->\n", Path(lib.ROOT, name).read_text())
@@ -148,6 +155,7 @@ def test_bench_report(workspace):
         check_lines(page.read_text(), r"-->\n+<!-- end", 0)
     check_equal(len(list(pages[1].parent.glob("*.png"))), 2, "charts")
     check_lines(pages[1].read_text(), costs, 13)
+    check_lines(pages[1].read_text(), rf"^\| [^|]+( \| {NUMBER}){{3}} \|", 7)
 
 
 def test_bench_watches(workspace):
