@@ -57,6 +57,23 @@ static s_route_t *s_find (const cross_routes_t *self, uint32_t home, msgpack_sli
     return NULL;
 }
 
+// The next route above a route; or NULL.
+static s_route_t *s_outer (const cross_routes_t *self, const s_route_t *route)
+{
+    const uint8_t *path = route->path.data, *dot = memrchr (path, '.', route->path.bytes);
+    return dot ? s_find (self, route->home, (msgpack_slice_t){path, (size_t) (dot - path)}) : NULL;
+}
+
+// The group to which the home itself would send a path on.
+static uint32_t s_next_group (const cross_routes_t *self, uint32_t home, msgpack_slice_t path)
+{
+    uint32_t group = home;
+    for (const s_route_t *route = s_find (self, home, path); route; route = s_outer (self, route)) {
+        group = route->group;
+    }
+    return group;
+}
+
 uint32_t cross_routes_find (const cross_routes_t *self, uint32_t home, msgpack_slice_t path)
 {
     const s_route_t *route = s_find (self, home, path);
@@ -167,9 +184,9 @@ static void s_take_reached (void *context, msgpack_slice_t path, bool is_subtree
            route->home == self->home && s_is_below (route->path, path) && s_take (self, route)) {
         at++;
     }
-    while ((route = s_find (self->routes, self->home, path)) && s_take (self, route)) {
-        const uint8_t *dot = memrchr (route->path.data, '.', route->path.bytes);
-        path.bytes = dot ? (size_t) (dot - route->path.data) : 0;
+    route = s_find (self->routes, self->home, path);
+    while (route && s_take (self, route)) {
+        route = s_outer (self->routes, route);
     }
 }
 
@@ -193,6 +210,7 @@ static void s_take_place (void *context, const dtkv_place_t *place)
 typedef struct {
     const cross_routes_t *routes;
     uint32_t home;
+    uint32_t (*find) (const cross_routes_t *routes, uint32_t home, msgpack_slice_t path);
     uint32_t first; // The group of the first path; 0 before that.
     bool spans;
 } s_span_t;
@@ -201,17 +219,15 @@ static void s_on_place (void *context, const dtkv_place_t *place)
 {
     s_span_t *span = context;
     if (!span->spans) {
-        const uint32_t group = cross_routes_find (
-            span->routes, span->home, (msgpack_slice_t){place->path.data, place->home_bytes});
+        const uint32_t group = span->find (span->routes, span->home,
+                                           (msgpack_slice_t){place->path.data, place->home_bytes});
         span->spans = span->first != 0 && group != span->first;
         span->first = group;
     }
 }
 
-static bool s_spans (const cross_routes_t *self, uint32_t home, uint16_t operation,
-                     const dtkv_request_t *request, bool counts_home)
+static bool s_spans (s_span_t span, uint16_t operation, const dtkv_request_t *request)
 {
-    s_span_t span = {self, home, counts_home ? home : 0, false};
     dtkv_visit (operation, request, &DTKV_LIMITS_WIDEST, s_on_place, &span);
     return span.spans;
 }
@@ -224,7 +240,8 @@ void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t o
     // Only the home knows whether a topic's mount point goes too (dtkv_route_topic_removal), unless a
     // guard makes the request span groups anyway.
     const msgpack_slice_t topic = dtkv_route_removed_topic (operation, request);
-    if (topic.bytes > 0 && (is_spanning || s_spans (self, home, operation, request, false))) {
+    const s_span_t span = {self, home, cross_routes_find, 0, false};
+    if (topic.bytes > 0 && (is_spanning || s_spans (span, operation, request))) {
         const s_route_t *route = s_find (self, home, topic);
         collecting.is_needed = route && route->path.bytes == topic.bytes;
     }
@@ -247,6 +264,7 @@ void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t o
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
                         msgpack_slice_t body, bool counts_home)
 {
+    const s_span_t span = {self, home, s_next_group, counts_home ? home : 0, false};
     dtkv_request_t request;
     size_t at;
     pthread_mutex_lock (&self->lock);
@@ -255,7 +273,7 @@ bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
     const bool spans = first && first->home == home &&
                        dtkv_request_decode (&request, operation, body.data, body.bytes,
                                             &DTKV_LIMITS_WIDEST) == 0 &&
-                       s_spans (self, home, operation, &request, counts_home);
+                       s_spans (span, operation, &request);
     pthread_mutex_unlock (&self->lock);
     return spans;
 }

@@ -39,7 +39,8 @@ void cross_routes_forget (cross_routes_t *self, uint32_t home, uint32_t group);
 void cross_routes_collect (const cross_routes_t *self, uint32_t home, uint16_t operation,
                            bool is_spanning, const dtkv_request_t *request, dt_buffer_t *routes);
 
-// Whether the paths of a request are known to be in several groups. With `counts_home`, the home is one.
+// Whether the ways to a request's paths are known to part in the home. With `counts_home`, one ends there.
+// If they part further down, the home's answer MOVED takes the client to the lowest group above them.
 bool cross_routes_span (cross_routes_t *self, uint32_t home, uint16_t operation,
                         msgpack_slice_t body, bool counts_home);
 

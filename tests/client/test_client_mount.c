@@ -709,6 +709,34 @@ START_TEST (what_is_remembered_is_the_lowest_mount_point)
 }
 END_TEST
 
+START_TEST (several_paths_go_to_the_group_in_which_their_ways_part)
+{
+    static const struct {
+        const char *path;
+        uint32_t group;
+    } mounts[] = {{"a", 2}, {"a.b", 3}, {"a.b.c", 4}, {"a.d", 5}, {"e", 2}, {"f", 6}, {"f.g", 3}};
+    static const struct {
+        const char *paths[4];
+        uint32_t group;
+    } cases[] = {{{"a.b.c.x", "a.b.x"}, 3}, {{"a.b.c.x", "a.b.x", "a.d"}, 2},
+                 {{"a.bc", "a.b.c"}, 2},    {{"a.b.x", "e.x"}, 2},
+                 {{"a.b.x", "f.g.x"}, 3},   {{"a.b.c", "f.g.x"}, 0},
+                 {{"a.b", "", "a.b"}, 0},   {{"a.b", "a.d", "a.d"}, 2}};
+    client_places_t places = {0};
+    for (size_t i = 0; i < sizeof mounts / sizeof *mounts; i++) {
+        client_places_learn (&places, dt_text (mounts[i].path), mounts[i].group);
+    }
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        client_route_t route = {0};
+        for (const char *const *path = cases[i].paths; *path; path++) {
+            client_places_route (&places, &route, dt_text (*path));
+        }
+        ck_assert_msg (route.group == cases[i].group, "case %zu: group %u", i, route.group);
+    }
+    client_places_deinit (&places);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("client_mount");
@@ -747,6 +775,7 @@ int main (void)
     suite_add_tcase (suite, tcase);
     TCase *pure = tcase_create ("places");
     tcase_add_test (pure, what_is_remembered_is_the_lowest_mount_point);
+    tcase_add_test (pure, several_paths_go_to_the_group_in_which_their_ways_part);
     suite_add_tcase (suite, pure);
     return run_suite (suite);
 }

@@ -39,7 +39,7 @@ add_test (NAME clients_js_installed
 set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
 
 # The cases in which a subtree moves.
-set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case moves --case unnoticed --case left_group)
+set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case moves --case unnoticed --case lowest_group --case left_group)
 set (python_runner ${PROJECT_SOURCE_DIR}/tests/python_client/runner.py)
 add_test (NAME clients_moves_c COMMAND ${moves} $<TARGET_FILE:clients_runner>)
 add_test (NAME clients_moves_js COMMAND ${deps_js} ${moves} node ${js}/test/runner.js)

@@ -107,3 +107,28 @@ uint32_t client_places_find (const client_places_t *self, dt_bytes_t path)
     }
     return 0;
 }
+
+void client_places_route (const client_places_t *self, client_route_t *route, dt_bytes_t path)
+{
+    const uint8_t *data = path.data;
+    uint32_t group = 0, depth = 0, shared = 0;
+    for (size_t bytes = 0; self->count > 0 && bytes < path.bytes; bytes++) {
+        const uint8_t *dot = memchr (data + bytes, '.', path.bytes - bytes);
+        bytes = dot ? (size_t) (dot - data) : path.bytes;
+        bool found;
+        const size_t i = s_search (self, data, bytes, &found);
+        if (!found) {
+            continue;
+        }
+        group = self->items[i].group;
+        if (!route->any && depth < CLIENT_WAY_MAX) {
+            route->way[route->depth++] = group;
+        }
+        shared += shared == depth && depth < route->depth && route->way[depth] == group;
+        depth++;
+    }
+    route->mixed |= route->any && group != route->group;
+    route->any = true;
+    route->depth = shared;
+    route->group = !route->mixed ? group : shared > 0 ? route->way[shared - 1] : 0;
+}

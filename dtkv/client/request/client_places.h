@@ -12,7 +12,10 @@
 
 #include "dtkv/client/dt_client_types.h"
 
-enum { CLIENT_PLACES_MAX = 10000 };
+enum {
+    CLIENT_PLACES_MAX = 10000,
+    CLIENT_WAY_MAX = 8, // Below so many nested mount points, the nodes show the rest of the way.
+};
 
 typedef struct {
     uint8_t *path; // owned
@@ -43,13 +46,18 @@ uint32_t client_places_find (const client_places_t *self, dt_bytes_t path);
 
 // Where the paths of one request live.
 typedef struct {
-    uint32_t group; // of all of them so far; 0: the client's own, also when they differ
+    uint32_t group; // Of all so far, or else the one in which their ways part; 0: the client's own.
     bool any;       // there was one
     bool mixed;     // they differ
     bool attaches;  // The request attaches a key to a session.
     bool seeks_host; // It is about a node, and any node that hosts the group will do.
     uint32_t node;   // No other node may get it; 0: any may.
+    uint32_t depth;  // Of `way`.
+    uint32_t way[CLIENT_WAY_MAX]; // The groups that all of them lead through, from the top down.
 } client_route_t;
+
+// Add a path to a route, which starts as all zero.
+void client_places_route (const client_places_t *self, client_route_t *route, dt_bytes_t path);
 
 // How long to wait for a subtree that is changing groups, after `pauses` earlier waits. The switch
 // usually takes tens of milliseconds, so the pause grows slowly: a client oversleeps the switch by a

@@ -1,9 +1,9 @@
 // Which group a request goes to: where its paths live, as far as the client knows, and on to where
 // a node says they do.
 //
-// A group knows nothing of what others hold. So a request of several paths leaves the client's own
-// group only if all of them do; whether they live together that group alone can tell. A request is
-// sent on only after an answer that says that it did nothing.
+// A group knows nothing of what others hold. So a request of several paths goes down only
+// as far as all of them do: to the lowest group above them. A request is sent on
+// only after an answer that says that it did nothing.
 
 #include <stdio.h>
 
@@ -22,11 +22,13 @@ enum {
     SHOWN_BYTES_MAX = 80, // of a path in a message
 };
 
-static uint32_t s_find (dt_client_t *self, dt_bytes_t path, bool entry)
+void client_route_add (dt_client_t *self, client_route_t *route, dt_bytes_t path, bool entry)
 {
+    static const client_places_t none;
     if (!atomic_load_explicit (&self->has_mounts, memory_order_relaxed) ||
         client_is_inherited (self->process)) {
-        return 0;
+        client_places_route (&none, route, path);
+        return;
     }
     if (entry && path.bytes) {
         const uint8_t *data = path.data;
@@ -34,20 +36,8 @@ static uint32_t s_find (dt_client_t *self, dt_bytes_t path, bool entry)
         path.bytes = dot ? (size_t) (dot - data) : 0;
     }
     pthread_mutex_lock (&self->places_lock);
-    uint32_t group = client_places_find (&self->places, path);
+    client_places_route (&self->places, route, path);
     pthread_mutex_unlock (&self->places_lock);
-    return group;
-}
-
-void client_route_add (dt_client_t *self, client_route_t *route, dt_bytes_t path, bool entry)
-{
-    uint32_t group = s_find (self, path, entry);
-    if (!route->any) {
-        route->any = true;
-        route->group = group;
-    } else if (group != route->group) {
-        route->mixed = true;
-    }
 }
 
 bool client_route_crosses (const dt_client_t *self, const dt_call_options_t *options)
@@ -67,13 +57,14 @@ uint32_t client_route_group (dt_client_t *self, const client_call_t *call,
     for (size_t i = 0; i < options->guard_count; i++) {
         client_route_add (self, &route, options->guards[i].path, false);
     }
-    return route.group && !route.mixed ? route.group : own;
+    return route.group ? route.group : own;
 }
 
 uint32_t client_route_of (dt_client_t *self, dt_bytes_t path)
 {
-    uint32_t group = s_find (self, path, false);
-    return group ? group : self->options.group;
+    client_route_t route = {0};
+    client_route_add (self, &route, path, false);
+    return route.group ? route.group : self->options.group;
 }
 
 void client_route_learn (dt_client_t *self, dt_bytes_t mount, uint32_t group)

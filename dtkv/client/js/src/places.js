@@ -14,22 +14,26 @@ export class Places {
   /** @type {Map<string, number>} */ #mounts = new Map();
 
   /**
-   * The group in which all these paths live; 0: that of the client, which can tell if they differ.
+   * The group in which all these paths live, or else the one in which their ways part; 0: that of the client.
    * @param {string[]} paths
    */
   locate(paths) {
-    if (!this.#mounts.size) return 0;
-    const groups = new Set(paths.map((path) => this.#place(path)));
-    return groups.size === 1 ? [...groups][0] : 0;
+    if (!this.#mounts.size || !paths.length) return 0;
+    const [first, ...others] = paths.map((path) => this.#way(path));
+    const last = first[first.length - 1];
+    if (others.every((way) => way[way.length - 1] === last)) return last;
+    const parting = first.findIndex((group, depth) => others.some((way) => way[depth] !== group));
+    return parting < 0 ? last : first[parting - 1];
   }
 
-  /** @param {string} path */
-  #place(path) {
+  /** 0, and then the groups of the mount points at and above a path, from the top down. @param {string} path */
+  #way(path) {
+    const way = [];
     for (let end = path.length; end > 0; end = path.lastIndexOf('.', end - 1)) {
       const group = this.#mounts.get(path.slice(0, end));
-      if (group) return group;
+      if (group) way.push(group);
     }
-    return 0;
+    return [0, ...way.reverse()];
   }
 
   /**
