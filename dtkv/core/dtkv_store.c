@@ -472,7 +472,7 @@ void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, si
         msgpack_cursor_t cursor;
         msgpack_cursor_init (&cursor, coming[i].payload, coming[i].payload_bytes);
         msgpack_cursor_array (&cursor);
-        bool begins = msgpack_cursor_has_bytes (&cursor);
+        bool begins = coming[i].operation != DTKV_CROSS && msgpack_cursor_has_bytes (&cursor);
         msgpack_slice_t path = begins ? msgpack_cursor_bytes (&cursor) : (msgpack_slice_t){0};
         hashes[i] = path.bytes ? dtkv_tree_foresee (&self->tree, path.data, path.bytes) : 0;
     }

@@ -126,15 +126,18 @@ static void s_tick (cross_coordinator_t *self, cross_transaction_t *transaction,
     }
 }
 
-void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
+// A busy home needs no entry for this, because its next DECIDE takes the ids along.
+static void s_send_forgotten (cross_coordinator_t *self)
 {
-    for (size_t at = self->transactions.count; at-- > 0;) {
-        s_tick (self, dt_by_id_at (&self->transactions, at), now_ns);
-    }
-    cross_listings_tick (&self->listings, now_ns);
-    cross_surveys_tick (&self->surveys, now_ns);
+    self->has_forgotten = false;
     cross_home_t *home;
-    for (size_t at = 0; self->has_forgotten && (home = dt_by_id_at (&self->homes, at)); at++) {
+    for (size_t at = 0; (home = dt_by_id_at (&self->homes, at)); at++) {
+        const bool is_busy = home->is_deciding && self->transactions.count > 0;
+        home->is_deciding = false;
+        if (is_busy) {
+            self->has_forgotten = true;
+            continue;
+        }
         if (home->forgotten.bytes > 0) {
             cross_coordinator_send_short (
                 self, (uint32_t) home->group,
@@ -143,7 +146,18 @@ void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
         }
         dt_buffer_deinit (&home->forgotten);
     }
-    self->has_forgotten = false;
+}
+
+void cross_coordinator_tick (cross_coordinator_t *self, int64_t now_ns)
+{
+    for (size_t at = self->transactions.count; at-- > 0;) {
+        s_tick (self, dt_by_id_at (&self->transactions, at), now_ns);
+    }
+    cross_listings_tick (&self->listings, now_ns);
+    cross_surveys_tick (&self->surveys, now_ns);
+    if (self->has_forgotten) {
+        s_send_forgotten (self);
+    }
 }
 
 bool cross_coordinator_has_work (const cross_coordinator_t *self)

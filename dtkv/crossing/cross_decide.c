@@ -46,6 +46,7 @@ void cross_decide (cross_coordinator_t *self, cross_transaction_t *transaction)
     const net_request_t *request = transaction->request->items;
     dt_buffer_t *forgotten = &transaction->home->forgotten;
     dtkv_cross_step_t step = cross_transaction_step (self, transaction, DTKV_CROSS_DECIDE);
+    step.flags &= ~(uint64_t) DTKV_CROSS_SHORT; // It means nothing here, and takes four bytes.
     step.mounts = transaction->mounts;
     if (transaction->is_whole) {
         step.flags |= DTKV_CROSS_WHOLE | (transaction->gives_up ? DTKV_CROSS_GIVES_UP : 0);
@@ -71,7 +72,8 @@ void cross_decide (cross_coordinator_t *self, cross_transaction_t *transaction)
         cross_step_set_needs (&step, own, is_whole ? step.body : dtkv_slice_of (&self->body));
         step.session_ack = request->session_ack;
     }
-    if (forgotten->bytes <= FORGOTTEN_BYTES_MAX) {
+    transaction->home->is_deciding = forgotten->bytes <= FORGOTTEN_BYTES_MAX;
+    if (transaction->home->is_deciding) {
         step.forgotten = dtkv_slice_of (forgotten);
         forgotten->bytes = 0;
     }

@@ -17,9 +17,9 @@ static uint8_t s_add_part (cross_transaction_t *transaction, uint32_t group)
 {
     const size_t at = cross_transaction_part_in (transaction, group);
     if (at == transaction->count && at < DTKV_PARTS_MAX) {
-        if (at % 2 == 0) { // Most transactions have two parts.
-            transaction->parts = dt_realloc (transaction->parts, (at + 2) * sizeof (cross_part_t));
-            transaction->votes = dt_realloc (transaction->votes, (at + 2) * sizeof (dtkv_vote_t));
+        if (at % 3 == 0) { // Most transactions have the home and one or two other groups.
+            transaction->parts = dt_realloc (transaction->parts, (at + 3) * sizeof (cross_part_t));
+            transaction->votes = dt_realloc (transaction->votes, (at + 3) * sizeof (dtkv_vote_t));
         }
         transaction->parts[at] = (cross_part_t){.group = group};
         transaction->votes[at] = (dtkv_vote_t){0};

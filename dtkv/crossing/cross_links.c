@@ -309,18 +309,21 @@ void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_ste
                            .links = self};
         dt_by_id_add (&self->links, key, link);
     }
-    dt_buffer_t memory = {0};
-    const s_step_t head = {.id = step->id,
-                           .fn = fn,
-                           .argument = argument,
-                           .kind = (uint8_t) step->kind,
-                           // Several long replies might not fit the reply to one call.
-                           .goes_alone =
-                               step->kind == DTKV_CROSS_READ && !(step->flags & DTKV_CROSS_SHORT)};
-    dt_buffer_append (&memory, &head, offsetof (s_step_t, payload));
-    dtkv_cross_step_write (step, &memory);
-    s_step_t *queued = (s_step_t *) (void *) memory.data;
-    queued->bytes = memory.bytes - offsetof (s_step_t, payload);
+    dt_buffer_clear (&self->encoded);
+    dtkv_cross_step_write (step, &self->encoded);
+    s_step_t *queued = dt_malloc (sizeof *queued + self->encoded.bytes);
+    *queued =
+        (s_step_t){.id = step->id,
+                   .fn = fn,
+                   .argument = argument,
+                   .kind = (uint8_t) step->kind,
+                   // Several long replies might not fit the reply to one call.
+                   .goes_alone = step->kind == DTKV_CROSS_READ && !(step->flags & DTKV_CROSS_SHORT),
+                   .bytes = self->encoded.bytes};
+    memcpy (queued->payload, self->encoded.data, queued->bytes);
+    if (self->encoded.capacity > BATCH_BYTES_MAX) {
+        dt_buffer_deinit (&self->encoded);
+    }
     s_push (link, queued);
     s_start (link);
 }
@@ -350,6 +353,7 @@ void cross_links_deinit (cross_links_t *self)
         }
     }
     dt_by_id_deinit (&self->links, free);
+    dt_buffer_deinit (&self->encoded);
 }
 
 // --- answering -------------------------------------------------------------------------------------

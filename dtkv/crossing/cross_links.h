@@ -17,6 +17,7 @@ typedef struct {
     void (*settle) (void *argument); // The replies to a batch have been handed out.
     dt_by_id_t links;                // Owned, by group. Start with the rest zero.
     uint32_t senders;                // Fibers that are at work.
+    dt_buffer_t encoded;             // Scratch.
 } cross_links_t;
 
 // After the actor has ended. The steps that are left get the reply STOPPING.

@@ -80,6 +80,7 @@ typedef struct cross_home {
     uint64_t index;        // The latest that this node has heard of.
     uint64_t mounts;       // The digest under which the routes were learnt.
     dt_buffer_t forgotten; // The ids of finished transactions that it still has records of.
+    bool is_deciding; // It has been sent a DECIDE since the last tick, which has taken those along.
 } cross_home_t;
 
 struct cross_coordinator {

@@ -7,15 +7,18 @@
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/ops/dtkv_request.h"
 
+enum { DTKV_SPARES_MAX = 12, DTKV_SPARE_BYTES = 512 };
+
 typedef struct dtkv_cross {
     dtkv_holds_t holds;
 
     // The rest is not replicated.
-    struct dtkv_crossing *crossing; // The step that is being applied; or NULL.
-    dt_buffer_t spares;             // Owned: a run of empty dt_buffer_t that steps have left.
-    uint64_t releases;              // See dtkv_store_releases,
-    uint64_t broken_promises;       // and dtkv_store_broken_promises.
-    dtkv_migrator_fn *on_holds;     // As the store's options say.
+    struct dtkv_crossing *crossing;   // The step that is being applied; or NULL.
+    uint8_t *spares[DTKV_SPARES_MAX]; // Owned: the memory of buffers that steps have left.
+    size_t spares_count;
+    uint64_t releases;          // See dtkv_store_releases,
+    uint64_t broken_promises;   // and dtkv_store_broken_promises.
+    dtkv_migrator_fn *on_holds; // As the store's options say.
     void *holds_argument;
     bool has_reported_holds;
 } dtkv_cross_t;

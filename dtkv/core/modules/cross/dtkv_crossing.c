@@ -8,37 +8,11 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transact.h"
 
-enum { SPARES_MAX = 12, SPARE_BYTES_MAX = 256 };
-
-dt_buffer_t dtkv_crossing_take_spare (dtkv_store_t *store)
-{
-    dt_buffer_t spare = {0};
-    if (store->tree.cross->spares.bytes > 0) {
-        store->tree.cross->spares.bytes -= sizeof spare;
-        memcpy (&spare, store->tree.cross->spares.data + store->tree.cross->spares.bytes,
-                sizeof spare);
-    }
-    return spare;
-}
-
-void dtkv_crossing_give_back (dtkv_store_t *store, dt_buffer_t *buffer)
-{
-    if (buffer->data && buffer->capacity <= SPARE_BYTES_MAX &&
-        store->tree.cross->spares.bytes < SPARES_MAX * sizeof *buffer) {
-        dt_buffer_clear (buffer);
-        dt_buffer_append (&store->tree.cross->spares, buffer, sizeof *buffer);
-        *buffer = (dt_buffer_t){0};
-    } else {
-        dt_buffer_deinit (buffer);
-    }
-}
-
 void dtkv_crossing_drop_spares (dtkv_store_t *store)
 {
-    while (store->tree.cross->spares.bytes > 0) {
+    while (store->tree.cross->spares_count > 0) {
         free (dtkv_crossing_take_spare (store).data);
     }
-    dt_buffer_deinit (&store->tree.cross->spares);
 }
 
 int dtkv_crossing_postpone (dtkv_crossing_t *self, dtkv_verdict_kind_t kind, dt_buffer_t *reply)
@@ -132,9 +106,9 @@ void dtkv_crossing_take_back (dtkv_store_t *store, dtkv_undo_t *undo)
     }
 }
 
-void dtkv_crossing_part_deinit (dtkv_part_t *part)
+void dtkv_crossing_part_deinit (dtkv_store_t *store, dtkv_part_t *part)
 {
-    dt_buffer_deinit (&part->answers);
+    dtkv_crossing_give_back (store, &part->answers);
     dt_buffer_deinit (&part->refusals);
     dt_buffer_deinit (&part->findings);
     dt_buffer_deinit (&part->returning);

@@ -3,6 +3,7 @@
 #ifndef DTKV_CROSSING_H
 #define DTKV_CROSSING_H
 
+#include "base/dt_memory.h"
 #include "dtkv/core/dtkv_store_read.h"
 #include "dtkv/core/dtkv_store_sessions.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
@@ -26,10 +27,25 @@ typedef struct dtkv_crossing {
 } dtkv_crossing_t;
 
 // A step needs about a dozen short buffers. It takes them from those that earlier steps have given back.
-dt_buffer_t dtkv_crossing_take_spare (dtkv_store_t *store);
+static inline dt_buffer_t dtkv_crossing_take_spare (dtkv_store_t *store)
+{
+    dtkv_cross_t *cross = store->tree.cross;
+    return (dt_buffer_t){.data = cross->spares_count > 0 ? cross->spares[--cross->spares_count]
+                                                         : dt_malloc (DTKV_SPARE_BYTES),
+                         .capacity = DTKV_SPARE_BYTES};
+}
 
 // It replaces dt_buffer_deinit.
-void dtkv_crossing_give_back (dtkv_store_t *store, dt_buffer_t *buffer);
+static inline void dtkv_crossing_give_back (dtkv_store_t *store, dt_buffer_t *buffer)
+{
+    dtkv_cross_t *cross = store->tree.cross;
+    if (buffer->capacity == DTKV_SPARE_BYTES && cross->spares_count < DTKV_SPARES_MAX) {
+        cross->spares[cross->spares_count++] = buffer->data;
+        *buffer = (dt_buffer_t){0};
+    } else {
+        dt_buffer_deinit (buffer);
+    }
+}
 
 // Free those buffers.
 void dtkv_crossing_drop_spares (dtkv_store_t *store);
@@ -73,7 +89,7 @@ int dtkv_crossing_run_metered (dtkv_crossing_t *self, dtkv_context_t *context, u
 
 void dtkv_crossing_take_back (dtkv_store_t *store, dtkv_undo_t *undo);
 
-void dtkv_crossing_part_deinit (dtkv_part_t *part);
+void dtkv_crossing_part_deinit (dtkv_store_t *store, dtkv_part_t *part);
 
 // The steps PREPARE and DECIDE. Each sets the verdict, and returns the entry's code.
 int dtkv_crossing_prepare (dtkv_crossing_t *self, dt_buffer_t *reply);

@@ -44,6 +44,7 @@ static int s_commit (dtkv_crossing_t *self, dt_buffer_t *reply)
     dtkv_part_t part = {.is_promised = hold->tried_index != 0,
                         .tried_index = hold->tried_index,
                         .caller = &self->caller,
+                        .answers = dtkv_crossing_take_spare (store),
                         .next = dtkv_cursor_of (hold->refusals.data, hold->refusals.bytes)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, reply);
     context.part = &part;
@@ -84,7 +85,7 @@ static int s_commit (dtkv_crossing_t *self, dt_buffer_t *reply)
         departure->frozen_index = self->entry->index; // The switch needs another page.
     }
     self->verdict.kind = DTKV_VERDICT_COMMITTED;
-    dtkv_crossing_part_deinit (&part);
+    dtkv_crossing_part_deinit (store, &part);
     dt_assert (!dtkv_holds_find (self->holds, hold->id)); // A repeated COMMIT writes nothing.
     return code;
 }

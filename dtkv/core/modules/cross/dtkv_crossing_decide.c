@@ -1,7 +1,5 @@
 // The step DECIDE: the home carries out its part, joins the votes, and records the result (ADR 0092).
 
-#include <stdlib.h>
-
 #include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/cross/dtkv_crossing.h"
@@ -15,7 +13,8 @@ typedef struct {
     const dtkv_request_t *request; // The client's.
     dtkv_spread_t spread;
     dtkv_split_t split;
-    dtkv_vote_t *votes; // Owned. The first is the home's.
+    dt_buffer_t votes_memory;
+    dtkv_vote_t *votes; // The first is the home's.
     size_t parts;
     const dtkv_mounts_t *mounts;
     msgpack_slice_t places; // Those that have not been used yet.
@@ -60,20 +59,19 @@ static bool s_divide (const dtkv_crossing_t *self, s_decision_t *decision)
 static bool s_read_decision (const dtkv_crossing_t *self, s_decision_t *decision)
 {
     msgpack_cursor_t cursor = dtkv_cursor_of (self->step.votes.data, self->step.votes.bytes);
-    dt_buffer_t votes = {0};
-    (void) dt_buffer_reserve (&votes, 2 * sizeof (dtkv_vote_t));
+    dt_buffer_t *votes = &decision->votes_memory;
     dtkv_vote_t vote = {.group = self->store->tree.group_id};
     bool is_sound = true;
     do {
         msgpack_cursor_t reply = dtkv_cursor_of (vote.reply.data, vote.reply.bytes);
         msgpack_cursor_skip (&reply, MSGPACK_DEPTH_MAX);
         is_sound &=
-            votes.bytes == 0 || (msgpack_cursor_finished (&reply) &&
-                                 (vote.code < DTKV_RESULT_COUNT || vote.code == DTKV_DENIED));
-        dt_buffer_append (&votes, &vote, sizeof vote);
+            votes->bytes == 0 || (msgpack_cursor_finished (&reply) &&
+                                  (vote.code < DTKV_RESULT_COUNT || vote.code == DTKV_DENIED));
+        dt_buffer_append (votes, &vote, sizeof vote);
     } while (msgpack_cursor_left (&cursor) > 0 && dtkv_vote_read (&vote, &cursor));
-    decision->parts = votes.bytes / sizeof vote;
-    decision->votes = (dtkv_vote_t *) (void *) votes.data;
+    decision->parts = votes->bytes / sizeof vote;
+    decision->votes = (dtkv_vote_t *) (void *) votes->data;
     decision->places = self->step.places;
     return is_sound && cursor.rc == 0 && decision->parts <= DTKV_PARTS_MAX &&
            s_divide (self, decision);
@@ -430,6 +428,8 @@ int dtkv_crossing_decide (dtkv_crossing_t *self, dt_buffer_t *reply)
     }
     s_decision_t decision = {.request = &request,
                              .mounts = &store->tree.mounts,
+                             .votes_memory = dtkv_crossing_take_spare (self->store),
+                             .part.answers = dtkv_crossing_take_spare (self->store),
                              .outcome = dtkv_crossing_take_spare (self->store),
                              .tried = dtkv_crossing_take_spare (self->store),
                              .reply = dtkv_crossing_take_spare (self->store)};
@@ -446,11 +446,11 @@ int dtkv_crossing_decide (dtkv_crossing_t *self, dt_buffer_t *reply)
     }
     dtkv_split_deinit (&decision.split);
     dtkv_spread_deinit (&decision.spread);
-    free (decision.votes);
+    dtkv_crossing_give_back (self->store, &decision.votes_memory);
     dtkv_crossing_give_back (self->store, &decision.outcome);
     dtkv_crossing_give_back (self->store, &decision.tried);
     dtkv_crossing_give_back (self->store, &decision.reply);
     dt_buffer_deinit (&decision.readings);
-    dtkv_crossing_part_deinit (&decision.part);
+    dtkv_crossing_part_deinit (self->store, &decision.part);
     return code;
 }

@@ -38,7 +38,9 @@ static int s_try (dtkv_crossing_t *self, dtkv_hold_t *hold, const dtkv_request_t
     dt_buffer_t tried = dtkv_crossing_take_spare (store), caller = dtkv_crossing_take_spare (store);
     dt_buffer_t changed = dtkv_crossing_take_spare (store);
     dtkv_undo_t undo = {0};
-    dtkv_part_t part = {.is_trial = true, .margin = dtkv_holds_promised (self->holds, hold)};
+    dtkv_part_t part = {.is_trial = true,
+                        .answers = dtkv_crossing_take_spare (store),
+                        .margin = dtkv_holds_promised (self->holds, hold)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);
     context.part = &part;
     part.caller = hold->home != store->tree.group_id ? &self->caller : NULL;
@@ -97,7 +99,7 @@ static int s_try (dtkv_crossing_t *self, dtkv_hold_t *hold, const dtkv_request_t
                                                               : dtkv_slice_of (&tried)},
                        reply);
     }
-    dtkv_crossing_part_deinit (&part);
+    dtkv_crossing_part_deinit (store, &part);
     dtkv_crossing_give_back (store, &tried);
     dtkv_crossing_give_back (store, &caller);
     dtkv_crossing_give_back (store, &changed);
