@@ -309,6 +309,7 @@ static void s_run (void *argument)
         service->is_woken = false;
         s_empty_inbox (self, false);
         if (fiber_now_ns () >= tick_ns) {
+            cross_admission_tick (&self->admission, fiber_now_ns () - tick_ns);
             tick_ns = FIBER_FOREVER;
             cross_coordinator_tick (self->coordinator, service->env->now_ns (service->env));
             has_unsent = cross_links_resume (&self->links);

@@ -331,6 +331,39 @@ START_TEST (a_bulk_load_is_bounded_and_keeps_nobody_else_out)
 }
 END_TEST
 
+START_TEST (an_overloaded_node_runs_only_what_it_finishes_in_time)
+{
+    enum { FIRST = 90, LATER = 100 };
+    s_admission = (cross_admission_t){0};
+    s_started = 0;
+    for (uint64_t owner = 1; owner <= FIRST; owner++) {
+        s_arrive (owner, 0, 100);
+        cross_admission_tick (&s_admission, 0);
+        ck_assert_uint_eq (s_start (0), 1); // Although none ends.
+    }
+    for (uint64_t owner = 1; owner <= LATER; owner++) {
+        s_arrive (FIRST + owner, 0, 100);
+    }
+    cross_admission_tick (&s_admission, 10 * CROSS_TICK_NS);
+    ck_assert_uint_eq (s_start (0), CROSS_TICK_STARTS);
+    for (size_t at = 0; at < FIRST; at++) {
+        cross_admission_end (&s_admission, s_running[at]);
+    }
+    ck_assert_uint_eq (s_start (0), CROSS_WINDOW_MIN - CROSS_TICK_STARTS);
+    // Either the next tick is late although many have ended, or the ticks are on time again.
+    for (int tick = 0; tick < (_i ? 6 : 1); tick++) {
+        cross_admission_tick (&s_admission, _i ? 0 : CROSS_TICK_NS);
+        (void) s_start (0);
+    }
+    ck_assert_uint_eq (s_started, FIRST + LATER);
+    while (s_started > 0) {
+        cross_admission_end (&s_admission, s_running[--s_started]);
+        net_requests_free (s_running[s_started]);
+    }
+    cross_admission_deinit (&s_admission);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_reads");
@@ -355,6 +388,7 @@ int main (void)
                     a_page_that_its_home_ends_at_a_mount_point_continues_after_the_mounted_keys);
     tcase_add_test (tcase, too_many_mount_points_end_a_page_and_refuse_a_count);
     tcase_add_test (tcase, a_bulk_load_is_bounded_and_keeps_nobody_else_out);
+    tcase_add_loop_test (tcase, an_overloaded_node_runs_only_what_it_finishes_in_time, 0, 2);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
