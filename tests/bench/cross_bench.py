@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """Measure transactions over two groups beside the same transactions in one group, on three nodes.
 
-Each transaction increments two counters, and each read gets two. Both kinds take turns, and the medians of the turns
-are printed. Requests go through bare sockets without a session, and all counters are checked afterwards.
+Each transaction increments two counters, and each read gets two. They are both in the home, or one or both are in mounted
+groups. The three kinds take turns, and the medians of the turns are printed.
+Requests go through bare sockets without a session, and all counters are checked afterwards.
 """
 
 import argparse
@@ -25,7 +26,8 @@ import dongting  # noqa: E402
 import lib  # noqa: E402
 from operation_names import Op  # noqa: E402
 
-NEAR, FAR = "top.near", "top.far"  # The second one is mounted.
+OWN, NEAR, FAR, FARTHER = "top.own", "top.near", "top.far", "top.farther"  # Two are mounted.
+PAIRS = (OWN, NEAR), (OWN, FAR), (FARTHER, FAR)
 Turn = collections.namedtuple("Turn", "rate latency_ms longest_ms processor_us fewest most")
 
 
@@ -35,11 +37,12 @@ class Bench:
         self.seconds, self.far_leader = seconds, far_leader
         self.expected = collections.Counter()
         self.context = zmq.Context()
-        for directory in ("top", "top.own", NEAR):
+        for directory in ("top", OWN, NEAR):
             cluster.ctl("mkdir", directory)
-        cluster.ctl("group", "add", "2")
-        cluster.ctl("mount", FAR, "2")
-        for group, node in ((1, 1), (2, far_leader)):
+        for group, directory in (("2", FAR), ("3", FARTHER)):
+            cluster.ctl("group", "add", group)
+            cluster.ctl("mount", directory, group)
+        for group, node in ((1, 1), (2, far_leader), (3, 3)):
             words = ("--group", str(group), "transfer-leader", str(node))
             lib.until(lambda words=words: cluster.ctl(*words, code=None).code == 0, "it leads")
 
@@ -48,7 +51,7 @@ class Bench:
         files = (f for pid in pids for f in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
         return sum(int(file.read_text().split()[0]) for file in files) / 1e3
 
-    def turn(self, other, clients, window, names, reads=False, value=b""):
+    def turn(self, pair, clients, window, names, reads=False, value=b""):
         """Keep `window` requests in flight on each socket. names(slot) gives a request's two counters."""
         sockets = {self.context.socket(zmq.DEALER): n for n in range(clients)}
         poller, sent, waits, done = zmq.Poller(), {}, [], [0] * clients
@@ -56,7 +59,7 @@ class Bench:
 
         def request(slot):
             first, second = names(slot)
-            paths = f"top.own.{first}", f"{other}.{second}"
+            paths = f"{pair[0]}.{first}", f"{pair[1]}.{second}"
             sent[slot] = time.perf_counter()
             if reads:
                 wanted[slot] = [[0, [0, b"%d" % self.expected[path]]] for path in paths]
@@ -64,7 +67,7 @@ class Bench:
             self.expected.update(paths)
             body = [[], [[Op.INCREMENT, [path, 1]] for path in paths]]
             if value:
-                body[1].append([Op.PUT, [f"{other}.value{slot}", value]])
+                body[1].append([Op.PUT, [f"{pair[1]}.value{slot}", value]])
             return msgpack.packb([slot, Op.TRANSACTION, 1, 60000, body])
 
         before, start = self.processor_us(), time.perf_counter()
@@ -115,16 +118,14 @@ class Bench:
 
 
 def compare(bench, turns, title, field, unit, *shape):
-    runs = [[bench.turn(other, *shape) for other in (NEAR, FAR)] for _ in range(turns)]
-    near, far = (Turn(*map(statistics.median, zip(*kind))) for kind in zip(*runs))
-    one, two = getattr(near, field), getattr(far, field)
+    runs = [[bench.turn(pair, *shape) for pair in PAIRS] for _ in range(turns)]
+    kinds = [Turn(*map(statistics.median, zip(*kind))) for kind in zip(*runs)]
     digits = 2 if unit == "ms" else 0
-    print(
-        f"| {title} | {one:,.{digits}f} {unit} | {two:,.{digits}f} {unit} | {two / one:.2f} "
-        f"| {near.processor_us:.0f} us, {far.processor_us:.0f} us |",
-        flush=True,
-    )
-    return far
+    figures = " | ".join(f"{getattr(kind, field):,.{digits}f} {unit}" for kind in kinds)
+    times = ", ".join(f"{kind.processor_us:.1f} us" for kind in kinds)
+    ratios = ", ".join(f"{kind.processor_us / kinds[0].processor_us:.1f}" for kind in kinds[1:])
+    print(f"| {title} | {figures} | {times} | {ratios} |", flush=True)
+    return kinds[1]
 
 
 def main():
@@ -144,9 +145,13 @@ def main():
 
     try:
         bench = Bench(workspace, options.far_leader, options.seconds)
-        print("| work | one group | two groups | ratio | processor time of all nodes for each |")
-        print("|---|---|---|---|---|")
+        print(
+            "| work | one group | the home and a mounted group | two mounted groups "
+            "| processor time of all nodes for each | against one group |"
+        )
+        print("|---|---|---|---|---|---|")
         compare(bench, turns, "one at a time", "latency_ms", "ms", 1, 1, apart)
+        compare(bench, turns, "100 in flight", "rate", "/s", 4, 25, apart)
         compare(bench, turns, "1,000 in flight", "rate", "/s", 4, 250, apart)
         far = compare(bench, turns, "100 clients on 10 hot keys", "rate", "/s", 100, 1, hot)
         for clients in (1, 10):
@@ -157,9 +162,7 @@ def main():
         bench.check_counters()
         runs = [[bench.watch_ms(directory) for directory in (NEAR, FAR)] for _ in range(turns)]
         one, two = map(statistics.median, zip(*runs))
-        print(
-            f"| from a put to a watcher above | {one:.2f} ms | {two:.2f} ms | {two / one:.2f} | |"
-        )
+        print(f"| from a put to a watcher above | {one:.2f} ms | {two:.2f} ms | | | |")
         print(
             f"\nOn hot keys in two groups, each client finished {far.fewest:.0f} to {far.most:.0f} "
             f"transactions in a turn, and the longest took {far.longest_ms:.0f} ms."

@@ -203,7 +203,8 @@ def test_bench_cross(workspace: lib.Workspace) -> None:
     script = os.path.join(lib.ROOT, "tests/bench/cross_bench.py")
     command = [script, "--build", workspace.build, "--turns", "1", "--seconds", "0.2"]
     text = lib.run(command, env={"TMPDIR": workspace.path}, wait_s=550).text
-    check_lines(text, rf"^\| [^|]+( \| {NUMBER} (ms|/s)){{2}} \| {NUMBER} \|", 8)
+    check_lines(text, rf"^\| [^|]+( \| {NUMBER} (ms|/s)){{3}} \| [^|]+ \| {NUMBER}, ", 8)
+    check_lines(text, rf"^\| from a put to a watcher above( \| {NUMBER} ms){{2}} \|")
     check_lines(text, r"^On hot keys in two groups, each client finished \d+ to [1-9]")
 
 

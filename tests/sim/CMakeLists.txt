@@ -101,9 +101,12 @@ dt_program (dtsim_planted SOURCES dtsim.c sim_main.c LINK ${worlds})
 dt_plant_all (dtsim_planted)
 
 # The size and the speed of a large cluster.
-dt_program (dtsim_scale SOURCES dtsim_scale.c sim_load.c LINK dt_sim)
+dt_program (dtsim_scale SOURCES dtsim_scale.c sim_load.c LINK dt_sim dt_client)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
-add_test (NAME dtsim_scale_load COMMAND dtsim_scale 6 12 --load 10 12)
+add_test (NAME dtsim_scale_load COMMAND dtsim_scale 6 12 --load 10 4 10)
+# An overloaded root group must stay above the 1,000 transactions that six nodes do in a simulated second.
+add_test (NAME dtsim_scale_flat COMMAND dtsim_scale 30 60 --load 10 60)
+set_tests_properties (dtsim_scale_flat PROPERTIES FAIL_REGULAR_EXPRESSION "\n[0-9]?[0-9]?[0-9] transactions/s")
 
 # Scripts for what chance brings together too rarely, with and without the planted bug.
 dt_test (test_sim_cluster SOURCES test_sim_cluster.c LINK dt_sim)

@@ -2,7 +2,7 @@
 // traffic at rest, and the time that it takes to recover from the loss of a node.
 //
 //     dtsim_scale NODES GROUPS [MOVES_MAX]
-//     dtsim_scale NODES GROUPS --load CROSS_PERCENT REGION_GROUPS
+//     dtsim_scale NODES GROUPS --load CROSS_PERCENT REGION_GROUPS [FAR_PERCENT [BYTE_NS]]
 //
 // The second form measures the throughput of transactions instead (sim_load.h).
 //
@@ -118,7 +118,7 @@ static void s_start (s_world_t *self, uint32_t id)
                              .reply = s_on_reply,
                              .reply_argument = self,
                              .snapshot_after_bytes = 16 << 20,
-                             .in_flight_max = 1000,
+                             .in_flight_max = 200000,
                              .store = {.limits = DTKV_LIMITS_DEFAULT},
                              .sleep_after_ms = 3000,
                              .bootstrap = id <= ZONES ? &self->founders : NULL,
@@ -296,16 +296,20 @@ static void s_measure_loss (s_world_t *self, const char *moves_max)
     s_await (self, s_is_healthy, "the groups do not recover");
 }
 
-static void s_measure_load (s_world_t *self, int cross_percent, int region_groups)
+static void s_measure_load (s_world_t *self, int count, char **words)
 {
-    if (cross_percent < 0 || cross_percent > 100 || region_groups < 2 ||
-        self->groups_count % (uint32_t) region_groups != 0) {
-        s_die (
-            "CROSS_PERCENT must be from 0 to 100, and REGION_GROUPS a divisor of GROUPS above 1");
+    const sim_load_options_t options = {.lan = &self->lan,
+                                        .voters = self->voters,
+                                        .groups = self->groups_count,
+                                        .cross_percent = (uint32_t) atoi (words[0]),
+                                        .region_groups = (uint32_t) atoi (words[1]),
+                                        .far_percent = count > 2 ? (uint32_t) atoi (words[2]) : 0,
+                                        .byte_ns = count > 3 ? (uint32_t) atoi (words[3]) : 4000};
+    if (options.cross_percent > 100 || options.far_percent > 100 || options.region_groups < 2 ||
+        options.groups % options.region_groups != 0) {
+        s_die ("percentages must be from 0 to 100, and REGION_GROUPS a divisor of GROUPS above 1");
     }
-    self->load =
-        sim_load_new (&(sim_load_options_t){&self->lan, self->voters, self->groups_count,
-                                            (uint32_t) region_groups, (uint32_t) cross_percent});
+    self->load = sim_load_new (&options);
     if (!sim_load_run (self->load)) {
         s_die ("the load has failed");
     }
@@ -341,15 +345,15 @@ static void s_init (s_world_t *self)
 
 int main (int argc, char **argv)
 {
-    const bool has_load = argc == 6 && strcmp (argv[3], "--load") == 0;
+    const bool has_load = argc >= 6 && argc <= 8 && strcmp (argv[3], "--load") == 0;
     int nodes = argc == 3 || argc == 4 || has_load ? atoi (argv[1]) : 0;
     int groups = nodes ? atoi (argv[2]) : 0;
     if (nodes < 2 * ZONES || nodes > SIM_NET_NODES_MAX || groups < 2 * nodes ||
         groups > CLUSTER_GROUPS_MAX) {
         fprintf (
             stderr,
-            "usage: dtsim_scale NODES GROUPS [MOVES_MAX | --load CROSS_PERCENT REGION_GROUPS], "
-            "with %d to %d nodes and at least twice as many groups\n",
+            "usage: dtsim_scale NODES GROUPS [MOVES_MAX | --load CROSS_PERCENT REGION_GROUPS "
+            "[FAR_PERCENT [BYTE_NS]]], with %d to %d nodes and at least twice as many groups\n",
             2 * ZONES, SIM_NET_NODES_MAX);
         return 2;
     }
@@ -368,7 +372,7 @@ int main (int argc, char **argv)
             took_s);
     sim_lan_pass (&self->lan, 1000 * SETTLE_S);
     if (has_load) {
-        s_measure_load (self, atoi (argv[4]), atoi (argv[5]));
+        s_measure_load (self, argc - 4, argv + 4);
     } else {
         s_measure_rest (self);
         s_measure_loss (self, argc == 4 ? argv[3] : "2");

@@ -1,11 +1,12 @@
 // sim_load - keeps the groups of a large cluster busy with transactions, and measures the throughput.
 //
 // A node needs time for each byte that it sends or receives, and does nothing else meanwhile. So the
-// busiest node sets the pace, as its processor would. These nodes are far slower than real ones, which
-// keeps a run short. Only the ratios of the figures mean anything.
+// busiest node sets the pace, as its processor would. By default these nodes are far slower than real ones,
+// but have the same timeouts, so overload hits them hard. Only the ratios of the figures mean anything.
 //
-// The groups form *regions*. The first group of a region mounts the others. A transaction writes two keys,
-// in one group or in two groups of a region. In the second case it goes to the region's first group.
+// The groups hold one tree, and form *regions*. The first group of a region mounts the others, and is itself
+// mounted by group 1. A transaction writes two keys, in one group or in two. The clients start at group 1,
+// learn mount points from its answers, and choose groups with the code of the C client.
 
 #ifndef SIM_LOAD_H
 #define SIM_LOAD_H
@@ -19,7 +20,10 @@ typedef struct {
     uint32_t (*voters)[SIM_LOAD_VOTERS]; // By group id - 1.
     uint32_t groups;
     uint32_t region_groups;
-    uint32_t cross_percent;
+    uint32_t cross_percent; // Of the transactions: those in two groups.
+    uint32_t
+        far_percent;  // Of those: the second group is any in the tree, and not one of the region.
+    uint32_t byte_ns; // What a byte costs a node.
 } sim_load_options_t;
 
 typedef struct sim_load sim_load_t;
