@@ -71,12 +71,12 @@ typedef struct {
     uint32_t groups_unlisted; // A NEW node says that it hosts this many groups that are not listed.
 
     // Observed.
-    bool is_up;                // It has answered recently.
     uint64_t memory_bytes;     // Used by the data of its groups.
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
-    bool is_disk_full;         // It must not be given replicas.
     uint64_t disk_free_bytes;  // On the disk of its data directory, at least 1; 0 if not known.
     char sickness[24];         // Of one of its replicas (raft_group_sickness), or empty.
+    bool is_up;                // It has answered recently.
+    bool is_disk_full;         // It must not be given replicas.
     // Its groups hear from it but the reconciler does not, as after a downgrade. This is set only in
     // the reconciler's own view: it is neither sent nor compared.
     bool is_unreachable;

@@ -203,7 +203,7 @@ END_TEST
 
 static const struct {
     uint32_t operation;
-    const char *body;
+    const char body[16];
     net_claim_t claim;
 } s_claims[] = {
     {PROTOCOL_LOCK, "", {.upkeep = NET_CLASS_WORK, .has_turn = true}},

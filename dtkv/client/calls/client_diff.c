@@ -281,7 +281,8 @@ static int s_take (s_diff_t *self)
     const size_t known_bytes = known->bytes;
     while (msgpack_cursor_left (&referrals) > 0 && referrals.rc == 0) {
         const msgpack_slice_t referral = msgpack_cursor_object (&referrals, MSGPACK_DEPTH_MAX);
-        if (known_bytes == 0 || !memmem (known->data, known_bytes, referral.data, referral.bytes)) {
+        if (referral.data && (known_bytes == 0 ||
+                              !memmem (known->data, known_bytes, referral.data, referral.bytes))) {
             dt_buffer_append (known, referral.data, referral.bytes);
         }
     }

@@ -58,7 +58,7 @@ static const char *s_unpack_bytes (s_unpacking_t *self, bool is_name)
 static const char *s_unpack_float (s_unpacking_t *self)
 {
     const msgpack_slice_t object = msgpack_cursor_object (&self->cursor, 0);
-    const bool is_short = object.data[0] == FLOAT_32;
+    const bool is_short = object.bytes > 0 && object.data[0] == FLOAT_32;
     uint64_t bits = 0;
     for (size_t i = 1; i < object.bytes; i++) {
         bits = bits << 8 | object.data[i];
@@ -72,10 +72,12 @@ static const char *s_unpack_float (s_unpacking_t *self)
         return "a number must not be infinite or NaN";
     }
     char text[32];
-    int digits = is_short ? 6 : 15;
-    do {
-        (void) snprintf (text, sizeof text, "%.*g", digits++, number);
-    } while (is_short ? strtof (text, NULL) != narrow : strtod (text, NULL) != number);
+    for (int digits = is_short ? 6 : 15; digits <= 17; digits++) {
+        (void) snprintf (text, sizeof text, "%.*g", digits, number);
+        if (is_short ? strtof (text, NULL) == narrow : strtod (text, NULL) == number) {
+            break;
+        }
+    }
     if (is_short) { // Both widths begin to use an exponent at the same size.
         (void) snprintf (text, sizeof text, "%.15g", strtod (text, NULL));
     }
