@@ -26,6 +26,7 @@ struct backup_reader {
     backup_reader_options_t options;
     backup_dir_t dir;     // Not open for a snapshot file.
     backup_spool_t spool; // Holds what has come through a pipe, or from a tar file.
+    int file_fd;          // The snapshot file, or -1. A save may replace it between two passes.
     backup_manifest_t manifest;
     bool has_manifest;    // Otherwise `manifest` was made up, and has no checksums.
     backup_key_t key;     // Valid if the backup is encrypted and not locked.
@@ -81,7 +82,8 @@ static int s_pass_on (void *context, const void *data, size_t bytes)
 static int s_open_file (const backup_reader_t *self, const char *name, int *fd)
 {
     if (self->options.file) {
-        *fd = open (s_file_path (self), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+        (void) lseek (self->file_fd, 0, SEEK_SET); // Only regular files are read.
+        *fd = fcntl (self->file_fd, F_DUPFD_CLOEXEC, 0);
         return *fd >= 0 ? 0 : s_fail (self, backup_file_error (errno), name, strerror (errno));
     }
     *fd = backup_dir_open_file (&self->dir, name);
@@ -306,8 +308,13 @@ static int s_open_snapshot (backup_reader_t *self)
                       options->file);
         return DT_ERR_CORRUPT;
     }
-    return rc ? rc
-              : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
+    if (rc != 0) {
+        return rc;
+    }
+    self->file_fd = open (s_file_path (self), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    return self->file_fd < 0
+               ? s_fail (self, backup_file_error (errno), options->file, strerror (errno))
+               : s_adopt_file (self, options->file, &(backup_name_t){.kind = BACKUP_NAME_GROUP});
 }
 
 static int s_open_directory (backup_reader_t *self)
@@ -349,7 +356,7 @@ int backup_reader_open (const backup_reader_options_t *options, backup_reader_t 
     backup_reader_t *self = dt_zalloc (1, sizeof *self);
     self->options = *options;
     self->dir = (backup_dir_t){.path = options->file, .fd = -1, .inner_fd = -1};
-    self->spool.fd = -1;
+    self->spool.fd = self->file_fd = -1;
     int rc = options->file ? s_open_snapshot (self) : s_open_directory (self);
     if (rc == 0 && options->key_file && backup_reader_is_locked (self)) {
         rc = s_unlock (self);
@@ -376,6 +383,9 @@ void backup_reader_close (backup_reader_t **self_p)
         return;
     }
     backup_dir_close (&self->dir);
+    if (self->file_fd >= 0) {
+        close (self->file_fd);
+    }
     backup_spool_close (&self->spool);
     backup_manifest_deinit (&self->manifest);
     backup_directories_deinit (&self->disputed);

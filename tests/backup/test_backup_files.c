@@ -97,6 +97,19 @@ START_TEST (a_replaced_backup_is_freed_in_steps)
 }
 END_TEST
 
+START_TEST (a_snapshot_file_may_be_replaced_while_it_is_read)
+{
+    ck_assert_int_eq (fixture_save (), 0);
+    backup_reader_t *reader = NULL;
+    const backup_reader_options_t options = {.file = "b/group-1.snapshot", .env = &env};
+    ck_assert_int_eq (backup_reader_open (&options, &reader), 0);
+    ck_assert_int_eq (rename ("b/group-2.snapshot", options.file), 0);
+    ck_assert_int_eq (backup_reader_read (reader, backup_reader_manifest (reader)->groups, NULL),
+                      0);
+    backup_reader_close (&reader);
+}
+END_TEST
+
 START_TEST (a_backup_that_the_schedule_removes_is_freed_in_steps)
 {
     backup_store_t store;
@@ -378,6 +391,7 @@ int main (void)
     tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);
     tcase_add_loop_test (tests, a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup, 0, 2);
     tcase_add_test (tests, a_replaced_backup_is_freed_in_steps);
+    tcase_add_test (tests, a_snapshot_file_may_be_replaced_while_it_is_read);
     tcase_add_test (tests, a_backup_that_the_schedule_removes_is_freed_in_steps);
     tcase_add_test (tests, every_file_and_directory_of_a_backup_is_synced);
     tcase_add_test (tests, a_large_file_is_synced_while_it_is_written_and_a_failure_counts);
