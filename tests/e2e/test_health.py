@@ -137,6 +137,18 @@ def test_a_missing_key_is_not_taken_for_a_lost_quorum(workspace):
     check("--key FILE" in ran.err and not re.search("quorum|revive", ran.err), ran.err)
 
 
+def test_a_forced_unmount_names_the_groups_below_it(workspace):
+    cluster = lib.Cluster(workspace).start()
+    until(lambda: cluster.ctl("catalog", "show", code=None).code == 0, "there is a catalog")
+    for group, path in enumerate(("a", "a.b.c", "a.b.c.d"), 2):
+        cluster.ctl("group", "add", str(group))
+        cluster.ctl("mount", "-p", path, str(group))
+    cluster.ctl("put", "a.b.c.d.key", "kept")
+    (command,) = re.findall("run: dtctl (.*)", cluster.ctl("unmount", "--force", "a").err)
+    cluster.ctl(*command.split())
+    check_equal(cluster.ctl("get", "a.b.c.d.key").text, "kept")
+
+
 def test_lost_settings_come_with_the_commands_that_bring_them_back(workspace):
     node = workspace.node(groups="1,2")
     node.ctl("mount", "team", "2")

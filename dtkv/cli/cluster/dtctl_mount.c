@@ -124,6 +124,10 @@ static int s_switch (dtctl_t *self, dt_bytes_t path, uint32_t group,
     admin_losses_t before = {0};
     const bool is_known = !is_forced && admin_losses_collect (&before, caller, 0, path);
     const uint32_t voters = is_known ? admin_losses_voters (caller, admin_losses_group (caller, path)) : 0;
+    cluster_catalog_t catalog = {0};
+    if (is_forced) {
+        (void) admin_cluster_get (self->client, ADMIN_ASK_MS, 0, &catalog);
+    }
     const int code = group ? dt_client_mount (self->client, path, group, options, result)
                            : dt_client_unmount (self->client, path, options, result);
     if (dt_code_is_success (code) && is_known) {
@@ -133,7 +137,11 @@ static int s_switch (dtctl_t *self, dt_bytes_t path, uint32_t group,
     } else if (dt_code_is_success (code) && is_forced && (*result)->operation != DT_OPERATION_GET) {
         dtctl_complain ("note: any quotas and kept versions in the subtree stay behind in its former "
                         "group; dtctl backup restore names those that a backup has");
+        dtctl_complain ("note: if that group or one mounted in it still runs, connected clients and "
+                        "the HTTP API keep using it until you remove it or mount it again");
+        admin_losses_tell_mounts (caller, &catalog, path);
     }
+    cluster_catalog_deinit (&catalog);
     admin_losses_deinit (&before);
     return code;
 }

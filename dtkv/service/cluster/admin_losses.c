@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/cluster/admin_link.h"
 #include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/cluster/admin_quotas.h"
@@ -207,4 +208,30 @@ void admin_losses_tell_voters (service_caller_t *caller, uint32_t group, dt_byte
                       s_word (&text, path), voters, voters == 1 ? "" : "s", before);
         dt_buffer_deinit (&text);
     }
+}
+
+// The catalog's order puts a mount point before those below it.
+void admin_losses_tell_mounts (service_caller_t *caller, const cluster_catalog_t *before,
+                               dt_bytes_t path)
+{
+    dt_buffer_t word = {0};
+    uint32_t former = 0;
+    for (size_t i = 0; i < before->mounts_count; i++) {
+        const cluster_mount_t *mount = &before->mounts[i];
+        if (!dtkv_path_is_below ((const uint8_t *) mount->path, mount->path_bytes, path.data,
+                                 path.bytes)) {
+            continue;
+        }
+        if (mount->path_bytes == path.bytes) {
+            former = mount->group;
+        } else if (mount->parent == former) {
+            service_warn (caller,
+                          "group %" PRIu32
+                          " has left the tree too, but running clients may still write to it; "
+                          "to keep its data in the tree, run: dtctl mount -p %s %" PRIu32,
+                          mount->group, s_word (&word, dt_bytes (mount->path, mount->path_bytes)),
+                          mount->group);
+        }
+    }
+    dt_buffer_deinit (&word);
 }

@@ -8,6 +8,7 @@
 #include <jansson.h>
 
 #include "dtkv/client/dt_client_versions.h"
+#include "dtkv/cluster/cluster_catalog.h"
 #include "dtkv/service/service_caller.h"
 #include "transport/protocol/protocol_quota.h"
 
@@ -41,5 +42,9 @@ uint32_t admin_losses_voters (service_caller_t *caller, uint32_t group);
 // Warn if the group that holds a path has fewer voters than the path had before.
 void admin_losses_tell_voters (service_caller_t *caller, uint32_t group, dt_bytes_t path,
                                uint32_t before);
+
+// After a forced unmount, give the commands that bring back the groups that were mounted below the path.
+void admin_losses_tell_mounts (service_caller_t *caller, const cluster_catalog_t *before,
+                               dt_bytes_t path);
 
 #endif // ADMIN_LOSSES_H
