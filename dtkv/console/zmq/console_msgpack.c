@@ -71,7 +71,7 @@ static const char *s_unpack_float (s_unpacking_t *self)
     if (!isfinite (number)) {
         return "a number must not be infinite or NaN";
     }
-    char text[32];
+    char text[40];
     for (int digits = is_short ? 6 : 15; digits <= 17; digits++) {
         (void) snprintf (text, sizeof text, "%.*g", digits, number);
         if (is_short ? strtof (text, NULL) == narrow : strtod (text, NULL) == number) {
