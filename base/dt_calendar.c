@@ -10,6 +10,13 @@ enum { DAY_MS = 86400000 };
 // day which is there now and then is the last of its year.
 enum { ERA_DAYS = 146097, DAYS_TO_1970 = 719468 };
 
+int64_t dt_calendar_first_day (int64_t year, int64_t month)
+{
+    year -= month < 3;
+    return year * 365 + year / 4 - year / 100 + year / 400 + ((month + 9) % 12 * 153 + 2) / 5 -
+           DAYS_TO_1970;
+}
+
 static void s_put (char *to, uint64_t number, int digits)
 {
     for (int i = digits; i-- > 0; number /= 10) {
@@ -60,10 +67,7 @@ bool dt_calendar_read (const char text[DT_CALENDAR_BYTES], uint64_t *time_ms)
     if (year < 1970 || month < 1 || month > 12 || day < 1) {
         return false;
     }
-    year -= month <= 2;
-    uint64_t month_from_march = month > 2 ? month - 3 : month + 9;
-    uint64_t days = year / 400 * ERA_DAYS + year % 400 * 365 + year % 400 / 4 - year % 400 / 100 +
-                    (153 * month_from_march + 2) / 5 + day - 1 - DAYS_TO_1970;
+    uint64_t days = (uint64_t) dt_calendar_first_day ((int64_t) year, (int64_t) month) + day - 1;
     uint64_t found = days * DAY_MS + s_get (text + 11, 2) * 3600000 + s_get (text + 14, 2) * 60000 +
                      s_get (text + 17, 2) * 1000 + s_get (text + 20, 3);
     char same[DT_CALENDAR_BYTES];

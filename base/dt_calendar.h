@@ -8,6 +8,9 @@
 
 enum { DT_CALENDAR_BYTES = 24 };
 
+// The first day of a month, in days since 1970. Month 13 is the next January.
+int64_t dt_calendar_first_day (int64_t year, int64_t month);
+
 // Write milliseconds since 1970, without a terminating zero. What is behind the year 9999 is
 // written as its last moment.
 void dt_calendar_write (uint64_t time_ms, char text[DT_CALENDAR_BYTES]);

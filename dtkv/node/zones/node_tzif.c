@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_calendar.h"
+
 enum { HEADER_BYTES = 44, TYPE_BYTES = 6, RULE_BYTES_MAX = 128 };
 enum { HOUR_S = 3600, DAY_S = 86400, MEAN_YEAR_S = 31556952 };
 
@@ -100,24 +102,16 @@ static s_date_t s_date (s_reader_t *self)
     return date;
 }
 
-// In days since 1970. Month 13 is the next January. Counting from March puts the leap day last.
-static int64_t s_first_day (int64_t year, int64_t month)
-{
-    year -= month < 3;
-    return year * 365 + year / 4 - year / 100 + year / 400 + ((month + 9) % 12 * 153 + 2) / 5 -
-           719468;
-}
-
 static int64_t s_local_s (const s_date_t *date, int64_t year)
 {
     enum { BEFORE_MARCH = 59, THURSDAY = 4 };
-    int64_t day = s_first_day (year, 1) + date->day;
+    int64_t day = dt_calendar_first_day (year, 1) + date->day;
     if (date->month > 0) {
-        day = s_first_day (year, date->month);
+        day = dt_calendar_first_day (year, date->month);
         day += (date->day + 7 - (day + THURSDAY) % 7) % 7 + (date->week - 1) * 7;
-        day -= day >= s_first_day (year, date->month + 1) ? 7 : 0;
+        day -= day >= dt_calendar_first_day (year, date->month + 1) ? 7 : 0;
     } else if (date->skips_leap_day && date->day >= BEFORE_MARCH) {
-        day = s_first_day (year, 3) + date->day - BEFORE_MARCH;
+        day = dt_calendar_first_day (year, 3) + date->day - BEFORE_MARCH;
     }
     return day * DAY_S + date->time_s;
 }
