@@ -527,6 +527,7 @@ STORIES = (
     "app.a to 2; app.b to 2; rm -ry app.a; mark app.a; mark app.b; mark app.a",
     "out to 2; mark out; mark app; out to 1; mark app",
     "app.a.x to 2; mark app; app.a to 4; rm -ry app.a.x; app to 2",
+    "app to 3; app.a.x to 4; mv app.a app.b.n; app to 4; mark app.a.x",
 )
 
 

@@ -102,12 +102,12 @@ typedef struct {
     bool has_left;                // There is a departure.
 } s_moves_t;
 
-// Whether a part that was in this group ended before an entry, because its mounted directory was removed.
+// The first entry after a part's index and before another that has removed its mounted directory; or 0.
 // That leaves a mount point, but no switch.
-static bool s_has_ended (dtkv_watches_t *self, const watch_part_t *part, uint64_t before)
+static uint64_t s_find_end (dtkv_watches_t *self, const watch_part_t *part, uint64_t before)
 {
     const dtkv_history_t *history = &self->view.mirror.history;
-    const uint64_t end = part->group != 0 ? dtkv_history_find (history, before - 1) : 0;
+    const uint64_t end = dtkv_history_find (history, before - 1);
     for (uint64_t at = dtkv_history_find (history, part->index); at < end; at++) {
         const dtkv_event_t *event = dtkv_history_at (history, at);
         watch_spend (self, EVENT_COST);
@@ -115,10 +115,24 @@ static bool s_has_ended (dtkv_watches_t *self, const watch_part_t *part, uint64_
             dtkv_path_is_below (part->path.data, part->path.bytes, event->path,
                                 event->path_bytes) &&
             dtkv_history_tie_of (history, event->index).bytes > 0) {
-            return true;
+            return event->index;
         }
     }
-    return false;
+    return 0;
+}
+
+static bool s_has_ended (dtkv_watches_t *self, const watch_part_t *part, uint64_t before)
+{
+    return part->group != 0 && s_find_end (self, part, before) != 0;
+}
+
+// Whether this group has handed a watch over after a removal, and the search for its path has led back here.
+// It would get the same removal again and again.
+static bool s_has_returned (dtkv_watches_t *self, const watch_part_t *part)
+{
+    const uint64_t end =
+        part->group == 0 ? s_find_end (self, part, self->view.mounts_index + 1) : 0;
+    return end != 0 && watch_index_after_vote (self, end) == part->index;
 }
 
 // A directory above the part may have moved while the part was a mount point in it, and the indexes of
@@ -201,7 +215,7 @@ static int s_place (dtkv_watches_t *self, watch_part_t *part)
         if (is_redirected && part->group == 0) { // This group is only on the way.
             return DTKV_MOVED;
         }
-        if (!fits) {
+        if (!fits || s_has_returned (self, part)) {
             return DTKV_LAGGED;
         }
         moves = s_find_moves (self, part);

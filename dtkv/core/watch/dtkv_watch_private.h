@@ -135,6 +135,10 @@ static inline bool watch_image_is_mount (const uint8_t *image, size_t bytes)
     return bytes > 0 && (dtkv_image_flags (image, bytes) & DTKV_NODE_MOUNT);
 }
 
+// The index with which a watch is handed over after the removal of its mounted directory. The group above
+// knows the index of this group's vote for that removal, but not that of its commit.
+uint64_t watch_index_after_vote (const dtkv_watches_t *self, uint64_t commit);
+
 // Whether there is a mount point before or after an event.
 bool watch_event_has_mount (const dtkv_event_t *event);
 

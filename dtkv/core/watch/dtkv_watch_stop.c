@@ -274,8 +274,7 @@ static uint32_t s_group (const dtkv_event_t *event)
     return group;
 }
 
-// The group above knows the index of this group's vote for a removal, but not that of its commit.
-static uint64_t s_index_after_vote (const dtkv_watches_t *self, uint64_t commit)
+uint64_t watch_index_after_vote (const dtkv_watches_t *self, uint64_t commit)
 {
     const msgpack_slice_t tie = dtkv_history_tie_of (&self->view.mirror.history, commit);
     msgpack_cursor_t cursor = dtkv_cursor_of (tie.data, tie.bytes);
@@ -295,7 +294,7 @@ static void s_leave_at_mount (dtkv_watches_t *self, watch_t *watch, const dtkv_e
         watch_parts_find (watch->stream->parts, mount->path, mount->path_bytes);
     if (s_is_removal (self, mount) && (!holder || holder->path.bytes == mount->path_bytes)) {
         s_set (news, (msgpack_slice_t){watch->place->path, watch->place->path_bytes}, 0,
-               s_index_after_vote (self, mount->index));
+               watch_index_after_vote (self, mount->index));
     } else {
         (void) s_stop (self, watch, mount->index, s_is_removal (self, mount));
     }
