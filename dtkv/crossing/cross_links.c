@@ -263,7 +263,7 @@ static void s_run_sender (void *argument)
     while (link->queued > 0 && !self->service->is_stopping) {
         s_batch_t batch = s_take_batch (link);
         s_send_batch (link, &batch);
-        // The search for orphans adds steps faster than calls to a silent group time out.
+        // Steps can arrive faster than calls to a silent group time out.
         if (link->timeouts > 0 && link->queued > RAFT_CALL_ENTRIES_MAX) {
             s_refuse_queued (link, DT_ERR_NOT_READY);
         }

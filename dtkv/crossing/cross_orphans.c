@@ -11,6 +11,7 @@ enum { QUIET_ROUNDS = 3 }; // A coordinator touches its holds in every round.
 
 typedef struct {
     const cross_port_t *port;
+    dt_by_id_t *open;
     uint32_t group;
     dtkv_hold_t hold;    // Without its slices.
     uint32_t unanswered; // Of the steps that commit the other groups.
@@ -38,6 +39,17 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
             dt_buffer_append (orphans, hold->tie.data, copy.tie.bytes);
         }
     }
+}
+
+// If two holds should ever have the same key, one waits for the other.
+static uint64_t s_key (uint32_t group, const dtkv_hold_t *hold)
+{
+    return hold->id + ((uint64_t) group << 40);
+}
+
+static void s_end (s_orphan_t *self)
+{
+    free (dt_by_id_take (self->open, s_key (self->group, &self->hold)));
 }
 
 static void s_send (s_orphan_t *self, uint32_t group, dtkv_cross_step_t step, cross_heard_fn *fn)
@@ -75,7 +87,7 @@ static void s_on_answer (void *argument, const cross_heard_t *heard)
     if (step.kind != DTKV_CROSS_DOUBT || self->hold.state != DTKV_HOLD_DOUBTFUL) {
         s_send (self, self->group, step, NULL);
     }
-    free (self);
+    s_end (self);
 }
 
 static void s_on_committed (void *argument, const cross_heard_t *heard)
@@ -92,7 +104,7 @@ static void s_on_committed (void *argument, const cross_heard_t *heard)
         s_send (self, self->group,
                 (dtkv_cross_step_t){.kind = DTKV_CROSS_FORGET, .forgotten = {id, bytes}}, NULL);
     }
-    free (self);
+    s_end (self);
 }
 
 static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_slice_t tie)
@@ -113,28 +125,33 @@ static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_sl
     s_on_committed (self, NULL);
 }
 
-void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_buffer_t *orphans)
+void cross_orphans_resolve (const cross_port_t *port, dt_by_id_t *open, uint32_t group,
+                            const dt_buffer_t *orphans)
 {
     for (size_t at = 0; at < orphans->bytes;) {
-        s_orphan_t *self = dt_zalloc (1, sizeof *self);
-        self->port = port;
-        self->group = group;
-        memcpy (&self->hold, orphans->data + at, sizeof self->hold);
-        const uint8_t *body = orphans->data + at + sizeof self->hold;
-        at += sizeof self->hold + self->hold.body.bytes + self->hold.tie.bytes;
+        dtkv_hold_t hold;
+        memcpy (&hold, orphans->data + at, sizeof hold);
+        const uint8_t *body = orphans->data + at + sizeof hold;
+        at += sizeof hold + hold.body.bytes + hold.tie.bytes;
+        if (dt_by_id_find (open, s_key (group, &hold))) {
+            continue;
+        }
+        s_orphan_t *self = dt_malloc (sizeof *self);
+        *self = (s_orphan_t){.port = port, .open = open, .group = group, .hold = hold};
+        dt_by_id_add (open, s_key (group, &hold), self);
         if (self->hold.state == DTKV_HOLD_DECIDED) {
             s_commit_others (self, dtkv_cursor_of (body, self->hold.body.bytes),
                              (msgpack_slice_t){body + self->hold.body.bytes, self->hold.tie.bytes});
         } else if (self->hold.state == DTKV_HOLD_WAITING) {
             s_send (self, group, (dtkv_cross_step_t){.kind = DTKV_CROSS_DOUBT}, NULL);
-            free (self);
+            s_end (self);
         } else if (self->hold.forced != PROTOCOL_FORCED_NO) {
             const bool commits = self->hold.forced == PROTOCOL_FORCED_COMMIT;
             s_send (self, group,
                     (dtkv_cross_step_t){.kind = commits ? DTKV_CROSS_COMMIT : DTKV_CROSS_RELEASE,
                                         .ticket = self->hold.ticket},
                     NULL);
-            free (self);
+            s_end (self);
         } else {
             s_send (self, self->hold.home,
                     (dtkv_cross_step_t){.kind = DTKV_CROSS_ASK, .since = self->hold.since},

@@ -7,6 +7,7 @@
 #ifndef CROSS_ORPHANS_H
 #define CROSS_ORPHANS_H
 
+#include "base/dt_by_id.h"
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/crossing/cross_port.h"
 
@@ -15,7 +16,9 @@
 // Call this once in each round, on the store's thread. It appends the holds that have been quiet for too long.
 void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans);
 
-// Begin to resolve those of a group. The port must outlive the work.
-void cross_orphans_resolve (const cross_port_t *port, uint32_t group, const dt_buffer_t *orphans);
+// Begin to resolve those of a group. `open` starts empty, and lists the holds that wait for a reply. They are
+// left out, or repeated questions would keep an overloaded home down. It and the port must outlive the work.
+void cross_orphans_resolve (const cross_port_t *port, dt_by_id_t *open, uint32_t group,
+                            const dt_buffer_t *orphans);
 
 #endif // CROSS_ORPHANS_H

@@ -27,6 +27,7 @@ struct cross_service {
     cross_figures_t figures;
     net_replies_t *replies; // Not sent yet; or NULL.
     bool is_searching;      // For orphans.
+    dt_by_id_t orphans;     // Those that wait for a reply.
 
     pthread_mutex_t lock; // Guards the next two.
     dt_buffer_t inbox;    // A run of cross_arrival_t.
@@ -232,7 +233,7 @@ static void s_search (void *argument)
                                                           s_visit_core, &leads});
         }
         if (leads) {
-            cross_orphans_resolve (&self->port, found[i].group, &found[i].orphans);
+            cross_orphans_resolve (&self->port, &self->orphans, found[i].group, &found[i].orphans);
         }
         dt_buffer_deinit (&found[i].orphans);
     }

@@ -412,10 +412,11 @@ void cross_world_tick (cross_world_t *self)
 
 void cross_world_search (cross_world_t *self)
 {
+    dt_by_id_t *open = &self->orphans[self->searches++ % 2];
     for (uint32_t id = 1; id <= CROSS_GROUPS; id++) {
         dt_buffer_t orphans = {0};
         cross_orphans_find (dtkv_store_visit_holds (self->groups[id].store), &orphans);
-        cross_orphans_resolve (&self->nodes[0].port, id, &orphans);
+        cross_orphans_resolve (&self->nodes[0].port, open, id, &orphans);
         dt_buffer_deinit (&orphans);
     }
 }

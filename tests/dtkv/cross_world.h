@@ -5,6 +5,7 @@
 #ifndef CROSS_WORLD_H
 #define CROSS_WORLD_H
 
+#include "base/dt_by_id.h"
 #include "dtkv/crossing/cross_coordinator.h"
 #include "tests/dtkv/kv_request.h"
 
@@ -59,6 +60,9 @@ struct cross_world {
     uint64_t entries;   // How many steps have been applied.
     uint64_t postponed; // How many requests have had to be admitted as long ones.
     uint64_t lives;
+    // Two leaders of each group take turns in the search for orphans, so that their steps can overlap.
+    dt_by_id_t orphans[2];
+    uint64_t searches;
     uint64_t sequence; // The latest of a call.
     int64_t now_ns;
     uint32_t silent;                     // The group of which the coordinators think so; or 0.

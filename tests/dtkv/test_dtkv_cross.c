@@ -274,6 +274,21 @@ START_TEST (while_the_home_is_silent_only_the_held_paths_wait)
 }
 END_TEST
 
+START_TEST (a_leader_asks_a_slow_home_about_a_hold_only_once)
+{
+    (void) s_prepare (PROTOCOL_TRANSACTION, BOTH);
+    cross_world_lose (s_world, 0, false);
+    for (int round = 0; round < 30; round++) {
+        cross_world_search (s_world);
+    }
+    size_t questions = 0;
+    for (size_t i = 0; i < s_world->count; i++) {
+        questions += s_world->messages[i]->step.kind == DTKV_CROSS_ASK;
+    }
+    ck_assert_uint_eq (questions, 2); // One from each of the two leaders.
+}
+END_TEST
+
 START_TEST (requests_for_one_key_are_served_in_order)
 {
     enum { CALLS = 20 };
@@ -346,6 +361,7 @@ int main (void)
     tcase_add_loop_test (tcase, a_dead_coordinator_leaves_all_or_nothing, 0, 2);
     tcase_add_test (tcase, steps_that_arrive_again_after_the_commit_change_nothing);
     tcase_add_test (tcase, while_the_home_is_silent_only_the_held_paths_wait);
+    tcase_add_test (tcase, a_leader_asks_a_slow_home_about_a_hold_only_once);
     tcase_add_test (tcase, requests_for_one_key_are_served_in_order);
     tcase_add_test (tcase, a_step_is_read_as_it_was_written_and_only_as_a_whole);
     suite_add_tcase (suite, tcase);

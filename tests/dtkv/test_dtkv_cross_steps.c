@@ -481,7 +481,7 @@ START_TEST (an_orphan_ends_only_as_its_home_has_decided)
     s_ending = (dtkv_cross_step_t){0};
     cross_orphans_resolve (
         &(cross_port_t){.argument = &_i, .send = s_answer_orphan, .is_abandoned = s_is_abandoned},
-        2, &found);
+        &(dt_by_id_t){0}, 2, &found);
     ck_assert_uint_eq (s_ending.kind, s_orphans[_i].step);
     if (s_ending.kind == DTKV_CROSS_COMMIT || s_ending.kind == DTKV_CROSS_RELEASE) {
         ck_assert_uint_eq (s_ending.ticket, 5);
