@@ -45,6 +45,7 @@ struct reconciler {
     // The records that led to each of the latest versions, at the version modulo the size.
     dt_buffer_t history[RECONCILER_HISTORY_MAX];
     uint64_t history_base; // The oldest version from which the history leads to the present.
+    int64_t news_sent_ns;  // When the news in all polls so far will have left, at the rate allowed.
 
     cluster_source_t **sources; // Owned reconciler_node_t, ordered by node id.
     size_t sources_count;

@@ -17,6 +17,8 @@ enum {
     FAILURES_DOWN = 2, // The first call over a new link may be lost, so one failure says nothing.
     LONG_CALL_EVERY = 4,
     LAST_POLLS_MAX = 3, // Of a node that is no longer trusted.
+    NEWS_BYTE_NS = 16,  // Half a gigabit per second.
+    NEWS_BURST_NS = 8 * 1024 * NEWS_BYTE_NS,
 };
 
 static reconciler_node_t *s_at (const reconciler_t *self, size_t place)
@@ -91,7 +93,7 @@ static bool s_needs_proof (const reconciler_node_t *node)
 
 static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffer_t *body)
 {
-    const reconciler_t *self = node->reconciler;
+    reconciler_t *self = node->reconciler;
     cluster_poll_t poll = {.stamp = cluster_stamp_of (&self->view),
                            .term = self->term,
                            .boot_id = node->source.report.boot_id,
@@ -112,6 +114,9 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
     } else if (is_behind) {
         cluster_wire_write (&self->view, CLUSTER_WIRE_PRIVATE, &news);
     }
+    const int64_t now_ns = fiber_now_ns ();
+    self->news_sent_ns = self->news_sent_ns > now_ns ? self->news_sent_ns : now_ns;
+    self->news_sent_ns += (int64_t) news.bytes * NEWS_BYTE_NS;
     poll.news = (msgpack_slice_t){news.data, news.bytes};
     cluster_poll_codec (msgpack_writing (body), &poll);
     dt_buffer_deinit (&news);
@@ -163,6 +168,13 @@ static int s_take_report (reconciler_node_t *node, msgpack_slice_t encoded)
     source->is_stranger = false;
     node->heard_ns = fiber_now_ns ();
     return 0;
+}
+
+// A large catalog sent to all nodes at once would hold up this node's heartbeats. It would lose the lead,
+// and the next reconciler would do the same.
+static bool s_must_wait (const reconciler_node_t *node)
+{
+    return s_is_behind (node) && node->reconciler->news_sent_ns > fiber_now_ns () + NEWS_BURST_NS;
 }
 
 static int s_poll (reconciler_node_t *node)
@@ -227,6 +239,10 @@ static void s_run_poller (void *argument)
     uint32_t last_polls = 0;
     bool was_joining = false;
     while (!self->is_over) {
+        if (s_must_wait (node)) {
+            (void) fiber_sleep_until (self->news_sent_ns);
+            continue;
+        }
         // A node that loses the catalog's trust is still sent the version that says so. It must not
         // go on receiving the catalog by claiming that it still lags.
         last_polls = s_is_trusted (self, source->node_id) ? 0 : last_polls + 1;

@@ -106,7 +106,10 @@ add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_scale_load COMMAND dtsim_scale 6 12 --load 10 4 10)
 # An overloaded root group must stay above the 1,000 transactions that six nodes do in a simulated second.
 add_test (NAME dtsim_scale_flat COMMAND dtsim_scale 30 60 --load 10 60)
-set_tests_properties (dtsim_scale_flat PROPERTIES FAIL_REGULAR_EXPRESSION "\n[0-9]?[0-9]?[0-9] transactions/s")
+add_test (NAME dtsim_scale_flat_long COMMAND dtsim_scale 100 200 --load 10 200)
+add_test (NAME dtsim_scale_early_long COMMAND dtsim_scale 65 130 --early-load 10 130)
+set_tests_properties (dtsim_scale_flat dtsim_scale_flat_long dtsim_scale_early_long
+    PROPERTIES FAIL_REGULAR_EXPRESSION "\n[0-9]?[0-9]?[0-9] transactions/s")
 
 # Scripts for what chance brings together too rarely, with and without the planted bug.
 dt_test (test_sim_cluster SOURCES test_sim_cluster.c LINK dt_sim)

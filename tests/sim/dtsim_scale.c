@@ -4,7 +4,8 @@
 //     dtsim_scale NODES GROUPS [MOVES_MAX]
 //     dtsim_scale NODES GROUPS --load CROSS_PERCENT REGION_GROUPS [FAR_PERCENT [BYTE_NS]]
 //
-// The second form measures the throughput of transactions instead (sim_load.h).
+// The second form measures the throughput of transactions instead (sim_load.h). With --early-load, it
+// does so while the catalog is being sent to all nodes.
 //
 // The nodes have the default timeouts and stand in three zones. Each group is empty, and has one
 // voter in each zone. A frame takes 0.1 ms, a sync 1 ms, and computing takes no time.
@@ -296,11 +297,12 @@ static void s_measure_loss (s_world_t *self, const char *moves_max)
     s_await (self, s_is_healthy, "the groups do not recover");
 }
 
-static void s_measure_load (s_world_t *self, int count, char **words)
+static void s_measure_load (s_world_t *self, bool is_early, int count, char **words)
 {
     const sim_load_options_t options = {.lan = &self->lan,
                                         .voters = self->voters,
                                         .groups = self->groups_count,
+                                        .is_early = is_early,
                                         .cross_percent = (uint32_t) atoi (words[0]),
                                         .region_groups = (uint32_t) atoi (words[1]),
                                         .far_percent = count > 2 ? (uint32_t) atoi (words[2]) : 0,
@@ -345,14 +347,16 @@ static void s_init (s_world_t *self)
 
 int main (int argc, char **argv)
 {
-    const bool has_load = argc >= 6 && argc <= 8 && strcmp (argv[3], "--load") == 0;
+    const bool is_early = argc > 3 && strcmp (argv[3], "--early-load") == 0;
+    const bool has_load = argc >= 6 && argc <= 8 && (is_early || strcmp (argv[3], "--load") == 0);
     int nodes = argc == 3 || argc == 4 || has_load ? atoi (argv[1]) : 0;
     int groups = nodes ? atoi (argv[2]) : 0;
     if (nodes < 2 * ZONES || nodes > SIM_NET_NODES_MAX || groups < 2 * nodes ||
         groups > CLUSTER_GROUPS_MAX) {
         fprintf (
             stderr,
-            "usage: dtsim_scale NODES GROUPS [MOVES_MAX | --load CROSS_PERCENT REGION_GROUPS "
+            "usage: dtsim_scale NODES GROUPS [MOVES_MAX | --[early-]load CROSS_PERCENT "
+            "REGION_GROUPS "
             "[FAR_PERCENT [BYTE_NS]]], with %d to %d nodes and at least twice as many groups\n",
             2 * ZONES, SIM_NET_NODES_MAX);
         return 2;
@@ -372,7 +376,7 @@ int main (int argc, char **argv)
             took_s);
     sim_lan_pass (&self->lan, 1000 * SETTLE_S);
     if (has_load) {
-        s_measure_load (self, argc - 4, argv + 4);
+        s_measure_load (self, is_early, argc - 4, argv + 4);
     } else {
         s_measure_rest (self);
         s_measure_loss (self, argc == 4 ? argv[3] : "2");

@@ -12,7 +12,7 @@
 
 #define MS(n) (INT64_C (1000000) * (n))
 
-enum { ROOT = 1, GROUP_CLIENTS = 4, PATH_BYTES = 64 };
+enum { ROOT = 1, GROUP_CLIENTS = 4, PATH_BYTES = 64, SETTLE_MS = 5000 };
 
 // A run is measured in transactions, because the clients of an overloaded group wait for seconds.
 enum { WARM_UP_EACH = 20, MEASURED_EACH = 40, MEASURED_MIN = 10000, PATIENCE_MS = 60000 };
@@ -21,7 +21,8 @@ enum { WARM_UP_EACH = 20, MEASURED_EACH = 40, MEASURED_MIN = 10000, PATIENCE_MS 
 typedef struct {
     uint32_t group, other; // Those of its two keys.
     bool is_open;
-    bool is_repeating;
+    uint32_t refusals; // Of its present transaction.
+    int64_t due_ns;    // The end of its pause after the last of them.
     client_places_t places;
 } s_client_t;
 
@@ -133,7 +134,7 @@ static uint32_t s_choose_other (const sim_load_t *self, uint32_t group)
 
 static void s_transact (sim_load_t *self, s_client_t *client)
 {
-    if (!client->is_repeating) {
+    if (client->refusals == 0) {
         client->other = s_choose_other (self, client->group);
     }
     client_route_t route = {0};
@@ -166,6 +167,12 @@ static void s_learn (s_client_t *client, msgpack_slice_t moved)
                          (uint32_t) msgpack_cursor_uint (&cursor));
 }
 
+// As in the libraries: the first redirects are followed at once, and then the pause doubles up to 256 ms.
+static int64_t s_pause_ns (uint32_t refusals)
+{
+    return refusals < 3 ? 0 : MS (2) << (refusals < 7 ? refusals : 7);
+}
+
 void sim_load_take (sim_load_t *self, uint32_t node, const uint8_t *data, size_t bytes)
 {
     s_charge (self, node, bytes);
@@ -173,7 +180,8 @@ void sim_load_take (sim_load_t *self, uint32_t node, const uint8_t *data, size_t
     for (protocol_reply_t reply; protocol_reply_next (&frame, &reply) == 1;) {
         s_client_t *client = &self->clients[reply.id - 1];
         client->is_open = false;
-        client->is_repeating = reply.code != 0;
+        client->refusals = reply.code != 0 ? client->refusals + 1 : 0;
+        client->due_ns = sim_lan_now_ns (self->options.lan) + s_pause_ns (client->refusals);
         self->open--;
         self->repeated += reply.code != 0;
         self->done += reply.code == 0;
@@ -202,9 +210,10 @@ static int64_t s_work (sim_load_t *self, uint64_t transactions)
     memset (self->work_ns, 0, sizeof self->work_ns);
     while (!self->has_failed && self->done < transactions &&
            sim_lan_now_ns (self->options.lan) < until_ns) {
-        for (s_client_t *client = self->clients; self->open < count; client++) {
-            if (!client->is_open) {
-                s_transact (self, client);
+        const int64_t now_ns = sim_lan_now_ns (self->options.lan);
+        for (uint32_t i = 0; i < count && self->open < count; i++) {
+            if (!self->clients[i].is_open && self->clients[i].due_ns <= now_ns) {
+                s_transact (self, &self->clients[i]);
             }
         }
         s_step (self, until_ns);
@@ -244,6 +253,9 @@ bool sim_load_run (sim_load_t *self)
     }
     const uint64_t clients = (uint64_t) self->options.groups * GROUP_CLIENTS;
     const uint64_t measured = MEASURED_EACH * clients;
+    if (!self->options.is_early) {
+        sim_lan_pass (self->options.lan, SETTLE_MS);
+    }
     // First, at no cost, clients and coordinators learn the mount points, and nodes open their links.
     (void) s_work (self, WARM_UP_EACH * clients);
     s_drain (self);

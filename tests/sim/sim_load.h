@@ -24,6 +24,7 @@ typedef struct {
     uint32_t
         far_percent;  // Of those: the second group is any in the tree, and not one of the region.
     uint32_t byte_ns; // What a byte costs a node.
+    bool is_early;    // The load begins before the catalog has taken the mount points to all nodes.
 } sim_load_options_t;
 
 typedef struct sim_load sim_load_t;
