@@ -59,7 +59,7 @@ struct fake_server {
 
     fake_held_t held[HELD_MAX]; // the thread's
     size_t held_count;
-    int placeholder; // Holds the port while there is no router.
+    int port_holder; // A socket that keeps the port while the server is down.
 };
 
 static void s_bind (fake_server_t *self)
@@ -343,7 +343,7 @@ static void s_hold_port (fake_server_t *self)
         .sin_port = htons ((uint16_t) atoi (strrchr (self->endpoint, ':') + 1)),
         .sin_addr = {htonl (INADDR_LOOPBACK)},
     };
-    const int fd = self->placeholder = socket (AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int fd = self->port_holder = socket (AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     dt_assert (setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof (int)) == 0);
     for (int i = 0; bind (fd, (const struct sockaddr *) &address, sizeof address) != 0; i++) {
         dt_assert (i < 10000);
@@ -369,7 +369,7 @@ static bool s_obey (fake_server_t *self)
         s_hold_port (self);
     } else if (!self->down && !self->router) {
         s_bind (self);
-        close (self->placeholder);
+        close (self->port_holder);
     }
     self->is_down = !self->router;
     pthread_cond_broadcast (&self->changed);
@@ -393,7 +393,7 @@ static void *s_run (void *server)
     if (self->router) {
         zmq_close (self->router);
     } else {
-        close (self->placeholder);
+        close (self->port_holder);
     }
     return NULL;
 }

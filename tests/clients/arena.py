@@ -208,7 +208,7 @@ class Arena(lib.Cluster):
         """An empty directory for a case."""
         self.ctl("mkdir", home)
 
-    def before_step(self) -> None:
+    def before_step(self, is_still: bool = False) -> None:
         """For arenas that rearrange the tree."""
 
     def fault(self, name: str) -> None:

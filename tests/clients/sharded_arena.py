@@ -45,9 +45,13 @@ class ShardedArena(Arena):
         self.before_step()
         lib.check(home in self.sharder.mounts(), f"{home} is mounted")
 
-    def before_step(self) -> None:
+    def before_step(self, is_still: bool = False) -> None:
         """During an outage the steps do not wait for new mount points, but moves are still tried."""
         assert self.sharder
+        self.sharder.is_still = is_still or self.sharder.top in STILL
+        if is_still:
+            with self.sharder.moving:  # A move that has begun ends first.
+                pass
         if self.is_reachable:
             self.sharder.mount_all()
 

@@ -6,6 +6,7 @@ import concurrent.futures
 import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
 import threading
@@ -33,6 +34,7 @@ OF_STEP = (
     "in_turn",
     "later",
     "until",
+    "still",
     "within_ms",
 )  # what the runner does not see
 
@@ -132,7 +134,8 @@ def holds(found: Any, expected: Any) -> bool:
 
 def judge(step: dict[str, Any], answer: dict[str, Any], kept: dict[str, Any], number: int) -> None:
     """Fail unless the answer to a step is one that it expects."""
-    shown = f"{json.dumps(step)[:500]}\n  was answered {json.dumps(answer)[:2000]}"
+    answered = re.sub("x{100,}", lambda long: f"<{len(long[0])} x>", json.dumps(answer))
+    shown = f"{json.dumps(step)[:500]}\n  was answered {answered[:2000]}"
     if "fails" in step:
         names = step["fails"] if isinstance(step["fails"], list) else [step["fails"]]
         lib.check(answer.get("fails") in names, shown)  # null among the names: it may succeed
@@ -269,7 +272,7 @@ class Case:
         self.kept = dict(variant)
         try:
             for step in self.case["steps"]:
-                self.arena.before_step()
+                self.arena.before_step(step.get("still", False))
                 self._step(step)
             for name in self.later:
                 self._wait(name)

@@ -293,11 +293,16 @@ class Pair:
             side.streams[stream].send(
                 self.rpc.WatchRequest(progress_request=self.rpc.WatchProgressRequest())
             )
-            until(
-                lambda: side.told(stream).get(-1, []).count("progress") > told,
-                "progress is told",
-                wait_s=10,
-            )
+            try:
+                until(
+                    lambda: side.told(stream).get(-1, []).count("progress") > told,
+                    "progress is told",
+                    wait_s=10,
+                )
+            except lib.Failure:
+                print("etcd" if side is self.sides[0] else "the gateway", "at step", self.step)
+                print(side.streams[stream].error, side.told(stream))
+                raise
 
     def run(self, steps: int) -> None:
         """At least so many steps, then compare all that was told."""

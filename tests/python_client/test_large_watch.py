@@ -58,6 +58,22 @@ def test_a_large_state_is_sent_as_the_program_takes_it(workspace: lib.Workspace)
     lib.check_equal(values, [b"v"] * 99999 + [b"new"], "values")
 
 
+def test_a_move_restarts_a_state_that_has_been_given_in_part(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    paths = [f"d.k{i:02}" for i in range(15)]
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        for path in paths:
+            store.put(path, b"v" * 1000000, parents=True)
+        with store.watch("d", initial=True) as watch:
+            take(watch)
+            node.ctl("move-subtree", "d", "--to", "2")
+            while (change := take(watch)).kind == "put":
+                pass
+            lib.check_equal((change.kind, watch.missed_cause), ("missed", "interrupted"))
+            lib.check_equal([take(watch).path for _ in range(16)], ["d", *paths])
+            lib.check_equal(take(watch).kind, "complete")
+
+
 def test_a_removal_that_exceeds_the_history_is_reported_as_missed(workspace: lib.Workspace) -> None:
     node = workspace.node(history_bytes_max="1MiB")
     client = wire.Client(node.endpoint, timeout=60)
