@@ -196,7 +196,7 @@ def test_bench_greedy(workspace):
     script = os.path.join(lib.ROOT, "tests/bench/greedy_bench.py")
     command = [script, "--build", workspace.build, "--seconds", "0.1"]
     text = lib.run(command, env={"TMPDIR": workspace.path}, wait_s=550).text
-    check_lines(text, r"^\| [a-z ]+ \| [1-9]\d* \| \d+ ms \| [\w ]+ \| (met|missed) \|", 5)
+    check_lines(text, r"^\| [a-z ]+ \| [1-9]\d* \| \d+ ms \| [\w ]+ \| (met|missed) \|", 6)
 
 
 def test_bench_cross(workspace: lib.Workspace) -> None:
