@@ -186,7 +186,8 @@ static void s_judge_departure (dtkv_watches_t *self, watch_t *watch, const dtkv_
         if (part->above && part->above->is_own && part->above->index < moved->index) {
             s_dissolve (&news, part);
         } else {
-            s_set (&news, part->path, moved->group, moved->index);
+            // A part without a group is found only by an arrival at its own path.
+            s_set (&news, part->path, moved->peer, moved->index);
         }
     }
     s_hand_over (self, watch, moved->index, &news);
