@@ -119,6 +119,12 @@ bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t
 
 bool cluster_lineage_has_remains (const cluster_catalog_t *catalog, uint32_t node_id)
 {
+    // A new node loses the catalog's trust as it leaves the catalog's group, before the step has
+    // deleted its replica.
+    const cluster_node_t *leaving = cluster_catalog_node (catalog, catalog->tending.from);
+    if (leaving && leaving->id == node_id && leaving->state == CLUSTER_NODE_NEW) {
+        return true;
+    }
     for (uint32_t i = 0; i < catalog->orphans.count; i++) {
         if (catalog->orphans.items[i].node == node_id) {
             return true;

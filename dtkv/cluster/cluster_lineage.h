@@ -41,7 +41,8 @@ void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t or
 // Forget an orphan. Returns false if it was not listed.
 bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
 
-// Whether a node has a replica that is to be removed: an orphan, or a leftover of any group.
+// Whether a node has a replica that is to be removed: an orphan, a leftover of any group, or the
+// catalog's replica that a step is taking from a new node.
 bool cluster_lineage_has_remains (const cluster_catalog_t *catalog, uint32_t node_id);
 
 #endif // CLUSTER_LINEAGE_H

@@ -120,6 +120,13 @@ START_TEST (leftovers_and_orphans_are_the_remains_of_a_node)
     for (uint32_t id = 1; id <= 5; id++) {
         ck_assert (cluster_lineage_has_remains (&catalog, id) == (id >= 2 && id <= 4));
     }
+    cluster_catalog_put_node (&catalog, 1)->state = CLUSTER_NODE_NEW;
+    ck_assert (!cluster_lineage_has_remains (&catalog, 1));
+    catalog.tending = (cluster_step_t){.kind = CLUSTER_STEP_REMOVE, .from = 1};
+    ck_assert (cluster_lineage_has_remains (&catalog, 1));
+    ck_assert (!cluster_lineage_has_remains (&catalog, 5));
+    cluster_catalog_put_node (&catalog, 1)->state = CLUSTER_NODE_REMOVED;
+    ck_assert (!cluster_lineage_has_remains (&catalog, 1));
     cluster_catalog_deinit (&catalog);
 }
 END_TEST
