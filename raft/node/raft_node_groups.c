@@ -138,6 +138,7 @@ static void s_hide (const raft_node_t *node, raft_group_options_t *options)
                          HIDDEN_SNAPSHOT_AFTER_BYTES);
     group_settings_give (&options->presets, GROUP_SETTING_SLEEP_AFTER, HIDDEN_SLEEP_AFTER_MS);
     group_settings_give (&options->presets, GROUP_SETTING_HISTORY_BYTES_MAX, 0);
+    group_settings_give (&options->presets, GROUP_SETTING_READ_ONLY, 0);
 }
 
 static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,

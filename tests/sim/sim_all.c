@@ -54,6 +54,7 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
     }
     options->has_cluster_actor = options->has_migrator = true;
     options->who = s_who;
+    options->contacts = &self->cluster->config; // As in dtd, founders have them too.
     options->service = raft_config_node (&self->cluster->contacts, node->id)->service;
     if (self->plans) {
         self->plans->director.configure (self->plans, node, options);
