@@ -41,10 +41,11 @@ void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
     }
 }
 
+// A hold that an operator ends by force gets another key, so that it does not wait for a silent home.
 // If two holds should ever have the same key, one waits for the other.
 static uint64_t s_key (uint32_t group, const dtkv_hold_t *hold)
 {
-    return hold->id + ((uint64_t) group << 40);
+    return hold->id + ((uint64_t) group << 40) + ((uint64_t) hold->forced << 32);
 }
 
 static void s_end (s_orphan_t *self)

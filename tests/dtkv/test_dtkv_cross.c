@@ -7,6 +7,7 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define BOTH "[[] [[PUT ['a.k' '1']] [PUT ['b.k' '1']]]]"
@@ -286,6 +287,14 @@ START_TEST (a_leader_asks_a_slow_home_about_a_hold_only_once)
         questions += s_world->messages[i]->step.kind == DTKV_CROSS_ASK;
     }
     ck_assert_uint_eq (questions, 2); // One from each of the two leaders.
+
+    dtkv_holds_at (dtkv_store_visit_holds (s_two->store), 0)->forced = PROTOCOL_FORCED_ABORT;
+    const size_t before = s_world->count;
+    for (int round = 0; round < 3; round++) {
+        cross_world_search (s_world);
+    }
+    ck_assert_uint_eq (s_world->count, before + 1);
+    ck_assert_int_eq (s_world->messages[before]->step.kind, DTKV_CROSS_RELEASE);
 }
 END_TEST
 
