@@ -141,10 +141,12 @@ static int s_supply (reconciler_plans_t *self, const cluster_ids_t *lacking)
     reconciler_calls_t *calls = dt_zalloc (1, sizeof *calls);
     calls->port = self->port;
     calls->group_id = reconciler_plans_view (self)->group.id;
-    int rc = reconciler_calls_read (calls);
+    int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < lacking->count; i++) {
         uint32_t id = lacking->ids[i];
-        if (id != calls->config.leader && cluster_ids_has (&calls->config.voters, id) &&
+        // A step may have taken this voter out while the one before it did not answer.
+        rc = reconciler_calls_read (calls);
+        if (rc == 0 && id != calls->config.leader && cluster_ids_has (&calls->config.voters, id) &&
             calls->config.voters.count > 1) {
             int given = reconciler_calls_give (calls, id);
             rc = reconciler_is_over (given) ? given : 0;
