@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import shutil
 import signal
 import socket
@@ -122,10 +123,16 @@ def test_gunicorn(workspace: Workspace) -> None:
 def test_uwsgi(workspace: Workspace) -> None:
     node = workspace.node()
     command = [needs("uwsgi_python3"), "--http-socket={}", "--wsgi-file=app.py", "--master"]
-    with serving(node, *command, "--enable-threads", "--lazy-apps") as get:
+    log, hooks = pathlib.Path(workspace.file("uwsgi.log", "")), "--py-call-uwsgi-fork-hooks"
+    threaded = [*command, "--enable-threads", f"--logto={log}"]
+    with serving(node, *threaded, "--lazy-apps") as get:
         check_works(node, get)
-    with serving(node, *command, "--enable-threads") as get:
+    with serving(node, *threaded, hooks) as get:
         check_says(get("mirror"), "--lazy-apps")
+        check_stays_registered(node)
+    check(hooks not in log.read_text(), "a safe fork gets no warning")
+    with serving(node, *threaded):  # Its worker may hang, as beside any thread in the master.
+        until(lambda: hooks in log.read_text(), "connect warns")
         check_stays_registered(node)
     with serving(node, *command, "--lazy-apps") as get:
         check_equal(get("get"), "old")

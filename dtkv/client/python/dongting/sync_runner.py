@@ -54,6 +54,8 @@ class Runner(Process):
         if wsgi.stops_threads():
             self.engine.pauses = wsgi.NO_THREADS
             log.warning(wsgi.NO_THREADS)
+        elif wsgi.forks_unsafely():
+            log.warning(wsgi.UNSAFE_FORK)
         self._poller.open()
         self._thread.start()
 
