@@ -15,6 +15,19 @@ die () {
     exit 1
 }
 
+# show_progress: read lines "ACTIVITY DONE TOTAL", and say when an activity has finished another fifth.
+show_progress () {
+    local activity count total fifths
+    local -A shown
+    while read -r activity count total; do
+        fifths=$((5 * count / total))
+        if [ $fifths -gt "${shown[$activity]-0}" ]; then
+            shown[$activity]=$fifths
+            say "$activity, $((20 * fifths)) %"
+        fi
+    done
+}
+
 # is_running PID PROGRAM ARGUMENT...: the process is this program of ours, with one of these arguments. A pid
 # file may outlive its process and the number may belong to somebody else by now.
 is_running () {
