@@ -38,6 +38,16 @@ include (planted.cmake)
 # The helpers of the tests import Debian's Python packages, which another Python in PATH does not see.
 set (Python3_EXECUTABLE /usr/bin/python3)
 
+# dt_new_seeds (name count file [function...])
+# Have the part `seeds` run an end-to-end test so many times, each with a new seed (lib.seed).
+function (dt_new_seeds name count file)
+    foreach (run RANGE 1 ${count})
+        add_test (NAME ${name}_new_seed_${run}
+                  COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/${file} ${CMAKE_BINARY_DIR} ${ARGN})
+        set_tests_properties (${name}_new_seed_${run} PROPERTIES LABELS "e2e;seeds" ENVIRONMENT DT_SEED=new SKIP_RETURN_CODE 77)
+    endforeach ()
+endfunction ()
+
 # Tests follow the folders; tests/<folder>/CMakeLists.txt lists what that folder is tested by.
 foreach (folder IN LISTS DT_FOLDERS)
     if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

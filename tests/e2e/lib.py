@@ -74,6 +74,14 @@ def check_before(deadline, condition, what):
         check(condition, what)
 
 
+def seed() -> int:
+    """Print and return a test's seed. It is 1, unless DT_SEED is another number or "new"."""
+    given = os.environ.get("DT_SEED", "1")
+    chosen = secrets.randbits(32) if given == "new" else int(given)
+    print(f"  DT_SEED={chosen}", flush=True)
+    return chosen
+
+
 def operations_manual() -> str:
     """The text of the book Operate, and of the reference pages that belong to it."""
     docs = pathlib.Path(ROOT, "docs")

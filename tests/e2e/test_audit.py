@@ -70,9 +70,7 @@ def rotate(path: str) -> None:
 
 
 def test_three_nodes_have_the_same_lines_after_many_kills(workspace: lib.Workspace) -> None:
-    seed = int(os.environ.get("SEED", random.randrange(1 << 32)))
-    chance = random.Random(seed)
-    print(f"  SEED={seed}")
+    chance = random.Random(lib.seed())
     cluster = lib.Cluster(workspace, snapshot_after="64KiB", segment_size="64KiB")
     files = with_audit(cluster)
     cluster.start()

@@ -49,8 +49,7 @@ def test_so_it_was_without_io_uring(workspace: lib.Workspace) -> None:
 
 
 def test_nothing_is_lost_whenever_the_power_goes(workspace: lib.Workspace) -> None:
-    chance = random.Random(seed := random.randrange(10**6))
-    print(f"   seed {seed}")
+    chance = random.Random(lib.seed())
     with disk_of(workspace) as disk:
         node = _node(workspace, disk.place)
         written: list[str] = []

@@ -2,7 +2,7 @@
 
 Revisions are compared as the steps that made them, also those in headers.
 
-TEST_SEED and TEST_STEPS in the environment choose another run, or a longer one.
+DT_SEED and TEST_STEPS in the environment choose another run, or a longer one.
 """
 
 from __future__ import annotations
@@ -36,6 +36,9 @@ FLOORS = {
     "cancelled watch": 1,
     "watch with events": 5,
 }
+TTL_S = (
+    86400  # No lease may expire during a run, because the two servers would differ for a moment.
+)
 STEPS_MAX = 3000  # A run that has not reached the floors by then fails.
 
 
@@ -56,6 +59,8 @@ class Side:
         self.streams: list[Stream] = [
             self.wire.stream("/etcdserverpb.Watch/Watch") for _ in range(STREAMS)
         ]
+        self.parsed: list[dict[int, list[Any]]] = [{} for _ in range(STREAMS)]  # by watch
+        self.parsed_count = [0] * STREAMS  # of answers
 
     def ask(self, step: int, service: str, method: str, request: Any) -> Any:
         """What is answered, or the error."""
@@ -84,8 +89,9 @@ class Side:
 
     def told(self, stream: int) -> dict[int, list[Any]]:
         """What the watches of a stream were told, each by its id. A revision's events come together."""
-        told: dict[int, list[Any]] = {}
-        for answer in list(self.streams[stream].answers):
+        told = self.parsed[stream]
+        for answer in self.streams[stream].answers[self.parsed_count[stream] :]:
+            self.parsed_count[stream] += 1
             about = told.setdefault(answer.watch_id, [])
             if answer.created or answer.canceled:
                 about.append(
@@ -98,7 +104,8 @@ class Side:
                 )
             elif not answer.events:
                 about.append("progress")
-            check(answer.header.revision in self.steps, f"no step made the revision of {answer}")
+            if answer.header.revision not in self.steps:
+                raise lib.Failure(f"no step made the revision of {answer}")
             revisions = [event.kv.mod_revision for event in answer.events]
             check_equal(revisions, sorted(revisions), "revisions of an answer")
             check(
@@ -152,6 +159,7 @@ class Pair:
         except lib.Failure:
             for stream in range(STREAMS):
                 self.compare(stream)
+            raise
 
     def compare(self, stream: int) -> None:
         """Fail with the first thing in which two streams differ."""
@@ -224,7 +232,7 @@ class Pair:
             "Lease",
             "LeaseGrant",
             self.rpc.LeaseGrantRequest(
-                ID=self.chance.randrange(1, 4), TTL=self.chance.choice([100, 100, 10**10])
+                ID=self.chance.randrange(1, 4), TTL=self.chance.choice([TTL_S, TTL_S, 10**10])
             ),
         )
 
@@ -331,9 +339,7 @@ class Pair:
 
 def test_random_steps(workspace: Workspace) -> None:
     """Whatever is done, watches tell the same, leases are the same."""
-    seed = int(os.environ.get("TEST_SEED", "0")) or random.randrange(1, 10**6)
-    print(f"seed {seed}")
-    Pair(workspace, seed).run(int(os.environ.get("TEST_STEPS", "150")))
+    Pair(workspace, lib.seed()).run(int(os.environ.get("TEST_STEPS", "150")))
 
 
 if __name__ == "__main__":

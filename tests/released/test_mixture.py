@@ -1,12 +1,12 @@
 """Replicas of both versions come to the same state, whatever they are asked."""
 
-import os
 import random
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
 import release
+import lib
 from lib import Cluster, Workspace, check, until
 from operation_names import Op
 
@@ -261,9 +261,7 @@ def _write(client: dongting.Client, writer: Writer, rounds: int) -> None:
 
 
 def test_replicas_of_both_versions_stay_equal(workspace: Workspace) -> None:
-    seed = int(os.environ.get("MIXTURE_SEED") or random.randrange(2**32))
-    print(f"  MIXTURE_SEED={seed}")
-    writer = Writer(seed)
+    writer = Writer(lib.seed())
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD
     cluster.start()
