@@ -3,8 +3,8 @@
 usage: DT_RELEASE=VERSION kept.py
 
 Writes kept-VERSION.tar.xz, or the file that DT_KEPT names: the directory of a node that was killed, its backups, and
-told.json, what was in them. Since 0.3.0 it also has the files of kept_cluster.py, and since 0.4.0 those of
-kept_sharded.py.
+told.json, what was in them. Since 0.3.0 it also has the files of kept_cluster.py, since 0.4.0 those of
+kept_sharded.py, and since 0.5.0 those of kept_level_12.py.
 """
 
 import hashlib
@@ -13,6 +13,7 @@ import os
 from typing import Any
 
 import kept_cluster
+import kept_level_12
 import kept_sharded
 import release
 from contents import Contents, digests
@@ -77,6 +78,9 @@ def main() -> None:
         if release.since("0.4.0"):
             told["sharded"] = kept_sharded.write(workspace)
             names += [kept_sharded.NODE, kept_sharded.BACKUP]
+        if release.since("0.5.0"):
+            kept_level_12.write(workspace)
+            names += [kept_level_12.NODE, kept_level_12.STREAM]
         workspace.file("told.json", json.dumps(told))
         flags = ("--sparse", "--owner=0", "--group=0", "--exclude=reserve")
         run(["tar", "-cJf", PATH, *flags, "-C", workspace.path, *names])

@@ -8,6 +8,7 @@ from lib import ROOT, SKIPPED, Skipped, Workspace, check_equal, run
 
 PYTHON = "dtkv/client/python"
 JS = "dtkv/client/js"
+LIBRARIES = ("client", "node", "engine") if release.since("0.5.0") else ("client", "node")
 
 
 def released_source(workspace: Workspace) -> str:
@@ -39,6 +40,6 @@ def headers_in(install: str) -> str:
 def install_libraries(workspace: Workspace) -> str:
     """Today's headers and libraries where an application finds them."""
     place = workspace.directory("install")
-    for component in ("client", "node"):
+    for component in LIBRARIES:
         run(["cmake", "--install", workspace.build, "--component", component, "--prefix", place])
     return place

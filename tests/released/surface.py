@@ -146,6 +146,15 @@ ASKED_0_4_0 = (
     "timer set q.t yearly v --cron @yearly --zone Asia/Tokyo",
     "timer show q.t yearly",
 )
+# What 0.5.0 added.
+ASKED_0_5_0 = (
+    "set guessed 1",
+    "del guessed",
+    "topic add -p deep.er.t",
+    "queue add -p deep.jobs w",
+    'apply -p - --to deep.down.conf --format json|{"port": 1}',
+    "import -p FILES --to deep.files.i",
+)
 ASKED_ABOUT_RULES = (
     "access init --open",
     "access add alice",
@@ -428,6 +437,8 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
             yield from _commands(workspace, build, endpoints, ASKED_0_3_0)
         if release.since("0.4.0"):
             yield from _commands(workspace, build, endpoints, ASKED_0_4_0)
+        if release.since("0.5.0"):
+            yield from _commands(workspace, build, endpoints, ASKED_0_5_0)
         yield from _commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
 
     def metrics() -> set[str]:

@@ -14,6 +14,8 @@ from lib import ROOT, Node, Workspace, check, check_equal, free_ports, run, unti
 from packages import JS, PYTHON, headers_in, install_libraries, js_source, released_source
 
 ADDRESS = "127.0.0.1:9332"  # of the node in all examples
+TOUR = "docs/start/TOUR.md" if release.since("0.5.0") else "docs/TOUR.md"
+PROTOCOL = "docs/reference/NATIVE_PROTOCOL.md" if release.since("0.5.0") else "docs/PROTOCOL.md"
 
 # The manual's pieces of C, each as a function. The first argument selects one.
 PIECES = """
@@ -108,7 +110,7 @@ def _run_pieces(workspace: Workspace, install: str, node: Node) -> None:
 
 def test_the_examples_in_c_compile_and_run(workspace: Workspace) -> None:
     install, node = install_libraries(workspace), workspace.node()
-    (first,) = _examples("docs/TOUR.md" if release.since("0.2.0") else "README.md", "c", node)
+    (first,) = _examples(TOUR if release.since("0.2.0") else "README.md", "c", node)
     check_equal(run([_compile(workspace, install, "first", first)]).text, "hello\n")
     example = pathlib.Path(release.SOURCE, "dtkv/client/example.c").read_text("utf-8")
     example = example.replace('#include "dtkv/client/', '#include "')  # As they are installed.
@@ -138,7 +140,7 @@ def test_the_python_demo_and_the_example_of_the_protocol_run(workspace: Workspac
         workspace.directory("source/demos/python"),
     )
     run([sys.executable, "-B", demo, "--endpoint", workspace.node().endpoint])
-    (example,) = _examples("docs/PROTOCOL.md", "python", _encrypted_node(workspace, source))
+    example = _examples(PROTOCOL, "python", _encrypted_node(workspace, source))[-1]
     check_equal(run([sys.executable, "-c", example], cwd=source).text, "[1, 0, 0, None]\n")
 
 
@@ -165,6 +167,17 @@ def test_the_examples_and_the_demo_in_javascript_run(workspace: Workspace) -> No
     demo = workspace.directory("source/demos/javascript") + "/web.mjs"
     shutil.copy(os.path.join(release.SOURCE, "demos/javascript/web.js"), demo)
     check("bob ends" in run(["node", demo, node.endpoint]).text, "the demo runs to its end")
+
+
+@release.only_if(release.since("0.5.0"))
+def test_the_guides_to_zeromq_and_to_the_engine_work(workspace: Workspace) -> None:
+    """The release's own tests take the programs from its pages."""
+    for file, test in (
+        ("zmq_demos", "the_guide_works_with_curve_and_a_token"),
+        ("embed", "the_counter_builds_from_the_installed_engine_and_outlives_its_leader"),
+    ):
+        path = f"{release.SOURCE}/tests/e2e/test_{file}.py"
+        run([sys.executable, "-B", path, workspace.build, f"test_{test}"])
 
 
 if __name__ == "__main__":

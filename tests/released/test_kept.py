@@ -2,10 +2,12 @@
 
 import json
 import os
+from pathlib import Path
 from typing import Any
 
 import gateway
 import kept
+import kept_level_12
 import kept_sharded
 import release
 from contents import GONE, GROUPS, NOT_FOUND, PRODUCED, RENAMES, TOPIC_IDS
@@ -177,6 +179,26 @@ def test_a_kept_sharded_tree_its_cursor_and_its_backup_still_work(workspace: Wor
     backup = os.path.join(workspace.path, kept_sharded.BACKUP)
     run([workspace.program("dtd"), "--restore", backup, "--data-dir", restored.data_dir])
     _check_sharded(restored.start(), "early", told)
+
+
+def _check_level_12(node: Node, *markers: str) -> None:
+    for name in markers:
+        check(kept_level_12.count_once(node, name)["repeated"], f"the marker {name} is recognized")
+        check_equal(node.ctl("get", name).text, "1", name)
+    for key in ("0", str(kept_level_12.KEYS - 1), "new"):
+        node.ctl("publish", "mail", "-k", key, key)
+    job = node.ctl("work", "mail", "--consumer", "send", "-n", "1", "--", "cat").text
+    check_equal(job, "new", "the only key that has not used up its rate")
+
+
+@release.only_if(release.since("0.5.0"))
+def test_kept_markers_rates_and_a_tar_stream_still_work(workspace: Workspace) -> None:
+    kept.unpack(workspace)
+    _check_level_12(workspace.node(kept_level_12.NODE, **kept_level_12.SETTINGS), "early", "late")
+    restored = workspace.node("restored", start=False, **kept_level_12.SETTINGS)
+    stream = Path(workspace.path, kept_level_12.STREAM).read_bytes()
+    run([workspace.program("dtd"), "--restore", "-", "--data-dir", restored.data_dir], stdin=stream)
+    _check_level_12(restored.start(), "early")
 
 
 if __name__ == "__main__":

@@ -30,6 +30,11 @@ def _matches(pattern: bytes) -> Callable[[bytes], Iterable[int]]:
     return lambda data: b"".join(re.findall(pattern, data, re.S))
 
 
+def _first_version(pattern: bytes) -> Callable[[bytes], Iterable[int]]:
+    """For a format that has no number in it, and is recognized by its shape."""
+    return lambda data: [1] if re.search(pattern, data, re.S) else []
+
+
 def _suffixed(data: bytes) -> Iterable[int]:
     if len(data) % 512 == 32 and hashlib.sha256(data[:-32]).digest() == data[-32:]:
         yield _u32(data, 8)
@@ -92,6 +97,15 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
     "tree in which": (
         ("sharded/groups/*/snapshots/*.snapshot", "sharded-backup/*.snapshot"),
         lambda data: _matches(rb"^DTKVSNAP(.)")(_body(data)),
+    ),
+    "tree with a queue": (
+        ("level-12/groups/1/snapshots/*.snapshot",),
+        lambda data: _matches(rb"^DTKVSNAP(.)")(_body(data)),
+    ),
+    "tar stream": (("level-12.tar",), _first_version(rb"^.{257}ustar")),
+    "value of a transaction's": (
+        ("level-12/groups/1/snapshots/*.snapshot", "level-12/groups/1/log/*.log"),
+        _first_version(rb"once\.(early|late).{0,80}[0-9a-f]{32}"),
     ),
     "address book": (("cluster/seeded/addresses",), _matches(rb"^DTADDR\0\0(.)")),
     "times of quiet groups": (("sharded/group_times",), _matches(rb"DTTIMES\0(.)")),

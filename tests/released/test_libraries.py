@@ -6,7 +6,7 @@ import re
 
 import release
 from lib import Workspace, check, check_equal, run
-from packages import headers_in, install_libraries
+from packages import LIBRARIES, headers_in, install_libraries
 
 STRUCT = r"(?:typedef )?struct\s*(\w*)\s*\{([^}]*)\}\s*(\w*);"
 
@@ -106,7 +106,7 @@ def test_the_shared_libraries_have_the_same_functions_and_types(workspace: Works
     suppressions = [
         word for path in files if os.path.exists(path) for word in ("--suppressions", path)
     ]
-    for name in ("client", "node"):
+    for name in LIBRARIES:
         library = f"lib/libdongting-{name}.so"
         run(
             [
@@ -163,7 +163,7 @@ def test_structs_have_new_fields_only_at_their_end(workspace: Workspace) -> None
 def test_projects_that_ask_for_the_released_version_find_todays(workspace: Workspace) -> None:
     install = install_libraries(workspace)
     wanted = release.VERSION.rsplit(".", 1)[0]
-    names = ("dongting-client", "dongting-node")
+    names = [f"dongting-{name}" for name in LIBRARIES]
     project = workspace.file(
         "project/CMakeLists.txt",
         "cmake_minimum_required (VERSION 3.25)\nproject (application C)\n"

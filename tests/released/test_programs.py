@@ -106,6 +106,15 @@ SCRIPTS_0_4_0 = {
 CHOSEN["0.4.0"] = {
     program: {**chosen, **SCRIPTS_0_4_0} for program, chosen in CHOSEN["0.3.0"].items()
 }
+# What 0.5.0 added.
+SCRIPTS_0_5_0 = {
+    "backup_stream": "verified_and_restored",
+    "first_use": "take_p",
+    "zmq_api": "come_back|long_poll|happens_once",
+}
+CHOSEN["0.5.0"] = {
+    program: {**chosen, **SCRIPTS_0_5_0} for program, chosen in CHOSEN["0.4.0"].items()
+}
 
 # The demos wait for leases and elections. Since 0.3.0, test_clients.py has a released C program that does not.
 RUNS_DEMOS = release.ALL or not release.since("0.3.0")
