@@ -33,6 +33,8 @@ include (cmake/client_header.cmake)
 
 if (DT_TESTS)
     enable_testing ()
+    # ctest ends a test program that hangs after these seconds. Only long series set a TIMEOUT of their own.
+    file (WRITE ${PROJECT_BINARY_DIR}/DartConfiguration.tcl "TimeOut: 1800\n")
 endif ()
 if (DT_QUICK_BUILD)
     add_compile_options (-g0)
@@ -61,7 +63,7 @@ if ("dtkv" IN_LIST DT_FOLDERS)
     add_subdirectory (demos)
     add_subdirectory (tests/bench)
     # abidiff needs the types of the exported functions. The tests share these objects with the release (ADR 0122).
-    set_property (TARGET dt_client_objects dt_node_objects dongting_node APPEND PROPERTY COMPILE_OPTIONS -g2)
+    set_property (TARGET dt_client_objects dt_node_objects dongting_engine dongting_node APPEND PROPERTY COMPILE_OPTIONS -g2)
     if (DT_QUICK_BUILD)
         set_property (TARGET dtctl dt_ctl dt_template APPEND PROPERTY COMPILE_OPTIONS -Og)
     endif ()

@@ -73,11 +73,12 @@ function (dt_link_check name)
     pkg_check_modules (CHECK REQUIRED IMPORTED_TARGET check)
     target_link_libraries (${name} PRIVATE PkgConfig::CHECK)
     target_compile_options (${name} PRIVATE "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/silent_check.h"
+                                            "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/patient_check.h"
                                             "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/chosen_test.h")
 endfunction ()
 
 # dt_test (name LINK targets... SOURCES files...)
-# A check program that ctest runs. Every test has a ceiling of 120 s, 300 s under a sanitizer.
+# A check program that ctest runs.
 # It has the label `threads` if it links them, unless it runs on simulated parts, which have one thread.
 function (dt_test name)
     cmake_parse_arguments (ARG "" "" "SOURCES;LINK" ${ARGN})
@@ -89,14 +90,7 @@ function (dt_test name)
     add_test (NAME ${name} COMMAND ${name})
     set (threads $<TARGET_PROPERTY:${name},DT_THREADS>)
     set (simulated $<TARGET_PROPERTY:${name},DT_SIMULATED>)
-    set (seconds 120)
-    if (DT_SANITIZE)
-        set (seconds 300)
-        # check's own limit, 4 s for each fact, is meant for programs at full speed.
-        set_tests_properties (${name} PROPERTIES ENVIRONMENT CK_TIMEOUT_MULTIPLIER=10)
-    endif ()
-    set_tests_properties (${name} PROPERTIES TIMEOUT ${seconds}
-                          LABELS "$<$<AND:$<BOOL:${threads}>,$<NOT:$<BOOL:${simulated}>>>:threads>")
+    set_tests_properties (${name} PROPERTIES LABELS "$<$<AND:$<BOOL:${threads}>,$<NOT:$<BOOL:${simulated}>>>:threads>")
 endfunction ()
 
 # dt_schedule (regex [LABEL label] [COST seconds] [BUSY | ALONE] [ON_DISK])

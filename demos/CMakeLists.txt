@@ -13,7 +13,7 @@ endfunction ()
 function (demo_test name script)
     if (DT_TESTS)
         add_test (NAME demo_${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
-        set_tests_properties (demo_${name} PROPERTIES LABELS e2e TIMEOUT 120
+        set_tests_properties (demo_${name} PROPERTIES LABELS e2e
                               ENVIRONMENT "BUILD_DIR=${PROJECT_BINARY_DIR}")
     endif ()
 endfunction ()
@@ -41,7 +41,6 @@ endforeach ()
 demo_test (mounts mounts/mounts.sh)
 demo_test (scaling scaling/scaling.sh)
 if (DT_TESTS)
-    set_tests_properties (demo_scaling PROPERTIES TIMEOUT 300)
     dt_schedule ("^demo_scaling$" COST 100)
     dt_schedule ("^demo_(kv_.*|lock|watch|cluster_failover)$" LABEL quick)
     dt_schedule ("^demo_zeromq_(ruby|php|java)$" LABEL peers)
@@ -54,6 +53,6 @@ demo_program (embedded demo_embedded embedded.c dongting_node)
 if (DT_TESTS)
     add_test (NAME demo_embedded COMMAND demo_embedded)
     # libzmq is not built with the sanitizer, which does not see how it hands messages over.
-    set_tests_properties (demo_embedded PROPERTIES TIMEOUT 120 LABELS threads
+    set_tests_properties (demo_embedded PROPERTIES LABELS threads
                           ENVIRONMENT TSAN_OPTIONS=ignore_noninstrumented_modules=1)
 endif ()

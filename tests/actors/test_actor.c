@@ -455,7 +455,6 @@ int main (void)
 {
     actor_system_init_process ();
     TCase *tcase = tcase_create ("actor");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, mailbox_refuses_requests_over_its_bound_and_keeps_order);
     tcase_add_test (tcase, answers_are_taken_even_by_a_full_mailbox);
     tcase_add_test (tcase, stop_is_told_once_and_only_when_the_mailbox_is_empty);

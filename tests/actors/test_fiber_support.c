@@ -96,7 +96,6 @@ void world_say (world_t *self, const char *text)
 int suite_run (const char *name, TCase *tests)
 {
     Suite *suite = suite_create (name);
-    tcase_set_timeout (tests, 100);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -437,7 +437,6 @@ int main (void)
 {
     Suite *suite = suite_create ("backup");
     TCase *tests = tcase_create ("backup");
-    tcase_set_timeout (tests, 100);
     tcase_add_checked_fixture (tests, fixture_setup, fixture_teardown);
     tcase_add_test (tests, a_quiet_cluster_is_read_once);
     tcase_add_test (tests, a_group_that_only_a_mount_point_names_is_saved);

@@ -231,7 +231,6 @@ int main (void)
     Suite *suite = suite_create ("backup_cut");
     TCase *tcase = tcase_create ("transfers");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, a_backup_during_transfers_has_the_total, 0, SEEDS);
     tcase_add_loop_test (tcase, a_backup_whose_pause_leaks_has_the_total_or_says_so, 0, SEEDS);
     tcase_add_test (tcase, a_cluster_without_such_transactions_is_not_paused);

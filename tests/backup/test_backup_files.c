@@ -386,7 +386,6 @@ int main (void)
 {
     Suite *suite = suite_create ("backup_files");
     TCase *tests = tcase_create ("backup_files");
-    tcase_set_timeout (tests, 100);
     tcase_add_checked_fixture (tests, fixture_setup, fixture_teardown);
     tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);
     tcase_add_loop_test (tests, a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup, 0, 2);

@@ -232,7 +232,6 @@ int main (void)
 {
     Suite *suite = suite_create ("backup_messages");
     TCase *tests = tcase_create ("messages");
-    tcase_set_timeout (tests, 100);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, only_new_blocks_and_the_last_of_each_file_are_fetched);
     tcase_add_test (tests, damage_in_the_earlier_backup_is_not_inherited);

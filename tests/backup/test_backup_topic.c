@@ -467,7 +467,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("topic");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, messages_keep_their_offsets_contents_and_times_in_bounded_pages);
     tcase_add_test (tcase, a_file_that_lacks_messages_is_reported);

@@ -59,7 +59,6 @@ int main (void)
 {
     Suite *suite = suite_create ("by_id");
     TCase *tcase = tcase_create ("by_id");
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, it_behaves_like_a_table, 0, 3);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -37,7 +37,6 @@ int main (void)
 {
     Suite *suite = suite_create ("heap");
     TCase *tcase = tcase_create ("heap");
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, blocks_keep_their_content_while_the_heap_grows_and_is_given_back);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -180,7 +180,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("log_queue");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, lines_arrive_once_and_in_order);
     tcase_add_test (tcase, who_hangs_holds_up_nobody_and_is_told_what_is_missing);
     tcase_add_test (tcase, gap_is_told_in_its_place);

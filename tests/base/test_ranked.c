@@ -121,7 +121,6 @@ int main (void)
 {
     Suite *suite = suite_create ("ranked");
     TCase *tcase = tcase_create ("ranked");
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, it_behaves_like_an_array, 0, 3);
     tcase_add_test (tcase, a_sum_does_not_wrap_around);
     suite_add_tcase (suite, tcase);

@@ -23,3 +23,5 @@ dt_fuzz (fuzz_dtctl_statement SOURCES fuzz_dtctl_statement.c LINK dt_ctl)
 add_test (NAME reference_commands
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-reference --check ${CMAKE_BINARY_DIR} COMMANDS.md)
 set_tests_properties (reference_commands PROPERTIES LABELS "e2e;quick")
+
+dt_schedule ("^test_dtctl_supervisor$" LABEL slow ALONE) # It checks a deadline by the real clock.

@@ -495,7 +495,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("supervisor");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, the_commands_end_is_told);
     tcase_add_test (tcase, an_end_is_told_though_the_supervisor_was_told_something_meanwhile);
     tcase_add_test (tcase, with_the_lock_all_end_that_the_command_started);

@@ -66,3 +66,6 @@ dt_test (test_client_types SOURCES test_client_types.c LINK dt_client)
 if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/bench/CMakeLists.txt)
     dt_test (test_bench SOURCES test_bench.c LINK dt_client_fixture dt_bench dt_client)
 endif ()
+
+dt_schedule ("^test_(client|polled)_faults$" LABEL slow ALONE) # Their calls have deadlines of 50 ms.
+dt_schedule ("^test_(client_(lock_object|work)|polled_(lock_object|session|watch_object))$" LABEL slow)

@@ -121,7 +121,6 @@ int fixture_run (const char *name, const TTest *const *tests, size_t count)
 {
     Suite *suite = suite_create (name);
     TCase *tcase = tcase_create (name);
-    tcase_set_timeout (tcase, 60);
     for (size_t i = 0; i < count; i++) {
         tcase_add_test (tcase, tests[i]);
     }

@@ -375,7 +375,7 @@ START_TEST (options_reach_the_node)
     fake_seen_t seen;
     ck_assert (fake_server_seen (server, DT_OPERATION_GET, 0, &seen));
     ck_assert_uint_eq (seen.group, 5);
-    ck_assert_uint_le (seen.timeout_ms, 1600);
+    ck_assert_uint_le (seen.timeout_ms, 1500); // The node's answer needs time to arrive.
     ck_assert_uint_ge (seen.timeout_ms, 1400);
     ck_assert_uint_eq (seen.read_mode, DT_READ_STALE);
     ck_assert_uint_eq (seen.max_age_ms, 70000);

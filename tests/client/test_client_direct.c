@@ -193,7 +193,6 @@ END_TEST
 static TCase *s_case (const char *name, SFun open_client)
 {
     TCase *tcase = tcase_create (name);
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, open_client, s_close);
     tcase_add_test (tcase, a_caller_runs_no_callback_of_another_request);
     tcase_add_test (tcase, the_io_thread_takes_over_after_a_fault);

@@ -273,7 +273,6 @@ int main (void)
     };
     Suite *suite = suite_create ("client_group");
     TCase *tcase = tcase_create ("client_group");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++) {
         tcase_add_test (tcase, tests[i]);

@@ -158,7 +158,6 @@ int main (void)
 {
     Suite *suite = suite_create ("client_lease");
     TCase *tcase = tcase_create ("lease");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, attached_values_are_told_with_their_session_and_go_with_it);
     tcase_add_test (tcase, nested_transactions_compare_and_answer);

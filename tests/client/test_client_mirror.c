@@ -291,7 +291,6 @@ int main (void)
 {
     Suite *suite = suite_create ("client_mirror");
     TCase *tcase = tcase_create ("client_mirror");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, NULL, s_tear_down);
     tcase_add_test (tcase, a_write_that_spans_pushes_is_one_view);
     tcase_add_test (tcase, a_mirror_that_reloads_shows_no_partial_state);

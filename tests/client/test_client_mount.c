@@ -742,7 +742,6 @@ int main (void)
     Suite *suite = suite_create ("client_mount");
     TCase *tcase = tcase_create ("client_mount");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, keys_are_found_where_they_live_and_the_way_is_remembered);
     tcase_add_test (tcase, each_group_has_a_session_of_its_own);
     tcase_add_test (tcase, put_temp_with_keep_ttl_gives_its_ttl_only_to_a_new_key);

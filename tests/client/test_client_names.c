@@ -169,7 +169,6 @@ int main (void)
 {
     Suite *suite = suite_create ("client_names");
     TCase *tests = tcase_create ("client_names");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, an_unknown_host_is_named);
     tcase_add_test (tests, one_unknown_host_among_others_does_not_matter);

@@ -348,7 +348,6 @@ int main (void)
     Suite *suite = suite_create ("client_publishing");
     TCase *real = tcase_create ("node");
     tcase_add_checked_fixture (real, s_setup, s_teardown);
-    tcase_set_timeout (real, 60);
     tcase_add_test (real, timers_work_in_transactions_and_under_guards);
     tcase_add_test (real, a_source_may_be_in_another_group_than_its_topic);
     tcase_add_test (real, other_topics_are_not_taken_for_partitioned_ones);
@@ -360,7 +359,6 @@ int main (void)
     suite_add_tcase (suite, real);
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown);
-    tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_duplicate_is_a_success_only_for_a_retry);
     tcase_add_test (faked, a_producer_in_doubt_sends_nothing);
     tcase_add_test (faked, a_listing_continues_after_the_last_name_and_reports_a_failed_page);

@@ -283,7 +283,6 @@ int main (void)
 {
     TCase *real = tcase_create ("node");
     tcase_add_checked_fixture (real, s_setup, s_teardown);
-    tcase_set_timeout (real, 60);
     tcase_add_loop_test (real, a_publisher_keeps_order_and_counts_headers_as_items, 0, 2);
     tcase_add_loop_test (real, a_bad_message_stops_a_publisher_after_all_earlier_ones, 0, 3);
     tcase_add_loop_test (real, only_a_follower_reads_past_the_end_at_which_it_began, 0, 2);
@@ -294,7 +293,6 @@ int main (void)
     tcase_add_test (real, a_publish_that_timed_out_unsent_neither_runs_nor_damages_its_frame);
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
-    tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_publisher_packs_what_piles_up_and_reports_what_is_uncertain);
     tcase_add_test (faked, a_follower_waits_less_than_an_attempt_and_never_reads_an_older_state);
     Suite *suite = suite_create ("client_queue");

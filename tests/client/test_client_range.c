@@ -157,7 +157,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("range");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, pages_of_a_range_are_listed_both_ways);
     tcase_add_test (tcase, all_pages_are_of_one_moment);
     tcase_add_test (tcase, a_range_is_removed_alone_and_in_a_transaction);

@@ -247,7 +247,6 @@ int main (void)
 {
     Suite *suite = suite_create ("client_repeat");
     TCase *tcase = tcase_create ("client_repeat");
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, what_reads_is_sent_again, 0, LOSSES);
     tcase_add_loop_test (tcase, what_changes_something_is_sent_once_and_may_have_happened, 0,
                          LOSSES);

@@ -459,7 +459,6 @@ int main (void)
 {
     TCase *real = tcase_create ("node");
     tcase_add_checked_fixture (real, s_setup, s_teardown);
-    tcase_set_timeout (real, 60);
     tcase_add_test (real, one_request_acknowledges_the_rest_of_a_batch);
     tcase_add_test (real, a_commit_settles_only_if_its_conditions_hold);
     tcase_add_test (real, unsettled_jobs_fail_also_beside_one_that_was_settled_elsewhere);
@@ -473,7 +472,6 @@ int main (void)
     tcase_add_loop_test (real, only_a_stop_from_outside_releases_an_unsettled_job, 0, 3);
     TCase *faked = tcase_create ("fake");
     tcase_add_checked_fixture (faked, s_setup_fake, s_teardown_fake);
-    tcase_set_timeout (faked, 60);
     tcase_add_test (faked, a_take_that_is_answered_after_the_stop_is_ended);
     tcase_add_loop_test (faked, a_next_job_that_cannot_be_given_back_is_reported, 0, 2);
     tcase_add_loop_test (

@@ -93,7 +93,6 @@ int main (void)
 {
     Suite *suite = suite_create ("documents");
     TCase *tcase = tcase_create ("documents");
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, keys_give_the_same_document_as_in_the_other_clients, 0, 2);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

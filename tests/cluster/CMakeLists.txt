@@ -8,3 +8,5 @@ dt_fuzz (fuzz_cluster_wire SOURCES fuzz_cluster_wire.c LINK dt_made_cluster)
 # It prints the figures in docs/operate/SIZING.md. The test runs it on a small cluster.
 dt_program (cluster_scale SOURCES cluster_scale.c LINK dt_made_cluster)
 add_test (NAME cluster_scale COMMAND cluster_scale 10 200 4)
+
+dt_schedule ("^test_cluster_properties$" LABEL slow)

@@ -145,7 +145,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_catalog");
     TCase *tcase = tcase_create ("all");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, NULL, s_reset);
     tcase_add_loop_test (tcase, groups_behave_like_an_ordered_set, 0, 4);
     tcase_add_test (tcase, full_array_refuses_only_new_records);

@@ -419,7 +419,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_planner");
     TCase *tcase = tcase_create ("all");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, NULL, s_reset);
     tcase_add_test (tcase, goal_with_a_wrong_field_is_refused);
     tcase_add_test (tcase, node_in_the_wrong_state_is_refused);

@@ -453,7 +453,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_properties");
     TCase *tcase = tcase_create ("all");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, NULL, s_reset);
     tcase_add_loop_test (tcase, plans_are_safe_and_reach_their_goals, 0, 16);
     tcase_add_loop_test (tcase, planning_again_after_any_steps_ends, 0, 8);

@@ -151,7 +151,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_tend");
     TCase *tcase = tcase_create ("all");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, NULL, s_reset);
     tcase_add_test (tcase, group_grows_to_three_or_five_voters);
     tcase_add_test (tcase, voters_go_to_different_zones);

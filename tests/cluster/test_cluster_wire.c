@@ -342,7 +342,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_wire");
     TCase *tcase = tcase_create ("all");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, observed_form_keeps_every_field);
     tcase_add_test (tcase, goal_keeps_a_subtree_with_any_path_up_to_the_limit);

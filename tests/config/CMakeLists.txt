@@ -10,3 +10,5 @@ dt_fuzz (fuzz_config_template SOURCES fuzz_config_template.c LINK dt_template)
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     dt_test (test_config_cost SOURCES test_config_cost.c LINK dt_service dt_config)
 endif ()
+
+dt_schedule ("^test_config_(cost|template)$" LABEL slow)

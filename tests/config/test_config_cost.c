@@ -336,7 +336,6 @@ int main (void)
 {
     Suite *suite = suite_create ("config_cost");
     TCase *tests = tcase_create ("cost");
-    tcase_set_timeout (tests, 100);
     tcase_add_loop_test (tests, a_file_takes_no_more_than_it_reserves, 0, 2 * COUNT (FILES));
     tcase_add_test (tests, reading_stops_when_memory_is_refused);
     tcase_add_test (tests, yaml_that_takes_quadratic_time_is_refused);

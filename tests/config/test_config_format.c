@@ -478,7 +478,6 @@ int main (void)
 {
     Suite *suite = suite_create ("config_format");
     TCase *tests = tcase_create ("format");
-    tcase_set_timeout (tests, 100);
     tcase_add_loop_test (tests, files_are_read_and_survive_round_trips, 0, COUNT_OF (FILES));
     tcase_add_test (tests, utf16_is_read);
     tcase_add_loop_test (tests, faults_in_files_have_a_line_and_a_cause, 0, COUNT_OF (FAULTS));

@@ -144,7 +144,6 @@ int main (void)
 {
     Suite *suite = suite_create ("config_keys");
     TCase *tests = tcase_create ("keys");
-    tcase_set_timeout (tests, 100);
     tcase_add_test (tests, flattening_gives_plain_values_and_reuses_spellings);
     tcase_add_test (tests, marks_are_read_copied_and_stored);
     tcase_add_loop_test (tests, usual_spellings_are_read_as_their_type, 0, COUNT_OF (CONVERTED));

@@ -88,7 +88,6 @@ int main (void)
 {
     Suite *suite = suite_create ("config_schema");
     TCase *tests = tcase_create ("schema");
-    tcase_set_timeout (tests, 100);
     tcase_add_loop_test (tests, each_keyword_accepts_and_refuses, 0, COUNT_OF (RULES));
     tcase_add_loop_test (tests, no_part_of_a_schema_is_ignored, 0, COUNT_OF (UNUSABLE));
     suite_add_tcase (suite, tests);

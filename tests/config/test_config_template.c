@@ -295,7 +295,6 @@ int main (void)
 {
     Suite *suite = suite_create ("config_template");
     TCase *tests = tcase_create ("template");
-    tcase_set_timeout (tests, 100);
     tcase_add_loop_test (tests, a_template_gives_its_output_or_an_error, 0, COUNT_OF (CASES));
     tcase_add_loop_test (tests, an_expression_gives_an_exact_result_or_an_error, 0,
                          COUNT_OF (EXPRESSIONS));

@@ -175,3 +175,5 @@ dt_fuzz (fuzz_dtkv_apply SOURCES fuzz_dtkv_apply.c LINK dt_kv_model PkgConfig::J
 dt_fuzz (fuzz_dtkv_restore SOURCES fuzz_dtkv_restore.c LINK dt_kv_model)
 
 dt_test (test_dtkv_splices SOURCES test_dtkv_splices.c LINK dt_dtkv dt_kv_model)
+
+dt_schedule ("^test_dtkv_(sweep|cross_model|feed_model|queue_model|versions_move|versions_parts)$" LABEL slow)

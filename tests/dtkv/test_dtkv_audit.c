@@ -356,7 +356,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("audit");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, a_line_says_when_where_who_what_and_how_it_ended);
     tcase_add_test (tcase, a_refused_write_has_its_code);

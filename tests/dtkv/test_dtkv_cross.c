@@ -357,7 +357,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_cross");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, the_answer_leaves_after_one_entry_in_each_group);
     tcase_add_loop_test (tcase, a_lock_outlives_its_lease_or_session_while_it_guards_a_write, 0, 2);
     tcase_add_test (tcase, an_expired_session_gets_no_lock_while_its_other_lock_guards_a_write);

@@ -577,7 +577,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, three_groups_answer_as_one_does, 0, SEEDS);
     tcase_add_loop_test (tcase, subtrees_are_removed_moved_and_patched_as_in_one_group, 0, SEEDS);
     suite_add_tcase (suite, tcase);

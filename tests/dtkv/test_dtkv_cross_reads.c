@@ -368,7 +368,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_reads");
     TCase *tcase = tcase_create ("reads");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, a_read_without_a_conflict_writes_no_entry, 0, READS);
     tcase_add_loop_test (tcase, a_change_before_the_check_is_noticed_also_without_a_history, 0,

@@ -625,7 +625,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_cross_steps");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, only_a_later_round_replaces_a_vote_and_none_does_while_it_is_in_doubt);
     tcase_add_loop_test (tcase, a_commit_or_a_release_ends_only_the_hold_with_its_ticket, 0, 2);

@@ -463,7 +463,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_enclaves");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, a_group_takes_back_a_part_and_redirects_the_rest);
     tcase_add_test (tcase, the_mark_is_back_when_the_last_part_has_left_or_does_not_come);
     tcase_add_test (tcase, a_child_of_a_part_leaves_and_comes_back);

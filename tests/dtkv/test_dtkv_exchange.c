@@ -451,7 +451,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_exchange");
     TCase *tcase = tcase_create ("exchange");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_full_quota_refuses_in_every_group_and_is_named);
     tcase_add_test (tcase, only_the_group_of_a_quota_reports_it);

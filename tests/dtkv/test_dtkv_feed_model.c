@@ -277,7 +277,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_feed_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 600);
     tcase_add_loop_test (tcase, a_feed_has_each_change_once_and_in_order_wherever_its_parts_are, 0,
                          SEEDS);
     suite_add_tcase (suite, tcase);

@@ -430,7 +430,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_feed_span");
     TCase *tcase = tcase_create ("feeds");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_feed_gets_expiries_but_neither_failed_writes_nor_keys_beside_a_part);
     tcase_add_test (tcase, a_mounted_directory_is_reported_like_any_other);

@@ -145,7 +145,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("gap");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, NULL);
     tcase_add_test (tcase, a_gap_concerns_every_watch_that_covers_one_of_its_keys);
     tcase_add_test (tcase, a_gap_does_not_concern_the_watches_beside_it);

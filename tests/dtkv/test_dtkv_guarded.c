@@ -306,7 +306,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_guarded");
     TCase *tcase = tcase_create ("guarded");
-    tcase_set_timeout (tcase, 100);
     tcase_add_loop_test (tcase, programs_with_principals_give_what_the_model_gives, 0, 20);
     tcase_add_loop_test (tcase, programs_with_shared_sessions_give_what_the_model_gives, 0, 10);
     suite_add_tcase (suite, tcase);

@@ -389,7 +389,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_guests");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, only_its_own_client_takes_a_key_over);
     tcase_add_test (tcase, a_page_without_the_client_id_does_not_erase_it);
     tcase_add_test (tcase, a_restarted_client_takes_a_key_from_a_guest_for_good);

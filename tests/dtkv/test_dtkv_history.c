@@ -569,7 +569,6 @@ int main (void)
     tcase_add_test (facts, what_began_before_the_history_is_never_told_in_part);
     suite_add_tcase (suite, facts);
     TCase *random = tcase_create ("random");
-    tcase_set_timeout (random, 100);
     tcase_add_test (random, any_past_state_is_what_it_was);
     tcase_add_test (random, a_small_window_answers_rightly_or_not_at_all);
     suite_add_tcase (suite, random);

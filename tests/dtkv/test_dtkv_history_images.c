@@ -182,7 +182,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_history_images");
     TCase *facts = tcase_create ("facts");
-    tcase_set_timeout (facts, 100);
     tcase_add_loop_test (facts, an_update_adds_only_its_new_value, 0, 2);
     tcase_add_loop_test (facts, a_saved_history_also_stores_smaller_values_once, 0, 2);
     tcase_add_loop_test (facts, events_keep_their_images_while_others_are_dropped, 0, 3);

@@ -116,7 +116,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("history_seek");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, writes_are_counted_across_gaps_and_pages);
     tcase_add_test (tcase, a_write_is_never_taken_for_older_than_it_is);

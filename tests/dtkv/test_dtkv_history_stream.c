@@ -338,7 +338,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_history_stream");
     TCase *tcase = tcase_create ("stream");
-    tcase_set_timeout (tcase, 100);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_loaded_history_answers_reads_from_all_its_streams);
     tcase_add_test (tcase, a_compaction_holds_although_older_streams_reach_further_back);

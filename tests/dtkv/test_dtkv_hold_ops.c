@@ -162,7 +162,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_hold_ops");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, the_list_shows_each_state_in_pages);
     tcase_add_loop_test (tcase, only_a_transaction_in_doubt_is_ended_by_force, 0, 2);
     tcase_add_test (tcase, a_subtree_is_not_unmounted_before_its_part_is_written);

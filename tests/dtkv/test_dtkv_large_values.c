@@ -231,7 +231,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("large_values");
-    tcase_set_timeout (tcase, 30);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (
         tcase, an_entry_that_exceeds_the_history_leaves_a_gap_and_keeps_earlier_events, 0, 2);

@@ -231,7 +231,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_long_read");
     TCase *tests = tcase_create ("dtkv_long_read");
-    tcase_set_timeout (tests, 120);
     tcase_add_loop_test (tests, a_resumed_read_has_the_answer_of_the_state_in_which_it_ends, 1, 9);
     tcase_add_test (tests, read_resumed_blindly_is_found);
     tcase_add_loop_test (tests, only_a_change_of_what_it_reads_outdates_a_read, 0,

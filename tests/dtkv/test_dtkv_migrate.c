@@ -502,7 +502,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_migrate");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, one_group_at_most_serves_the_subtree);
     tcase_add_test (tcase, a_removal_during_the_copy_reaches_the_target);
     tcase_add_test (tcase, a_very_large_removal_ends_the_copy_instead_of_noting_each_path);

@@ -180,7 +180,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_migrate_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 600);
     tcase_add_test (tcase, the_target_gets_what_the_source_had_at_the_switch);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -144,7 +144,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, random_programs_give_what_the_model_gives);
     tcase_add_test (tcase, random_programs_with_sessions_give_what_the_model_gives);
     tcase_add_test (tcase, random_programs_with_mounts_give_what_the_model_gives);

@@ -362,7 +362,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_modules");
     TCase *tcase = tcase_create ("rows");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, state_survives_a_snapshot_a_move_a_revocation_and_a_revival, 0,
                          DTKV_MODULES + 1);
     suite_add_tcase (suite, tcase);

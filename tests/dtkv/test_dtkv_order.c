@@ -246,7 +246,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_order");
     TCase *tcase = tcase_create ("order");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, order_keeps_what_a_sorted_array_keeps);
     tcase_add_test (tcase, names_in_rising_or_falling_order_fill_leaves);
     tcase_add_test (tcase, table_finds_what_is_in_it_while_it_grows_and_shrinks);

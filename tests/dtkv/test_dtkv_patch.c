@@ -277,7 +277,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("patch");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, a_patch_equals_its_transaction, 1, 4);
     tcase_add_test (tcase, the_twin_finds_a_planted_bug);

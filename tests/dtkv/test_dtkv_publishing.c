@@ -453,7 +453,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("publishing");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, timers_fire_once_as_their_last_transaction_left_them);
     tcase_add_test (tcase, a_timer_for_a_time_of_day_follows_only_the_wall_clock);

@@ -438,7 +438,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("queue");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, only_the_current_holder_commits_a_jobs_transaction);
     tcase_add_test (tcase, retries_back_off_until_the_job_is_a_dead_letter);

@@ -573,7 +573,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("flow");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, a_job_runs_behind_the_backlogs_of_stuck_keys, 0, 2);
     tcase_add_test (tcase, a_queue_that_cannot_look_further_says_so);

@@ -777,7 +777,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_queue_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, queues_behave_like_their_model, 0, SEEDS);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -105,7 +105,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("raise_index");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, indexes_follow_a_counter_across_raises_and_restarts, 0, SEEDS);
     tcase_add_test (tcase, an_index_above_the_limit_is_refused);

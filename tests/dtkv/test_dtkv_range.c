@@ -209,7 +209,6 @@ int main (void)
     tcase_add_test (tcase, values_of_a_range_go_and_directories_stay);
     tcase_add_test (tcase, a_range_may_have_more_than_a_batch);
     tcase_add_test (tcase, a_million_children_are_counted_and_found);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, what_belongs_to_another_session_keeps_the_range);
     tcase_add_test (tcase, a_transaction_takes_a_removal_back);
     Suite *suite = suite_create ("dtkv_range");

@@ -103,7 +103,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_revival");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, the_index_leaps_for_each_missed_revival_and_past_a_plausible_time);
     tcase_add_test (

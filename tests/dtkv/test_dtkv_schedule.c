@@ -335,7 +335,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("schedule");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, setting_a_schedule_again_neither_skips_nor_repeats);
     tcase_add_test (tcase, after_an_outage_one_message_stands_for_the_missed_occurrences);

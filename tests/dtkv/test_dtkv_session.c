@@ -399,7 +399,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_session");
     TCase *tcase = tcase_create ("session");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++) {
         tcase_add_test (tcase, tests[i]);
     }

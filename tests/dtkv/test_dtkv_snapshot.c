@@ -331,7 +331,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_snapshot");
     TCase *tcase = tcase_create ("snapshot");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, snapshot_among_writes_shows_the_state_it_began_with);
     tcase_add_test (tcase, snapshot_of_wide_directories_among_writes_shows_the_state_it_began_with);
     tcase_add_test (tcase, snapshot_may_be_dropped_at_any_point);

@@ -250,7 +250,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_snapshot_check");
     TCase *tcase = tcase_create ("check");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, the_check_tells_good_bad_foreign_and_newer_apart);
     tcase_add_loop_test (tcase, both_modes_agree_on_random_trees_and_their_damage, 1, 9);

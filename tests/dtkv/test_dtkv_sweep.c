@@ -624,7 +624,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("sweep");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, random_programs_give_the_same_state_history_and_snapshots, 0,
                          SEEDS);

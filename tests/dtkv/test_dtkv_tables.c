@@ -305,7 +305,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_tables");
     TCase *tcase = tcase_create ("tables");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, permit_end);
     tcase_add_loop_test (tcase, the_index_of_many_quotas_is_what_a_recount_gives, 1, 3);
     tcase_add_test (tcase, a_status_is_exact_after_more_changes_than_it_measures);

@@ -347,7 +347,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("topic");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_transaction_publishes_everything_or_nothing);
     tcase_add_test (tcase, a_publish_that_is_sent_again_counts_once_and_is_not_in_the_history);

@@ -277,7 +277,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_topic_move");
     TCase *tcase = tcase_create ("moves");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, the_switch_wakes_readers_and_workers);
     tcase_add_test (tcase, a_held_job_keeps_its_token_and_the_rest_of_its_lease);

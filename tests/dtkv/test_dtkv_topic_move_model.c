@@ -283,7 +283,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_topic_move_model");
     TCase *tcase = tcase_create ("model");
-    tcase_set_timeout (tcase, 600);
     tcase_add_loop_test (tcase, no_reply_shows_that_the_topics_have_moved, 0, SEEDS);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -200,7 +200,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("tracks");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, the_index_is_that_of_the_last_change_on_every_replica, 0, SEEDS);
     tcase_add_loop_test (tcase, a_quiet_subtree_can_be_read_before_the_history_begins, 0, 2);

@@ -447,7 +447,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("versions");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, every_kept_state_is_exact_and_every_lost_one_is_refused, 0, SEEDS);
     tcase_add_test (tcase, versions_take_memory_and_are_trimmed_in_steps);

@@ -473,7 +473,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("move");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, the_target_gives_the_same_answers_there_and_back, 0, SEEDS);
     tcase_add_loop_test (tcase, a_version_keeps_its_age, 0, 4);

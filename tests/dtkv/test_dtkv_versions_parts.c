@@ -576,7 +576,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("parts");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, the_groups_answer_as_one_group_does, 0, SEEDS);
     tcase_add_loop_test (tcase, a_transaction_is_one_write_although_its_coordinator_dies, 0, 2);

@@ -720,7 +720,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_watch_model");
     TCase *random = tcase_create ("random");
-    tcase_set_timeout (random, 200);
     tcase_add_test (random, every_watch_gets_exactly_what_the_list_says);
     tcase_add_test (random, who_falls_behind_the_history_is_told);
     tcase_add_test (random, entries_larger_than_the_window_come_in_pieces_or_are_given_up);

@@ -292,7 +292,6 @@ int main (void)
     Suite *suite = suite_create ("dtkv_watch_switch");
     TCase *tcase = tcase_create ("facts");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, a_watch_gets_all_changes_and_continues_in_the_target);
     tcase_add_test (tcase, only_a_watch_above_a_part_that_is_joined_has_a_gap);
     tcase_add_test (tcase, a_watch_that_was_away_gets_what_it_missed_from_the_source);

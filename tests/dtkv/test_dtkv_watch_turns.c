@@ -584,7 +584,6 @@ int main (void)
 {
     Suite *suite = suite_create ("dtkv_watch_turns");
     TCase *turns = tcase_create ("turns");
-    tcase_set_timeout (turns, 200);
     tcase_add_checked_fixture (turns, s_setup, s_teardown);
     tcase_add_test (turns, a_client_with_many_streams_gets_no_more_turns);
     tcase_add_test (turns, a_new_event_goes_before_the_backlog_of_many_connections);

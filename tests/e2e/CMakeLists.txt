@@ -5,13 +5,13 @@ foreach (name access alarms audit backup cluster completion console debian debug
               apply types founders backup_cluster backup_replace
               dtctl_programs front_ends
               backup_schedule overview
-              any_name take_over presets
+              any_name take_over presets deps
               advice first_use
               dtctl_careful dtctl_limits dtctl_publishing dtctl_queues dtctl_topics dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
 # The HTTP API, and the console's page in a browser.
@@ -19,7 +19,7 @@ file (GLOB files CONFIGURE_DEPENDS test_http_*.py test_page_*.py)
 foreach (file IN LISTS files)
     string (REGEX REPLACE ".*/test_(.*)[.]py$" "e2e_\\1" name ${file})
     add_test (NAME ${name} COMMAND /usr/bin/python3 -B ${file} ${CMAKE_BINARY_DIR})
-    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
@@ -42,14 +42,14 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
 set (zmq_demos /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_zmq_demos.py ${CMAKE_BINARY_DIR})
 set (zmq_languages test_ruby test_php test_java)
 add_test (NAME e2e_zmq_demos COMMAND ${zmq_demos} --except ${zmq_languages})
 add_test (NAME e2e_zmq_languages COMMAND ${zmq_demos} ${zmq_languages})
-set_tests_properties (e2e_zmq_demos e2e_zmq_languages PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_zmq_demos e2e_zmq_languages PROPERTIES LABELS e2e)
 
 # Each function moves gigabytes, so the longest ones are tests of their own.
 set (memory_cap /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_memory_cap.py ${CMAKE_BINARY_DIR})
@@ -59,7 +59,7 @@ add_test (NAME e2e_memory_cap COMMAND ${memory_cap} --except ${cap_encrypted} ${
 add_test (NAME e2e_memory_cap_encrypted COMMAND ${memory_cap} ${cap_encrypted})
 add_test (NAME e2e_memory_cap_console COMMAND ${memory_cap} ${cap_console})
 set_tests_properties (e2e_memory_cap e2e_memory_cap_encrypted e2e_memory_cap_console
-                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 add_test (NAME e2e_workers
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_workers.py ${CMAKE_BINARY_DIR})
@@ -67,24 +67,24 @@ foreach (name worker_styles app_hosts)
     add_test (NAME e2e_${name}
               COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
 endforeach ()
-set_tests_properties (e2e_workers e2e_worker_styles e2e_app_hosts PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_workers e2e_worker_styles e2e_app_hosts PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # One function needs Node.js, so it is a test of its own.
 set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_subtree_clients COMMAND ${subtree_clients} --except test_javascript_follows_a_subtree)
 add_test (NAME e2e_subtree_clients_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${subtree_clients} test_javascript_follows_a_subtree)
-set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 set (refusals /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_refusals.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_refusals COMMAND ${refusals} --except test_javascript_names_limits_and_frees_watches)
 add_test (NAME e2e_refusals_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${refusals} test_javascript_names_limits_and_frees_watches)
-set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 add_test (NAME e2e_session_labels
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_session_labels.py ${CMAKE_BINARY_DIR})
-set_tests_properties (e2e_session_labels PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_session_labels PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # A name server for test_names.py, loaded before the programs' libraries.
 add_library (fake_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
@@ -104,7 +104,7 @@ foreach (name damaged_disk power_cut salvage)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
-    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
 # The reconciler waits half a minute before it replaces a replica, so that is a test of its own.
@@ -112,35 +112,35 @@ set (hidden ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_hidden_gro
 set (replaced test_a_damaged_replica_is_replaced_while_the_node_serves)
 add_test (NAME e2e_hidden_group COMMAND ${hidden} --except ${replaced})
 add_test (NAME e2e_hidden_group_damage COMMAND ${hidden} ${replaced})
-set_tests_properties (e2e_hidden_group e2e_hidden_group_damage PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_hidden_group e2e_hidden_group_damage PROPERTIES LABELS e2e)
 
 # One function needs Prometheus, so it is a test of its own.
 set (metrics ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_metrics.py ${CMAKE_BINARY_DIR})
 set (promtool test_prometheus_has_nothing_to_say_against_the_names)
 add_test (NAME e2e_metrics COMMAND ${metrics} --except ${promtool})
 add_test (NAME e2e_metrics_promtool COMMAND ${metrics} ${promtool})
-set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # One function copies large snapshots slowly, so it is a test of its own.
 set (plans ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_plans.py ${CMAKE_BINARY_DIR})
 set (slow_move test_a_move_is_cancelled_overruled_and_resumed_by_another_reconciler)
 add_test (NAME e2e_plans COMMAND ${plans} --except ${slow_move})
 add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
-set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # One function waits until a move gives up its target, so it is a test of its own.
 set (backup_moves /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_moves.py ${CMAKE_BINARY_DIR})
 set (lost_target test_a_move_fails_if_its_target_is_not_restored)
 add_test (NAME e2e_backup_moves COMMAND ${backup_moves} --except ${lost_target})
 add_test (NAME e2e_backup_moves_lost_target COMMAND ${backup_moves} ${lost_target})
-set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e)
 
 # One function restarts a whole cluster, so it is a test of its own.
 set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_move_subtree.py ${CMAKE_BINARY_DIR})
 set (restart test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes)
 add_test (NAME e2e_move_subtree COMMAND ${moves} --except ${restart})
 add_test (NAME e2e_move_subtree_restart COMMAND ${moves} ${restart})
-set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e)
 
 # The functions that wait for nodes to be missed are a test of their own.
 set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${CMAKE_BINARY_DIR})
@@ -150,20 +150,20 @@ set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
               test_a_member_that_cannot_be_reached_is_told_what_to_do)
 add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
 add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
-set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
 # Each variant of turning on encryption restarts every node, so the variants are a test of their own.
 set (encrypt /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_encrypt.py ${CMAKE_BINARY_DIR})
 set (variants test_the_operator_can_go_back_after_node_keys_were_recorded test_a_node_without_replicas_stays_trusted)
 add_test (NAME e2e_encrypt COMMAND ${encrypt} --except ${variants})
 add_test (NAME e2e_encrypt_variants COMMAND ${encrypt} ${variants})
-set_tests_properties (e2e_encrypt e2e_encrypt_variants PROPERTIES LABELS e2e TIMEOUT 600)
+set_tests_properties (e2e_encrypt e2e_encrypt_variants PROPERTIES LABELS e2e)
 
 # The commands of the manual. The pages about clusters wait for nodes to be missed, so they are a test of their own.
 set (manual /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_manual.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_manual COMMAND ${manual} --except test_cluster test_groups)
 add_test (NAME e2e_manual_clusters COMMAND ${manual} test_cluster test_groups)
-set_tests_properties (e2e_manual e2e_manual_clusters PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600 COST 60)
+set_tests_properties (e2e_manual e2e_manual_clusters PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 60)
 
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
@@ -172,27 +172,31 @@ foreach (script IN LISTS scripts ITEMS bench-cross bench-greedy bench-zmq-api) #
     string (REPLACE - _ name ${script})
     add_test (NAME script_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_benchmarks.py ${CMAKE_BINARY_DIR} test_${name})
-    set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
 # The same commands go to a plain node and to a sharded one. The long form uses new seeds.
 set (twins ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/twins.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_twins COMMAND ${twins} --stories --seed 0 --count 6)
 add_test (NAME twins_new_seeds COMMAND ${twins} --seconds 900)
-set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 900 COST 100)
-set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 1800)
+set_tests_properties (e2e_twins PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 100)
+set_tests_properties (twins_new_seeds PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77)
 
 foreach (name e2e_nested_past nested_past_long)
     add_test (NAME ${name} COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js /usr/bin/python3 -B
                                    ${CMAKE_CURRENT_SOURCE_DIR}/test_nested_past.py ${CMAKE_BINARY_DIR})
-    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 900)
+    set_tests_properties (${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 set_tests_properties (nested_past_long PROPERTIES LABELS "e2e;sharded" ENVIRONMENT DT_STORIES=150)
+
+dt_new_seeds (e2e_audit 3 test_audit.py test_three_nodes_have_the_same_lines_after_many_kills)
+dt_new_seeds (e2e_power_cut 3 test_power_cut.py test_nothing_is_lost_whenever_the_power_goes)
+dt_schedule ("^e2e_power_cut_new_seed" ON_DISK)
 
 # Configuration and queues again, with every directory mounted and moving.
 function (sharded_run name script)
     add_test (NAME sharded_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${script} ${ARGN})
-    set_tests_properties (sharded_${name} PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77 TIMEOUT 900)
+    set_tests_properties (sharded_${name} PROPERTIES LABELS "e2e;sharded" SKIP_RETURN_CODE 77)
 endfunction ()
 function (sharded_test name)
     sharded_run (${name} sharded.py test_${name}.py ${CMAKE_BINARY_DIR} ${ARGN})
@@ -247,15 +251,14 @@ if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     set (embed ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_embed.py ${CMAKE_BINARY_DIR})
     add_test (NAME e2e_embed COMMAND ${embed} ${cheap})
     add_test (NAME e2e_embed_builds COMMAND ${embed} --except ${cheap})
-    set_tests_properties (e2e_embed PROPERTIES LABELS e2e TIMEOUT 600)
-    set_tests_properties (e2e_embed_builds PROPERTIES LABELS e2e TIMEOUT 1800)
+    set_tests_properties (e2e_embed e2e_embed_builds PROPERTIES LABELS e2e)
     dt_schedule ("^e2e_embed_builds$" LABEL packages ALONE)
 endif ()
 
 set (stream /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_stream.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_backup_stream COMMAND ${stream} --except test_rclone_takes_backups_to_s3_and_back)
 add_test (NAME e2e_backup_s3 COMMAND ${stream} test_rclone_takes_backups_to_s3_and_back)
-set_tests_properties (e2e_backup_stream e2e_backup_s3 PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+set_tests_properties (e2e_backup_stream e2e_backup_s3 PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 dt_schedule ("^e2e_backup_s3$" LABEL peers)
 
 # The default suite tries each feature once, through the files that take a few seconds.
@@ -270,6 +273,9 @@ list (APPEND quick consumers)
 list (APPEND quick advice first_use)
 list (JOIN quick "|" quick)
 dt_schedule ("^e2e_(${quick})$" LABEL quick)
+dt_schedule ("^e2e_(addresses|backup_cluster|dtctl_programs|dtctl_queues|mounts)$" LABEL slow COST 40)
+dt_schedule ("^e2e_(bad_input|debug|http_locks|metrics|overview|revocation|temporary|wire)$" LABEL slow)
+dt_schedule ("^e2e_(apply|dtctl|dtctl_topics|types)$" COST 15)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
 dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples|zmq_languages)$" LABEL peers)
 dt_schedule ("^e2e_(debian|package)$" LABEL packages ON_DISK)

@@ -2,7 +2,7 @@
 function (etcd_test name file)
     add_test (NAME etcd_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${file}.py ${CMAKE_BINARY_DIR} ${ARGN})
-    set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endfunction ()
 
 # Programs that people run on etcd, and moving from etcd.
@@ -60,6 +60,7 @@ foreach (name alarms api as_a_process differences edges floods group history lim
               login_pool operations past progress revisions same_as_etcd snapshot tls watch_faults wire)
     etcd_test (${name} ${name})
 endforeach ()
+dt_new_seeds (etcd_live 20 test_live.py)
 etcd_test (cut_off cut_off)
 etcd_test (settings settings)
 dt_schedule ("^etcd_settings$" LABEL sanitized)
@@ -70,6 +71,7 @@ etcd_test (users users --except test_etcdctl_prints_the_same_as_with_etcd)
 etcd_test (users_as_etcd users test_etcdctl_prints_the_same_as_with_etcd)
 dt_schedule ("^etcd_(same_as_etcd|users_as_etcd|live|edges|locks|history)$" LABEL etcd) # these need etcd or Go
 dt_schedule ("^etcd_(api|etcdctl|logins|wire)$" LABEL quick)
+dt_schedule ("^etcd_logins$" LABEL slow)
 dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
 dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline
 

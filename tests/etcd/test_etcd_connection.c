@@ -151,7 +151,6 @@ int main (void)
 {
     Suite *suite = suite_create ("etcd_connection");
     TCase *tcase = tcase_create ("connection");
-    tcase_set_timeout (tcase, 30);
     tcase_add_test (tcase, who_says_nothing_has_ten_seconds);
     tcase_add_test (tcase, who_has_no_call_goes_after_a_while);
     tcase_add_test (tcase, who_has_a_call_stays);

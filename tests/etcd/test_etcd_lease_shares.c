@@ -247,7 +247,6 @@ int main (void)
 {
     Suite *suite = suite_create ("etcd_lease_shares");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_refusal_waits_for_all_look_ups_and_other_users_do_not);
     tcase_add_test (tcase, a_claim_that_comes_during_a_round_is_refused_only_after_another);

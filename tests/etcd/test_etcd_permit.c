@@ -508,7 +508,6 @@ int main (void)
     Suite *suite = suite_create ("etcd_permit");
     TCase *tcase = tcase_create ("rules");
     tcase_add_checked_fixture (tcase, s_begin, s_end);
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, a_range_is_permitted_if_each_of_its_keys_is, 1, 4);
     tcase_add_test (tcase, a_transaction_needs_everything_in_it_at_every_depth);
     tcase_add_test (tcase, each_lease_of_a_transaction_is_checked_once);

@@ -55,7 +55,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("retention");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, a_retention_is_read_as_etcd_reads_it);
     tcase_add_loop_test (tcase, a_past_revision_is_old_enough_and_not_much_older, 0, 4);
     Suite *suite = suite_create ("etcd_retention");

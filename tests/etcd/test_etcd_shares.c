@@ -133,7 +133,6 @@ int main (void)
 {
     Suite *suite = suite_create ("etcd_shares");
     TCase *tests = tcase_create ("shares");
-    tcase_set_timeout (tests, 60);
     tcase_add_test (tests, a_greedy_account_leaves_a_share_and_can_still_finish);
     tcase_add_loop_test (tests, only_the_user_that_is_over_a_share_is_refused,
                          PROTOCOL_POOL_GATEWAY_CONNECTIONS, PROTOCOL_POOL_GATEWAY_RANGE_BYTES);

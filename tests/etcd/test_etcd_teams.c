@@ -149,7 +149,6 @@ int main (void)
 {
     Suite *suite = suite_create ("etcd_teams");
     TCase *tcase = tcase_create ("shares");
-    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_user_gets_its_share_of_leases_and_pays_only_for_those_that_exist);
     tcase_add_test (tcase, a_user_at_its_share_of_watches_opens_none_and_hinders_nobody);

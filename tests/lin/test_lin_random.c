@@ -314,7 +314,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("random");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, histories_made_by_a_model_pass);
     tcase_add_test (tcase, a_long_history_of_one_key_is_decided_in_little_memory);
     tcase_add_test (tcase, a_stale_read_put_into_a_good_history_is_found_by_all);

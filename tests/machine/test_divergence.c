@@ -175,7 +175,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("divergence");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     tcase_add_test (tcase, follower_that_diverged_gets_the_state_of_the_others);
     tcase_add_test (tcase, leader_that_diverged_gives_up_leading_and_gets_the_state_of_the_others);

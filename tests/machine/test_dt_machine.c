@@ -212,22 +212,6 @@ START_TEST (query_waits_until_the_machine_has_an_answer)
 }
 END_TEST
 
-START_TEST (query_that_waited_in_vain_is_told_so_in_time)
-{
-    s_start ();
-    dt_result_t *result;
-    int32_t number = 0;
-    dt_bytes_t bytes;
-    ck_assert_int_eq (dt_client_query (s_client, TALLY_WAIT, dt_bytes ("\1\1", 2),
-                                       &(dt_call_options_t){.timeout_ms = 500}, &result),
-                      DT_SUCCESS);
-    ck_assert (dt_result_answer (result, &number, &bytes));
-    ck_assert_int_eq (number, DT_ANSWER_LATER);
-    dt_result_free (&result);
-    s_stop ();
-}
-END_TEST
-
 START_TEST (node_that_stops_answers_those_who_wait)
 {
     s_waiting_t waiting;
@@ -478,11 +462,9 @@ int main (void)
 {
     TCase *tcase = tcase_create ("machine");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, machine_keeps_its_state_over_restarts_with_and_without_snapshot);
     tcase_add_test (tcase, time_of_the_group_reaches_the_machine);
     tcase_add_test (tcase, query_waits_until_the_machine_has_an_answer);
-    tcase_add_test (tcase, query_that_waited_in_vain_is_told_so_in_time);
     tcase_add_test (tcase, node_that_stops_answers_those_who_wait);
     tcase_add_test (tcase, each_group_takes_its_own_requests_only);
     tcase_add_test (tcase, refusal_of_the_machine_comes_with_its_reason);

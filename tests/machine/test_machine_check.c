@@ -242,7 +242,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("machine_check");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, right_machine_passes);
     tcase_add_loop_test (tcase, replicas_of_the_tree_stay_equal, 0, 5);
     tcase_add_loop_test (tcase, replicas_stay_equal_with_their_sessions, 0, 5);

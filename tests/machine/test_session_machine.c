@@ -375,7 +375,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("session_machine");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, machine_gets_the_numbers_and_bytes_of_the_client);
     tcase_add_test (tcase, command_sent_twice_in_a_session_is_carried_out_once);
     tcase_add_test (tcase, command_of_an_expired_session_never_reaches_the_machine);

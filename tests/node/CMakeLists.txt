@@ -43,7 +43,7 @@ set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${P
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     add_test (NAME install_and_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_and_build.sh ${CMAKE_BINARY_DIR})
     add_test (NAME fetch_content COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fetch_content.sh)
-    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS "e2e;packages" TIMEOUT 300)
+    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS "e2e;packages")
 endif ()
 
 # One program with each library, for tests/e2e/test_engine.py.
@@ -51,3 +51,5 @@ foreach (library engine node)
     dt_program (tally_${library} SOURCES tally_node.c ../machine/tally.c LINK dongting::${library})
     add_dependencies (e2e_programs tally_${library})
 endforeach ()
+
+dt_schedule ("^test_dt_(replica|rpc)$" LABEL slow)

@@ -207,7 +207,6 @@ int main (void)
     Suite *suite = suite_create ("dt_fiber");
     TCase *tcase = tcase_create ("fibers");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, signals_wake_the_oldest_fiber_and_a_group_waits_for_all);
     tcase_add_test (tcase, a_cancellation_reaches_inner_groups_and_no_outer_one);
     tcase_add_test (tcase, any_thread_completes_a_future);

@@ -571,7 +571,6 @@ int main (void)
     Suite *suite = suite_create ("dt_replica");
     TCase *tcase = tcase_create ("replicas");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, every_member_takes_commands_and_reads_them);
     tcase_add_test (tcase, without_a_quorum_only_stale_reads_work);
     tcase_add_test (tcase, a_timeout_is_an_unknown_outcome_only_if_the_command_was_sent);

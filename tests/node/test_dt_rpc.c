@@ -12,7 +12,8 @@
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
 
-enum { WAIT_MS = 60000, NODES = 2 };   // Longer than the test case's time limit.
+enum { WAIT_MS = 2000 * TEST_HANG_SECONDS }; // So a wait that runs out fails the test.
+enum { NODES = 2 };
 enum { TWICE, AWAIT, BLOCK, UNKNOWN }; // Handlers.
 
 #define OK(call) ck_assert_int_eq (call, 0)
@@ -273,7 +274,6 @@ int main (void)
     Suite *suite = suite_create ("dt_rpc");
     TCase *tcase = tcase_create ("handlers");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 45);
     tcase_add_test (tcase, an_rpc_runs_only_at_the_chosen_node_and_needs_no_leader);
     tcase_add_test (tcase, a_wrong_rpc_is_refused);
     tcase_add_test (tcase, an_rpc_is_cancelled_and_never_repeated);

@@ -555,7 +555,6 @@ int main (void)
     Suite *suite = suite_create ("dt_server");
     TCase *tcase = tcase_create ("nodes");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, codes_are_those_of_the_errors);
     tcase_add_test (tcase, node_serves_the_process_it_is_in_and_keeps_its_data);
     tcase_add_test (tcase, signals_stay_the_applications);

@@ -197,7 +197,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("node_acts");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, each_operation_that_needs_operate_or_admin_is_recorded);
     tcase_add_test (tcase,

@@ -102,7 +102,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("node_audit_snapshot");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, a_snapshot_waits_for_the_audit_file);
     Suite *suite = suite_create ("node_audit_snapshot");

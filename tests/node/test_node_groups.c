@@ -294,7 +294,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("node_groups");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, groups_of_the_settings_are_the_first_catalog);
     tcase_add_test (tcase, a_disk_that_fills_after_a_creation_does_not_prevent_a_start);
     tcase_add_test (tcase, a_first_start_with_many_groups_syncs_as_often_as_with_one);

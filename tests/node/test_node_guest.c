@@ -331,7 +331,6 @@ int main (void)
 {
     Suite *suite = suite_create ("node_guest");
     TCase *tcase = tcase_create ("guest");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
     tcase_add_test (tcase, a_node_starts_beside_the_sockets_of_a_czmq_program);
     tcase_add_loop_test (tcase, a_node_can_leave_signals_limits_and_the_environment_alone, 0, 2);

@@ -170,7 +170,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("queue");
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_set_timeout (tcase, 100);
     tcase_add_loop_test (tcase, queue_answers_as_its_twin_does, 0, 20);
     tcase_add_loop_test (tcase, replicas_of_the_queue_stay_equal, 0, 10);
     tcase_add_test (tcase, topics_are_bounded_in_number_and_in_all_they_keep);

@@ -318,7 +318,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("log");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, new_log_begins_at_one_with_term_zero_before_it);
     tcase_add_test (tcase, term_of_a_compacted_entry_is_not_zero_but_compacted);
     tcase_add_test (tcase, term_of_an_entry_found_on_disk_is_not_guessed);

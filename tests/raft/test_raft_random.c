@@ -62,7 +62,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("random");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, core_agrees_with_the_naive_twin);
     Suite *suite = suite_create ("raft_random");
     suite_add_tcase (suite, tcase);

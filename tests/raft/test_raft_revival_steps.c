@@ -310,7 +310,6 @@ int main (void)
 {
     Suite *suite = suite_create ("raft_revival_steps");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, one_core_end);
     tcase_add_loop_test (tcase, a_step_for_another_log_is_refused, 0, 6);
     tcase_add_test (tcase, a_step_needs_a_new_number_within_the_limit);

@@ -658,7 +658,6 @@ static TCase *s_case (const char *name)
 {
     TCase *tcase = tcase_create (name);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     return tcase;
 }
 

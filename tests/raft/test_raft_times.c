@@ -145,7 +145,6 @@ int main (void)
 {
     Suite *suite = suite_create ("raft_times");
     TCase *facts = tcase_create ("facts");
-    tcase_set_timeout (facts, 60);
     tcase_add_test (facts, one_page_keeps_the_time_of_thousands_of_groups);
     tcase_add_loop_test (facts, a_power_cut_while_times_are_saved_loses_none_and_adds_to_none, 1,
                          15);

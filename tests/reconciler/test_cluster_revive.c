@@ -306,7 +306,6 @@ int main (void)
 {
     Suite *suite = suite_create ("cluster_revive");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, NULL);
     tcase_add_test (tcase, only_what_a_dry_run_has_shown_is_carried_out);
     tcase_add_loop_test (tcase, a_member_that_is_up_but_says_nothing_prevents_it, 0, 6);

@@ -595,7 +595,6 @@ int main (void)
 {
     Suite *suite = suite_create ("reconciler_plans");
     TCase *tests = tcase_create ("plans");
-    tcase_set_timeout (tests, 60);
     tcase_add_test (tests, added_nodes_get_their_share_two_moves_at_a_time);
     tcase_add_test (tests, the_setting_limits_the_moves);
     tcase_add_test (tests, transfers_of_leadership_are_paced);

@@ -158,7 +158,6 @@ int main (void)
 {
     Suite *suite = suite_create ("reconciler_subtrees");
     TCase *tests = tcase_create ("subtrees");
-    tcase_set_timeout (tests, 60);
     tcase_add_test (tests, a_subtree_plan_mirrors_its_move_with_few_writes);
     tcase_add_test (tests, a_subtree_plan_fails_with_the_reason_of_its_source);
     tcase_add_test (tests, only_the_unused_new_target_of_a_failed_move_is_removed);

@@ -148,7 +148,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_backup_memory");
     TCase *tcase = tcase_create ("memory");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_snapshot_is_held_in_memory_only_if_the_node_can_spare_it);
     tcase_add_test (tcase, a_held_snapshot_is_freed_when_its_last_reader_has_finished);

@@ -375,7 +375,6 @@ int main (void)
         the_service_answers_clients_later_and_while_the_node_stops,
     };
     TCase *tcase = tcase_create ("sim_calls");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     for (size_t i = 0; i < sizeof for_all_variants / sizeof *for_all_variants; i++) {
         tcase_add_loop_test (tcase, for_all_variants[i], 0, VARIANTS);

@@ -175,7 +175,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_damaged_start");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     tcase_add_loop_test (tcase, a_sole_voter_with_its_whole_log_does_without_snapshots, 0, 2);
     tcase_add_test (tcase, a_sole_voter_whose_log_begins_too_late_refuses_and_deletes_nothing);

@@ -365,7 +365,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_hidden");
     TCase *tcase = tcase_create ("hidden");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, node_calls_use_it_and_clients_never_see_it);
     tcase_add_test (tcase, it_survives_power_cuts_and_is_silent_and_small);
@@ -378,7 +377,6 @@ int main (void)
     tcase_add_loop_test (tcase, an_ordinary_group_with_its_id_is_left_alone, 0, 2);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, a_power_cut_at_any_step_of_its_founding_is_taken_up);
     tcase_add_test (tcase, a_power_cut_at_any_step_of_its_removal_is_taken_up);
     suite_add_tcase (suite, tcase);

@@ -254,7 +254,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_history");
     TCase *tcase = tcase_create ("history");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, a_power_cut_at_any_step_of_a_snapshot_loses_no_history, 0, 2);
     tcase_add_loop_test (tcase, a_history_file_that_cannot_be_written_does_not_fail_its_snapshot, 0,
                          2);

@@ -390,7 +390,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("sim_keeper");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, a_group_comes_and_goes_while_another_serves);
     tcase_add_test (tcase, who_has_just_begun_does_not_say_that_nobody_has_a_group);
     tcase_add_test (tcase, a_node_waits_for_a_group_whatever_addresses_that_has);

@@ -772,7 +772,6 @@ int main (void)
     tcase_add_test (net, loss_duplication_and_reordering_happen_as_often_as_asked);
     suite_add_tcase (suite, net);
     TCase *actors = tcase_create ("actors");
-    tcase_set_timeout (actors, 110);
     tcase_add_test (actors, nodes_on_a_good_network_are_soon_connected);
     tcase_add_test (actors, a_restarted_node_is_soon_heard);
     tcase_add_test (actors, after_all_faults_everybody_is_connected_and_each_class_has_happened);

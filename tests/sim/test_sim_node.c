@@ -268,10 +268,35 @@ START_TEST (messages_to_a_queue_are_there_once_and_in_order_over_power_cuts)
 }
 END_TEST
 
+// A client gives the node 15/16 of its own timeout, so an answer that is this punctual reaches it.
+START_TEST (query_that_waited_in_vain_is_told_so_in_time)
+{
+    one_node_t world;
+    one_node_init_with (&world, s_queue_instead);
+    s_ask_queue (&world, QUEUE_CREATE, (const uint8_t[18]){1, 'q'}, 18, false);
+    const uint8_t read_and_wait[15] = {1, 'q', [14] = 1};
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, QUEUE_READ);
+    msgpack_write_bin (&body, read_and_wait, sizeof read_and_wait);
+
+    const int64_t asked_ns = world.env.now_ns (&world.env);
+    ck_assert_uint_eq (one_node_ask (&world, PROTOCOL_QUERY, &body, false), 0);
+    const int64_t waited_ms = (world.env.now_ns (&world.env) - asked_ns) / 1000000;
+    ck_assert_int_ge (waited_ms, PROTOCOL_TIMEOUT_MS_DEFAULT);
+    ck_assert_int_le (waited_ms, PROTOCOL_TIMEOUT_MS_DEFAULT + 2);
+
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, world.reply.body.data, world.reply.body.bytes);
+    ck_assert_uint_eq (msgpack_cursor_array (&cursor), 2);
+    ck_assert_int_eq (msgpack_cursor_int (&cursor), DT_MACHINE_LATER);
+    one_node_deinit (&world);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("sim_node");
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, put_then_get_returns_the_value);
     tcase_add_test (tcase, acknowledged_writes_survive_a_power_cut);
     tcase_add_test (tcase, restart_from_snapshot_and_log_gives_the_same_digest);
@@ -282,6 +307,7 @@ int main (void)
     tcase_add_loop_test (tcase, messages_to_a_queue_are_there_once_and_in_order_over_power_cuts, 0,
                          10);
     Suite *suite = suite_create ("sim_node");
+    tcase_add_test (tcase, query_that_waited_in_vain_is_told_so_in_time);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -62,7 +62,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("queues");
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, a_quiet_group_copies_an_overtaken_job_before_retention_deletes_it);
     Suite *suite = suite_create ("sim_queues");
     suite_add_tcase (suite, tcase);

@@ -356,7 +356,6 @@ int main (void)
     const int seeds = given ? (int) strtol (given, NULL, 10) : SEEDS;
     Suite *suite = suite_create ("sim_rejoin");
     TCase *tcase = tcase_create ("lost disks");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     tcase_add_loop_test (tcase, two_of_five_rejoin_while_nodes_restart, 0, seeds);
     tcase_add_loop_test (tcase, the_new_disk_is_lost_during_the_plan, 0, seeds);

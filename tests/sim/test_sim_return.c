@@ -302,7 +302,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_return");
     TCase *tcase = tcase_create ("return");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_replica_returns_again_and_again_with_its_term_and_vote);
     tcase_add_loop_test (tcase, an_old_configuration_cannot_count_on_a_replica_that_has_returned, 0,
@@ -317,7 +316,6 @@ int main (void)
     tcase_add_test (tcase, a_discard_disregards_a_newer_configuration_of_an_earlier_term);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, a_power_cut_at_any_step_of_a_discard_or_return_loses_no_vote, 0, 4);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

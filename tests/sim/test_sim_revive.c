@@ -247,7 +247,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("sim_revive");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, NULL, s_teardown);
     tcase_add_test (tcase, the_node_refuses_all_but_a_confirmed_revival_of_a_lost_group);
     tcase_add_test (tcase, an_observer_with_the_best_log_leads_and_a_voter_rejoins);

@@ -194,7 +194,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_slices");
     TCase *tests = tcase_create ("sim_slices");
-    tcase_set_timeout (tests, 30);
     tcase_add_loop_test (tests, one_long_read_holds_up_nobody, 0, SEEDS);
     tcase_add_test (tests, request_unsliced_is_found);
     tcase_add_loop_test (tests, a_long_read_finishes_although_what_it_reads_keeps_changing, 0, 3);

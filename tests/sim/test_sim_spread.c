@@ -213,7 +213,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_spread");
     TCase *tests = tcase_create ("sim_spread");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_loop_test (tests, every_change_of_the_rules_holds_in_other_groups_within_a_second, 0,
                          sizeof s_layouts / sizeof *s_layouts);

@@ -476,7 +476,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_time");
     TCase *tests = tcase_create ("sim_time");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, NULL, s_teardown);
     tcase_add_loop_test (tests, a_restart_costs_a_quiet_group_only_its_own_length, 0, 12);
     tcase_add_loop_test (tests, a_follower_keeps_the_time_and_stops_it_without_a_leader, 0, 2);

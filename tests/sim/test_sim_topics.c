@@ -583,7 +583,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_topics");
     TCase *tcase = tcase_create ("files");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_transfer_does_not_trust_blocks_whose_sync_has_failed);
     tcase_add_test (tcase, an_idle_follower_removes_a_file_that_nothing_names);
@@ -606,7 +605,6 @@ int main (void)
     tcase_add_test (tcase, a_leader_that_gave_up_a_dropped_file_takes_a_snapshot_that_it_can_send);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");
-    tcase_set_timeout (tcase, 300);
     tcase_add_loop_test (
         tcase, a_power_cut_at_any_step_of_a_snapshot_removal_or_transfer_loses_nothing, 0, 3);
     tcase_add_test (tcase,

@@ -46,7 +46,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_ttl");
     TCase *tests = tcase_create ("sim_ttl");
-    tcase_set_timeout (tests, 30);
     tcase_add_loop_test (tests, a_short_time_to_live_does_not_wait_for_a_longer_one, 0, 3);
     tcase_add_test (tests, ttl_keeps_later_is_found);
     suite_add_tcase (suite, tests);

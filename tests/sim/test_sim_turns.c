@@ -295,7 +295,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_turns");
     TCase *tests = tcase_create ("sim_turns");
-    tcase_set_timeout (tests, 30);
     tcase_add_loop_test (tests, long_reads_of_one_client_hold_up_nobody, 0, SEEDS);
     tcase_add_test (tests, reads_unsliced_is_found);
     tcase_add_loop_test (tests, a_deferred_read_names_the_index_at_which_it_ran, 0, 3);

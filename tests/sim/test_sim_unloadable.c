@@ -328,7 +328,6 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_unloadable");
     TCase *tcase = tcase_create ("unloadable");
-    tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, a_node_deletes_nothing_for_a_snapshot_that_it_cannot_load, 0, 2);
     tcase_add_loop_test (tcase, the_alarm_lasts_until_a_snapshot_is_accepted, 0, 2);
     tcase_add_test (tcase, a_node_tries_again_by_itself_and_ever_more_rarely);

@@ -46,3 +46,5 @@ if (TARGET dtutl)
     target_compile_definitions (test_dtutl PRIVATE DTUTL_PATH="$<TARGET_FILE:dtutl>")
     add_dependencies (test_dtutl dtutl)
 endif ()
+
+dt_schedule ("^test_log_(bulk|random)$" LABEL slow)

@@ -430,7 +430,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("data_dir");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, new_node_initialises_an_empty_directory);
     tcase_add_test (tcase, new_node_opens_its_own_directory_again);
     tcase_add_test (tcase, empty_directory_of_a_node_that_is_not_new_is_refused);

@@ -629,7 +629,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("dtutl");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, help_shows_usage_codes_and_examples);
     tcase_add_test (tcase, wrong_usage_names_what_is_wrong);
     tcase_add_test (tcase, missing_directory_or_group_is_not_found);

@@ -316,7 +316,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("group_catalog");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, added_groups_survive_a_crash_in_order);
     tcase_add_test (tcase, a_group_is_added_once);
     tcase_add_test (tcase, several_groups_are_added_all_or_none);

@@ -527,7 +527,6 @@ int main (void)
     Suite *suite = suite_create ("hard_state");
     TCase *tcase = tcase_create ("hard_state");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, values_come_back_after_reopening);
     tcase_add_test (tcase, repair_until_comes_back_until_it_is_zero_again);
     tcase_add_test (tcase, only_a_log_under_repair_makes_older_versions_refuse);

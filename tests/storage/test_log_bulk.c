@@ -282,7 +282,6 @@ int main (void)
     Suite *suite = suite_create ("log_bulk");
     TCase *tcase = tcase_create ("log_bulk");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, large_values_are_written_once);
     tcase_add_test (tcase, a_disk_that_cannot_clear_is_filled_and_asked_only_once);
     tcase_add_test (tcase, a_disk_that_is_short_of_space_is_filled);

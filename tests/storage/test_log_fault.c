@@ -283,7 +283,6 @@ int main (void)
 {
     Suite *suite = suite_create ("log_fault");
     TCase *tcase = tcase_create ("log_fault");
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, after_any_io_error_nothing_acknowledged_is_lost_in_a_crash);
     tcase_add_test (tcase, after_any_io_error_nothing_acknowledged_is_lost_by_a_kill);
     tcase_add_test (tcase, after_any_lack_of_space_nothing_acknowledged_is_lost);

@@ -492,7 +492,6 @@ int main (void)
     Suite *suite = suite_create ("log_flush");
     TCase *tcase = tcase_create ("log_flush");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, flush_of_a_thousand_entries_is_one_write_sync);
     tcase_add_test (tcase, second_write_counts_only_when_the_first_has_ended);
     tcase_add_test (tcase, second_write_never_counts_when_the_first_fails);

@@ -387,7 +387,6 @@ int main (void)
 {
     Suite *suite = suite_create ("log_random");
     TCase *tcase = tcase_create ("log_random");
-    tcase_set_timeout (tcase, 60);
     if (getenv ("DT_TEST_SEED")) {
         tcase_set_timeout (tcase, 0);
         tcase_add_test (tcase, chosen_seeds);

@@ -618,7 +618,6 @@ int main (void)
     Suite *suite = suite_create ("log_recovery");
     TCase *tcase = tcase_create ("log_recovery");
     tcase_add_checked_fixture (tcase, log_image_setup, log_image_teardown);
-    tcase_set_timeout (tcase, 100);
     tcase_add_loop_test (tcase, bit_flip_anywhere_never_loses_a_proven_entry, 0, 2);
     tcase_add_test (tcase, unreadable_page_anywhere_never_loses_an_entry);
     tcase_add_test (tcase, salvage_shows_what_stands_before_the_damage_and_changes_nothing);

@@ -366,7 +366,6 @@ int main (void)
     Suite *suite = suite_create ("log_recycled");
     TCase *tcase = tcase_create ("log_recycled");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, a_recycled_segment_is_not_filled_with_zeros);
     tcase_add_test (tcase, it_ends_where_its_own_records_end);
     tcase_add_test (tcase, long_records_have_their_part_of_the_file_filled_with_zeros);

@@ -605,7 +605,6 @@ int main (void)
     Suite *suite = suite_create ("log_store");
     TCase *tcase = tcase_create ("log_store");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, new_log_is_empty_and_starts_after_the_snapshot);
     tcase_add_test (tcase, entries_come_back_with_every_field_after_reopening);
     tcase_add_test (tcase, a_log_begins_short_and_its_segments_grow);

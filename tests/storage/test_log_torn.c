@@ -298,7 +298,6 @@ int main (void)
     Suite *suite = suite_create ("log_torn");
     TCase *tcase = tcase_create ("log_torn");
     tcase_add_checked_fixture (tcase, log_image_setup, log_image_teardown);
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, write_torn_at_any_sector_is_cut_after_the_last_whole_entry);
     tcase_add_test (tcase, write_with_any_sector_missing_is_cut_before_it);
     tcase_add_test (tcase, write_with_random_sectors_missing_is_cut);

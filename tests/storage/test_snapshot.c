@@ -661,7 +661,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("snapshot");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 100);
     tcase_add_test (tcase, what_was_written_is_read_back_at_every_size);
     tcase_add_test (tcase, finished_snapshot_survives_a_crash);
     tcase_add_test (tcase, no_snapshot_is_not_found);

@@ -210,7 +210,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("blocks");
-    tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, every_message_is_found_by_offset_and_time_in_few_loads, 1, 9);
     tcase_add_loop_test (tcase, damage_costs_only_the_messages_in_the_damaged_blocks, 1, 13);
     tcase_add_test (tcase, a_block_is_sound_only_unchanged_and_in_its_own_place);

@@ -534,7 +534,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("vfs_sim");
     tcase_add_checked_fixture (tcase, disk_test_setup, disk_test_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, failed_sync_leaves_pages_clean_that_no_later_sync_saves);
     tcase_add_test (tcase, content_written_again_after_a_failed_sync_is_saved_by_the_next);
     tcase_add_test (tcase, failed_directory_sync_makes_no_later_one_save_the_name);

@@ -238,7 +238,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("vfs_sim_crash");
     tcase_add_checked_fixture (tcase, disk_test_setup, disk_test_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, synced_content_with_a_synced_name_survives);
     tcase_add_test (tcase, unsynced_sectors_survive_each_for_itself);
     tcase_add_test (tcase, garbage_appears_only_where_it_was_not_synced);

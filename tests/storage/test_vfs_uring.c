@@ -317,7 +317,6 @@ int main (void)
 {
     TCase *tcase = tcase_create ("vfs_uring");
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
-    tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, what_was_written_is_read_back);
     tcase_add_test (tcase, what_was_synced_is_on_the_disk);
     tcase_add_test (tcase, who_closes_a_file_later_does_not_wait);

@@ -7,9 +7,9 @@ add_test (NAME storm_compact COMMAND ${storm} --seed 3)
 add_test (NAME storm_spread COMMAND ${storm} --seed 4)
 add_test (NAME storm_two_threads COMMAND ${storm} --seed 5)
 set_tests_properties (storm_compact storm_spread storm_two_threads
-                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600 COST 45)
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 45)
 dt_schedule ("^storm_spread$" BUSY)
 
 add_test (NAME storm_long COMMAND ${storm} --seconds 60 --minutes 15 --keep ${CMAKE_CURRENT_BINARY_DIR}/failed)
-set_tests_properties (storm_long PROPERTIES LABELS "e2e;seeds" SKIP_RETURN_CODE 77 TIMEOUT 1800)
+set_tests_properties (storm_long PROPERTIES LABELS "e2e;seeds" SKIP_RETURN_CODE 77)
 dt_schedule ("^storm_long$" ALONE)

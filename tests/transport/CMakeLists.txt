@@ -75,3 +75,5 @@ dt_test (test_net_actor SOURCES test_net_actor.c LINK dt_sim dt_transport_actor 
 # Files with keys.
 dt_test (test_key_file SOURCES test_key_file.c LINK dt_transport_zmq PkgConfig::CZMQ)
 dt_fuzz (fuzz_key_file SOURCES fuzz_key_file.c LINK dt_security)
+
+dt_schedule ("^test_(peer_actor|zmtp_limits|zmtp_relay)$" LABEL slow)

@@ -428,7 +428,6 @@ int main (void)
 {
     Suite *suite = suite_create ("msgpack");
     TCase *tests = tcase_create ("msgpack");
-    tcase_set_timeout (tests, 60);
     tcase_add_test (tests, random_objects_read_and_write_as_msgpack_c_does);
     tcase_add_test (tests, skip_ends_behind_a_flat_array_and_refuses_every_part_of_it);
     tcase_add_test (tests, skip_accepts_eight_levels_and_refuses_nine);

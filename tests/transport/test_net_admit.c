@@ -321,7 +321,6 @@ int main (void)
 {
     Suite *suite = suite_create ("net_admit");
     TCase *tcase = tcase_create ("guards");
-    tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, a_share_is_a_part_of_what_the_others_leave);
     tcase_add_test (tcase, request_bytes_end_at_a_share_and_leave_space_for_upkeep);

@@ -655,7 +655,6 @@ int main (void)
 {
     Suite *suite = suite_create ("peer_actor");
     TCase *tests = tcase_create ("peer_actor");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, peer_fixture_setup, peer_fixture_teardown);
     tcase_add_test (tests, messages_of_all_groups_and_sizes_arrive_whole_and_in_order);
     tcase_add_test (tests, messages_that_have_piled_up_share_frames);

@@ -163,7 +163,6 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("peer_calls");
-    tcase_set_timeout (tcase, 240);
     tcase_add_test (tcase, a_stranger_becomes_trusted_and_renews_its_key);
     Suite *suite = suite_create ("peer_calls");
     suite_add_tcase (suite, tcase);

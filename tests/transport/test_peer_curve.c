@@ -136,7 +136,6 @@ int main (void)
 {
     Suite *suite = suite_create ("peer_curve");
     TCase *tests = tcase_create ("peer_curve");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, nodes_with_one_key_hear_each_other);
     tcase_add_loop_test (tests, who_has_not_the_clusters_key_is_not_heard, 0, 4);

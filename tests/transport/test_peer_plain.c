@@ -221,7 +221,6 @@ int main (void)
 {
     Suite *suite = suite_create ("peer_plain");
     TCase *tests = tcase_create ("peer_plain");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_loop_test (tests, a_mixed_node_talks_to_nodes_with_and_without_a_key, 0, 4);
     tcase_add_loop_test (tests, after_the_mode_nothing_plain_is_sent_or_heard, 0, 2);

@@ -449,7 +449,6 @@ int main (void)
 {
     Suite *suite = suite_create ("peer_port");
     TCase *tests = tcase_create ("peer_port");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, short_frames_that_are_kept_do_not_hold_on_to_the_buffer_they_came_in);
     tcase_add_test (tests, frames_of_all_sizes_go_by_both_channels);

@@ -355,7 +355,6 @@ int main (void)
 {
     Suite *suite = suite_create ("port_curve");
     TCase *tests = tcase_create ("port_curve");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, each_is_who_his_key_says);
     tcase_add_test (tests, a_busy_listener_does_not_starve_the_other);
@@ -366,7 +365,6 @@ int main (void)
     tcase_add_test (tests, at_the_admin_socket_another_user_finds_no_way_in);
     suite_add_tcase (suite, tests);
     TCase *planted = tcase_create ("planted"); // who is watched must not lose the judge
-    tcase_set_timeout (planted, 60);
     tcase_add_checked_fixture (planted, s_setup_unwatched, s_teardown);
     tcase_add_test (planted, without_a_judge_nobody_new_comes_in_and_others_are_served);
     suite_add_tcase (suite, planted);

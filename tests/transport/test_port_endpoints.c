@@ -189,7 +189,6 @@ int main (void)
 {
     Suite *suite = suite_create (port_fixture_own ? "port_zmtp_endpoints" : "port_zmq_endpoints");
     TCase *tests = tcase_create ("endpoints");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, port_fixture_setup, port_fixture_teardown);
     tcase_add_test (tests, a_port_in_use_is_named);
     tcase_add_test (tests, a_path_in_use_is_not_taken_away_and_one_that_was_left_is_free);

@@ -255,7 +255,6 @@ int main (void)
 {
     Suite *suite = suite_create ("port_libzmq");
     TCase *tests = tcase_create ("libzmq");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, port_fixture_setup, port_fixture_teardown);
     tcase_add_test (tests, ledger_settles_accounts_when_bodies_come_back);
     tcase_add_test (tests, ledger_keeps_a_reserve_for_clients_that_read);

@@ -427,7 +427,6 @@ int main (void)
 {
     Suite *suite = suite_create (port_fixture_own ? "port_zmtp" : "port_zmq");
     TCase *tests = tcase_create ("port");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, port_fixture_setup, port_fixture_teardown);
     tcase_add_test (tests, dealer_gets_its_answers);
     tcase_add_test (tests, req_gets_its_delimiter_back);

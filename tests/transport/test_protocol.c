@@ -643,7 +643,6 @@ int main (void)
 {
     Suite *suite = suite_create ("protocol");
     TCase *tests = tcase_create ("protocol");
-    tcase_set_timeout (tests, 60);
     tcase_add_test (tests, request_without_options_gets_defaults);
     tcase_add_test (tests, options_may_be_nil);
     tcase_add_test (tests, timeout_is_cut_at_its_limit);

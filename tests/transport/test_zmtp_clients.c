@@ -318,7 +318,6 @@ int main (void)
 {
     Suite *suite = suite_create ("zmtp_clients");
     TCase *tests = tcase_create ("zmtp_clients");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, clients_of_old_libraries_are_answered);
     tcase_add_test (tests,

@@ -475,7 +475,6 @@ int main (void)
 {
     Suite *suite = suite_create ("zmtp_limits");
     TCase *tests = tcase_create ("zmtp_limits");
-    tcase_set_timeout (tests, 120);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, a_handshake_has_five_seconds_wherever_it_stops_and_however_it_trickles);
     tcase_add_loop_test (tests, a_large_frame_in_a_handshake_ends_it_at_once, 0, 4);

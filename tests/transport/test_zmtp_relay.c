@@ -229,7 +229,6 @@ int main (void)
 {
     Suite *suite = suite_create ("zmtp_relay");
     TCase *tests = tcase_create ("zmtp_relay");
-    tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, only_the_null_mechanism_reaches_the_plain_listener);
     tcase_add_test (tests, a_client_that_names_no_mechanism_hears_the_encrypted_listener);
