@@ -37,16 +37,17 @@ struct config_jq_root {
 
 struct config_jq {
     jq_state *state;
-    jv message;             // The first error of the compiler, or the prelude's latest request.
-    jv refusal;             // The first error of the run that `try` must not hide, or null.
-    config_jq_root_t *root; // During a run.
-    bool has_null_input;    // The run's input is a stored null, and not a missing value.
-    bool has_doubt;         // A condition of the run was text such as off.
+    jv message;              // The first error of the compiler, or the prelude's latest request.
+    jv refusal;              // The first error of the run that `try` must not hide, or null.
+    config_jq_root_t *root;  // During a run.
+    bool has_null_input;     // The run's input is a stored null, and not a missing value.
+    bool may_retract;        // The refusal is the answer to the latest request.
+    config_error_t *warning; // During a run.
 };
 
 // On the way out of jq.
 typedef struct {
-    const config_jq_t *jq;
+    jv null_names;     // Borrowed.
     dt_buffer_t path;  // Of the value that is being converted.
     const char *cause; // Of the failure.
 } s_exit_t;
@@ -84,10 +85,7 @@ static jv s_address (jv string)
 static jv s_enter_text (config_jq_root_t *root, const config_value_t *value)
 {
     jv string = s_string (config_text (value));
-    if (!config_is_one_of (config_text (value), "false")) {
-        return string;
-    }
-    const config_value_t *top = value;
+    const config_value_t *top = config_is_one_of (config_text (value), "false") ? value : NULL;
     while (top && top != root->document) {
         top = top->parent;
     }
@@ -193,31 +191,6 @@ static config_value_t *s_leave_scalar (s_exit_t *self, jv value, bool may_be_nul
     return result;
 }
 
-static config_value_t *s_leave (s_exit_t *self, jv value, bool may_be_null, int depth);
-
-// Consumes the name and the value.
-static void s_leave_child (s_exit_t *self, config_value_t *parent, jv name, jv value, int depth)
-{
-    const config_span_t text = config_jq_span (name);
-    const size_t path_bytes = self->path.bytes;
-    jv listed = jv_object_get (jv_copy (self->jq->root->null_names), jv_copy (name));
-    if (!self->cause) {
-        dt_buffer_printf (&self->path, parent->type == CONFIG_MAP ? ".%.100s" : "[]%s", text.data);
-        config_value_t *child = config_jq_has_seal (text)
-                                    ? s_refuse (self, "a name is not UTF-8 text")
-                                    : s_leave (self, value, jv_is_valid (listed), depth + 1);
-        if (child && parent->type == CONFIG_MAP) {
-            config_value_put (parent, text.data, text.bytes, child);
-        } else if (child) {
-            config_value_append (parent, child);
-        }
-        self->path.bytes = child ? path_bytes : self->path.bytes;
-    }
-    jv_free (listed);
-    jv_free (name);
-    jv_free (value);
-}
-
 // Borrows the value. NULL: see `cause`.
 static config_value_t *s_leave (s_exit_t *self, jv value, bool may_be_null, int depth)
 {
@@ -229,16 +202,27 @@ static config_value_t *s_leave (s_exit_t *self, jv value, bool may_be_null, int 
         return s_refuse (self, "the result is nested too deeply");
     }
     config_value_t *result = config_value_new (is_map ? CONFIG_MAP : CONFIG_LIST, NULL, 0);
-    if (is_map) {
-        for (int at = jv_object_iter (value); jv_object_iter_valid (value, at);
-             at = jv_object_iter_next (value, at)) {
-            s_leave_child (self, result, jv_object_iter_key (value, at),
-                           jv_object_iter_value (value, at), depth);
+    const size_t path_bytes = self->path.bytes;
+    jv keys = jv_keys_unsorted (jv_copy (value));
+    for (int i = 0; !self->cause && i < jv_array_length (jv_copy (keys)); i++) {
+        jv key = jv_array_get (jv_copy (keys), i);
+        jv item = jv_get (jv_copy (value), jv_copy (key));
+        const config_span_t name = is_map ? config_jq_span (key) : CONFIG_EMPTY;
+        const bool is_listed = jv_object_has (jv_copy (self->null_names), s_string (name));
+        self->path.bytes = path_bytes;
+        dt_buffer_printf (&self->path, is_map ? ".%.100s" : "[]%s", name.data);
+        config_value_t *child = config_jq_has_seal (name)
+                                    ? s_refuse (self, "a name is not UTF-8 text")
+                                    : s_leave (self, item, is_listed, depth + 1);
+        if (child && is_map) {
+            config_value_put (result, name.data, name.bytes, child);
+        } else if (child) {
+            config_value_append (result, child);
         }
+        jv_free (key);
+        jv_free (item);
     }
-    for (int i = 0; !is_map && i < jv_array_length (jv_copy (value)); i++) {
-        s_leave_child (self, result, jv_string (""), jv_array_get (jv_copy (value), i), depth);
-    }
+    jv_free (keys);
     if (self->cause) {
         config_value_destroy (&result);
     }
@@ -248,7 +232,7 @@ static config_value_t *s_leave (s_exit_t *self, jv value, bool may_be_null, int 
 // Consumes the value. NULL: `failure` is an error of jq.
 static config_value_t *s_take (const config_jq_t *self, jv value, jv *failure)
 {
-    s_exit_t way = {.jq = self};
+    s_exit_t way = {.null_names = self->root->null_names};
     config_value_t *result = s_leave (&way, value, self->has_null_input, 0);
     if (!result) {
         *failure = jv_invalid_with_msg (jv_string_fmt ("%.*s%s%s", config_shown (way.path.bytes),
@@ -260,26 +244,14 @@ static config_value_t *s_take (const config_jq_t *self, jv value, jv *failure)
     return result;
 }
 
-// On one line. False: JSON cannot hold one of the numbers.
-static bool s_write_json (const config_value_t *value, dt_buffer_t *out)
+static void s_warn (config_jq_t *self, const char *cause)
 {
-    if (value->type == CONFIG_TEXT) {
-        config_quote (out, config_text (value));
-        return true;
+    char *text = self->warning->text;
+    const size_t bytes = strlen (text);
+    if (!strstr (text, cause)) {
+        snprintf (text + bytes, sizeof self->warning->text - bytes, "%s%s", bytes ? "; " : "",
+                  cause);
     }
-    const bool is_map = value->type == CONFIG_MAP;
-    bool is_valid = value->type != CONFIG_NUMBER || config_is_finite (value);
-    config_print (out, is_map ? "{" : value->type == CONFIG_LIST ? "[" : value->text);
-    for (size_t i = 0; i < value->count; i++) {
-        config_print (out, i ? "," : "");
-        if (is_map) {
-            config_quote (out, config_name (value->children[i]));
-            config_print (out, ":");
-        }
-        is_valid &= s_write_json (value->children[i], out);
-    }
-    config_print (out, is_map ? "}" : value->type == CONFIG_LIST ? "]" : "");
-    return is_valid;
 }
 
 static jv s_parse (config_jq_t *self, const config_value_t *text)
@@ -294,23 +266,19 @@ static jv s_parse (config_jq_t *self, const config_value_t *text)
     return result;
 }
 
-// Answer "type", "number", "boolean" or "truth". Consumes the string, which may be sealed.
+// Answer "number", "boolean" or "truth". Consumes the string, which may be sealed.
 static jv s_answer_string (config_jq_t *self, const char *function, jv string)
 {
     const config_span_t text = config_jq_span (string);
-    const bool asks_type = strcmp (function, "type") == 0;
     config_value_t *value =
-        asks_type ? config_jq_unseal (CONFIG_NUMBER, text)
-                  : config_jq_read (*function == 'n' ? CONFIG_NUMBER : CONFIG_BOOLEAN, text);
-    if (strcmp (function, "truth") == 0 && !config_is_one_of (text, "false")) {
-        self->has_doubt |= value && *value->text == 'f';
-        config_value_destroy (&value);
-    } else if (strcmp (function, "truth") == 0) {
+        config_jq_read (*function == 'n' ? CONFIG_NUMBER : CONFIG_BOOLEAN, text);
+    if (*function == 't' && config_is_one_of (text, "false")) {
         s_note_false (self->root, string);
+    } else if (*function == 't' && value && *value->text == 'f') {
+        s_warn (self, "a condition " CONFIG_JQ_DOUBT);
+        config_value_destroy (&value);
     }
-    jv result = asks_type ? jv_string (value ? "number" : "string")
-                : value   ? s_enter (self->root, value, true)
-                          : jv_copy (string);
+    jv result = value ? s_enter (self->root, value, true) : jv_copy (string);
     config_value_destroy (&value);
     jv_free (string);
     return result;
@@ -327,6 +295,17 @@ static jv s_answer (config_jq_t *self, const char *function, const config_value_
     if (strcmp (function, "fail") == 0) {
         return jv_invalid_with_msg (jv_string (value->text));
     }
+    if (strcmp (function, "warn") == 0) {
+        s_warn (self, value->text);
+        return jv_true ();
+    }
+    if (strcmp (function, "retract") == 0) {
+        if (self->may_retract) {
+            jv_free (self->refusal);
+            self->refusal = jv_null ();
+        }
+        return jv_bool (self->may_retract);
+    }
     if (strcmp (function, "null") == 0) {
         return config_jq_seal (CONFIG_NULL, (config_span_t){"null", 4});
     }
@@ -341,7 +320,7 @@ static jv s_answer (config_jq_t *self, const char *function, const config_value_
         return s_string (config_text (value));
     }
     dt_buffer_t json = {0};
-    jv result = s_write_json (value, &json)
+    jv result = config_json_write_line (value, &json, &(config_error_t){0}) == 0
                     ? s_string (config_span (&json))
                     : jv_invalid_with_msg (jv_string ("JSON cannot hold inf or nan"));
     dt_buffer_deinit (&json);
@@ -359,10 +338,10 @@ static void s_on_debug (void *user, jv request)
 static void s_keep_refusal (config_jq_t *self, jv failure)
 {
     jv message = jv_invalid_get_msg (jv_copy (failure));
-    if (jv_is_valid (self->refusal) && jv_get_kind (message) == JV_KIND_STRING &&
-        !strstr (jv_string_value (message), S_MISSING) &&
+    if (jv_is_valid (self->refusal) && !strstr (jv_string_value (message), S_MISSING) &&
         !strstr (jv_string_value (message), S_NOT_JSON)) {
         self->refusal = jv_copy (failure);
+        self->may_retract = true;
     }
     jv_free (message);
 }
@@ -383,7 +362,7 @@ static jv s_on_input (jq_state *state, void *user)
         result = config_jq_find (argument);
     } else if (config_is_one_of (name, "rank identity")) {
         result = config_jq_rank (argument, *name.data == 'i');
-    } else if (config_is_one_of (name, "type number boolean truth") &&
+    } else if (config_is_one_of (name, "number boolean truth") &&
                jv_get_kind (argument) == JV_KIND_STRING) {
         result = s_answer_string (self, name.data, argument);
     } else {
@@ -391,6 +370,7 @@ static jv s_on_input (jq_state *state, void *user)
         result = value ? s_answer (self, name.data, value) : result;
         config_value_destroy (&value);
     }
+    self->may_retract = false;
     if (name.bytes > 0 && !jv_is_valid (result)) {
         s_keep_refusal (self, result);
     }
@@ -493,16 +473,17 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
                                const config_value_t *item, config_error_t *error)
 {
     self->root = root;
-    self->has_doubt = false;
+    self->may_retract = false;
+    self->warning = error;
+    *error->text = 0;
     self->refusal = jv_null ();
     self->has_null_input = input && input->type == CONFIG_NULL;
-    jv arguments = jv_array_append (jv_array (), jv_copy (root->value));
-    arguments = jv_array_append (arguments, item ? s_string (config_name (item)) : jv_null ());
-    arguments = jv_array_append (arguments, first ? s_enter (root, first, true) : jv_null ());
-    arguments = jv_array_append (arguments, input == root->document ? jv_copy (root->value)
-                                            : input                 ? s_enter (root, input, true)
-                                                                    : jv_null ());
-    jq_start (self->state, arguments, 0);
+    jv name = item ? s_string (config_name (item)) : jv_null ();
+    jv head = first ? s_enter (root, first, true) : jv_null ();
+    jv dot = input == root->document ? jv_copy (root->value)
+             : input                 ? s_enter (root, input, true)
+                                     : jv_null ();
+    jq_start (self->state, JV_ARRAY (jv_copy (root->value), name, head, dot), 0);
     config_value_t *results = config_value_new (CONFIG_LIST, NULL, 0);
     config_value_t *result;
     jv next;
@@ -522,11 +503,6 @@ config_value_t *config_jq_run (config_jq_t *self, config_jq_root_t *root,
         config_value_destroy (&results);
     }
     return results;
-}
-
-bool config_jq_has_doubt (const config_jq_t *self)
-{
-    return self->has_doubt;
 }
 
 void config_jq_root_false_keys (const config_jq_root_t *self, dt_buffer_t *out)

@@ -110,8 +110,8 @@ jv config_jq_rank (jv value, bool spells)
     }
     if (kind == JV_KIND_ARRAY || kind == JV_KIND_OBJECT) {
         jv keys = jv_keys (jv_copy (value));
-        for (int i = 0; i < jv_array_length (jv_copy (keys)); i++) {
-            jv key = jv_array_get (jv_copy (keys), i);
+        jv_array_foreach (keys, i, key)
+        {
             jv rank = config_jq_rank (jv_get (jv_copy (value), jv_copy (key)), spells);
             value = jv_set (value, key, rank);
         }
@@ -189,9 +189,9 @@ jv config_jq_find (jv request)
     jv value = jv_get (request, jv_number (1));
     jv found = jv_array ();
     bool is_unsure = false;
-    const int count = jv_get_kind (list) == JV_KIND_ARRAY ? jv_array_length (jv_copy (list)) : 0;
-    for (int i = 0; i < count; i++) {
-        if (s_equals (jv_array_get (jv_copy (list), i), jv_copy (value), &is_unsure)) {
+    jv_array_foreach (list, i, item)
+    {
+        if (s_equals (item, jv_copy (value), &is_unsure)) {
             found = jv_array_append (found, jv_number (i));
         }
     }

@@ -2,7 +2,8 @@
 
 #include "dtkv/config/config_private.h"
 
-static int s_write (const config_value_t *value, int indent, dt_buffer_t *out,
+// `step` is the indentation of each level. With 0, there is no white space.
+static int s_write (const config_value_t *value, int indent, int step, dt_buffer_t *out,
                     config_error_t *error)
 {
     if (value->type == CONFIG_NUMBER && !config_is_finite (value)) {
@@ -21,14 +22,14 @@ static int s_write (const config_value_t *value, int indent, dt_buffer_t *out,
     int rc = 0;
     config_print (out, is_map ? "{" : "[");
     for (size_t i = 0; rc == 0 && i < value->count; i++) {
-        dt_buffer_printf (out, "%s\n%*s", i ? "," : "", indent + 2, "");
+        dt_buffer_printf (out, "%s%s%*s", i ? "," : "", step ? "\n" : "", indent + step, "");
         if (is_map) {
             config_quote (out, config_name (value->children[i]));
-            config_print (out, ": ");
+            config_print (out, step ? ": " : ":");
         }
-        rc = s_write (value->children[i], indent + 2, out, error);
+        rc = s_write (value->children[i], indent + step, step, out, error);
     }
-    if (value->count > 0) {
+    if (value->count > 0 && step) {
         dt_buffer_printf (out, "\n%*s", indent, "");
     }
     config_print (out, is_map ? "}" : "]");
@@ -37,7 +38,12 @@ static int s_write (const config_value_t *value, int indent, dt_buffer_t *out,
 
 int config_json_write (const config_value_t *document, dt_buffer_t *out, config_error_t *error)
 {
-    int rc = s_write (document, 0, out, error);
+    int rc = s_write (document, 0, 2, out, error);
     config_print (out, "\n");
     return rc;
+}
+
+int config_json_write_line (const config_value_t *document, dt_buffer_t *out, config_error_t *error)
+{
+    return s_write (document, 0, 0, out, error);
 }

@@ -219,8 +219,8 @@ typedef int config_write_fn (const config_value_t *document, dt_buffer_t *out,
 
 config_read_fn config_json_read, config_jsonc_read, config_yaml_read, config_toml_read,
     config_env_read, config_properties_read, config_ini_read, config_consul_read, config_etcd_read;
-config_write_fn config_json_write, config_yaml_write, config_toml_write, config_env_write,
-    config_properties_write, config_consul_write, config_etcd_write;
+config_write_fn config_json_write, config_json_write_line, config_yaml_write, config_toml_write,
+    config_env_write, config_properties_write, config_consul_write, config_etcd_write;
 
 // A name without the ~2 of a repeat.
 config_span_t config_ini_without_suffix (config_span_t name);

@@ -30,8 +30,6 @@ constexpr size_t TEMPLATE_BYTES_MAX = 16 << 20;
 constexpr size_t TAGS_MAX = 100000;
 constexpr size_t STEPS_MAX = 50000000; // nested sections multiply the work, even without output
 constexpr size_t NONE = std::string::npos;
-constexpr char DOUBT[] =
-    "is text such as off or no, which counts as true; store false, or test it with == true";
 
 struct s_tag_t {
     std::string before; // the literal text before the tag
@@ -308,9 +306,10 @@ class s_context_t : public mustache::basic_context<std::string> {
         if (!results) {
             source.fail (source.engine ? *tag : source.tags.back (), error.text, scope.item);
         }
-        if (config_jq_has_doubt (tag->program.get ()) && !*warning->text) {
-            config_error_set (warning, source.file.c_str (), *source.trace, nullptr,
-                              "a condition %s", DOUBT);
+        if (!strstr (warning->text, error.text)) {
+            const config_error_t earlier = *warning;
+            config_error_set (warning, source.file.c_str (), *source.trace, nullptr, "%s%s%s",
+                              error.text, *earlier.text ? "; " : "", earlier.text);
         }
         return results;
     }
@@ -430,7 +429,7 @@ class s_context_t : public mustache::basic_context<std::string> {
         if (value && value->type == CONFIG_TEXT && !s_is_false (value) &&
             config_type_convert (CONFIG_BOOLEAN, value->text, value->bytes, &segment) &&
             *segment.data == 'f') {
-            warn (DOUBT);
+            warn (CONFIG_JQ_DOUBT);
         } else if (!value && (tag->name.find_first_of ("<>") != NONE ||
                               tag->name.find ("==") != NONE || tag->name.find ("!=") != NONE)) {
             warn ("is taken as a missing name; to compare, put spaces around the operator");

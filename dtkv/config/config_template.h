@@ -29,7 +29,7 @@ void config_template_trace (config_template_t *self, volatile uint32_t *line);
 void config_template_compile (config_template_t *self);
 
 // Append the filled template. DT_ERR_INVALID: see `error`; nothing is appended.
-// After a success, `error` has the first warning, or an empty text.
+// After a success, `error` has the warnings, or an empty text.
 int config_template_render (config_template_t *self, const config_value_t *document,
                             dt_buffer_t *out, config_error_t *error);
 

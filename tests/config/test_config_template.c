@@ -126,11 +126,11 @@ START_TEST (an_expression_gives_an_exact_result_or_an_error)
 }
 END_TEST
 
-#define BINARY "a value is not UTF-8 text; print it with a plain tag"
-#define CUT    "a long number, or a value that is not UTF-8, cannot be cut or joined"
-#define AMBIGUOUS                                                                                  \
-    "texts that are numbers can be added or joined; use tonumber to add, or join to join"
-#define MIXED "text and a number can be added or joined; use tonumber to add, or tostring to join"
+#define BINARY   "a value is not UTF-8 text; print it with a plain tag"
+#define CUT      "a long number, or a value that is not UTF-8, cannot be cut or joined"
+#define JOINED   "t:1: texts that are numbers are joined; use tonumber to add, or join to join"
+#define FALLBACK "t:1: a fallback replaces a value that would be damaged"
+#define MIXED    "text and a number can be added or joined; use tonumber to add, or tostring to join"
 #define FALSE_IN(keys)                                                                             \
     "t: the text false counts as a false condition in " keys                                       \
     "; give the key a type with put --type boolean, or compare it, as with == true or != null"
@@ -157,17 +157,38 @@ static const struct {
     {".a + \".\" + .n", "t:1: " MIXED},
     {".a + .sep + .n", "t:1: " MIXED},
     {".n + (\".\" + .a)", "t:1: " MIXED},
-    {"\"80\" + .n", "t:1: " MIXED},
+    {"\"80\" + .n", "[85]t:1: " MIXED},
     {".a + (\".\" + .b), .a + .sep + .b, .a + (.sep + .b), .a + (.n | tostring)",
      "[\"10.20\",\"10.20\",\"10.20\",\"105\"]"},
     {".n + 1 + .a, (.gone // \"1\") + 1, (.a | ltrimstr(\"x\") + 1), .a + 1 == \"11\"",
      "[16,2,11,true]"},
-    {".a + (.b // \"1\")", "t:1: " AMBIGUOUS},
+    {".a + (.b // \"1\")", "[\"1020\"]" JOINED},
     {"\"0\" * 3, 2 * \"0\", \"0\" * (5 - (.a | length)) + .a, \"0\" * 0 + .a, \" \" * -1",
      "[\"000\",\"00\",\"00010\",\"10\",\"\"]"},
-    {"2 * \"3\"",
-     "t:1: digits in quotes can be multiplied or repeated; remove the quotes to multiply"},
-    {"[(.a + .b)?]", "t:1: " AMBIGUOUS},
+    {"2 * \"3\"", "[6]t:1: digits in quotes are multiplied, not repeated; remove the quotes"},
+    {"(.a + .b)?", "[\"1020\"]" JOINED},
+    {".ids[0] | ., tostring | tonumber? // .", "[999999999999999999,\"999999999999999999\"]"},
+    {".ids[0] | . as $id | try tonumber catch $id", "[999999999999999999]" FALLBACK},
+    {"(.raw | tojson)? // \"binary\"", "[\"binary\"]" FALLBACK},
+    {".ids[0] | tonumber? // 0", "t:1: " INEXACT},
+    {"[.ids[] | tonumber?], .gone // \"x\"", "t:1: " INEXACT},
+    {"{a: (.a | tonumber? // .), b: (.ids[0] + 1)}", "t:1: " INEXACT},
+    {".ids[:1] | add", "[999999999999999999]"},
+    {"(\".25000000000000000001\" | tonumber), .n * 1e16 / 1e15",
+     "[0.25,50]t:1: a long number is rounded"},
+    {"\"0,\" * 2", "[\"0,0,\"]"},
+    {"{a, sep} | [map_values((tonumber)? // .), walk(tonumber? // .), with_entries(.value |= "
+     "(tonumber? // .))] | unique[]",
+     "[{\"a\":10,\"sep\":\".\"}]"},
+    {"{a, sep} | .[] |= (try tonumber catch \"x\") | .b //= (\"1\" | tonumber?)",
+     "[{\"a\":10,\"sep\":\"x\",\"b\":1}]"},
+    {"[1, 2, 3, 4] | (.[] |= empty), map_values(select(. > 2))", "[[],[3,4]]"},
+    {"{a, n, b} | walk(select(. != 5))", "[{\"a\":\"10\",\"b\":\"20\"}]"},
+    {"[.a, .b, .a, .b] | first(.[] | tonumber?), any(.[] | tonumber?; . > 1)", "[10,true]"},
+    {"[1, 2] | del(first(.[])), ((.[5] // .[0]) |= 7), (. as {a: $x} ?// [$x] | $x)",
+     "[[2],[7,2],1]"},
+    {"nth(1; (.a, .b, .n) | (tonumber)?)", "[20]"},
+    {"[(.a | tonumber? // .) | . + $root.gone]", "t:1: " MISSING},
     {"try (.third | floor) catch 0", "t:1: " INEXACT},
     {"(.raw | length)? // 0", "t:1: " BINARY},
     {"(.sep | tonumber?, fromjson?), (.gone + 1)? // 7", "[7]"},
@@ -180,10 +201,10 @@ static const struct {
     {"$ENV.RAW", "t:1: " BINARY},
     {"env.RAW", "t:1: " BINARY},
     {"$ENV.PLAIN, env.PLAIN", "[\"a=b\",\"a=b\"]"},
-    {".a + .b", "t:1: " AMBIGUOUS},
-    {".\"a\" + .\"b\"", "t:1: " AMBIGUOUS},
-    {".a += .b", "t:1: " AMBIGUOUS},
-    {"[.a, .b] | add", "t:1: " AMBIGUOUS},
+    {".a + .b", "[\"1020\"]" JOINED},
+    {".\"a\" + .\"b\"", "[\"1020\"]" JOINED},
+    {"(.a += .b).a", "[\"1020\"]" JOINED},
+    {"[.a, .b] | add", "[\"1020\"]" JOINED},
     {"\"\\(.a)\\(.b)\", .a + \".\" + .b, (.a | tostring) + .b, .tel + .a",
      "[\"1020\",\"10.20\",\"1020\",\"+4910\"]"},
     {".a + 1e+1, .b - .a, .a * .b, .b / .a, ([.a, .b, 1] | add), (.a += 1).a",
