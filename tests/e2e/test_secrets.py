@@ -157,6 +157,28 @@ def test_a_preview_masks_the_line_of_a_removed_secret(workspace):
     check_preview("s", "k=1\n")
 
 
+def test_a_preview_without_history_masks_only_a_file_that_may_hold_a_secret(workspace):
+    node = workspace.node()
+    script(node, "group add 2; mount -p open.far 2; put -p open.d.k hunter")
+    script(node, "put -p late.d.k hunter; put -p up.in.d.k hunter; secret up")
+    template = workspace.file("in", "{{#d.*}}{{.}} {{*}}\n{{/d.*}}")
+
+    def render(top, flags=""):
+        return run(node, f"render --cache none --from {top} {template}:{template}.{top} {flags}")
+
+    for top in "open", "late", "up.in":
+        render(top)
+    run(node, "secret late.d.k")
+    render("late")
+    script(node, "rm open.d.k; rm late.d.k; rm -ry up; mkdir -p up.in.d")
+    run(node, f"forget {index_of(run(node, 'put other 1'))}")
+    check("-hunter k" in render("open", "-n").text, "nothing was secret")
+    for top in "late", "up.in":
+        masked = render(top, "-n")
+        check("hunter" not in masked.text and "--reveal" in masked.err, top)
+        check("-hunter k" in render(top, "-n --reveal").text, top)
+
+
 def test_a_note_quotes_nothing_that_only_resembles_a_reference(workspace):
     node = workspace.node()
     for text in b"pw: a${hunter}b", b"pw: ${hunter!":

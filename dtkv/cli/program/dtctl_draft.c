@@ -10,6 +10,8 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#define S_PUBLIC "user.dongting.public"
+
 enum { S_CHUNK_BYTES = 65536 };
 
 const char *dtctl_draft_read (int fd, size_t bytes_max, dt_buffer_t *content)
@@ -127,6 +129,21 @@ const char *dtctl_draft_write (dtctl_draft_t *self, const dt_buffer_t *content, 
     why = s_fill (fd, content, self->target, exists ? &old : NULL);
     close (fd);
     return why;
+}
+
+void dtctl_draft_set_public (const dtctl_draft_t *self, bool is_public)
+{
+    if (is_public) {
+        (void) setxattr (*self->temporary ? self->temporary : self->target, S_PUBLIC, "1", 1,
+                         XATTR_CREATE);
+    } else {
+        (void) removexattr (self->target, S_PUBLIC);
+    }
+}
+
+bool dtctl_draft_is_target_public (const dtctl_draft_t *self)
+{
+    return getxattr (self->target, S_PUBLIC, NULL, 0) > 0;
 }
 
 const char *dtctl_draft_commit (dtctl_draft_t *self)

@@ -201,7 +201,7 @@ static void s_compare (const s_diff_t *self, size_t start, size_t rows, size_t c
     free (common);
 }
 
-void dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out)
+bool dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out)
 {
     s_diff_t diff = {.before = s_split (self->before), .after = s_split (self->after), .out = out};
     const s_line_t *old = diff.before.lines, *fresh = diff.after.lines;
@@ -214,7 +214,9 @@ void dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out)
         old_end--;
         fresh_end--;
     }
-    s_find_public (&diff, self);
+    if (!self->reveals) {
+        s_find_public (&diff, self);
+    }
     dt_buffer_printf (out, "--- %s\n+++ %s\n", self->before ? self->path : "/dev/null", self->path);
     const size_t rows = old_end - start, columns = fresh_end - start;
     if (rows > 0 && columns > 0 && rows <= S_CELLS_MAX / columns) {
@@ -228,4 +230,5 @@ void dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out)
     config_value_destroy (&diff.public_words);
     config_value_destroy (&diff.secret_words);
     config_value_destroy (&diff.secrets);
+    return memmem (out->data, out->bytes, S_MASK, strlen (S_MASK)) != NULL;
 }

@@ -15,12 +15,13 @@ typedef struct {
     dtctl_template_t *template;
     const config_value_t *document;
     dtctl_secrecy_t secrecy;
+    bool reveals;              // Nothing is masked.
     const char *path;          // Of the file.
     const dt_buffer_t *before; // Its content. NULL: it does not exist.
     const dt_buffer_t *after;  // The filled template.
 } dtctl_preview_t;
 
-// Append a unified diff without context lines.
-void dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out);
+// Append a unified diff without context lines. True if it contains the mask.
+bool dtctl_preview (const dtctl_preview_t *self, dt_buffer_t *out);
 
 #endif // DTCTL_PREVIEW_H

@@ -15,6 +15,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "base/dt_text.h"
+#include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/program/dtctl_draft.h"
 #include "dtkv/cli/program/dtctl_feed.h"
@@ -55,10 +56,12 @@ typedef struct {
     char marker[PATH_MAX]; // Empty if there is no reload command.
     dtctl_feed_t *feed;
     dtctl_notice_t notice;
-    bool owes_reload;   // Files have changed since the last reload that succeeded.
-    bool is_reload_due; // A failed reload waits for its retry, or for files to change again.
-    bool is_partial;    // Only some files of the last round could be replaced.
-    bool is_stopped;    // A signal came while a command ran.
+    bool has_asked; // `secrecy` is set. Asking in each round would delay it during an outage.
+    dtctl_secrecy_t secrecy; // Without the past.
+    bool owes_reload;        // Files have changed since the last reload that succeeded.
+    bool is_reload_due;      // A failed reload waits for its retry, or for files to change again.
+    bool is_partial;         // Only some files of the last round could be replaced.
+    bool is_stopped;         // A signal came while a command ran.
 } s_render_t;
 
 // `why` is NULL after a success. Returns whether it is.
@@ -195,17 +198,39 @@ static bool s_fill (s_render_t *self, s_file_t *file, const config_value_t *docu
     return true;
 }
 
+static bool s_has_secret (const config_value_t *value)
+{
+    bool found = value->marks & PROTOCOL_MARK_SECRET;
+    for (size_t i = 0; !found && i < value->count; i++) {
+        found = s_has_secret (value->children[i]);
+    }
+    return found;
+}
+
+static bool s_is_public (s_render_t *self, const config_value_t *document)
+{
+    if (!self->has_asked) {
+        self->secrecy = dtctl_feed_secrecy (self->feed, false);
+        self->has_asked = true;
+    }
+    return !self->secrecy.is_whole && !s_has_secret (document);
+}
+
 static bool s_draft_all (s_render_t *self, bool *changed)
 {
     const config_value_t *document = dtctl_feed_document (self->feed, &self->notice, S_UNCHANGED);
     dt_buffer_t content = {0};
     bool done = document != NULL;
+    const bool is_public = done && s_is_public (self, document);
     for (size_t i = 0; done && i < self->count; i++) {
         s_file_t *file = &self->files[i];
         done = s_fill (self, file, document, &content) &&
                s_wrote (self, file->path, dtctl_draft_init (&file->draft, file->path)) &&
                s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode)) &&
                s_wrote (self, file->path, dtctl_feed_check_draft (self->feed, &file->draft));
+        if (done) {
+            dtctl_draft_set_public (&file->draft, is_public);
+        }
         *changed |= *file->draft.temporary != 0;
     }
     dt_buffer_deinit (&content);
@@ -230,7 +255,13 @@ static bool s_preview_file (s_render_t *self, s_file_t *file, dtctl_preview_t pr
         preview.path = file->path;
         preview.before = exists ? &before : NULL;
         preview.after = &after;
-        dtctl_preview (&preview, &diff);
+        preview.reveals = dtctl_args_has (&self->ctl->args, "reveal");
+        preview.secrecy.is_past_lost &= exists && !dtctl_draft_is_target_public (&file->draft);
+        if (dtctl_preview (&preview, &diff) && preview.secrecy.is_past_lost) {
+            dtctl_complain ("the history no longer shows whether %s holds a removed secret; "
+                            "--reveal shows the masked lines",
+                            file->path);
+        }
         *dt_buffer_reserve (&diff, 1) = 0;
         dtctl_output_begin (self->ctl->out);
         dtctl_output_text (self->ctl->out, "file", file->path);
@@ -413,6 +444,9 @@ static int s_take_options (s_render_t *self)
     if (dtctl_args_has (args, "dry-run") && dtctl_args_has (args, "watch")) {
         return dtctl_usage (self->ctl, "give only one of --dry-run and --watch");
     }
+    if (dtctl_args_has (args, "reveal") && !dtctl_args_has (args, "dry-run")) {
+        return dtctl_usage (self->ctl, "--reveal needs --dry-run");
+    }
     int rc = self->count > S_FILES_MAX
                  ? dtctl_usage (self->ctl, "render takes at most %d files", S_FILES_MAX)
                  : 0;
@@ -472,6 +506,7 @@ static const dtctl_flag_t s_render_flags[] = {
     {"from", 0, "PATH", "the subtree that the templates read (default: all); repeat it for layers", true},
     {"watch", 'w', NULL, "keep running, and follow changes to the keys and templates", false},
     {"dry-run", 'n', NULL, "show how the files would change; write and run nothing", false},
+    DTCTL_FLAG_REVEAL,
     {"check", 0, "COMMAND", "shell command that must accept the new files, given as $1, $2 ...", false},
     {"mode", 0, "OCTAL", "mode of files that do not exist yet, less the umask (default: 666)", false},
     {"command-timeout", 0, "DURATION", "kill a check or reload after this time (default: 1m)", false},
