@@ -127,6 +127,17 @@ static int s_by_place (const void *left, const void *right)
 
 static int s_fill (config_builder_t *self, config_value_t *value, const config_value_t *stored);
 
+config_value_t *config_key_value (config_type_t type, const char *text, size_t bytes)
+{
+    const protocol_scalar_t plain = protocol_scalar_read ((protocol_type_t) type, text, bytes);
+    dt_buffer_t form = {0};
+    config_value_t *value = plain.data && config_type_convert (type, plain.data, plain.bytes, &form)
+                                ? config_value_new (type, form.data, form.bytes)
+                                : config_value_new (CONFIG_TEXT, text, bytes);
+    dt_buffer_deinit (&form);
+    return value;
+}
+
 static int s_add_child (config_builder_t *self, config_value_t *value, const config_value_t *key)
 {
     dt_buffer_t *name = &self->scratch;
@@ -139,10 +150,9 @@ static int s_add_child (config_builder_t *self, config_value_t *value, const con
             &self->error, twin,
             "has the same name as %.100s in the same directory; remove one of them", key->name);
     }
-    const protocol_scalar_t plain =
-        protocol_scalar_read ((protocol_type_t) key->type, key->text, key->bytes);
-    config_value_t *child = plain.data ? config_value_new (key->type, plain.data, plain.bytes)
-                                       : config_value_new (key->type, key->text, key->bytes);
+    config_value_t *child = config_value_is_container (key)
+                                ? config_value_new (key->type, NULL, 0)
+                                : config_key_value (key->type, key->text, key->bytes);
     child->marks = key->marks;
     child->is_placed = is_map && key->is_placed;
     if (is_map) {

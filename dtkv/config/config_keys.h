@@ -26,6 +26,9 @@ typedef int config_key_fn (void *context, const config_key_t *key, const config_
 int config_flatten (const config_value_t *document, const config_value_t *existing,
                     config_key_fn *visit, void *context);
 
+// Create the value that a key's bytes mean under a type. It is text if they do not fit.
+config_value_t *config_key_value (config_type_t type, const char *text, size_t bytes);
+
 typedef struct config_builder config_builder_t;
 
 config_builder_t *config_builder_new (void);

@@ -1,7 +1,7 @@
 #include "dtkv/config/config_layer.h"
 
+#include "dtkv/config/config_keys.h"
 #include "dtkv/config/config_private.h"
-#include "transport/protocol/protocol_scalar.h"
 
 enum { S_TEXT_BYTES_MAX = 4096 }; // A search takes quadratic time.
 
@@ -82,13 +82,12 @@ static config_value_t *s_copy (s_merge_t *self, const config_value_t *value,
         (old->type != CONFIG_NUMBER && old->type != CONFIG_BOOLEAN)) {
         return config_value_copy (value);
     }
-    const protocol_scalar_t plain =
-        protocol_scalar_read ((protocol_type_t) old->type, value->text, value->bytes);
-    if (plain.data) {
-        return config_value_new (old->type, plain.data, plain.bytes);
+    config_value_t *typed = config_key_value (old->type, value->text, value->bytes);
+    if (typed->type == CONFIG_TEXT) {
+        typed->marks = value->marks;
+        s_note_misfit (self, old);
     }
-    s_note_misfit (self, old);
-    return config_value_copy (value);
+    return typed;
 }
 
 static void s_merge (s_merge_t *self, config_value_t *map, const config_value_t *above,

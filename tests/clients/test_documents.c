@@ -13,6 +13,11 @@ static json_t *s_json (const dt_value_t *value)
     if (type == DT_VALUE_TEXT) {
         return json_stringn (text.data, text.bytes);
     }
+    int64_t integer;
+    double number;
+    if (type == DT_VALUE_NUMBER && dt_value_double (value, &number)) {
+        return dt_value_integer (value, &integer) ? json_integer (integer) : json_real (number);
+    }
     if (type != DT_VALUE_MAP && type != DT_VALUE_LIST) {
         return json_loadb (text.data, text.bytes, JSON_DECODE_ANY, NULL);
     }

@@ -27,11 +27,23 @@ TABLE = [
     ],
     *[("boolean", x, "true") for x in ("true", "True", "yes", "ON", "t", "Y", "1", "enabled")],
     *[("boolean", x, None) for x in ("", "maybe", "00", "yeſ")],
-    *[("number", x, x) for x in ("20", "-1.5")],
+    *[("number", x, x) for x in ("20", "-1.5", ".50", "-.5", "5.E-1", " 5\t")],
+    ("number", ".5\n", ".5"),
     ("number", "8080\n", "8080"),
     *[
         ("number", x, None)
-        for x in ("+4930123456", "0x10", "0755", "1_000", ".5", "5.", " 5", "Infinity", "NaN")
+        for x in (
+            "+4930123456",
+            "0x10",
+            "0755",
+            "1_000",
+            "-.",
+            ".e1",
+            ".5e",
+            "+.5",
+            "Infinity",
+            "NaN",
+        )
     ],
     *[("null", x, "null") for x in ("null", "null\r\n")],
     *[("null", x, None) for x in ("none", "nil", "~", "NULL")],
@@ -47,10 +59,15 @@ TYPES = {
     kind: [name for name, case in CASES.items() if case[0] == kind]
     for kind in ("number", "boolean", "null", "datetime")
 }
-MEANINGS = {
-    name: json.loads(plain) if plain and kind not in ("text", "datetime") else plain or given
-    for name, (kind, given, plain) in CASES.items()
-}
+
+
+def meaning(kind, given, plain):
+    if not plain or kind in ("text", "datetime"):
+        return plain or given
+    return float(plain) if "." in plain else json.loads(plain)
+
+
+MEANINGS = {name: meaning(*case) for name, case in CASES.items()}
 
 
 def connect(endpoint):

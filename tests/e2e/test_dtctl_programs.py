@@ -230,6 +230,17 @@ def test_a_preview_sends_no_escape_codes_to_a_terminal(workspace: lib.Workspace)
         check_equal(next(line for line in lines if b"[2J" in line), b"+\\x1b[2J\r\n")
 
 
+def test_a_followed_key_is_read_by_its_type(workspace: lib.Workspace) -> None:
+    site = Site(workspace, workspace.node().endpoint)
+    site.run("put", "--type", "number", "shop.ratio", "1")
+    site.write("in", "<{{ratio}}>")
+    site.start(*RENDER, "--watch")
+    site.expect("out", "<1>")
+    for given, plain in (".50", "<0.50>"), ("5.", "<5.0>"):
+        site.run("put", "shop.ratio", given)
+        site.expect("out", plain)
+
+
 def test_layers_are_merged_and_cached(workspace: lib.Workspace) -> None:
     node = workspace.node()
     site = Site(workspace, node.endpoint)

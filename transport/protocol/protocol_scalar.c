@@ -3,6 +3,7 @@
 #include <string.h>
 
 #define S_BLANKS " \t\f\r\n"
+#define S_DIGITS "0123456789"
 
 static const char *const s_booleans[][2] = {
     {"false", "true"}, {"no", "yes"}, {"off", "on"},           {"f", "t"},
@@ -39,6 +40,31 @@ static protocol_scalar_t s_boolean (const char *text, size_t bytes)
     return (protocol_scalar_t){0};
 }
 
+// Skip at most `max` bytes that are in the set, and return their number.
+static size_t s_skip (protocol_scalar_t *rest, const char *set, size_t max)
+{
+    size_t count = 0;
+    for (; count < max && rest->bytes > 0 && s_is_in (*rest->data, set); count++) {
+        rest->data++;
+        rest->bytes--;
+    }
+    return count;
+}
+
+static bool s_is_decimal (protocol_scalar_t rest)
+{
+    s_skip (&rest, " \t", SIZE_MAX);
+    s_skip (&rest, "-", 1);
+    size_t digits = s_skip (&rest, "0", 1) ? 1 : s_skip (&rest, S_DIGITS, SIZE_MAX);
+    digits += s_skip (&rest, ".", 1) ? s_skip (&rest, S_DIGITS, SIZE_MAX) : 0;
+    if (digits > 0 && s_skip (&rest, "eE", 1)) {
+        s_skip (&rest, "+-", 1);
+        digits = s_skip (&rest, S_DIGITS, SIZE_MAX);
+    }
+    s_skip (&rest, " \t", SIZE_MAX);
+    return digits > 0 && rest.bytes == 0;
+}
+
 protocol_scalar_t protocol_scalar_read (protocol_type_t type, const void *value, size_t bytes)
 {
     const char *text = value;
@@ -49,6 +75,8 @@ protocol_scalar_t protocol_scalar_read (protocol_type_t type, const void *value,
     if (is_boolean) {
         return s_boolean (text, bytes);
     }
-    const bool fits = type != PROTOCOL_TYPE_TEXT && protocol_type_accepts (type, text, bytes);
+    const bool fits =
+        (type != PROTOCOL_TYPE_TEXT && protocol_type_accepts (type, text, bytes)) ||
+        (type == PROTOCOL_TYPE_NUMBER && s_is_decimal ((protocol_scalar_t){text, bytes}));
     return fits ? (protocol_scalar_t){text, bytes} : (protocol_scalar_t){0};
 }

@@ -12,8 +12,8 @@ typedef struct {
     size_t bytes;
 } protocol_scalar_t;
 
-// The plain form of a number, boolean, null or date, which protocol_type_accepts takes. Line ends
-// may follow the value. Only a boolean has other spellings, such as `False` and `off`.
+// The plain form of a number, boolean, null or date, without the line ends that may follow it. `False`
+// and `off` become `false`. A number keeps its spelling, which may be `.5` or `5.`, or have blanks around it.
 protocol_scalar_t protocol_scalar_read (protocol_type_t type, const void *value, size_t bytes);
 
 #endif // PROTOCOL_SCALAR_H

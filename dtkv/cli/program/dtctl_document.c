@@ -63,7 +63,7 @@ static void s_replace_key (config_value_t *value, const dt_value_t *source)
         [DT_VALUE_NULL] = CONFIG_NULL,     [DT_VALUE_DATETIME] = CONFIG_DATETIME,
     };
     dt_bytes_t text = source->entry->value;
-    config_value_t *fresh = config_value_new (types[source->type], text.data, text.bytes);
+    config_value_t *fresh = config_key_value (types[source->type], text.data, text.bytes);
     fresh->marks = value->marks;
     config_value_replace (value, fresh);
     config_value_destroy (&value);

@@ -86,14 +86,21 @@ static dt_bytes_t s_plain (const dt_value_t *self, dt_value_type_t wanted, proto
     return dt_bytes (plain.data, plain.bytes);
 }
 
+static bool s_is_number (const dt_value_t *self)
+{
+    const dt_bytes_t text = dt_value_bytes (self);
+    return dt_value_type (self) == DT_VALUE_NUMBER ||
+           protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes);
+}
+
 bool dt_value_integer (const dt_value_t *self, int64_t *result)
 {
     dt_bytes_t text = s_plain (self, DT_VALUE_NUMBER, PROTOCOL_TYPE_NUMBER);
     char *end;
     errno = 0;
     long long number = strtoll (text.data, &end, 10);
-    if (errno || end != (const char *) text.data + text.bytes ||
-        !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
+    if (errno || end + strspn (end, " \t") != (const char *) text.data + text.bytes ||
+        !s_is_number (self)) {
         return false;
     }
     *result = number;
@@ -112,7 +119,7 @@ bool dt_value_double (const dt_value_t *self, double *result)
     double number = strtod_l (text.data, NULL, plain);
     bool overflows = errno == ERANGE && isinf (number);
     freelocale (plain);
-    if (overflows || !protocol_type_accepts (PROTOCOL_TYPE_NUMBER, text.data, text.bytes)) {
+    if (overflows || !s_is_number (self)) {
         return false;
     }
     *result = number;

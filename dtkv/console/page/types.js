@@ -10,7 +10,7 @@ const DAY = String.raw`\d{4}-\d\d-\d\d`;
 const MINUTE = String.raw`([01]\d|2[0-3]):[0-5]\d`;
 const TIME = String.raw`${MINUTE}:([0-5]\d|60)(\.\d+)?`;
 const DATE = new RegExp(`^(${TIME}|${DAY}([Tt ]${TIME}([Zz]|[-+]${MINUTE})?)?)$`);
-const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+const NUMBER = /^([ \t]*-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)?[ \t]*|-?inf|nan)$/;
 const BOOLEAN =
   /^[ \t\f\r\n]*(true|yes|on|t|y|1|enabled|false|no|off|f|n|0|disabled)[ \t\f\r\n]*$/i;
 

@@ -12,7 +12,7 @@ import { unescape } from './names.js';
 export const KINDS = ['number', 'boolean', 'null', 'datetime'];
 const TYPES = /^%types([2-9]|[1-9]\d+)?$/;
 const INDEX = /^(0|[1-9]\d*)$/;
-const NUMBER = /^(-?(0|[1-9]\d*)(\.\d+)?([eE][-+]?\d+)?|-?inf|nan)$/;
+const NUMBER = /^([ \t]*-?((0|[1-9]\d*)(\.\d*)?|\.\d+)([eE][-+]?\d+)?[ \t]*|-?inf|nan)$/;
 const BOOLEAN =
   /^[ \t\f\r\n]*(?:(true|yes|on|t|y|1|enabled)|false|no|off|f|n|0|disabled)[ \t\f\r\n]*$/i;
 const MINUTE = String.raw`([01]\d|2[0-3]):[0-5]\d`;
@@ -45,7 +45,7 @@ export function plainForm(value, kind) {
   const line = /^([^\r\n]+)[\r\n]*$/.exec(value)?.[1] ?? '';
   const fits =
     kind === 'number' ? NUMBER.test(line) : kind === 'null' ? line === 'null' : isDate(line);
-  return fits ? line : undefined;
+  return fits ? line.trim() : undefined;
 }
 
 /** @param {string | Buffer} value @param {string} [kind] */

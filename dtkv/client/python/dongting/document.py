@@ -22,7 +22,9 @@ _BOOLEANS = {
 }
 _TYPES = re.compile(r"%types([2-9]|[1-9][0-9]+)?")
 _INDEX = re.compile(r"0|[1-9][0-9]*")
-_NUMBER = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?|-?inf|nan")
+_NUMBER = re.compile(
+    r"[ \t]*-?((0|[1-9][0-9]*)(\.[0-9]*)?|\.[0-9]+)([eE][-+]?[0-9]+)?[ \t]*|-?inf|nan"
+)
 _DATE = re.compile(r"\d{4}-\d\d-\d\d")
 _TIME = re.compile(rf"({_DATE.pattern}[T ])?(\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[-+]\d\d:[0-5]\d)?")
 
@@ -85,7 +87,7 @@ def scalar(data: bytes, kind: Optional[str]) -> Any:
     plain = text.rstrip("\r\n")
     with suppress(ValueError):
         if kind == "number" and _NUMBER.fullmatch(plain):
-            return int(plain) if plain.lstrip("-").isdigit() else float(plain)
+            return int(plain) if plain.strip("- \t").isdigit() else float(plain)
         if kind == "datetime" and not isinstance(moment := _moment(plain), str):
             return moment
     if kind == "datetime" and _is_moment(plain):
