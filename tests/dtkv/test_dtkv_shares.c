@@ -190,6 +190,17 @@ START_TEST (a_quota_on_bytes_limits_the_memory_of_topics_and_keys)
 }
 END_TEST
 
+START_TEST (the_tightest_of_nested_quotas_limits_the_memory_of_topics)
+{
+    static const char *const quotas[] = {"@quota.t", "@quota.t/a"};
+    static const char *const blamed[] = {"quota of t is", "quota of t.a is"};
+    permit_rules (quotas[_i], "bytes 500000");
+    permit_rules (quotas[1 - _i], "bytes 16000000");
+    ck_assert_int_eq (s_fill (PROTOCOL_POOL_TOPICS, 'a'), (8 << 20) / (4608 + 10));
+    ck_assert_ptr_nonnull (strstr (permit_why (), blamed[_i]));
+}
+END_TEST
+
 START_TEST (a_quota_on_bytes_limits_the_whole_paths_of_mount_points)
 {
     permit_rules ("@quota.t/a", "bytes 500000");
@@ -649,6 +660,7 @@ int main (void)
     tcase_add_test (tcase, a_team_at_its_share_can_still_change_its_entries);
     tcase_add_test (tcase, a_watcher_cannot_keep_a_team_from_having_a_feed);
     tcase_add_test (tcase, a_quota_on_bytes_limits_the_memory_of_topics_and_keys);
+    tcase_add_loop_test (tcase, the_tightest_of_nested_quotas_limits_the_memory_of_topics, 0, 2);
     tcase_add_test (tcase, a_quota_on_bytes_limits_the_whole_paths_of_mount_points);
     tcase_add_test (tcase, jobs_stay_within_the_quota_and_the_share_of_their_directory);
     tcase_add_test (tcase, copies_count_for_quotas_and_leave_space_for_results);
