@@ -412,6 +412,20 @@ def _world(workspace):
     return world
 
 
+def test_a_move_names_the_observers_that_lose_their_copy(workspace):
+    world = _world(workspace)
+    world.do("member", "add", 4, "--observer")
+    advice = "dtctl --group 2 member add 4 --observer"
+    _says(world.do("move-subtree", "app", "--to", "new", "-n"), advice)
+    as_voter = _move(world, "app", "--to", "new", "--voters", 4, "-n")
+    check("observer" not in as_voter["warning"], as_voter)
+    check(advice in _move(world, "app", "--to", "new")["warning"], "the record has the warning")
+    world.do("mkdir", "other")
+    check(advice in _move(world, "other", "--to", 2, "-n")["warning"], "an existing group")
+    world.do(*advice.split()[1:])
+    check("observer" not in _move(world, "other", "--to", 2, "-n")["warning"], "it has a copy")
+
+
 def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
     world = _world(workspace)
     user, operator = world.add("user", "all app"), world.add("operator", "operate")

@@ -100,6 +100,15 @@ static int s_tell_arrived (dtctl_t *ctl, admin_move_t *self)
     return 0;
 }
 
+static void s_output_warning (dtctl_output_t *out, admin_move_t *self)
+{
+    if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        const size_t blank = self->warning.bytes > 0; // Each sentence begins with one.
+        dt_buffer_append (&self->warning, "", 1);
+        dtctl_output_text (out, "warning", (const char *) self->warning.data + blank);
+    }
+}
+
 static void s_show_dry_run (dtctl_t *ctl, admin_move_t *self)
 {
     dtctl_output_t *out = ctl->out;
@@ -123,10 +132,8 @@ static void s_show_dry_run (dtctl_t *ctl, admin_move_t *self)
     if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
         dtctl_output_number (out, "disk_bytes", self->check.disk_bytes);
         dtctl_output_text (out, "goal", goal);
-        const size_t blank = self->warning.bytes > 0; // Each sentence begins with one.
-        dt_buffer_append (&self->warning, "", 1);
-        dtctl_output_text (out, "warning", (const char *) self->warning.data + blank);
     }
+    s_output_warning (out, self);
     dtctl_output_end (out);
     dtctl_output_flush (out);
     dtctl_view_remark ("dry run: nothing was changed");
@@ -155,7 +162,10 @@ static int s_move (dtctl_t *ctl, admin_move_t *self, uint64_t wait_ms)
         s_show_dry_run (ctl, self);
     } else if (rc == 0) {
         rc = dtctl_plan_await (ctl, &self->reconciler, &self->plan, CLUSTER_PLAN_DONE, wait_ms);
-        dtctl_plan_record (ctl, &self->plan);
+        dtctl_output_begin (ctl->out);
+        dtctl_plan_output (ctl->out, &self->plan);
+        s_output_warning (ctl->out, self);
+        dtctl_output_end (ctl->out);
     } else if (is_new && !self->reconciler.is_dry_run &&
                !admin_move_remove_target (self->reconciler.caller, &self->plan)) {
         dtctl_complain ("group %" PRIu32 " was created for this move; give --to %" PRIu32

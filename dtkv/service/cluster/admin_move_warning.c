@@ -51,6 +51,33 @@ static void s_warn_of_voters (const admin_move_t *self, dt_buffer_t *warning)
     }
 }
 
+// The groups are asked, because the catalog learns of a new member only after a while.
+static void s_warn_of_observers (const admin_move_t *self, dt_buffer_t *warning)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const service_caller_t *caller = self->reconciler.caller;
+    const dt_call_options_t from = {.group = subtree->source, .timeout_ms = ADMIN_ASK_MS};
+    const dt_call_options_t to = {.group = subtree->target, .timeout_ms = ADMIN_ASK_MS};
+    dt_group_t source, target = {.voters = self->voters};
+    if (admin_read_config (caller->client, from, &source, NULL) != DT_SUCCESS) {
+        return;
+    }
+    const bool is_known = self->destination == ADMIN_MOVE_TO_NEW ||
+                          admin_read_config (caller->client, to, &target, NULL) == DT_SUCCESS;
+    for (uint32_t i = 0; i < source.observers.count; i++) {
+        const uint32_t node = source.observers.ids[i];
+        if (!admin_change_has (&target.voters, node) &&
+            !admin_change_has (&target.observers, node)) {
+            dt_buffer_printf (warning,
+                              " Node %" PRIu32 " is an observer of group %" PRIu32
+                              ", and %s no longer have a copy of the subtree; to give it one, run "
+                              "dtctl --group %" PRIu32 " member add %" PRIu32 " --observer.",
+                              node, subtree->source, is_known ? "will" : "may", subtree->target,
+                              node);
+        }
+    }
+}
+
 static void s_warn_of_read_only (const admin_move_t *self, uint32_t group, dt_buffer_t *warning)
 {
     const dt_call_options_t options = {.group = group, .timeout_ms = ADMIN_ASK_MS};
@@ -168,6 +195,7 @@ void admin_move_write_warning (admin_move_t *self)
                           "move back to the source, and stay there if you cancel.");
     }
     s_warn_of_voters (self, warning);
+    s_warn_of_observers (self, warning);
     s_warn_of_quota (self, warning);
     s_warn_of_messages (self, warning);
     const cluster_catalog_t *catalog = &self->reconciler.catalog;
