@@ -52,6 +52,8 @@ void cross_transaction_begin (cross_coordinator_t *self, cross_transaction_t *tr
         return;
     }
     transaction->is_ordered |= transaction->is_strict && !transaction->is_whole;
+    // Only in a trial does the home say whether the name has a place in an ordered map.
+    transaction->is_ordered |= transaction->spread.renames_in_home;
     for (size_t at = 0; transaction->needs_figures && at < transaction->count; at++) {
         cross_part_t *part = &transaction->parts[at];
         if (self->port.renew (self->port.argument, part->group, transaction->request->items,

@@ -23,6 +23,9 @@ static void s_write_votes (cross_coordinator_t *self, const cross_transaction_t 
     dt_buffer_clear (&self->votes);
     for (size_t at = 1; at < transaction->count; at++) {
         dtkv_vote_t vote = transaction->votes[at];
+        if (vote.returning.bytes == 0) {
+            vote.returning = cross_return_for_order (transaction, at);
+        }
         if (!fits) {
             vote.code = DTKV_BATCH_TOO_LARGE;
             vote.changed.bytes = vote.readings.bytes = 0;

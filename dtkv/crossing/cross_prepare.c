@@ -136,6 +136,7 @@ void cross_prepare_on_heard (cross_coordinator_t *self, cross_transaction_t *tra
                cross_transaction_take_vote (transaction, at, verdict->vote)) {
         transaction->votes[at].outcome = dtkv_slice_of (&part->outcome);
         dtkv_buffer_set (&part->findings, verdict->findings.data, verdict->findings.bytes);
+        dtkv_buffer_set (&part->renames, verdict->list.data, verdict->list.bytes);
         part->index = verdict->index;
         part->first_index = part->first_index ? part->first_index : verdict->index;
         part->state = VOTED;

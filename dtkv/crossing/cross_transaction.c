@@ -29,6 +29,7 @@ void cross_transaction_drop_parts (cross_transaction_t *transaction, size_t kept
         dt_buffer_deinit (&part->vote);
         dt_buffer_deinit (&part->findings);
         dt_buffer_deinit (&part->seen);
+        dt_buffer_deinit (&part->renames);
     }
 }
 

@@ -34,6 +34,7 @@ typedef struct {
     bool is_stale;               // The request has been rewritten since.
     bool is_nudged;              // Its turn has come before the answer that it has to wait.
     dt_buffer_t seen;            // From its verdict on READ.
+    dt_buffer_t renames;         // From its latest verdict on PREPARE (dtkv_return_note_rename).
 } cross_part_t;
 
 typedef struct {

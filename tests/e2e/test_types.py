@@ -112,6 +112,31 @@ def test_the_order_of_names_is_kept_on_request(workspace: Workspace) -> None:
     check_equal(names(node), "mazextra")
 
 
+def test_a_renamed_mounted_directory_keeps_its_place(workspace: Workspace) -> None:
+    node = workspace.node(groups="1-3")
+    routes = {"z": {"y": {"k": "1"}, "x": {"k": "2"}}, "m": "3"}
+    layouts = [{".z": 2}, {".z.y": 2, ".z.x": 3}, {"": 2, ".z": 3}, {".z": 2, ".z.y": 3}]
+    for number, layout in enumerate(layouts):
+        top = f"s{number}"
+        apply(node, routes, "--keep-order", top)
+        for path, group in layout.items():
+            run(node, f"move-subtree {top}{path} --to {group}")
+        if number % 2:
+            node.ctl("txn", f"then mv {top}.z {top}.n")
+        else:
+            run(node, f"mv {top}.z {top}.n")
+        check_equal(json.dumps(exported(node, top)), json.dumps({"n": routes["z"], "m": "3"}))
+
+    apply(node, routes, "--keep-order")
+    run(node, "move-subtree s.z --to 2")
+    run(node, "mv s.z s.m", 4)
+    node.ctl("txn", "if absent s.m", "then mv s.z s.n", "else put s.z.y.k 1", code=10)
+    check("s.z" in run(node, "mounts").text, "a rename that does not happen moves nothing")
+    run(node, "group set 2 value-bytes-max=2MiB")
+    run(node, "mv s.z s.n")
+    check_equal(exported(node, "s.n"), routes["z"], "a directory that cannot move back")
+
+
 def test_templates_follow_the_order(workspace: Workspace) -> None:
     node = workspace.node()
     apply(node, {"r": {"z": 1, "10": 2, "a": 3, "9": 4}}, "--keep-order")

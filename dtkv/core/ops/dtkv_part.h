@@ -20,6 +20,7 @@ typedef struct dtkv_part {
     dt_buffer_t answers;   // Owned. See dtkv_vote_t.
     dt_buffer_t findings;  // Owned. See dtkv_piece.h.
     dt_buffer_t returning; // Owned. See dtkv_vote_t.
+    dt_buffer_t *renames;  // Of a trial; otherwise NULL. See dtkv_return_note_rename.
     msgpack_slice_t
         deferred;          // The path that only the commit will change, if the trial changes none.
     uint32_t failed_item;  // As in dtkv_vote_t.

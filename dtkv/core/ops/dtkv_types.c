@@ -482,6 +482,18 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
     return s_judge_room (self, parent, to);
 }
 
+bool dtkv_types_is_ordered (const dtkv_types_t *self, const dtkv_node_t *node)
+{
+    protocol_types_t table = {0};
+    if (self) {
+        s_read (&(dtkv_types_t){.tree = self->tree}, node->parent, &table);
+    }
+    const bool is_ordered =
+        protocol_types_rank (&table, dtkv_node_name (node), node->name_bytes) > 0;
+    protocol_types_deinit (&table);
+    return is_ordered;
+}
+
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
                       const dtkv_directory_t *parent, const dtkv_path_t *to)
 {

@@ -56,6 +56,9 @@ int dtkv_types_admit_move (dtkv_types_t *self, const dtkv_node_t *node, const dt
 void dtkv_types_move (dtkv_types_t *self, const dtkv_node_t *node, const dtkv_path_t *from,
                       const dtkv_directory_t *parent, const dtkv_path_t *to);
 
+// Whether the stored order of a node's directory lists it. This does not count as the entry's work.
+bool dtkv_types_is_ordered (const dtkv_types_t *self, const dtkv_node_t *node);
+
 // Whether a move leaves a directory of this group that is marked as secret, or a secret place in a list.
 // Never below level 12.
 bool dtkv_types_leaves_secret (dtkv_types_t *self, const dtkv_request_t *move);

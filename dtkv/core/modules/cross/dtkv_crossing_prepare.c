@@ -39,6 +39,7 @@ static int s_try (dtkv_crossing_t *self, dtkv_hold_t *hold, const dtkv_request_t
     dt_buffer_t changed = dtkv_crossing_take_spare (store);
     dtkv_undo_t undo = {0};
     dtkv_part_t part = {.is_trial = true,
+                        .renames = &self->list,
                         .answers = dtkv_crossing_take_spare (store),
                         .margin = dtkv_holds_promised (self->holds, hold)};
     dtkv_context_t context = dtkv_store_context (store, self->entry, &tried);

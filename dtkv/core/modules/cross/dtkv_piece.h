@@ -24,6 +24,13 @@ static inline dtkv_piece_role_t dtkv_piece_role (uint16_t operation, const dtkv_
     return may_be && request ? request->piece.role : DTKV_PIECE_NONE;
 }
 
+// Whether a move stays in its directory.
+static inline bool dtkv_move_is_rename (const dtkv_request_t *move)
+{
+    return dtkv_bytes_compare (move->path.data, move->path.parent_bytes, move->to.data,
+                               move->to.parent_bytes) == 0;
+}
+
 void dtkv_piece_write (const dtkv_piece_t *self, dt_buffer_t *body);
 
 // Read the piece's element if it comes next. The request then counts as one with unknown elements.

@@ -8,6 +8,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/modules/cross/dtkv_piece.h"
+#include "dtkv/core/modules/cross/dtkv_return.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
 #include "dtkv/core/ops/dtkv_types.h"
 #include "dtkv/core/tree/dtkv_cost.h"
@@ -99,6 +100,7 @@ static int s_depart (dtkv_context_t *context, const dtkv_request_t *request)
                                          : DTKV_DIR_EXISTS;
     }
     if (code == 0 && node) {
+        dtkv_return_note_rename (context, request, node);
         const uint32_t type = dtkv_types_depart (context->types, &context->change, node, request);
         code = context->part->is_promised ? 0 : s_report_cargo (context, request, node, type);
         if (s_is_refusal (code)) {

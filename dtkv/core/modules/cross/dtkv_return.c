@@ -1,9 +1,13 @@
 #include "dtkv/core/modules/cross/dtkv_return.h"
 
 #include "base/dt_assert.h"
+#include "dtkv/core/modules/cross/dtkv_piece.h"
+#include "dtkv/core/modules/migration/dtkv_migration.h"
+#include "dtkv/core/modules/migration/dtkv_subtree.h"
 #include "dtkv/core/modules/quotas/dtkv_quotas.h"
 #include "dtkv/core/modules/topics/dtkv_feed_span.h"
 #include "dtkv/core/modules/versions/dtkv_versions.h"
+#include "dtkv/core/ops/dtkv_types.h"
 #include "transport/protocol/msgpack_writer.h"
 
 static bool s_has_settings (const dtkv_tree_t *tree, const dtkv_path_t *path)
@@ -20,6 +24,33 @@ void dtkv_return_note (const dtkv_context_t *context, const dtkv_path_t *path)
     dt_assert (!part->is_promised);
     if (part->returning.bytes == 0 && s_has_settings (context->tree, path)) {
         dt_buffer_append (&part->returning, path->data, path->bytes);
+    }
+}
+
+// A rename must not wait for ever for a move that is refused, or that has failed in the same map.
+static bool s_can_return (const dtkv_context_t *context, const dtkv_request_t *piece,
+                          const dtkv_node_t *node)
+{
+    const dtkv_departure_t *last = &context->tree->migration->departure;
+    const bool has_failed = last->phase == PROTOCOL_SUBTREE_FAILED &&
+                            last->target == last->holder &&
+                            dtkv_path_is_below (last->path.data, last->path.bytes, piece->to.data,
+                                                piece->to.parent_bytes);
+    const dtkv_subtree_groups_t any = {.source = 1, .target = 2};
+    return !has_failed && node->create_index != context->change.index &&
+           dtkv_subtree_may_leave (context->tree, &piece->path, &any, NULL) != DTKV_BAD_CHANGE;
+}
+
+void dtkv_return_note_rename (const dtkv_context_t *context, const dtkv_request_t *piece,
+                              const dtkv_node_t *node)
+{
+    dt_buffer_t *list = context->part->renames;
+    const bool is_outer = piece->piece.role == DTKV_PIECE_OUTER;
+    if (list &&
+        (is_outer ? dtkv_move_is_rename (piece) && dtkv_types_is_ordered (context->types, node)
+                  : s_can_return (context, piece, node))) {
+        msgpack_write_bool (list, is_outer);
+        msgpack_write_bin (list, piece->path.data, piece->path.bytes);
     }
 }
 

@@ -13,6 +13,12 @@
 // Call this in a trial, when a mounted directory has gone. It may set the part's `returning`.
 void dtkv_return_note (const dtkv_context_t *context, const dtkv_path_t *path);
 
+// Pieces do not keep a renamed directory's place in an ordered map, so its mounted parts move back too.
+// The coordinator decides that, from what this appends to the verdict on a trial: true and the path of a
+// directory that has a place, or false and the path of a mounted one that can move back. It changes no state.
+void dtkv_return_note_rename (const dtkv_context_t *context, const dtkv_request_t *piece,
+                              const dtkv_node_t *node);
+
 // Whether a request that would succeed has to wait for moves. Then append to `list` the source of each
 // move that can begin now, followed by a bin with the body of its subtree_move.
 bool dtkv_return_plan (const dtkv_spread_t *spread, const dtkv_split_t *split,

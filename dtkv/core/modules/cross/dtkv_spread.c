@@ -279,6 +279,8 @@ static void s_add_move (s_writer_t *self, const dtkv_request_t *request)
     const msgpack_slice_t from = s_path (&request->path);
     const uint32_t first = dtkv_spread_slots (self->spread);
     size_t end, at = dtkv_routes_within (&self->spread->table, from, from.bytes > 0, &end);
+    self->spread->renames_in_home |= dtkv_move_is_rename (request) &&
+                                     s_group_of_parent (self, &request->path) == self->spread->home;
     s_write_move (self, request, from, (dtkv_piece_t){.role = DTKV_PIECE_OUTER});
     for (const dtkv_hop_t *hop; (hop = s_next_live (self, &at, end));) {
         s_write_move (self, request, hop->path, (dtkv_piece_t){.role = DTKV_PIECE_MOUNTED});
@@ -697,6 +699,7 @@ static void s_clear_result (dtkv_spread_t *self)
     dt_buffer_deinit (&self->found);
     dt_buffer_deinit (&self->detours);
     self->operation = 0;
+    self->renames_in_home = false;
 }
 
 bool dtkv_spread_write (dtkv_spread_t *self, uint16_t operation, msgpack_slice_t body)

@@ -25,7 +25,8 @@ typedef struct {
 
     uint16_t operation; // The result. It is 0 while the request has not been rewritten.
     dt_buffer_t body;
-    dtkv_routes_t table; // Of `routes`.
+    dtkv_routes_t table;  // Of `routes`.
+    bool renames_in_home; // A bundle renames a child of one of the home's directories.
 
     // Private.
     dt_buffer_t heirs; // The uint32_t ids of the groups that lose mount points.

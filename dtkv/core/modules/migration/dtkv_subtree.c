@@ -27,8 +27,8 @@ static int s_is_busy (const dtkv_tree_t *tree, dt_buffer_t *why)
                         "group %" PRIu32 " is still busy with an earlier move", tree->group_id);
 }
 
-static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
-                        const dtkv_subtree_groups_t *groups, dt_buffer_t *why)
+int dtkv_subtree_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                            const dtkv_subtree_groups_t *groups, dt_buffer_t *why)
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
     const char *fault = NULL;
@@ -351,7 +351,7 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
     }
     const dtkv_subtree_groups_t groups = {self->tree->group_id, request->subtree.target,
                                           request->subtree.holder};
-    const int code = s_may_leave (self->tree, &request->path, &groups, self->why);
+    const int code = dtkv_subtree_may_leave (self->tree, &request->path, &groups, self->why);
     if (code == 0) {
         dtkv_departure_t *departure =
             s_begin (migration, request->subtree.token, PROTOCOL_SUBTREE_COPYING);
@@ -580,7 +580,7 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     if (is_source && mount) {
         return dtkv_reply_moved (reply, mount);
     }
-    const int code = is_source ? s_may_leave (tree, path, &groups, view->why)
+    const int code = is_source ? dtkv_subtree_may_leave (tree, path, &groups, view->why)
                                : dtkv_subtree_may_arrive (tree, path, &groups,
                                                           request->subtree.enclaves, view->why);
     if (code != 0) {

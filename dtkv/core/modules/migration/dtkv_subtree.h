@@ -30,6 +30,10 @@ static inline bool dtkv_subtree_may_have_borders (const dtkv_tree_t *tree)
     return tree->has_shares;
 }
 
+// Whether the source can begin to move the subtree. It returns the same as the next function.
+int dtkv_subtree_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                            const dtkv_subtree_groups_t *groups, dt_buffer_t *why);
+
 // Whether the target can begin to receive the subtree. Returns 0, DTKV_CHANGE_BUSY if it has to wait,
 // or DTKV_BAD_CHANGE, and sets `why`.
 int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
