@@ -1,6 +1,7 @@
 // The rules for etcd's users: which keys a user may use, what each request needs, and when tokens end.
 
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -404,21 +405,54 @@ START_TEST (a_token_ends_with_its_password_its_user_its_time_or_authentication)
     etcd_token_write (s_users, etcd_users_user (s_users, "ann"), NOW_S, &buffer);
     const char *token = (const char *) buffer.data;
     int64_t now_s = NOW_S + ETCD_TOKEN_SECONDS - 1;
+    etcd_token_uses_t *uses = etcd_token_uses_new ();
     s_grant ("one", READ, s_key ("a"), s_key (""));
-    ck_assert_ptr_eq (etcd_token_user (s_users, token, now_s), etcd_users_user (s_users, "ann"));
+    ck_assert_ptr_eq (etcd_token_user (s_users, token, uses, now_s),
+                      etcd_users_user (s_users, "ann"));
+    for (int i = 0; i < 1000; i++) {
+        now_s += ETCD_TOKEN_IDLE_SECONDS;
+        ck_assert_ptr_nonnull (etcd_token_user (s_users, token, uses, now_s));
+    }
     if (_i == 0) {
         CHANGE (UserChangePassword, user_change_password, .name = "ann");
     } else if (_i == 1) {
         CHANGE (UserDelete, user_delete, .name = "ann");
         CHANGE (UserAdd, user_add, .name = "ann");
     } else if (_i == 2) {
-        now_s++;
+        now_s += ETCD_TOKEN_IDLE_SECONDS + 1;
     } else {
         s_switch (false);
         s_switch (true);
     }
-    ck_assert_ptr_null (etcd_token_user (s_users, token, now_s));
+    ck_assert_ptr_null (etcd_token_user (s_users, token, uses, now_s));
+    ck_assert_ptr_null (etcd_token_user (s_users, token, uses, now_s)); // A refusal renews nothing.
+    etcd_token_uses_destroy (&uses);
     dt_buffer_deinit (&buffer);
+}
+END_TEST
+
+// How many of an owner's tokens outlast their day, which ends at `now_s`.
+static int s_count_renewed (etcd_token_uses_t *uses, uint64_t owner, int count, int64_t now_s)
+{
+    int renewed = 0;
+    for (int i = 0; i < count; i++) {
+        char text[32];
+        (void) snprintf (text, sizeof text, "%d-%d", count, i);
+        const etcd_token_t token = {text, owner << 60, now_s - ETCD_TOKEN_SECONDS};
+        renewed += etcd_token_uses_renew (uses, &token, now_s - 1) &&
+                   etcd_token_uses_renew (uses, &token, now_s);
+    }
+    return renewed;
+}
+
+START_TEST (one_user_cannot_keep_the_tokens_of_others_from_being_renewed)
+{
+    enum { SHARE = ETCD_TOKEN_USES_MAX / 2 };
+    etcd_token_uses_t *uses = etcd_token_uses_new ();
+    ck_assert_int_eq (s_count_renewed (uses, 1, SHARE + 10, NOW_S), SHARE);
+    ck_assert_int_eq (s_count_renewed (uses, 2, 10, NOW_S), 10);
+    ck_assert_int_eq (s_count_renewed (uses, 1, 10, NOW_S + 3600), 10);
+    etcd_token_uses_destroy (&uses);
 }
 END_TEST
 
@@ -431,9 +465,9 @@ START_TEST (a_token_with_a_changed_or_missing_character_is_not_valid)
     for (size_t at = strlen (ETCD_USER_TOKEN_PREFIX); at + 4 < strlen (token); at++) {
         const char right = token[at];
         token[at] = right == 'A' ? 'B' : 'A';
-        ck_assert_ptr_null (etcd_token_user (s_users, token, NOW_S));
+        ck_assert_ptr_null (etcd_token_user (s_users, token, NULL, NOW_S));
         token[at] = 0;
-        ck_assert_ptr_null (etcd_token_user (s_users, token, NOW_S));
+        ck_assert_ptr_null (etcd_token_user (s_users, token, NULL, NOW_S));
         token[at] = right;
     }
     dt_buffer_deinit (&buffer);
@@ -521,6 +555,7 @@ int main (void)
     tcase_add_test (tcase, an_empty_or_newer_table_is_not_read);
     tcase_add_loop_test (tcase, a_token_ends_with_its_password_its_user_its_time_or_authentication,
                          0, 4);
+    tcase_add_test (tcase, one_user_cannot_keep_the_tokens_of_others_from_being_renewed);
     tcase_add_test (tcase, a_token_with_a_changed_or_missing_character_is_not_valid);
     tcase_add_loop_test (tcase, a_user_is_refused_until_each_lost_change_is_repeated, 0, 3);
     tcase_add_loop_test (tcase, a_second_loss_adds_to_the_first, 1, 3);

@@ -10,6 +10,7 @@ import urllib.error
 import etcd_lib
 import lib
 from etcd_lib import Gateway
+from etcd_wire import Messages, Stream, Wire
 from lib import Workspace, check, check_equal
 from helpers.access import Guarded, connect
 from helpers.keys import reload, replace_client_key, rotate, trust
@@ -41,6 +42,54 @@ def test_the_token_of_a_principal_is_valid_for_24_hours(workspace: Workspace) ->
     status, body = read(first, day_s)
     check(status == 401 and "invalid auth token" in body, body)
     check_equal(read(log_in(), day_s)[0], 200, "a new login")
+
+
+def test_a_token_in_use_outlasts_its_24_hours(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace, 1)
+    guarded.admin("mkdir", "etcd")
+    own, ann = guarded.add("gateway", "all etcd", "all etcd-auth"), guarded.add("ann", "all etcd")
+    clock = os.path.join(workspace.path, "clock")
+    with fake_host(workspace, FAKE_CLOCK=clock):
+        gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
+    gateway.call("/v3/lease/grant", {"ID": 7, "TTL": 3600})
+    gateway.call("/v3/auth/user/add", {"name": "root", "password": "secret"})
+    gateway.call("/v3/auth/user/grant", {"user": "root", "role": "root"})
+    gateway.call("/v3/auth/enable", {})
+    wire = Wire(gateway, Messages(workspace))
+    ahead_s = 0
+
+    def skip(minutes: int) -> None:
+        nonlocal ahead_s
+        ahead_s += 60 * minutes
+        os.symlink(str(ahead_s), clock + ".new")
+        os.replace(clock + ".new", clock)
+
+    def read(token: str) -> int:
+        return fetch(gateway.url + "/v3/kv/range", {"key": "aw=="}, Authorization=token)[0]
+
+    def keep_alive(stream: Stream) -> None:
+        before = len(stream.answers)
+        stream.send(wire.messages.etcdserverpb.LeaseKeepAliveRequest(ID=7))
+        lib.until(lambda: len(stream.answers) > before or stream.error, "an answer")
+        check_equal(stream.error, None)
+
+    for name, secret in ("root", "secret"), ("ann", password(ann)):
+        token = gateway.call("/v3/auth/authenticate", {"name": name, "password": secret})["token"]
+        skip(24 * 60 - 6)
+        for _ in range(5):
+            skip(3)
+            check_equal(read(token), 200, f"{name} reads")
+        stream = wire.stream("/etcdserverpb.Lease/LeaseKeepAlive", (("token", token),))
+        for _ in range(5):
+            skip(3)
+            keep_alive(stream)
+        check_equal(read(token), 200, f"the keep-alives of {name} count as use")
+        skip(6)
+        keep_alive(stream)
+        check_equal(read(token), 401, f"{name} has paused for too long")
+        stream.close()
+    wire.close()
 
 
 def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:

@@ -23,6 +23,7 @@ struct etcd_guard {
     etcd_store_t *store;
     etcd_users_cache_t *cache;
     etcd_passwords_t *passwords;
+    etcd_token_uses_t *uses; // Owned; of the users' tokens.
     etcd_audit_t audit;
     etcd_call_group_t lasting; // The calls that are checked again when the users change.
     bool requires_auth;
@@ -58,14 +59,24 @@ static bool s_is_watch (const etcd_call_t *call)
     return call->route->method->request == &etcdserverpb__watch_request__descriptor;
 }
 
-// The time at which a token must not have expired. For keep-alives that is the start of their stream,
-// because a lease would otherwise end with its holder's token.
-static int64_t s_token_time (const etcd_call_t *call)
+// The user of the call's token; NULL if that is not valid. A stream of keep-alives needs a token that has
+// not expired only at its start, because a lease would otherwise end with its holder's token.
+static const etcd_user_t *s_token_user (const etcd_guard_t *self, const etcd_call_t *call)
 {
-    const bool renews =
-        call->route->method->request == &etcdserverpb__lease_keep_alive_request__descriptor;
-    const int64_t age_ms = renews ? tcp_loop_now_ms (etcd_call_loop (call)) - call->begun_ms : 0;
-    return time (NULL) - (age_ms + 999) / 1000;
+    const etcd_users_t *users = etcd_users_cache_table (self->cache);
+    const char *token = etcd_call_user_token (call);
+    if (!token || !users || !etcd_users_are_enabled (users)) {
+        return NULL;
+    }
+    const etcd_user_t *user = etcd_token_user (users, token, self->uses, time (NULL));
+    if (user ||
+        call->route->method->request != &etcdserverpb__lease_keep_alive_request__descriptor) {
+        return user;
+    }
+    const int64_t age_ms = tcp_loop_now_ms (etcd_call_loop (call)) - call->begun_ms;
+    const bool was_admitted = etcd_call_context (call) != NULL;
+    return etcd_token_user (users, token, NULL,
+                            was_admitted ? 0 : time (NULL) - (age_ms + 999) / 1000);
 }
 
 bool etcd_guard_is_off (const etcd_guard_t *self)
@@ -92,8 +103,7 @@ static s_verdict_t s_judge_user (const etcd_guard_t *self, const etcd_call_t *ca
     s_verdict_t verdict = {.kind = S_PERMITTED, .name = call->link->common_name};
     const char *token = etcd_call_user_token (call);
     if (token || etcd_call_token (call)) {
-        const etcd_user_t *user =
-            token ? etcd_token_user (users, token, s_token_time (call)) : NULL;
+        const etcd_user_t *user = s_token_user (self, call);
         if (!user) {
             return s_refusal (ETCD_ERROR_INVALID_AUTH_TOKEN);
         }
@@ -203,11 +213,7 @@ static void s_on_deinit (etcd_call_t *call)
 // The name in the caller's token, or else in its certificate. NULL: it has none, or the token is not valid.
 static const char *s_user_name (const etcd_guard_t *self, const etcd_call_t *call)
 {
-    const etcd_users_t *users = etcd_users_cache_table (self->cache);
-    const char *token = etcd_call_user_token (call);
-    const etcd_user_t *user = token && users && etcd_users_are_enabled (users)
-                                  ? etcd_token_user (users, token, time (NULL))
-                                  : NULL;
+    const etcd_user_t *user = s_token_user (self, call);
     return user ? user->name : call->token ? NULL : call->link->common_name;
 }
 
@@ -513,9 +519,22 @@ static s_hold_t *s_hold (etcd_guard_t *guard, etcd_call_t *call, const ProtobufC
 
 // --- the gate ------------------------------------------------------------------------------------
 
+// Checking a token renews it. This does so for the requests that may end without such a check.
+static void s_renew_token (const etcd_guard_t *self, const etcd_call_t *call,
+                           const ProtobufCMessage *request)
+{
+    if (s_is_principal (self, call) && etcd_call_context (call)) {
+        (void) etcd_login_key_number (etcd_store_logins (self->store), call->token);
+    } else if (call->token &&
+               (etcd_permit_is_open (request) || !etcd_users_cache_is_fresh (self->cache))) {
+        (void) s_token_user (self, call);
+    }
+}
+
 static void s_on_message (etcd_gate_t *gate, etcd_call_t *call, const ProtobufCMessage *request)
 {
     etcd_guard_t *self = (etcd_guard_t *) gate;
+    s_renew_token (self, call, request);
     if (call->hold) {
         (void) s_hold (self, call, request);
         return;
@@ -554,6 +573,7 @@ etcd_guard_t *etcd_guard_new (const dt_env_t *env, etcd_store_t *store, bool req
     self->cache = etcd_users_cache_new (env, store, requires_auth);
     etcd_users_cache_listen (self->cache, s_on_users_changed, self);
     self->passwords = etcd_passwords_new (etcd_store_loop (store));
+    self->uses = etcd_token_uses_new ();
     self->audit.env = env;
     self->requires_auth = requires_auth;
     return self;
@@ -564,6 +584,7 @@ void etcd_guard_destroy (etcd_guard_t **self_p)
     etcd_guard_t *self = *self_p;
     if (self) {
         etcd_passwords_destroy (&self->passwords);
+        etcd_token_uses_destroy (&self->uses);
         etcd_users_cache_destroy (&self->cache);
         free (self);
         *self_p = NULL;

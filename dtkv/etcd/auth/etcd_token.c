@@ -6,6 +6,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
+#include "base/dt_hash.h"
 
 enum { S_SIGNATURE_BYTES = 32 };
 
@@ -42,28 +43,32 @@ void etcd_token_write (const etcd_users_t *users, const etcd_user_t *user, int64
     dt_buffer_deinit (&plain);
 }
 
-static const etcd_user_t *s_verify (const etcd_users_t *users, const uint8_t *plain, int64_t now_s)
+static const etcd_user_t *s_verify (const etcd_users_t *users, const uint8_t *plain,
+                                    etcd_token_t *token)
 {
     const etcd_user_t *user = etcd_users_user (users, (const char *) plain + sizeof (s_head_t));
     const uint64_t issued_s = le64toh (((const s_head_t *) plain)->issued_s);
     uint8_t signature[S_SIGNATURE_BYTES];
-    // The clock of the gateway that issued the token may be ahead of this one's.
-    if (!user || (int64_t) issued_s <= now_s - ETCD_TOKEN_SECONDS) {
+    if (!user) {
         return NULL;
     }
+    token->owner = dt_hash64 (user->name, strlen (user->name), 0);
+    token->issued_s = (int64_t) issued_s;
     s_sign (users, user, issued_s, signature);
     return sodium_memcmp (signature, plain, sizeof signature) == 0 ? user : NULL;
 }
 
-const etcd_user_t *etcd_token_user (const etcd_users_t *users, const char *token, int64_t now_s)
+const etcd_user_t *etcd_token_user (const etcd_users_t *users, const char *token,
+                                    etcd_token_uses_t *uses, int64_t now_s)
 {
     const char *text = token + strlen (ETCD_USER_TOKEN_PREFIX);
     const etcd_user_t *user = NULL;
+    etcd_token_t checked = {.text = token};
     dt_buffer_t plain = {0};
     if (dt_base64_read (&plain, text, strlen (text)) == 0 && plain.bytes > sizeof (s_head_t)) {
         dt_buffer_append (&plain, "", 1);
-        user = s_verify (users, plain.data, now_s);
+        user = s_verify (users, plain.data, &checked);
     }
     dt_buffer_deinit (&plain);
-    return user;
+    return user && etcd_token_uses_renew (uses, &checked, now_s) ? user : NULL;
 }

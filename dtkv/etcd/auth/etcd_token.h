@@ -9,14 +9,15 @@
 #define ETCD_TOKEN_H
 
 #include "dtkv/etcd/auth/etcd_users.h"
-
-enum { ETCD_TOKEN_SECONDS = 24 * 3600 };
+#include "dtkv/etcd/rpc/etcd_token_uses.h"
 
 // Append a token and a zero byte. Authentication must be enabled. Times are those of the wall clock.
 void etcd_token_write (const etcd_users_t *users, const etcd_user_t *user, int64_t now_s,
                        dt_buffer_t *out);
 
 // The user of a token that begins with the prefix. NULL: the token is not valid.
-const etcd_user_t *etcd_token_user (const etcd_users_t *users, const char *token, int64_t now_s);
+// `uses` is as for etcd_token_uses_renew.
+const etcd_user_t *etcd_token_user (const etcd_users_t *users, const char *token,
+                                    etcd_token_uses_t *uses, int64_t now_s);
 
 #endif // ETCD_TOKEN_H

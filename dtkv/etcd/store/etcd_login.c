@@ -10,6 +10,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/open/client_open.h"
+#include "dtkv/etcd/rpc/etcd_token_uses.h"
 #include "dtkv/etcd/store/etcd_login_pool.h"
 #include "dtkv/service/cluster/admin_node.h"
 #include "transport/security/curve_key_read.h"
@@ -53,6 +54,7 @@ typedef struct s_login {
 struct etcd_logins {
     tcp_loop_t *loop;
     etcd_login_pool_t *pool;
+    etcd_token_uses_t *uses;           // owned
     uint8_t seal[EVP_MAX_MD_SIZE];     // of tokens
     s_login_t *waiting, **waiting_end; // in the order of their arrival
     uint32_t waiting_count;
@@ -78,6 +80,7 @@ etcd_logins_t *etcd_logins_new (etcd_store_t *store)
     etcd_logins_t *self = dt_zalloc (1, sizeof *self);
     self->loop = etcd_store_loop (store);
     self->pool = etcd_login_pool_new (store, &keys);
+    self->uses = etcd_token_uses_new ();
     self->waiting_end = &self->waiting;
     // Not the key itself: it is for something else.
     static const char purpose[] = "tokens of dtetcd";
@@ -104,6 +107,7 @@ void etcd_logins_destroy (etcd_logins_t **self_p)
         s_finish (login, NULL, ETCD_ERROR_STOPPED);
     }
     tcp_timer_stop (&self->retry);
+    etcd_token_uses_destroy (&self->uses);
     curve_wipe (self->seal, sizeof self->seal);
     free (self);
     *self_p = NULL;
@@ -160,8 +164,11 @@ static bool s_unseal (const etcd_logins_t *self, const char *text, curve_key_t *
            EVP_CIPHER_CTX_ctrl (cipher, EVP_CTRL_GCM_SET_TAG, S_TAG_BYTES, token.tag) == 1 &&
            EVP_DecryptFinal_ex (cipher, (uint8_t *) &pass + bytes, &bytes) == 1;
     EVP_CIPHER_CTX_free (cipher);
-    // Clocks of other gateways may be ahead of this one's.
-    good = good && time (NULL) - pass.issued_s < ETCD_LOGIN_HOURS * 3600;
+    if (good) {
+        const etcd_token_t checked = {text, dt_hash64 (&pass.secret, sizeof pass.secret, 0),
+                                      pass.issued_s};
+        good = etcd_token_uses_renew (self->uses, &checked, time (NULL));
+    }
     *secret = pass.secret;
     curve_wipe (&pass, sizeof pass);
     return good;

@@ -3,7 +3,7 @@
 // The password is the secret key of the principal, as it stands in the file that `dtctl key new` made. With
 // it the gateway connects to the cluster on his behalf: the nodes judge what he may, and nothing here knows
 // more than a client may tell. The token holds the key, sealed with that of the gateway. So it opens every
-// gateway that has the same key file, also after a restart.
+// gateway that has the same key file, also after a restart, until it expires (etcd_token_uses.h).
 
 #ifndef ETCD_LOGIN_H
 #define ETCD_LOGIN_H
@@ -13,7 +13,6 @@
 
 enum {
     ETCD_LOGIN_TOKEN_BYTES = 128, // with the zero
-    ETCD_LOGIN_HOURS = 24,        // that a token is good for
 };
 
 // For the main store. NULL: it has no key file, so there are no logins.
