@@ -182,16 +182,42 @@ def test_a_lost_response_says_that_the_transaction_was_applied(workspace: Worksp
     check_equal(server.lines("get", "Y", "--prefix"), [])
 
 
-def test_too_many_previous_values_are_refused_with_the_cause(workspace: Workspace) -> None:
+def test_previous_values_may_exceed_a_reply_and_the_history(workspace: Workspace) -> None:
     server = with_more_than_the_history(workspace)
-    for ran in (
-        server.ctl("del", "Y", "--prefix", "--prev-kv", code=None),
-        server.ctl("txn", stdin="\ndel Y --prefix --prev-kv\n\n\n", code=None),
-    ):
-        # etcd's clients recognise an error by its exact text.
-        check(ran.err.endswith("Error: etcdserver: request is too large\n"), ran.err)
-    until(lambda: "the reply would exceed" in server.log(), "the cause is logged")
-    check_equal(server.json("get", "Y", "--prefix", "--keys-only")["count"], 6)
+    pairs = [word for digit in "012345" for word in (f"Y{digit}", digit * 1_000_000)]
+    gets = "".join(f"get Y{digit}\n" for digit in "012345")
+    check(server.ctl("txn", stdin=f"\n{gets}\n\n").text.split() == ["SUCCESS", *pairs], "gets")
+    between = "get Y0 Y2\n" * 6
+    ran = server.ctl("txn", stdin=f"\nput Y1 v\n{between}del Y --from-key\n\n\n", code=None)
+    check("between a put and a delete of the same key" in ran.err, ran.err)
+    check(server.lines("del", "Y", "--prefix", "--prev-kv") == ["6", *pairs], "previous values")
+    check_equal(server.lines("get", "Y", "--prefix"), [])
+
+
+def test_a_large_batch_of_gets_has_one_revision(workspace: Workspace) -> None:
+    program(workspace)
+    server = Gateway(workspace, workspace.node().endpoint).start()
+    server.ctl("put", "large", stdin="v" * 900_000)
+    put(server, "hot", "")
+    done = threading.Event()
+
+    def change() -> None:
+        while not done.is_set():
+            server.call("/v3/kv/put", {"key": encode("hot")})
+
+    gets = [{"request_range": {"key": encode(key)}} for key in ["hot", "large"] * 5]
+    swap = {"request_put": {"key": encode("hot"), "prev_kv": True}}
+    writer = threading.Thread(target=change)
+    writer.start()
+    try:
+        for writes in [[], [swap]] * 3:
+            answers = server.call("/v3/kv/txn", {"success": gets + writes})["responses"]
+            seen = [each["response_range"]["kvs"][0] for each in answers[:10:2]]
+            seen += [each["response_put"]["prev_kv"] for each in answers[10:]]
+            check_equal(seen, seen[:1] * len(seen))
+    finally:
+        done.set()
+        writer.join()
 
 
 def test_a_transaction_compares_at_most_a_million_keys(workspace: Workspace) -> None:

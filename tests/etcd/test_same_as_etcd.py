@@ -453,6 +453,24 @@ def send_random_requests(twins: Twins, run: RandomRun, seed: int) -> None:
             raise Failure(f"TEST_SEED={seed}, step {step}: {failure}") from failure
 
 
+def test_random_transactions_that_read_more_than_one_reply_holds(workspace: Workspace) -> None:
+    twins = start(workspace)
+    for stub in twins.leases:
+        for lease in LEASES:
+            stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=60)
+    run = RandomRun(workspace, {"Txn": STEPS // 20})
+    chance = Chance(SEEDS[0], twins)
+    large, *others = KEYS  # etcd sorts more than these twelve keys in an unstable way.
+    ballast = [rpc.RequestOp(request_range=rpc.RangeRequest(key=large))] * 40
+    for _ in range(STEPS // 4):
+        keys = chance.random.sample(others, 6)
+        twins.ask("Txn", rpc.TxnRequest(success=[put(large, bytes(110_000)), *map(put, keys)]))
+        drawn = chance.request("Txn")
+        request = rpc.TxnRequest(success=ballast, failure=ballast)
+        request.MergeFrom(drawn)
+        run.compare("Txn", f"Txn {drawn}", *twins.outcomes("Txn", request))
+
+
 def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
     twins = start(workspace)
     for stub in twins.leases:

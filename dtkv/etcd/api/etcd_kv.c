@@ -5,6 +5,7 @@
 #include "dtkv/etcd/api/etcd_download.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/rpc/etcd_message.h"
 #include "dtkv/etcd/store/etcd_compactor.h"
 #include "dtkv/etcd/store/etcd_range.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
@@ -165,7 +166,7 @@ static void s_put (etcd_call_t *call, const ProtobufCMessage *message)
         return;
     }
     if (request->ignore_value || request->ignore_lease) {
-        etcd_txn_put (call, message);
+        etcd_txn_single (call, message);
         return;
     }
     s_put_t *self = etcd_unary_begin (call, sizeof *self);
@@ -188,9 +189,17 @@ static void s_put (etcd_call_t *call, const ProtobufCMessage *message)
     }
 }
 
+typedef struct {
+    etcd_unary_t unary;
+    ProtobufCMessage *request; // Owned; NULL without prev_kv.
+} s_delete_t;
+
 static void s_on_deleted (void *unary, const dt_result_t *result)
 {
-    if (etcd_unary_check (unary, result)) {
+    const s_delete_t *self = unary;
+    if (self->unary.call && self->request && etcd_error_is_reply_limit (result)) {
+        etcd_txn_single (self->unary.call, self->request);
+    } else if (etcd_unary_check (unary, result)) {
         Etcdserverpb__DeleteRangeResponse answer = ETCDSERVERPB__DELETE_RANGE_RESPONSE__INIT;
         etcd_rows_t rows;
         etcd_rows_init (&rows, NULL);
@@ -198,6 +207,7 @@ static void s_on_deleted (void *unary, const dt_result_t *result)
         etcd_unary_reply (unary, &answer.base, result->index);
         etcd_rows_deinit (&rows);
     }
+    protobuf_c_message_free_unpacked (self->request, NULL);
     free (unary);
 }
 
@@ -208,16 +218,17 @@ static void s_delete (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_error_end (call, ETCD_ERROR_EMPTY_KEY);
         return;
     }
-    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    s_delete_t *self = etcd_unary_begin (call, sizeof *self);
     if (!self) {
         return;
     }
+    self->request = request->prev_kv ? etcd_message_copy (message) : NULL;
     dt_buffer_t names = {0};
     dt_range_t range = etcd_range_of (&request->key, &request->range_end, &names);
     dt_call_options_t options = {.flags =
                                      DT_ABSENT_OK | (request->prev_kv ? DT_PREVIOUS | DT_META : 0)};
-    ETCD_STORE_ASK (self->store, s_on_deleted, self, dt_client_range_remove_async,
-                    etcd_store_root (self->store), &range, &options);
+    ETCD_STORE_ASK (self->unary.store, s_on_deleted, self, dt_client_range_remove_async,
+                    etcd_store_root (self->unary.store), &range, &options);
     dt_buffer_deinit (&names);
 }
 

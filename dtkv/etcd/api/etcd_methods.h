@@ -37,7 +37,8 @@ void etcd_range_stream (etcd_call_t *call, const ProtobufCMessage *message);
 void etcd_snapshot (etcd_call_t *call, const ProtobufCMessage *message);
 void etcd_txn (etcd_call_t *call, const ProtobufCMessage *message);
 
-// A put that depends on what is there: the same as a transaction of nothing else, and answered as a put.
-void etcd_txn_put (etcd_call_t *call, const ProtobufCMessage *message);
+// A put that depends on what is there, or a delete with a large response: the same as a transaction of
+// nothing else, and answered as that request.
+void etcd_txn_single (etcd_call_t *call, const ProtobufCMessage *message);
 
 #endif // ETCD_METHODS_H

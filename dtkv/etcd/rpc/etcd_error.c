@@ -138,6 +138,11 @@ bool etcd_error_is_connection_limit (const dt_result_t *result)
     return s_reason (result) == DT_REASON_CONNECTION_LIMIT;
 }
 
+bool etcd_error_is_reply_limit (const dt_result_t *result)
+{
+    return s_reason (result) == DT_REASON_REPLY_TOO_LARGE;
+}
+
 // The error in the row of a code or a reason. ETCD_ERROR_REFUSED if it names none.
 static etcd_error_t s_error_of (int number)
 {

@@ -59,6 +59,11 @@
     X (TOO_MUCH_WORK, INVALID_ARGUMENT,                                                            \
        "etcdserver: request is too large for the group's transaction-work-max or the limit "       \
        "work-ms")                                                                                  \
+    X (RESPONSE_TOO_LARGE, INVALID_ARGUMENT,                                                       \
+       "etcdserver: the response would exceed 2 GiB; read fewer keys in one request")              \
+    X (REWRITE_TOO_LARGE, INVALID_ARGUMENT,                                                        \
+       "etcdserver: the response would exceed 4 MiB, the limit for what a transaction reads "      \
+       "between a put and a delete of the same key; split the transaction")                        \
     X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
     X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
     X (TOO_MANY_WATCHES, RESOURCE_EXHAUSTED,                                                       \
@@ -128,6 +133,9 @@ etcd_error_t etcd_error_of_result (const dt_result_t *result);
 
 // Whether a request was not carried out because a node refused the connection for a limit.
 bool etcd_error_is_connection_limit (const dt_result_t *result);
+
+// Whether a request has changed nothing, because its reply would have been too large.
+bool etcd_error_is_reply_limit (const dt_result_t *result);
 
 // End a call with it, and report it as etcd_error_report does.
 void etcd_error_end (etcd_call_t *call, etcd_error_t error);

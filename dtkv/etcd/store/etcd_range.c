@@ -133,7 +133,7 @@ static void s_ask (etcd_range_t *self)
     dt_call_options_t options = {
         .flags = etcd_range_flags (self),
         // Another node may answer the next page.
-        .min_index = self->next.bytes > 0 ? self->index : 0,
+        .min_index = self->revision > 0 ? self->index : 0,
     };
     etcd_store_t *source = self->store;
     if (request->serializable) {
@@ -194,12 +194,14 @@ static void s_on_page (void *user, const dt_result_t *result)
     etcd_store_keep (result);
     self->bytes += result->body.bytes;
     self->is_complete = etcd_range_take (self, result);
-    if (self->is_complete || self->by_page) {
-        self->done (self->user, true, 0);
-    } else if (self->bytes > S_BYTES_MAX) {
-        self->done (self->user, false, ETCD_ERROR_REQUEST_TOO_LARGE);
-    } else if (s_is_over_share (self)) {
+    const bool ends = self->is_complete || self->by_page;
+    const bool may_grow = !ends || self->other_bytes > 0;
+    if (may_grow && self->bytes + self->other_bytes > S_BYTES_MAX) {
+        self->done (self->user, false, ETCD_ERROR_RESPONSE_TOO_LARGE);
+    } else if (may_grow && s_is_over_share (self)) {
         self->done (self->user, false, ETCD_ERROR_TOO_MANY_REQUESTS);
+    } else if (ends) {
+        self->done (self->user, true, 0);
     } else {
         s_ask (self);
     }

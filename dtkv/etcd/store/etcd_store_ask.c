@@ -164,7 +164,8 @@ void etcd_store_hand_out (etcd_store_t *self)
         etcd_store_hear (self, &ask->result, &ask->changed);
         if (etcd_error_is_connection_limit (&ask->result)) {
             etcd_store_log_refused (self, ETCD_REFUSED_CONNECTION, ask->result.message);
-        } else if (ask->result.code == DT_BATCH_TOO_LARGE && ask->result.message.bytes > 0) {
+        } else if (ask->result.code == DT_BATCH_TOO_LARGE && ask->result.message.bytes > 0 &&
+                   !etcd_error_is_reply_limit (&ask->result)) {
             etcd_store_log_refused (self, ETCD_REFUSED_REQUEST, ask->result.message);
         }
         ask->handed_out = true;

@@ -40,7 +40,8 @@ static void s_want_copies (etcd_txn_plan_t *self, const ProtobufCBinaryData *key
     const dt_range_t written = etcd_range_of (key, range_end, &names);
     for (size_t i = 0; i < self->count && i < S_COPIES_MAX; i++) {
         etcd_txn_read_t *read = &self->reads[i];
-        read->wants_copy |= !read->first && read->operation->request_range->range_end.len > 0 &&
+        read->wants_copy |= !read->first && !read->is_previous &&
+                            read->operation->request_range->range_end.len > 0 &&
                             !read->operation->request_range->count_only &&
                             etcd_rows_wanted (&read->range.rows) > 1 &&
                             s_overlap (&read->range.bounds, &written);
@@ -48,12 +49,28 @@ static void s_want_copies (etcd_txn_plan_t *self, const ProtobufCBinaryData *key
     dt_buffer_deinit (&names);
 }
 
+// The request of a range, or one for the keys of a write.
+static Etcdserverpb__RangeRequest s_range_request (const Etcdserverpb__RequestOp *operation)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    if (S_IS (operation, RANGE)) {
+        request = *operation->request_range;
+    } else if (S_IS (operation, PUT)) {
+        request.key = operation->request_put->key;
+    } else {
+        request.key = operation->request_delete_range->key;
+        request.range_end = operation->request_delete_range->range_end;
+    }
+    return request;
+}
+
 etcd_range_t *etcd_txn_plan_next_copy (etcd_txn_plan_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         etcd_txn_read_t *read = &self->reads[i];
         if (read->wants_copy && !read->copy.store) {
-            etcd_range_init (&read->copy, self->store, read->operation->request_range);
+            const Etcdserverpb__RangeRequest request = s_range_request (read->operation);
+            etcd_range_init (&read->copy, self->store, &request);
             return &read->copy;
         }
     }
@@ -66,8 +83,8 @@ static void s_add_copy_checks (etcd_txn_plan_t *self, dt_txn_t *txn)
     uint64_t keys = 0;
     for (size_t i = 0; i < self->count; i++) {
         etcd_txn_read_t *read = &self->reads[i];
-        const bool has_pages = read->copy.next.bytes > 0;
-        read->checks_copy = has_pages && keys + read->copy.count <= S_COPIED_KEYS_MAX;
+        const bool is_needed = read->is_deferred ? read->copy.count > 0 : read->copy.next.bytes > 0;
+        read->checks_copy = is_needed && keys + read->copy.count <= S_COPIED_KEYS_MAX;
         if (!read->checks_copy) {
             continue;
         }
@@ -102,56 +119,115 @@ static void s_use_copy (etcd_txn_read_t *read)
     if (read->copy_holds && read->copy.count == read->range.count) {
         etcd_range_deinit (&read->range);
         read->range = read->copy;
-        read->copy = (etcd_range_t){0};
         read->whole = true;
+    } else {
+        etcd_range_deinit (&read->copy);
     }
+    read->copy = (etcd_range_t){0};
 }
 
 // --- reads -----------------------------------------------------------------------------------------
 
 static etcd_txn_read_t *s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
-                                    const Etcdserverpb__RangeRequest *request)
+                                    bool is_previous)
 {
     if (self->count == self->capacity) {
         self->capacity = self->capacity ? 2 * self->capacity : 2;
         self->reads = dt_realloc (self->reads, self->capacity * sizeof *self->reads);
     }
+    const Etcdserverpb__RangeRequest request = s_range_request (operation);
+    const bool first = !is_previous && (S_IS (operation, PUT) || request.revision > 0);
     etcd_txn_read_t *read = &self->reads[self->count++];
     *read = (etcd_txn_read_t){.operation = operation,
-                              .first = S_IS (operation, PUT) || request->revision > 0};
-    etcd_range_init (&read->range, self->store, request);
+                              .is_previous = is_previous,
+                              .is_deferred = self->is_large && !first && !request.count_only,
+                              .first = first};
+    etcd_range_init (&read->range, self->store, &request);
     return read;
 }
 
-static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request)
+static bool s_wants_previous (const Etcdserverpb__RequestOp *operation)
+{
+    return (S_IS (operation, PUT) && operation->request_put->prev_kv) ||
+           (S_IS (operation, DELETE_RANGE) && operation->request_delete_range->prev_kv);
+}
+
+// A write of a large transaction.
+typedef struct {
+    dt_buffer_t names; // Owned.
+    dt_range_t keys;   // Points into them.
+    size_t reads;      // So many come before it.
+    bool is_put;
+} s_write_t;
+
+// `writes` gets the s_write_t of a large transaction.
+static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request,
+                         dt_buffer_t *writes)
 {
     const Etcdserverpb__RequestOp *operation;
     for (size_t i = 0; (operation = etcd_txn_operation (request, i)); i++) {
         if (S_IS (operation, TXN)) {
-            s_add_reads (self, operation->request_txn);
+            s_add_reads (self, operation->request_txn, writes);
         } else if (S_IS (operation, RANGE)) {
-            etcd_txn_read_t *read = s_add_read (self, operation, operation->request_range);
+            etcd_txn_read_t *read = s_add_read (self, operation, false);
             // Below feature level 10, the flag would raise the level or have the transaction refused.
             read->range.omits_values &= etcd_store_head (self->store)->changed.is_told;
-        } else if (S_IS (operation, DELETE_RANGE)) {
-            s_want_copies (self, &operation->request_delete_range->key,
-                           &operation->request_delete_range->range_end);
-        } else if (S_IS (operation, PUT)) {
-            s_want_copies (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
-            if (operation->request_put->ignore_value) {
-                Etcdserverpb__RangeRequest kept = ETCDSERVERPB__RANGE_REQUEST__INIT;
-                kept.key = operation->request_put->key;
-                (void) s_add_read (self, operation, &kept);
+        } else if (S_IS (operation, PUT) || S_IS (operation, DELETE_RANGE)) {
+            const Etcdserverpb__RangeRequest keys = s_range_request (operation);
+            s_want_copies (self, &keys.key, &keys.range_end);
+            if (self->is_large && s_wants_previous (operation)) {
+                (void) s_add_read (self, operation, true);
+            }
+            if (S_IS (operation, PUT) && operation->request_put->ignore_value) {
+                (void) s_add_read (self, operation, false);
+            }
+            if (self->is_large) {
+                s_write_t write = {.reads = self->count, .is_put = S_IS (operation, PUT)};
+                write.keys = etcd_range_of (&keys.key, &keys.range_end, &write.names);
+                dt_buffer_append (writes, &write, sizeof write);
             }
         }
     }
 }
 
-void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
-                         const Etcdserverpb__TxnRequest *request)
+// etcd lets some transactions both put and delete a key. The history does not have the state in between,
+// so the reads that see it cannot be deferred.
+static void s_keep_reads_between (etcd_txn_plan_t *self, const s_write_t *put,
+                                  const s_write_t *writes, size_t count)
 {
-    *self = (etcd_txn_plan_t){.store = store, .request = request};
-    s_add_reads (self, request);
+    size_t from = put->reads, to = put->reads;
+    for (const s_write_t *write = writes; write < writes + count; write++) {
+        if (!write->is_put && s_overlap (&write->keys, &put->keys)) {
+            from = write->reads < from ? write->reads : from;
+            to = write->reads > to ? write->reads : to;
+        }
+    }
+    for (size_t i = from; i < to; i++) {
+        self->reads[i].is_deferred &= !s_overlap (&self->reads[i].range.bounds, &put->keys);
+    }
+}
+
+void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
+                         const Etcdserverpb__TxnRequest *request, bool is_large)
+{
+    *self = (etcd_txn_plan_t){.store = store, .request = request, .is_large = is_large};
+    dt_buffer_t buffer = {0};
+    s_add_reads (self, request, &buffer);
+    s_write_t *writes = (s_write_t *) buffer.data;
+    const size_t count = buffer.bytes / sizeof *writes;
+    for (size_t i = 0; i < count; i++) {
+        if (writes[i].is_put) {
+            s_keep_reads_between (self, &writes[i], writes, count);
+        }
+    }
+    // These copies also show whether the response fits, before anything is written.
+    for (size_t i = 0; count > 0 && i < self->count && i < S_COPIES_MAX; i++) {
+        self->reads[i].wants_copy |= self->reads[i].is_deferred;
+    }
+    for (size_t i = 0; i < count; i++) {
+        dt_buffer_deinit (&writes[i].names);
+    }
+    dt_buffer_deinit (&buffer);
 }
 
 void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
@@ -172,12 +248,23 @@ void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
 }
 
 // Operations are looked at in the order of their reads, now and then with some left out.
-static etcd_txn_read_t *s_read_of (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation)
+static etcd_txn_read_t *s_read_of (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
+                                   bool is_previous)
 {
-    while (self->reads[self->recent].operation != operation) {
+    while (self->reads[self->recent].operation != operation ||
+           self->reads[self->recent].is_previous != is_previous) {
         self->recent = (self->recent + 1) % self->count;
     }
     return &self->reads[self->recent];
+}
+
+// The read that replaces the prev_kv of an operation; or NULL.
+static etcd_txn_read_t *s_deferred_previous (etcd_txn_plan_t *self,
+                                             const Etcdserverpb__RequestOp *operation)
+{
+    etcd_txn_read_t *read =
+        self->is_large && s_wants_previous (operation) ? s_read_of (self, operation, true) : NULL;
+    return read && read->is_deferred ? read : NULL;
 }
 
 etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
@@ -191,13 +278,22 @@ etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
     return NULL;
 }
 
+void etcd_txn_plan_fetch (const etcd_txn_plan_t *self, etcd_range_t *range, etcd_range_done_t *done,
+                          void *user)
+{
+    for (size_t i = 0; self->is_large && i < self->count; i++) {
+        range->other_bytes += self->reads[i].range.bytes + self->reads[i].copy.bytes;
+    }
+    etcd_range_fetch (range, done, user);
+}
+
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions)
 {
     bool keeps = false;
     *revisions = 0;
     for (size_t i = 0; i < self->count; i++) {
         const etcd_rows_t *rows = &self->reads[i].range.rows;
-        if (S_IS (self->reads[i].operation, PUT)) {
+        if (S_IS (self->reads[i].operation, PUT) && !self->reads[i].is_previous) {
             keeps = true;
             *revisions =
                 *revisions * 31 + (rows->count ? (uint64_t) rows->rows[0].mod_revision : 0);
@@ -278,9 +374,9 @@ dt_txn_t *etcd_txn_conditions (etcd_store_t *store, const Etcdserverpb__TxnReque
 }
 
 static void s_add_put (dt_txn_t *txn, dt_bytes_t path, dt_bytes_t value,
-                       const Etcdserverpb__PutRequest *request)
+                       const Etcdserverpb__PutRequest *request, uint32_t flags)
 {
-    uint32_t flags = DT_PARENTS | (request->prev_kv ? DT_PREVIOUS | DT_META : 0);
+    flags |= DT_PARENTS;
     if (request->ignore_lease) {
         dt_txn_put (txn, path, value, flags | DT_KEEP_TTL);
     } else if (request->lease) {
@@ -305,25 +401,33 @@ static void s_add_failure (dt_txn_t *txn, dt_bytes_t path)
 // A put that keeps something of what is there stands in a transaction of its own, behind the condition
 // that it is still there, with the value that was read.
 static void s_add_keeping (etcd_txn_plan_t *self, dt_txn_t *txn,
-                           const Etcdserverpb__RequestOp *operation)
+                           const Etcdserverpb__RequestOp *operation, uint32_t flags)
 {
     const Etcdserverpb__PutRequest *request = operation->request_put;
     dt_bytes_t path = etcd_store_path (self->store, request->key.data, request->key.len);
     dt_bytes_t value = dt_bytes (request->value.data, request->value.len);
     dt_comparison_t there = {.what = DT_TXN_MODIFY_INDEX, .relation = DT_TXN_GREATER};
     if (request->ignore_value) {
-        const etcd_rows_t *rows = &s_read_of (self, operation)->range.rows;
+        const etcd_rows_t *rows = &s_read_of (self, operation, false)->range.rows;
         there.relation = DT_TXN_EQUAL;
         there.number = rows->count ? (uint64_t) rows->rows[0].mod_revision : UINT64_MAX;
         value = rows->count ? dt_bytes (rows->rows[0].value.data, rows->rows[0].value.len) : value;
     }
     dt_txn_t *inner = dt_txn_new ();
     dt_txn_compare (inner, path, &there);
-    s_add_put (inner, path, value, request);
+    s_add_put (inner, path, value, request, flags);
     dt_txn_else (inner);
     s_add_failure (inner, path);
     dt_txn_nested (txn, inner);
     dt_txn_destroy (&inner);
+}
+
+static void s_add_first_page (dt_txn_t *txn, dt_bytes_t root, const etcd_txn_read_t *read)
+{
+    const dt_range_t range = etcd_range_next (&read->range);
+    const uint32_t flags =
+        read->is_deferred ? DT_ABSENT_OK | DT_COUNT_ONLY : etcd_range_flags (&read->range);
+    dt_txn_range_list (txn, root, &range, flags);
 }
 
 static dt_txn_t *s_build (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request);
@@ -332,26 +436,29 @@ static void s_add_operation (etcd_txn_plan_t *self, dt_txn_t *txn,
                              const Etcdserverpb__RequestOp *operation)
 {
     dt_bytes_t root = etcd_store_root (self->store);
+    const etcd_txn_read_t *previous = s_deferred_previous (self, operation);
+    const uint32_t flags = s_wants_previous (operation) && !previous ? DT_PREVIOUS | DT_META : 0;
+    if (previous) {
+        s_add_first_page (txn, root, previous);
+    }
     if (S_IS (operation, RANGE)) {
-        const etcd_txn_read_t *read = s_read_of (self, operation);
-        dt_range_t range = etcd_range_next (&read->range);
+        const etcd_txn_read_t *read = s_read_of (self, operation, false);
         if (!read->first) {
-            dt_txn_range_list (txn, root, &range, etcd_range_flags (&read->range));
+            s_add_first_page (txn, root, read);
         }
     } else if (S_IS (operation, PUT)) {
         const Etcdserverpb__PutRequest *request = operation->request_put;
         if (request->ignore_value || request->ignore_lease) {
-            s_add_keeping (self, txn, operation);
+            s_add_keeping (self, txn, operation, flags);
         } else {
             s_add_put (txn, etcd_store_path (self->store, request->key.data, request->key.len),
-                       dt_bytes (request->value.data, request->value.len), request);
+                       dt_bytes (request->value.data, request->value.len), request, flags);
         }
     } else if (S_IS (operation, DELETE_RANGE)) {
         const Etcdserverpb__DeleteRangeRequest *request = operation->request_delete_range;
         dt_buffer_t names = {0};
         dt_range_t range = etcd_range_of (&request->key, &request->range_end, &names);
-        dt_txn_range_remove (txn, root, &range,
-                             DT_ABSENT_OK | (request->prev_kv ? DT_PREVIOUS | DT_META : 0));
+        dt_txn_range_remove (txn, root, &range, DT_ABSENT_OK | flags);
         dt_buffer_deinit (&names);
     } else if (S_IS (operation, TXN)) {
         dt_txn_t *inner = s_build (self, operation->request_txn);
@@ -425,27 +532,34 @@ static void s_note_change (etcd_txn_plan_t *self, uint64_t index)
 }
 
 // A range of the past was read before; any other has its first page here.
-static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
-                          dt_iterator_t *items, uint64_t index, Etcdserverpb__ResponseOp *to)
+static bool s_take_read (etcd_txn_plan_t *self, etcd_txn_read_t *read, dt_iterator_t *items,
+                         uint64_t index, Etcdserverpb__ResponseOp *to)
 {
-    etcd_txn_read_t *read = s_read_of (self, operation);
     dt_result_t page;
     if (!read->first) {
         if (!dt_txn_result_next (items, &page)) {
             return false;
         }
         page.index = index;
-        read->whole = etcd_range_take (&read->range, &page);
+        read->whole =
+            etcd_range_take (&read->range, &page) && !(read->is_deferred && read->range.count > 0);
+        read->range.index = index;
         read->range.writes = &self->writes;
         read->range.earlier = self->writes.count;
         s_use_copy (read);
     }
-    read->answer = s_take (self, sizeof *read->answer);
-    etcdserverpb__range_response__init (read->answer);
-    read->answer->header = s_header (self, index);
-    to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
-    to->response_range = read->answer;
+    read->answer = to;
     return true;
+}
+
+static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
+                          dt_iterator_t *items, uint64_t index, Etcdserverpb__ResponseOp *to)
+{
+    to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
+    to->response_range = s_take (self, sizeof *to->response_range);
+    etcdserverpb__range_response__init (to->response_range);
+    to->response_range->header = s_header (self, index);
+    return s_take_read (self, s_read_of (self, operation, false), items, index, to);
 }
 
 static void s_note_write (etcd_txn_plan_t *self, const ProtobufCBinaryData *key,
@@ -520,6 +634,10 @@ static bool s_take_operation (etcd_txn_plan_t *self, const Etcdserverpb__Request
     if (S_IS (operation, RANGE)) {
         return s_take_range (self, operation, items, index, to);
     }
+    etcd_txn_read_t *previous = s_deferred_previous (self, operation);
+    if (previous && !s_take_read (self, previous, items, index, to)) {
+        return false;
+    }
     dt_result_t result;
     if (!dt_txn_result_next (items, &result) || !s_unwrap (operation, &result)) {
         return false;
@@ -576,11 +694,23 @@ bool etcd_txn_plan_take (etcd_txn_plan_t *self, const dt_result_t *result)
     return self->answer != NULL;
 }
 
+static void s_answer_read (etcd_txn_read_t *read)
+{
+    Etcdserverpb__RangeResponse previous = ETCDSERVERPB__RANGE_RESPONSE__INIT;
+    etcd_range_answer (&read->range, read->is_previous ? &previous : read->answer->response_range);
+    if (S_IS (read->operation, PUT)) {
+        read->answer->response_put->prev_kv = previous.n_kvs > 0 ? previous.kvs[0] : NULL;
+    } else if (S_IS (read->operation, DELETE_RANGE)) {
+        read->answer->response_delete_range->prev_kvs = previous.kvs;
+        read->answer->response_delete_range->n_prev_kvs = previous.n_kvs;
+    }
+}
+
 Etcdserverpb__TxnResponse *etcd_txn_plan_answer (etcd_txn_plan_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         if (self->reads[i].answer) {
-            etcd_range_answer (&self->reads[i].range, self->reads[i].answer);
+            s_answer_read (&self->reads[i]);
         }
     }
     return self->answer;

@@ -10,6 +10,9 @@
 // - A range of a past revision is read before the transaction is sent: the past does not change.
 // - So is a value that a put is to keep. The put depends on its revision then; if that has changed meanwhile
 //   the whole transaction fails, and is planned anew.
+// - If the store's reply would exceed its limit, the transaction is planned again as a large one. Its ranges
+//   are then deferred: the store only counts their keys, and all their pages come from a copy or the history.
+//   prev_kv becomes such a range, just before its write.
 //
 // An empty operation stands for a branch that was pruned (etcd_txn_prune.h). A transaction that reaches it
 // fails with ETCD_TXN_PRUNED_CODE.
@@ -24,9 +27,11 @@
 typedef struct {
     const Etcdserverpb__RequestOp *operation; // that it is for
     etcd_range_t range;
-    Etcdserverpb__RangeResponse *answer; // its place there; NULL: it is in no branch that was taken
-    bool first;                          // it is read before the transaction is sent
-    bool whole;                          // nothing more is to be fetched
+    Etcdserverpb__ResponseOp *answer; // its place there; NULL: it is in no branch that was taken
+    bool is_previous;                 // It is for the prev_kv of a write.
+    bool is_deferred;                 // The store's transaction only counts its keys.
+    bool first;                       // it is read before the transaction is sent
+    bool whole;                       // nothing more is to be fetched
     etcd_range_t copy; // The range before the transaction. Its store is NULL until it is fetched.
     bool wants_copy;   // A later operation may change the range.
     bool checks_copy;  // The store's transaction checks the copy.
@@ -44,6 +49,7 @@ typedef struct {
     dt_buffer_t memory; // void *, of the answer
     dt_buffer_t early;  // Etcdserverpb__ResponseHeader *, of the operations before the first change
     bool has_changed;   // an operation whose result was taken has changed a key
+    bool is_large;      // Its reads are deferred where possible.
 } etcd_txn_plan_t;
 
 // A transaction of the store that has the request's own conditions and no operations. The caller's.
@@ -51,7 +57,7 @@ dt_txn_t *etcd_txn_conditions (etcd_store_t *store, const Etcdserverpb__TxnReque
 
 // The request stays where it is until deinit.
 void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
-                         const Etcdserverpb__TxnRequest *request);
+                         const Etcdserverpb__TxnRequest *request, bool is_large);
 void etcd_txn_plan_deinit (etcd_txn_plan_t *self);
 
 // The next range to fetch; NULL: all are there. Before the transaction, those that have to be first; after
@@ -60,6 +66,10 @@ etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first);
 
 // The next copy to fetch before the transaction; each is returned once. NULL: there are no more.
 etcd_range_t *etcd_txn_plan_next_copy (etcd_txn_plan_t *self);
+
+// Fetch one of these ranges or copies. Those of a large transaction share one limit on their size.
+void etcd_txn_plan_fetch (const etcd_txn_plan_t *self, etcd_range_t *range, etcd_range_done_t *done,
+                          void *user);
 
 // Does a put keep a value that was read? Then `revisions` tells whether it is still the same one.
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions);
