@@ -124,7 +124,7 @@ def test_a_renamed_mounted_directory_keeps_its_place(workspace: Workspace) -> No
         if number % 2:
             node.ctl("txn", f"then mv {top}.z {top}.n")
         else:
-            run(node, f"mv {top}.z {top}.n")
+            check("its place" not in run(node, f"mv {top}.z {top}.n").err, "no warning")
         check_equal(json.dumps(exported(node, top)), json.dumps({"n": routes["z"], "m": "3"}))
 
     apply(node, routes, "--keep-order")
@@ -133,7 +133,7 @@ def test_a_renamed_mounted_directory_keeps_its_place(workspace: Workspace) -> No
     node.ctl("txn", "if absent s.m", "then mv s.z s.n", "else put s.z.y.k 1", code=10)
     check("s.z" in run(node, "mounts").text, "a rename that does not happen moves nothing")
     run(node, "group set 2 value-bytes-max=2MiB")
-    run(node, "mv s.z s.n")
+    check("lost its place" in run(node, "mv s.z s.n").err, "the warning")
     check_equal(exported(node, "s.n"), routes["z"], "a directory that cannot move back")
 
 

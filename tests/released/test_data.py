@@ -108,7 +108,8 @@ def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
         )
         contents.node = new.start()
         check_same(contents.tell(), before, f"restored from {name}")
-        contents.ctl("session", "keepalive", contents.session)
+        code = 3 if release.since("0.5.0") else 0  # From level 12 on, a restore ends sessions.
+        contents.ctl("session", "keepalive", contents.session, code=code)
         new.stop()
 
 

@@ -105,7 +105,7 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
     "tar stream": (("level-12.tar",), _first_version(rb"^.{257}ustar")),
     "value of a transaction's": (
         ("level-12/groups/1/snapshots/*.snapshot", "level-12/groups/1/log/*.log"),
-        _first_version(rb"once\.(early|late).{0,80}[0-9a-f]{32}"),
+        _first_version(rb"(early|late).{0,4}[0-9a-f]{32}"),
     ),
     "address book": (("cluster/seeded/addresses",), _matches(rb"^DTADDR\0\0(.)")),
     "times of quiet groups": (("sharded/group_times",), _matches(rb"DTTIMES\0(.)")),

@@ -24,6 +24,7 @@ typedef struct {
     size_t items, bytes; // That a copy has so far.
     bool skips_types;    // An earlier attempt with them was refused.
     bool has_types;      // The transaction changes some.
+    bool had_place;      // It renames a directory of an ordered map.
 } s_attempt_t;
 
 // `name` is relative to the source, and empty for the source itself.
@@ -193,13 +194,32 @@ static int s_plan_directory_marks (s_attempt_t *self)
     return code;
 }
 
+static bool s_is_rename (const document_move_t *move)
+{
+    const size_t bytes = document_prefix (move->from).bytes;
+    return bytes == document_prefix (move->to).bytes &&
+           memcmp (move->from.data, move->to.data, bytes) == 0;
+}
+
+// Whether the order of a path's directory is known to list it.
+static bool s_has_place (service_caller_t *caller, dt_bytes_t path)
+{
+    document_types_t types = {.prefix = document_prefix (path)};
+    const dt_bytes_t name = document_segment (path);
+    dt_result_t *result = NULL;
+    const bool has_place = document_types_read (&types, caller, &result) == DT_SUCCESS &&
+                           protocol_types_rank (&types.table, name.data, name.bytes) > 0;
+    dt_result_free (&result);
+    document_types_deinit (&types);
+    return has_place;
+}
+
 static int s_plan_types (s_attempt_t *self, uint32_t group)
 {
     document_move_t *move = self->move;
     document_types_t source = {.prefix = document_prefix (move->from)};
     document_types_t other = {.prefix = document_prefix (move->to)};
-    const bool is_same = source.prefix.bytes == other.prefix.bytes &&
-                         memcmp (move->from.data, move->to.data, source.prefix.bytes) == 0;
+    const bool is_same = s_is_rename (move);
     int code = s_read_types (move, &source);
     code = code || is_same ? code : s_read_types (move, &other);
     const dt_bytes_t name = document_segment (move->from);
@@ -260,6 +280,8 @@ static int s_plan (s_attempt_t *self)
     } else {
         dt_txn_if_modify_index (self->txn, move->from, node.meta.modify_index);
         dt_txn_move (self->txn, move->from, move->to, move->flags);
+        self->had_place = node.flags & DT_NODE_DIRECTORY && s_is_rename (move) &&
+                          s_has_place (move->caller, move->from);
     }
     if (code == DT_SUCCESS && node.flags == 0 && !self->skips_types) {
         return s_plan_types (self, group);
@@ -308,6 +330,12 @@ int document_move (document_move_t *self)
         if (skips_types && dt_code_is_success (code)) {
             service_note_at (self->caller, self->to,
                              "may have another type or mark, because %types could not be written");
+        }
+        if (attempt.had_place && dt_code_is_success (code) && !is_overtaken &&
+            !s_has_place (self->caller, self->to)) {
+            service_note_at (self->caller, self->to,
+                             "may have lost its place in the order of names, because a part of it "
+                             "was in another group; dtctl apply --keep-order sets the order again");
         }
         // The types may be the only obstacle, for example by their permissions.
         skips_types = attempt.has_types && !self->check && !dt_code_is_success (code) &&
