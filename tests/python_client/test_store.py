@@ -399,6 +399,30 @@ def test_a_mirror_raises_after_a_fork(workspace: lib.Workspace) -> None:
             read()
 
 
+def test_a_mirror_keeps_its_value_in_a_child_of_multiprocessing(workspace: lib.Workspace) -> None:
+    program = f"""
+import concurrent.futures, multiprocessing, os, sys
+sys.path.insert(0, {os.path.join(ROOT, 'dtkv/client/python')!r})
+import dongting
+store = dongting.connect(sys.argv[1])
+store.put("app", "v")
+mirror = store.mirror("app")
+def read():
+    if os.fork() == 0:
+        os._exit(isinstance(mirror.error, dongting.Closed))
+    print(mirror.value, mirror.wait_for(bool), mirror.stale, mirror.error, os.wait()[1] >> 8, flush=True)
+context = multiprocessing.get_context("fork")
+with context.Pool(1) as pool:
+    pool.apply(read)
+with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
+    pool.submit(read).result()
+context.Process(target=read).start()
+"""
+    ran = lib.run([sys.executable, "-Bc", program, workspace.node().endpoint])
+    lib.check_equal(ran.out.splitlines(), [b"v v True None 1"] * 3)
+    lib.check_equal(ran.err.count("keeps its last value"), 3, "one warning in each child")
+
+
 def test_what_a_program_owns_goes_when_it_ends(workspace: lib.Workspace) -> None:
     node = workspace.node()
     program = f"""
