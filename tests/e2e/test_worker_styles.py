@@ -11,6 +11,37 @@ from helpers.workers import Bench
 
 TERM, INT, USR2 = signal.SIGTERM, signal.SIGINT, signal.SIGUSR2
 
+PYTHON, NODE = ["/usr/bin/python3", "-Bc"], ["node", "--input-type=module", "-e"]
+CONTAINER = ["unshare", "-rpf", "--kill-child"]
+
+# Jobs that never return to Python. The line is printed from C, so no handler can run after it.
+BLOCKING = """
+import ctypes, functools, multiprocessing, operator, os, re
+def native(job, library=ctypes.CDLL):
+    libc, mutex = library(None), ctypes.create_string_buffer(64)
+    lock = functools.partial(libc.pthread_mutex_lock, mutex)
+    list(map(operator.call, [lock, functools.partial(libc.write, 1, os.linesep.encode(), 1), lock]))
+def greedy(job):
+    native(job, ctypes.PyDLL)
+def regex(job):
+    print(flush=True)
+    re.match("(a+)+b", "a" * 99)
+def wakeup(job):
+    assert signal.set_wakeup_fd(os.pipe2(os.O_NONBLOCK)[1]) == -1
+    native(job)
+def outlast():
+    time.sleep(dongting.watchdog.REMIND_S + dongting.watchdog.EXIT_S + 1)
+def forks(job):
+    child = multiprocessing.get_context("fork").Process(target=signal.pause)
+    child.start(), child.terminate(), child.join()
+    handles(job)
+def handles(job):
+    signal.signal(signal.SIGTERM, lambda *_: (outlast(), job.release(), sys.exit(7)))
+    print(flush=True)
+    while True:
+        time.sleep(0.02)
+"""
+
 # Each program prints a line when its job has begun. SIGUSR2 stands for a shutdown that no signal announces.
 THREADS = """
 import dongting, signal, sys, threading, time
@@ -108,9 +139,11 @@ process.exit();
 """
 
 
-def try_out(workspace: Workspace, command: list[str], program: str, styles: list) -> None:
+def try_out(
+    workspace: Workspace, command: list[str], program: str, styles: list, releases: bool = True
+) -> None:
     """A style is the program's last statement, the signal that it gets, and its exit code."""
-    node = workspace.node()
+    node = workspace.node(f"node{len(workspace.nodes)}")
     environment = {**os.environ, "PYTHONPATH": f"{lib.ROOT}/dtkv/client/python"}
 
     def is_wrong(place: int) -> tuple | None:
@@ -122,12 +155,16 @@ def try_out(workspace: Workspace, command: list[str], program: str, styles: list
         with subprocess.Popen(arguments, cwd=lib.ROOT, env=environment, **pipes) as worker:
             try:
                 worker.stdout.readline()
-                worker.send_signal(number)
+                if command[0] == CONTAINER[0]:
+                    os.kill(int(lib.run(["pgrep", "-P", str(worker.pid)]).out), number)
+                else:
+                    worker.send_signal(number)
                 said = worker.communicate(timeout=lib.WAIT_S)[1]
             finally:
                 worker.kill()
         found = worker.returncode, bench.jobs("jobs", "state", "attempts")
-        return None if found == (code, [["ready", 0]] * 2) else (styles[place], found, said[-200:])
+        jobs = [["ready", 0]] * 2 if releases else found[1]
+        return None if found == (code, jobs) else (styles[place], found, said[-200:])
 
     with ThreadPoolExecutor(2) as pool:
         check_equal([*filter(None, pool.map(is_wrong, range(len(styles))))], [], "wrong styles")
@@ -140,7 +177,7 @@ def test_no_shutdown_of_a_python_thread_costs_an_attempt(workspace: Workspace) -
         styles += [(f"exits(signal.SIGTERM); {style}", TERM, 7)]
     for style in "block", "run":
         styles += [(f"exits(signal.SIGUSR2); aside({style})", USR2, 7)]
-    try_out(workspace, ["/usr/bin/python3", "-Bc"], THREADS, styles)
+    try_out(workspace, PYTHON, THREADS, styles)
 
 
 def test_a_python_worker_that_cannot_hear_of_a_shutdown_warns(workspace: Workspace) -> None:
@@ -169,7 +206,7 @@ def test_no_shutdown_of_an_asyncio_task_costs_an_attempt(workspace: Workspace) -
     styles += [("stuck(worker)", TERM, -TERM), ("stuck(worker, store)", TERM, -TERM)]
     for style in "loop(worker)", "block(worker)":
         styles += [(style, TERM, -TERM), (style, INT, -INT), (f"cancelled({style})", USR2, 0)]
-    try_out(workspace, ["/usr/bin/python3", "-Bc"], ASYNCIO, styles)
+    try_out(workspace, PYTHON, ASYNCIO, styles)
 
 
 def test_no_shutdown_of_a_javascript_worker_costs_an_attempt(workspace: Workspace) -> None:
@@ -189,7 +226,50 @@ def test_no_shutdown_of_a_javascript_worker_costs_an_attempt(workspace: Workspac
         ("aborts('SIGUSR2'); await deaf({ grace: 1, concurrency: 2 }).catch(exit)", USR2, 7),
         ("process.on('SIGTERM', () => worker.stop()); await run({ grace: 1 })", TERM, 0),
     ]
-    try_out(workspace, ["node", "--input-type=module", "-e"], JAVASCRIPT, styles)
+    try_out(workspace, NODE, JAVASCRIPT, styles)
+
+
+def test_a_signal_ends_a_python_loop_whose_job_blocks(workspace: Workspace) -> None:
+    styles = [(f"handle = {job}; block()", TERM, -TERM) for job in ("native", "regex", "wakeup")]
+    styles += [("signal.signal(signal.SIGINT, signal.SIG_DFL); handle = native; loop()", INT, -INT)]
+    try_out(workspace, PYTHON, BLOCKING + THREADS, styles)
+
+
+def test_a_signal_ends_an_asyncio_loop_whose_job_blocks(workspace: Workspace) -> None:
+    styles = [(style, TERM, -TERM) for style in ("loop(worker)", "cancelled(block(worker))")]
+    try_out(workspace, PYTHON, BLOCKING + ASYNCIO.replace("await handle(", "native("), styles)
+
+
+def test_a_signal_ends_a_python_loop_whose_job_keeps_the_gil(workspace: Workspace) -> None:
+    styles = [("handle = greedy; block()", TERM, 143)]
+    try_out(workspace, PYTHON, BLOCKING + THREADS, styles, releases=False)
+
+
+def test_a_signal_for_a_child_or_a_later_handler_does_not_end_a_loop(workspace: Workspace) -> None:
+    try_out(workspace, PYTHON, BLOCKING + THREADS, [("handle = forks; block()", TERM, 7)])
+
+
+def test_a_signal_ends_blocked_javascript_that_does_not_listen(workspace: Workspace) -> None:
+    program = JAVASCRIPT.replace("batch: 2", "handleSignals: false")
+    job = "{ console.log(); for (;;); }"
+    ways = f"for await (const _ of worker) {job}", f"await worker.run(() => {job})"
+    try_out(workspace, NODE, program, [(way, TERM, -TERM) for way in ways], releases=False)
+
+
+def test_process_1_ends_once_it_has_released_its_jobs(workspace: Workspace) -> None:
+    if lib.run([*CONTAINER, "true"], code=None).code:
+        raise lib.Skipped("process namespaces are not available")
+    styles = [("block()", TERM, 143), ("handle = native; loop()", TERM, 143), ("run()", TERM, 0)]
+    try_out(workspace, CONTAINER + PYTHON, BLOCKING + THREADS, styles)
+    styles = [("block(worker)", TERM, 143), ("stuck(worker)", TERM, 143)]
+    try_out(workspace, CONTAINER + PYTHON, ASYNCIO, styles)
+    styles = [
+        ("await loop()", TERM, 143),
+        ("await batches()", INT, 130),
+        ("await run()", TERM, 143),
+    ]
+    styles += [("closes('SIGTERM', store); await loop()", TERM, 7)]
+    try_out(workspace, CONTAINER + NODE, JAVASCRIPT, styles)
 
 
 if __name__ == "__main__":

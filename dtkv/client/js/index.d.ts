@@ -554,6 +554,8 @@ export interface WorkOptions extends CallOptions {
   jobTimeout?: number;
   /** Stop when the queue has no unfinished messages. Otherwise wait for more. */
   drain?: boolean;
+  /** With `false`, the worker does not listen to SIGTERM and SIGINT. They then end the process even while a job blocks the event loop, and its jobs lose an attempt. Default: `true`. */
+  handleSignals?: boolean;
   /** The loop throws the signal's reason instead of starting another job. */
   signal?: AbortSignal;
 }

@@ -71,7 +71,7 @@ const KINDS = new Map(
       "'text', 'number', 'boolean', 'null' or 'datetime'",
       (value) => ['text', 'number', 'boolean', 'null', 'datetime'].includes(value),
     ],
-    ...allOf(FLAG, ['paused', 'orderByKey', 'fair', 'drain']),
+    ...allOf(FLAG, ['paused', 'orderByKey', 'fair', 'drain', 'handleSignals']),
     ...allOf(WHOLE, ['ttl', 'session', 'minIndex', 'at', 'permits', 'group']),
     after: [`${WHOLE[0]}, or a cursor`, (value) => isWhole(value) || typeof value === 'string'],
     ...allOf(WHOLE, ['keep', 'maxBytes', 'maxMessages', 'topicId']),

@@ -3,6 +3,8 @@
 // Afterwards the signal ends the process, as it would have without them. A program that listens to the signal itself
 // decides what happens, so its workers only learn that a signal has come.
 
+import { constants } from 'node:os';
+
 const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT']);
 const AGAIN_MS = 1000; // a signal that is repeated sooner has only come by two ways
 
@@ -23,6 +25,14 @@ function onSignal(signal) {
   for (const listener of listeners) listener[isRepeated ? 'giveUp' : 'stop']();
 }
 
+/** Process 1 ignores a signal that has no listener, and would continue its released jobs. @param {NodeJS.Signals} signal */
+function raise(signal) {
+  if (process.pid === 1 && !process.listenerCount(signal)) {
+    process.exit(128 + constants.signals[signal]);
+  }
+  process.kill(process.pid, signal);
+}
+
 /** Returns a function to call when the worker has no more jobs. It may be called twice. @param {Listener} listener */
 export function onShutdown(listener) {
   if (!listeners.size) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
@@ -31,7 +41,7 @@ export function onShutdown(listener) {
   return () => {
     if (!listeners.delete(listener) || listeners.size) return;
     for (const signal of SIGNALS) process.off(signal, onSignal);
-    if (delayed) process.kill(process.pid, delayed.signal);
+    if (delayed) raise(delayed.signal);
     delayed = undefined;
   };
 }

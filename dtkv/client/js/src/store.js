@@ -50,7 +50,7 @@ function unlessEmpty(error) {
 const COUNT_ATTEMPTS = 5;
 const DESCRIBE_MS = 2000; // a listing waits so long for a mounted group, and half as long after each failure
 const SEMAPHORE = 2;
-const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'timeout', 'encoding', 'signal'];
+const WORKING = ['batch', 'lease', 'jobTimeout', 'drain', 'handleSignals'];
 const SESSIONS_HERE = 11; // an option of the protocol
 const READING = ['start', 'consumer', 'follow', 'topicId', 'stale', 'minIndex'];
 const WATCHING = ['depth', 'range', 'initial', 'after', 'previous', 'values', 'moves'];
@@ -690,7 +690,7 @@ export class Store extends WithMethods {
 
   /** @param {readonly (readonly [any, Path])[]} pairs @param {import('../index.js').WorkOptions} options @param {boolean} byPriority */
   #worker(pairs, options, byPriority) {
-    checkOptions('work', options, WORKING);
+    checkOptions('work', options, [...WORKING, 'timeout', 'encoding', 'signal']);
     const { timeout = this.#timeout, encoding = this.#encoding } = options;
     const at = pairs.map(([path, consumer]) => topics.consumerPath(path, consumer));
     return new Worker(this.#workplace, at, { ...options, timeout, encoding, byPriority });

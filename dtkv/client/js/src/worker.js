@@ -124,7 +124,7 @@ export class Worker extends ClosingIterator {
       warn(this.#place.client, paths[0], UNANSWERED);
       void turn().then(leave);
     };
-    const leave = onShutdown({
+    const leave = this.#onShutdown({
       notice: () => (shift.signalled = true),
       stop: () => {
         stop(grace ?? 0);
@@ -181,10 +181,15 @@ export class Worker extends ClosingIterator {
     return this.#signalled && (isEnding || this.#stopped.signal.aborted);
   }
 
+  /** @param {import('./shutdown.js').Listener} listener */
+  #onShutdown(listener) {
+    return (this.#options.handleSignals ?? true) ? onShutdown(listener) : () => {};
+  }
+
   /** A signal that ends the process waits until the jobs of a loop are released. */
   #listenToSignals() {
     if (this.#isInRun || this.#leaveSignals || this.#place.closing) return;
-    const leave = onShutdown({
+    const leave = this.#onShutdown({
       notice: () => (this.#signalled = true),
       stop: () => {
         setTimeout(() => leave(), RELEASE_MS).unref();

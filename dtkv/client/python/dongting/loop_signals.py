@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import _thread
 import contextlib
+import faulthandler
 import os
 import pathlib
 import signal
@@ -15,8 +16,9 @@ import time
 import weakref
 from functools import lru_cache, partial
 from types import FrameType
-from typing import TYPE_CHECKING, Any, Optional, Set
+from typing import TYPE_CHECKING, Any, Dict, Optional, Set, Tuple
 
+from . import watchdog
 from .kernel import log
 
 if TYPE_CHECKING:
@@ -26,6 +28,8 @@ SIGNALS = (signal.SIGTERM, signal.SIGINT)
 RELEASE_S = 3.0  # an outage delays a signal no longer
 
 _workers: weakref.WeakValueDictionary[int, BaseWorker] = weakref.WeakValueDictionary()
+_watchdogs: Dict[Tuple[int, int], watchdog.Watchdog] = {}  # by process id and signal
+_dying: Set[int] = set()  # process ids, because a child inherits this
 
 
 class Relay:
@@ -39,7 +43,15 @@ class Relay:
         if callable(self.previous):
             self.previous(number, frame)
         elif signal.getsignal(number) is self:  # otherwise a later handler has called this one
+            signal.signal(number, _stand_still if watchdog.IS_AVAILABLE else signal.SIG_DFL)
+            watchdog.reset(number)
             _release_and_die(number)
+
+
+def _stand_still(number: int, frame: Optional[FrameType]) -> None:
+    """The watchdog's reminder. Code such as `re` runs handlers, but keeps the GIL that the release needs."""
+    with contextlib.suppress(Exception):  # the hub of green threads refuses to wait
+        time.sleep(RELEASE_S)
 
 
 def _running() -> Set[BaseWorker]:
@@ -53,13 +65,18 @@ def notify() -> None:
 
 
 def _release_and_die(number: int) -> None:
-    signal.signal(number, signal.SIG_DFL)
+    if os.getpid() in _dying:
+        return
+    _dying.add(os.getpid())
+    notify()
     left = _running()
 
     def die(delay: float) -> None:
         if delay:
             time.sleep(delay)
+        watchdog.reset(number)
         os.kill(os.getpid(), number)
+        os._exit(128 + number)  # process 1 ignores a signal that has no handler
 
     def released(worker: BaseWorker) -> None:
         left.discard(worker)
@@ -98,10 +115,28 @@ def relayed() -> Set[int]:
     return {number for number in SIGNALS if isinstance(signal.getsignal(number), Relay)}
 
 
-def add(worker: BaseWorker) -> None:
-    """Only the main thread can install a handler."""
-    if id(worker) in _workers:
+def _arm_watchdogs() -> None:
+    """Only in the main thread, so that no handler changes meanwhile."""
+    if not watchdog.IS_AVAILABLE or threading.current_thread() is not threading.main_thread():
         return
+    for number in SIGNALS:
+        handler = signal.getsignal(number)
+        if isinstance(handler, Relay) and not callable(handler.previous):
+            key = os.getpid(), number
+            if key not in _watchdogs:
+                _watchdogs[key] = watchdog.Watchdog(number, _release_and_die)
+            _watchdogs[key].arm()
+
+
+def add(worker: BaseWorker) -> None:
+    """Call this before each job: the last one may have replaced our handler and put it back."""
+    if id(worker) not in _workers:
+        _install(worker)
+    _arm_watchdogs()
+
+
+def _install(worker: BaseWorker) -> None:
+    """Only the main thread can install a handler."""
     _workers[id(worker)] = worker
     if threading.current_thread() is not threading.main_thread():
         warn_if_unhandled()
@@ -124,3 +159,7 @@ def restore() -> None:
         if isinstance(handler := signal.getsignal(number), Relay):
             with contextlib.suppress(ValueError):  # outside the main thread
                 signal.signal(number, handler.previous)
+                is_watched = watchdog.IS_AVAILABLE and not callable(handler.previous)
+                # Unregistering brings back Python's handler in C.
+                if is_watched and faulthandler.unregister(number):
+                    watchdog.reset(number)
