@@ -8,6 +8,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_save.h"
 #include "dtkv/backup/backup_upload.h"
@@ -29,6 +30,7 @@ struct backup_schedule {
     backup_schedule_options_t options;
     const dt_env_t *env;  // That of the options.
     backup_store_t store; // Only the thread uses it.
+    char *resolved;       // Owned: where the directory was last found.
     pthread_t thread;
 
     atomic_bool lacks_directory;
@@ -94,6 +96,7 @@ static int64_t s_first_wait_ms (const backup_schedule_t *self)
 static int s_check_directory (backup_schedule_t *self, bool is_needed)
 {
     backup_why_t why;
+    backup_store_set_path (&self->store, dt_path_follow (self->options.directory, &self->resolved));
     const int rc = backup_store_check_path (self->store.path, self->options.data_dir, &why);
     if (rc != 0 && (is_needed || !self->lacks_directory)) {
         dt_log_error (self->env, BACKUP_LOG_PART, "%s", why.text);
@@ -279,6 +282,7 @@ static void *s_run (void *argument)
 static void s_free (backup_schedule_t *self)
 {
     backup_store_deinit (&self->store);
+    free (self->resolved);
     pthread_cond_destroy (&self->changed);
     pthread_mutex_destroy (&self->lock);
     free (self);
@@ -334,7 +338,7 @@ int backup_schedule_stop (backup_schedule_t *self)
     if (!has_ended) {
         dt_log_warn (self->env, BACKUP_LOG_PART,
                      "not waiting for the file system of %s; the next start cleans up there",
-                     self->store.path);
+                     self->options.directory);
         return DT_ERR_TIMEOUT;
     }
     pthread_join (self->thread, NULL);

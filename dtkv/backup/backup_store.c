@@ -15,6 +15,7 @@
 #include "base/dt_calendar.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
 #include "base/dt_quantity.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_replace.h"
@@ -408,19 +409,10 @@ int backup_store_prune (backup_store_t *self, uint32_t keep)
 // Returns 0 or an errno value.
 static int s_resolve (const char *path, dt_buffer_t *resolved)
 {
-    char found[PATH_MAX];
-    char *parent = dt_strdup (path), *name = dt_strdup (path);
-    int error = 0;
-    if (realpath (path, found)) {
-        dt_buffer_printf (resolved, "%s/", found);
-    } else if (errno == ENOENT && realpath (dirname (parent), found)) {
-        dt_buffer_printf (resolved, "%s/%s/", strcmp (found, "/") ? found : "", basename (name));
-    } else {
-        error = errno;
-    }
-    dt_buffer_append (resolved, "", 1);
-    free (parent);
-    free (name);
+    char *found = dt_path_resolve (path);
+    const int error = found ? 0 : errno;
+    dt_buffer_printf (resolved, "%s/%c", found ? found : "", 0);
+    free (found);
     return error;
 }
 
@@ -461,9 +453,15 @@ int backup_store_check_path (const char *path, const char *data_dir, backup_why_
 void backup_store_init (backup_store_t *self, const char *path, uint32_t node_id,
                         uint64_t directory_id, const dt_env_t *env)
 {
-    *self = (backup_store_t){.path = path, .env = env};
+    *self = (backup_store_t){.env = env};
     (void) snprintf (self->owner, sizeof self->owner, "node%" PRIu32 "-%08" PRIx32, node_id,
                      (uint32_t) (directory_id ^ directory_id >> 32));
+    backup_store_set_path (self, path);
+}
+
+void backup_store_set_path (backup_store_t *self, const char *path)
+{
+    self->path = path;
     (void) snprintf (self->unfinished, sizeof self->unfinished, "%s/.unfinished-%s", path,
                      self->owner);
 }

@@ -51,6 +51,9 @@ void backup_store_init (backup_store_t *self, const char *path, uint32_t node_id
                         uint64_t directory_id, const dt_env_t *env);
 void backup_store_deinit (backup_store_t *self);
 
+// Use another name for the same directory. It is borrowed.
+void backup_store_set_path (backup_store_t *self, const char *path);
+
 // Make the directory if it is missing, remove what a crash has left, and count the backups.
 int backup_store_open (backup_store_t *self);
 

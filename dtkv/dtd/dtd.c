@@ -13,6 +13,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
+#include "base/dt_path_posix.h"
 #include "base/dt_streams_posix.h"
 #include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_config.h"
@@ -150,12 +151,19 @@ static int s_watch (dtd_t *self)
 
 // --- the end -------------------------------------------------------------------------------------
 
+static void s_remove_pid_file (dtd_t *self)
+{
+    const char *name = self->config.node.pid_file;
+    if (*name) {
+        dtd_pid_file_remove (dt_path_follow (name, &self->extras.resolved_pid_file));
+        free (self->extras.resolved_pid_file);
+    }
+}
+
 // Leave threads behind that cannot be waited for. The disk has what was acknowledged.
 static void s_leave (dtd_t *self, int code)
 {
-    if (*self->config.node.pid_file) {
-        dtd_pid_file_remove (self->config.node.pid_file);
-    }
+    s_remove_pid_file (self);
     (void) dt_log_queues_settle (LAST_LINES_MS);
     _exit (code);
 }
@@ -283,9 +291,7 @@ static int s_run (dtd_t *self)
         s_leave (self, s_exit_code (rc));
     }
     s_stop (self);
-    if (*self->config.node.pid_file) {
-        dtd_pid_file_remove (self->config.node.pid_file);
-    }
+    s_remove_pid_file (self);
     dt_log_info (&self->env, "dtd", "stopped");
     return 0;
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/dt_env_muted.h"
+#include "base/dt_path_posix.h"
 #include "dtkv/dtd/dtd_pid_file.h"
 #include "transport/tcp/tcp_listen.h"
 
@@ -79,7 +80,9 @@ static bool s_tend_zmq_api (dtd_extras_t *self, bool is_retry)
 static bool s_tend_pid_file (dtd_extras_t *self, bool is_retry)
 {
     const char *name = self->config->pid_file;
-    int error = *name && !self->has_pid_file ? dtd_pid_file_write (name) : 0;
+    int error = *name && !self->has_pid_file
+                    ? dtd_pid_file_write (dt_path_follow (name, &self->resolved_pid_file))
+                    : 0;
     if (error && !dtd_pid_file_is_file (name)) {
         dt_log_warn (self->env, "dtd",
                      "cannot write the process id to %s, which is not a regular file: %s", name,

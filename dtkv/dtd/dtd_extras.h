@@ -22,9 +22,10 @@ typedef struct {
     dtd_console_t console; // As that struct says.
     int64_t start_ms;      // When the process started, by the wall clock.
 
-    dtd_metrics_t *metrics; // NULL unless it runs.
-    bool has_pid_file;      // Nothing more is to be done about it.
-    unsigned alarms;        // A bit for each extra that does not work.
+    dtd_metrics_t *metrics;  // NULL unless it runs.
+    bool has_pid_file;       // Nothing more is to be done about it.
+    unsigned alarms;         // A bit for each extra that does not work.
+    char *resolved_pid_file; // Where it was written. Whoever removes the file frees this.
 } dtd_extras_t;
 
 // Start what does not run, and bring the alarms up to date. Call it at the start, and then about once a

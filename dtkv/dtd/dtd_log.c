@@ -15,6 +15,7 @@
 #include "base/dt_error.h"
 #include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
 
 enum {
     OPEN_MS = 2000, // how long a start waits for the log file
@@ -38,6 +39,7 @@ struct dtd_log {
     uint64_t gap;          // lines that could not be written since the last that was
     int gap_error;         // why: an errno
     dt_file_watch_t watch; // whether the open file is still the one at log-file
+    char *resolved;        // Owned: where log-file was last found.
 };
 
 // --- writing, on the queue's thread --------------------------------------------------------------
@@ -140,7 +142,7 @@ static void s_continue_in (dtd_log_t *self, int fd)
 
 static void s_open (dtd_log_t *self)
 {
-    int fd = s_open_file (self->config->log_file);
+    int fd = s_open_file (dt_path_follow (self->config->log_file, &self->resolved));
     int error = fd < 0 ? errno : 0;
     bool first = self->fd < 0;
     bool has_file = self->fd > STDERR_FILENO;
@@ -167,6 +169,7 @@ static bool s_follow_file (dtd_log_t *self)
     if (self->fd <= STDERR_FILENO || s_stream_of (name) >= 0) {
         return true;
     }
+    name = dt_path_follow (name, &self->resolved);
     dt_file_fate_t fate =
         dt_file_watch (&self->watch, self->fd, name, self->env->now_ns (self->env));
     if (fate == DT_FILE_IN_PLACE) {
@@ -281,6 +284,7 @@ void dtd_log_close (dtd_log_t **self_p)
         }
         pthread_mutex_destroy (&self->lock);
         dt_buffer_deinit (&self->tail);
+        free (self->resolved);
         free (self);
     }
 }

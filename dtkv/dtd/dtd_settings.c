@@ -127,7 +127,7 @@ static int s_write_kept (const dtd_settings_t *self, const node_texts_t *kept)
             dt_buffer_printf (&text, "%s = \"%s\"\n", node_setting_name (i), kept->values[i]);
         }
     }
-    int rc = node_file_write (self->config->node.data_dir, s_file, &text);
+    int rc = node_file_write (node_config_data_dir (&self->config->node), s_file, &text);
     dt_buffer_deinit (&text);
     return rc;
 }

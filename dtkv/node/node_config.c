@@ -6,10 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
 #include "base/dt_word.h"
 #include "dtkv/node/node_console.h"
 #include "dtkv/node/node_listen.h"
@@ -438,7 +440,15 @@ int node_config_load (node_config_t *self, node_texts_t *texts, node_complaint_t
             rc = node_setting_set (texts, i, s_default (texts, i), NODE_SOURCE_DEFAULT, why);
         }
     }
-    return rc == 0 ? s_convert (self, texts, why) : rc;
+    rc = rc ? rc : s_convert (self, texts, why);
+    self->resolved_data_dir = rc ? NULL : dt_path_resolve (self->data_dir);
+    return rc;
+}
+
+const char *node_config_data_dir (const node_config_t *self)
+{
+    return self->resolved_data_dir && access (self->data_dir, F_OK) != 0 ? self->resolved_data_dir
+                                                                         : self->data_dir;
 }
 
 void node_config_deinit (node_config_t *self)
@@ -449,6 +459,7 @@ void node_config_deinit (node_config_t *self)
         }
     }
     free (self->members);
+    free (self->resolved_data_dir);
     *self = (node_config_t){0};
 }
 

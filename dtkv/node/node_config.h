@@ -61,6 +61,7 @@ typedef struct {
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.
     bool has_rejoined;  // `node_id` is not the configured one, because the node has lost its disk.
+    char *resolved_data_dir; // Owned: where data_dir led at the start. NULL if unknown.
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };
@@ -127,6 +128,9 @@ int node_setting_set (node_texts_t *texts, int at, const char *value, node_sourc
 // any case.
 int node_config_load (node_config_t *self, node_texts_t *texts, node_complaint_t *why);
 void node_config_deinit (node_config_t *self);
+
+// The name under which a running node finds its data directory, even if a link to it was removed.
+const char *node_config_data_dir (const node_config_t *self);
 void node_texts_deinit (node_texts_t *self);
 
 #endif // NODE_CONFIG_H

@@ -42,7 +42,7 @@ static void s_add_process (metrics_text_t *text, const metrics_process_t *self)
     }
     metrics_add (text, "setting_alarms", alarms);
     s_add_audit (text, self);
-    if (statvfs (self->config->data_dir, &disk) == 0) {
+    if (statvfs (node_config_data_dir (self->config), &disk) == 0) {
         metrics_add (text, "disk_free_bytes", (double) disk.f_bavail * (double) disk.f_frsize);
         metrics_add (text, "disk_size_bytes", (double) disk.f_blocks * (double) disk.f_frsize);
     }

@@ -17,7 +17,7 @@ enum { PATH_BYTES = PATH_MAX + 16 };
 
 static void s_path (const node_config_t *config, const char *name, char path[PATH_BYTES])
 {
-    snprintf (path, PATH_BYTES, "%s/%s", config->data_dir, name);
+    snprintf (path, PATH_BYTES, "%s/%s", node_config_data_dir (config), name);
 }
 
 // Put a new pair before the newest one, if there is one.
@@ -31,7 +31,8 @@ static int s_make (const node_config_t *config, curve_keyring_t *own)
     int rc = curve_zmq_make_pair (&file.own.pairs[0]);
     if (rc == 0) {
         key_file_format (&file, &text);
-        rc = node_file_write (config->data_dir, "node.key", &text); // others note it: it must last
+        // others note it: it must last
+        rc = node_file_write (node_config_data_dir (config), "node.key", &text);
     }
     if (rc == 0) {
         *own = file.own;

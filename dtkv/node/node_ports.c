@@ -3,6 +3,7 @@
 #include <net/if.h>
 #include <netdb.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/un.h>
@@ -10,6 +11,7 @@
 #include <zmq.h>
 
 #include "base/dt_error.h"
+#include "base/dt_path_posix.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_listen.h"
 #include "dtkv/node/node_memory.h"
@@ -211,7 +213,9 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
                   relay ? zmtp_relay_endpoint (relay) : name (self->clients[0], SERVICE));
         snprintf (self->admin_socket, sizeof self->admin_socket, "%s",
                   *admin_socket ? name (self->clients[0], ADMIN_SOCKET) : "");
-        if (*admin_socket && !*self->admin_socket) {
+        if (*self->admin_socket) {
+            self->resolved_socket = dt_path_resolve (self->admin_socket + strlen ("ipc://"));
+        } else if (*admin_socket) {
             dt_log_warn (env, s_part,
                          "cannot create the admin socket; set admin-socket to a path where a unix "
                          "socket can be created");
@@ -374,7 +378,9 @@ void node_ports_close (node_ports_t *self)
     zmtp_relay_stop (&self->client_relay); // Only now, since it carries the last replies.
     zmtp_relay_stop (&self->peer_relay);
     if (*self->admin_socket) {
-        (void) unlink (self->admin_socket + strlen ("ipc://")); // libzmq leaves it there
+        const char *path = self->admin_socket + strlen ("ipc://");
+        (void) unlink (dt_path_follow (path, &self->resolved_socket)); // libzmq leaves it there
+        free (self->resolved_socket);
         *self->admin_socket = 0;
     }
 }

@@ -34,6 +34,7 @@ typedef struct {
     char named[NODE_ENDPOINT_BYTES];        // The same, but with the setting's host name, if any.
     char listens[2][NODE_ENDPOINT_BYTES];   // `service` and `replicate` without host names.
     char admin_socket[NODE_ENDPOINT_BYTES]; // empty: it has none
+    char *resolved_socket;                  // Owned: where its file was created.
     curve_keyring_t known;                  // keys of the cluster, without the secrets
     plain_access_t plain;                   // What allow-plain allows now, and who uses that.
     zmtp_relay_t *client_relay;             // NULL if the node started with allow-plain = none.

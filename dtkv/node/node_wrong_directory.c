@@ -36,7 +36,7 @@ void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env
     dt_buffer_printf (&text,
                       "Node %u reported that this is not the original data directory of node %u.\n",
                       witness_id, config->node_id);
-    if (node_file_write (config->data_dir, MARK_NAME, &text) != 0) {
+    if (node_file_write (node_config_data_dir (config), MARK_NAME, &text) != 0) {
         dt_log_error (env, s_part, "cannot write %s/" MARK_NAME ": %s; do not restart this node",
                       config->data_dir, strerror (errno));
     }

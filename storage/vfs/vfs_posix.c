@@ -33,6 +33,7 @@ struct vfs_posix {
     int locks[2]; // of the locked directory, and of the file in it; -1: none
     // The root as a C string that stays valid if the program changes its working directory.
     dt_buffer_t absolute;
+    char *resolved; // Owned: where that led at the start. NULL if unknown.
 };
 
 typedef struct {
@@ -467,8 +468,15 @@ static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 
 static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
 {
+    // A restart would use what the configured name leads to. If that is nothing, only a link or the
+    // working directory may be gone.
+    const vfs_posix_t *self = s_self (vfs);
+    const char *root = (const char *) self->absolute.data;
+    if (self->resolved && access (root, F_OK) != 0) {
+        root = self->resolved;
+    }
     dt_buffer_t whole = {0};
-    dt_buffer_printf (&whole, "%s/%s%c", (const char *) s_self (vfs)->absolute.data, path, 0);
+    dt_buffer_printf (&whole, "%s/%s%c", root, path, 0);
     struct stat named, opened;
     const bool is_lost = stat ((const char *) whole.data, &named) != 0
                              ? errno == ENOENT || errno == ENOTDIR
@@ -547,6 +555,7 @@ int vfs_posix_new (const char *root, const dt_env_t *env, vfs_posix_t **self_p)
     dt_buffer_printf (&self->absolute, "%s%s%s%c", working ? working : "", working ? "/" : "", root,
                       0);
     free (working);
+    self->resolved = realpath (root, NULL);
     self->fd = fd;
     self->locks[0] = -1;
     self->locks[1] = -1;
@@ -564,6 +573,7 @@ void vfs_posix_destroy (vfs_posix_t **self_p)
     s_unlock (self);
     close (self->fd);
     free (self->root);
+    free (self->resolved);
     dt_buffer_deinit (&self->absolute);
     free (self);
 }

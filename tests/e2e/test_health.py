@@ -3,7 +3,9 @@
 import os
 import re
 import shutil
+import signal
 import subprocess
+from pathlib import Path
 
 import lib
 from helpers.access import DENIED, Guarded
@@ -44,6 +46,55 @@ def test_a_node_notices_that_its_files_are_gone(workspace):
     partly.ctl("put", "k", "v")
     check(partly.ctl("group", "restart", "2", code=None).code, "it does not start empty")
     for node in deleted, replaced, partly:
+        if node.alive():
+            node.kill()
+
+
+def test_a_node_outlives_its_start_folder_and_a_link_to_its_data(workspace):
+    for name, way in ("relative", "../real"), ("linked", "link"):
+        start, real = (Path(workspace.path, name, each) for each in ("start", "real"))
+        start.mkdir(parents=True)
+        real.mkdir()
+        (start / "link").symlink_to(real)
+        workspace.node_prefix = ["env", "-C", str(start)]
+        paths = {key: f"{way}/{key}" for key in ("backup_dir", "audit_file", "pid_file")}
+        node = workspace.node(name, start=False, metrics=PORT, backup_every="1s", **paths)
+        node.data_dir = f"{way}/data"
+        node.start()
+        until((real / "backup_dir").exists, "the schedule has begun")
+        shutil.rmtree(start)
+
+        node.ctl("group", "add", "2", "--voters", "1")
+        node.ctl("topic", "add", "t")
+        node.ctl("node", "set", "--keep", "log-level", "info")
+        (real / "audit_file").rename(real / "audit_file.1")
+        node.process.send_signal(signal.SIGHUP)
+        until((real / "audit_file").exists, "the audit file is rotated")
+
+        def backups(node=node):
+            node.ctl("publish", "t", "message")
+            return samples(where(node))["dongting_scheduled_backups_total"]
+
+        goal = backups() + 4  # The node looks for its files meanwhile.
+        until(lambda goal=goal: backups() >= goal, "backups continue", period_s=0.2)
+        node.ctl("snapshot", "take")
+        check("dongting_disk_free_bytes" in samples(where(node)), "the disk is measured")
+        node.stop()
+        check_equal([*real.glob("pid_file"), *real.glob("data/admin.sock")], [], "left behind")
+
+
+def test_a_link_does_not_hide_that_data_is_gone(workspace):
+    for name in "moved", "redirected":
+        real = workspace.directory(name + "-real")
+        node = workspace.node(name, start=False)
+        os.symlink(real, node.data_dir)
+        node.start()
+        os.unlink(node.data_dir)
+        if name == "moved":
+            os.rename(real, real + ".old")
+        else:
+            os.symlink(workspace.directory("other"), node.data_dir)
+        node.wait_log("was deleted, moved or replaced")
         if node.alive():
             node.kill()
 

@@ -13,6 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
+#include "base/dt_path_posix.h"
 #include "base/dt_sorted.h"
 #include "dtkv/node/audit/node_audit_file.h"
 
@@ -46,7 +47,8 @@ typedef struct {
 } s_listed_t;
 
 struct node_audit {
-    char *path; // owned
+    char *path;     // owned
+    char *resolved; // Owned: where the file was last found.
     const dt_env_t *env;
     uint32_t node_id;
     uint64_t directory_id;
@@ -232,10 +234,10 @@ static void s_change_file (node_audit_t *self, int fd)
 static void s_reopen (node_audit_t *self)
 {
     const char *why;
-    if (node_audit_file_is_at (self->fd, self->path)) {
+    if (node_audit_file_is_at (self->fd, dt_path_follow (self->path, &self->resolved))) {
         return;
     }
-    int fd = node_audit_file_open (self->path, &why);
+    int fd = node_audit_file_open (dt_path_follow (self->path, &self->resolved), &why);
     if (fd < 0) {
         dt_log_error (self->env, s_part, "cannot reopen %s; still writing to the old file: %s",
                       self->path, why);
@@ -281,7 +283,8 @@ static bool s_follow_file (node_audit_t *self)
     const char *why;
     int64_t now_ns = self->env->now_ns (self->env);
     atomic_store (&self->busy_from_ns, now_ns);
-    dt_file_fate_t fate = dt_file_watch (&self->watch, self->fd, self->path, now_ns);
+    const char *path = dt_path_follow (self->path, &self->resolved);
+    dt_file_fate_t fate = dt_file_watch (&self->watch, self->fd, path, now_ns);
     if (s_is_truncated (self)) {
         s_begin_after_truncation (self);
     }
@@ -289,7 +292,7 @@ static bool s_follow_file (node_audit_t *self)
     if (fate == DT_FILE_IN_PLACE) {
         return true;
     }
-    int fd = node_audit_file_open (self->path, &why);
+    int fd = node_audit_file_open (path, &why);
     if (fd >= 0) {
         s_change_file (self, fd);
         if (fate == DT_FILE_DELETED) {
@@ -551,12 +554,13 @@ static void s_free (node_audit_t *self)
     pthread_mutex_destroy (&self->lock);
     pthread_cond_destroy (&self->changed);
     free (self->path);
+    free (self->resolved);
     free (self);
 }
 
 static int s_open (node_audit_t *self, const char **why)
 {
-    self->fd = node_audit_file_open (self->path, why);
+    self->fd = node_audit_file_open (dt_path_follow (self->path, &self->resolved), why);
     if (self->fd < 0) {
         return self->fd;
     }
