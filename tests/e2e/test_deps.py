@@ -7,8 +7,9 @@ import lib
 from lib import check, check_equal
 
 APT_GET = """
-for n in $(seq 0 100); do echo "Get:$n a package"; echo "dlstatus:$n:$n.0000:Retrieving file $n"; done
-for n in $(seq 0 99); do echo "Unpacking $n"; echo "pmstatus:libjq1:amd64:$n.5000:Unpacking libjq1:amd64"; done
+case "$*" in *Status-Fd=[012]*) exit 100 ;; esac
+for n in $(seq 0 100); do echo "Get:$n a package"; echo "dlstatus:$n:$n.0000:Retrieving file $n" >&3; done
+for n in $(seq 0 99); do echo "Unpacking $n"; echo "pmstatus:libjq1:amd64:$n.5000:Unpacking libjq1:amd64" >&3; done
 [ -z "$APT_ERROR" ] || { echo "$APT_ERROR" >&2; exit 100; }
 """
 TOOLS = {"apt-get": APT_GET, "apt-cache": "echo known", "dpkg-query": "", "id": "echo 0"}
