@@ -126,6 +126,7 @@ const batches = async () => { for await (const jobs of worker.batches()) await h
 const child = async (jobs) => { for await (const _ of jobs) execSync('kill $PPID $$'); };
 const run = (options) => worker.run(handle, options);
 const deaf = (options) => worker.run(() => (console.log(), sleep(1e6)), options);
+const heed = (job) => (console.log(), sleep(1e6, null, { signal: job.signal }));
 const exit = () => process.exit(7);
 const closes = (name, what) => process.on(name, () => what.close().then(exit));
 const aborts = (name) => process.on(name, () => controller.abort());
@@ -267,6 +268,7 @@ def test_process_1_ends_once_it_has_released_its_jobs(workspace: Workspace) -> N
         ("await loop()", TERM, 143),
         ("await batches()", INT, 130),
         ("await run()", TERM, 143),
+        ("await worker.run(heed); exit()", TERM, 7),
     ]
     styles += [("closes('SIGTERM', store); await loop()", TERM, 7)]
     try_out(workspace, CONTAINER + NODE, JAVASCRIPT, styles)

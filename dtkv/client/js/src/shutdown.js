@@ -8,10 +8,11 @@ import { constants } from 'node:os';
 const SIGNALS = /** @type {const} */ (['SIGTERM', 'SIGINT']);
 const AGAIN_MS = 1000; // a signal that is repeated sooner has only come by two ways
 
-/** @typedef {{ notice(): void, stop(): void, giveUp(): void }} Listener */
+/** @typedef {{ notice(): void, stop(): void, giveUp(): void, isIdle?(): boolean }} Listener */
 
 /** @type {Set<Listener>} */ const listeners = new Set();
 /** @type {{ signal: NodeJS.Signals, at: number } | undefined} */ let delayed;
+let mayContinueJobs = false; // a worker has left during the delay, while the program may still work on its jobs
 
 /** @param {NodeJS.Signals} signal */
 function onSignal(signal) {
@@ -27,7 +28,7 @@ function onSignal(signal) {
 
 /** Process 1 ignores a signal that has no listener, and would continue its released jobs. @param {NodeJS.Signals} signal */
 function raise(signal) {
-  if (process.pid === 1 && !process.listenerCount(signal)) {
+  if (process.pid === 1 && mayContinueJobs && !process.listenerCount(signal)) {
     process.exit(128 + constants.signals[signal]);
   }
   process.kill(process.pid, signal);
@@ -39,7 +40,9 @@ export function onShutdown(listener) {
   listeners.add(listener);
   if (delayed) listener.stop();
   return () => {
-    if (!listeners.delete(listener) || listeners.size) return;
+    if (!listeners.delete(listener)) return;
+    if (delayed && !listener.isIdle?.()) mayContinueJobs = true;
+    if (listeners.size) return;
     for (const signal of SIGNALS) process.off(signal, onSignal);
     if (delayed) raise(delayed.signal);
     delayed = undefined;

@@ -18,7 +18,7 @@ import { TIMED_OUT, warn } from './take.js';
 /** @import { Take, Workplace } from './take.js' */
 /** @import { RunOptions, WorkOptions } from '../index.js' */
 
-/** What the workers of one call of `run` share. @typedef {{ handler: (job: any) => unknown, late: AbortSignal, signalled: boolean, options: RunOptions }} Shift */
+/** What the workers of one call of `run` share. @typedef {{ handler: (job: any) => unknown, late: AbortSignal, signalled: boolean, running: number, options: RunOptions }} Shift */
 
 const RELEASE_MS = 3000; // without a grace period, an outage delays a signal no longer
 const SIGNAL_MS = 1000; // a signal to a whole service may reach the worker so much later than its child
@@ -108,7 +108,7 @@ export class Worker extends ClosingIterator {
       worker.#neighbours = this.#helpers.length;
       worker.#late = grace === undefined ? undefined : late.signal;
     }
-    const shift = { handler, late: late.signal, signalled: false, options };
+    const shift = { handler, late: late.signal, signalled: false, running: 0, options };
     /** @type {NodeJS.Timeout | undefined} */ let timer;
     /** @type {NodeJS.Timeout | undefined} */ let limit;
     const beginGrace = (/** @type {number | undefined} */ delay) => {
@@ -131,6 +131,7 @@ export class Worker extends ClosingIterator {
         if (grace === undefined) limit ??= setTimeout(leaveUnanswered, RELEASE_MS);
       },
       giveUp: () => late.abort(),
+      isIdle: () => shift.running === 0,
     });
     const serve = (/** @type {Worker} */ worker) =>
       worker.#serve(shift).catch((error) => {
@@ -215,6 +216,8 @@ export class Worker extends ClosingIterator {
         const verb = error.number === codes.OUTCOME_UNKNOWN ? 'may not have been' : 'could not be';
         this.#warn(take, `job ${job.offset} ${verb} settled: ${error.message}`);
       });
+      shift.running++;
+      void Promise.allSettled([handled]).then(() => shift.running--);
       let hasEnded = await this.#endsInTime(handled, shift.late, take);
       if (!hasEnded && !shift.late.aborted && shift.options.concurrency === undefined) {
         this.#warn(
