@@ -100,7 +100,9 @@ PROBES: dict[str, tuple[tuple[str, ...], Callable[[bytes], Iterable[int]]]] = {
     ),
     "tree with a queue": (
         ("level-12/groups/1/snapshots/*.snapshot",),
-        lambda data: _matches(rb"^DTKVSNAP(.)")(_body(data)),
+        _matches(
+            rb"DTKVSNAP(.)"
+        ),  # The list of message files comes first, with a header of its own.
     ),
     "tar stream": (("level-12.tar",), _first_version(rb"^.{257}ustar")),
     "value of a transaction's": (
