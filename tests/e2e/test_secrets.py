@@ -179,6 +179,19 @@ def test_a_preview_without_history_masks_only_a_file_that_may_hold_a_secret(work
         check("-hunter k" in render(top, "-n --reveal").text, top)
 
 
+def test_a_preview_masks_a_secret_from_another_subtree_or_file(workspace):
+    node = workspace.node()
+    script(node, "put -p test.pw none; put -p --secret live.pw hunter")
+    template = workspace.file("in", "{{pw}}\n")
+    render = f"render --cache none {template}:{workspace.path}/out --from"
+    run(node, f"{render} live")
+    check("hunter" not in run(node, f"{render} test -n").text, "another subtree")
+    run(node, f"{render} test")
+    workspace.file("out", "hunter\n")
+    run(node, f"forget {index_of(run(node, 'put other 1'))}")
+    check("hunter" not in run(node, f"{render} test -n").text, "a file that was overwritten")
+
+
 def test_a_note_quotes_nothing_that_only_resembles_a_reference(workspace):
     node = workspace.node()
     for text in b"pw: a${hunter}b", b"pw: ${hunter!":

@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <libgen.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -10,9 +11,12 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define S_PUBLIC "user.dongting.public"
+#include "base/dt_hash.h"
 
-enum { S_CHUNK_BYTES = 65536 };
+#define S_ATTRIBUTE "user.dongting.secrecy"
+#define S_SECRET    "secret"
+
+enum { S_CHUNK_BYTES = 65536, S_LABEL_BYTES = 32 };
 
 const char *dtctl_draft_read (int fd, size_t bytes_max, dt_buffer_t *content)
 {
@@ -131,19 +135,40 @@ const char *dtctl_draft_write (dtctl_draft_t *self, const dt_buffer_t *content, 
     return why;
 }
 
-void dtctl_draft_set_public (const dtctl_draft_t *self, bool is_public)
+// A public file's label has a hash, because the attribute stays when another program overwrites the file.
+static void s_format_public (const dt_buffer_t *content, char label[S_LABEL_BYTES])
 {
+    (void) snprintf (label, S_LABEL_BYTES, "public %016" PRIx64,
+                     dt_hash64 (content->data, content->bytes, 0));
+}
+
+static bool s_has_label (const char *path, const char *label)
+{
+    char found[S_LABEL_BYTES] = {0};
+    return getxattr (path, S_ATTRIBUTE, found, sizeof found - 1) > 0 && strcmp (found, label) == 0;
+}
+
+void dtctl_draft_label (const dtctl_draft_t *self, const dt_buffer_t *content, bool is_public)
+{
+    const char *path = *self->temporary ? self->temporary : self->target;
+    char label[S_LABEL_BYTES] = S_SECRET;
     if (is_public) {
-        (void) setxattr (*self->temporary ? self->temporary : self->target, S_PUBLIC, "1", 1,
-                         XATTR_CREATE);
-    } else {
-        (void) removexattr (self->target, S_PUBLIC);
+        s_format_public (content, label);
+    } else if (*self->temporary) { // The target stays if a check refuses the draft.
+        (void) setxattr (self->target, S_ATTRIBUTE, label, strlen (label), XATTR_REPLACE);
+    }
+    if (!s_has_label (path, label)) {
+        (void) setxattr (path, S_ATTRIBUTE, label, strlen (label), 0);
     }
 }
 
-bool dtctl_draft_is_target_public (const dtctl_draft_t *self)
+dtctl_label_t dtctl_draft_target_label (const dtctl_draft_t *self, const dt_buffer_t *content)
 {
-    return getxattr (self->target, S_PUBLIC, NULL, 0) > 0;
+    char label[S_LABEL_BYTES];
+    s_format_public (content, label);
+    return s_has_label (self->target, label)      ? DTCTL_LABEL_PUBLIC
+           : s_has_label (self->target, S_SECRET) ? DTCTL_LABEL_SECRET
+                                                  : DTCTL_LABEL_NONE;
 }
 
 const char *dtctl_draft_commit (dtctl_draft_t *self)

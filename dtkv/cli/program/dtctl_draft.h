@@ -23,10 +23,14 @@ const char *dtctl_draft_init (dtctl_draft_t *self, const char *path);
 // mode, ACL and SELinux label, or `mode` less the umask if there is no target yet.
 const char *dtctl_draft_write (dtctl_draft_t *self, const dt_buffer_t *content, mode_t mode);
 
-// Record on the draft, or else on the target, whether it was made without any secret. A file that cannot
-// get this extended attribute does not count as public.
-void dtctl_draft_set_public (const dtctl_draft_t *self, bool is_public);
-bool dtctl_draft_is_target_public (const dtctl_draft_t *self);
+typedef enum { DTCTL_LABEL_NONE, DTCTL_LABEL_PUBLIC, DTCTL_LABEL_SECRET } dtctl_label_t;
+
+// Record on the draft, or else on the target, whether its content was made without any secret. A file
+// that cannot get an extended attribute has no label.
+void dtctl_draft_label (const dtctl_draft_t *self, const dt_buffer_t *content, bool is_public);
+
+// The label of the target, which has this content. A public file that has been edited has none.
+dtctl_label_t dtctl_draft_target_label (const dtctl_draft_t *self, const dt_buffer_t *content);
 
 // Put the draft, if there is one, in the target's place, durably.
 const char *dtctl_draft_commit (dtctl_draft_t *self);

@@ -229,7 +229,7 @@ static bool s_draft_all (s_render_t *self, bool *changed)
                s_wrote (self, file->path, dtctl_draft_write (&file->draft, &content, self->mode)) &&
                s_wrote (self, file->path, dtctl_feed_check_draft (self->feed, &file->draft));
         if (done) {
-            dtctl_draft_set_public (&file->draft, is_public);
+            dtctl_draft_label (&file->draft, &content, is_public);
         }
         *changed |= *file->draft.temporary != 0;
     }
@@ -256,10 +256,12 @@ static bool s_preview_file (s_render_t *self, s_file_t *file, dtctl_preview_t pr
         preview.before = exists ? &before : NULL;
         preview.after = &after;
         preview.reveals = dtctl_args_has (&self->ctl->args, "reveal");
-        preview.secrecy.is_past_lost &= exists && !dtctl_draft_is_target_public (&file->draft);
-        if (dtctl_preview (&preview, &diff) && preview.secrecy.is_past_lost) {
-            dtctl_complain ("the history no longer shows whether %s holds a removed secret; "
-                            "--reveal shows the masked lines",
+        const dtctl_label_t label = dtctl_draft_target_label (&file->draft, &before);
+        dtctl_secrecy_t *secrecy = &preview.secrecy;
+        secrecy->is_past_lost &= exists && label != DTCTL_LABEL_PUBLIC;
+        secrecy->has_removed |= label == DTCTL_LABEL_SECRET && s_is_public (self, preview.document);
+        if (dtctl_preview (&preview, &diff) && (secrecy->is_past_lost || secrecy->has_removed)) {
+            dtctl_complain ("%s may hold an earlier secret; --reveal shows the masked lines",
                             file->path);
         }
         *dt_buffer_reserve (&diff, 1) = 0;
