@@ -136,6 +136,6 @@ echo "  see it       $(short "$dtctl") cluster"
 page=$(address_of console "$data/1/dtd.log")
 [ -z "$page" ] || echo "  look at it   $page    (in a browser, at any node; for curl see docs/reference/HTTP.md)"
 show_zeromq "$data"/[1-9]*/dtd.log
-echo "  crash a node kill -9 \$(cat $(short "$data")/1/dtd.pid), then run scripts/start again"
+echo "  crash a node kill -9 \$(cat $(short "$data")/1/dtd.pid), then run the same scripts/start again"
 echo "  stop it      $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
 [ -z "$etcd_port" ] || show_etcd "$etcd_port"

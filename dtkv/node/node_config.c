@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
@@ -447,8 +446,7 @@ int node_config_load (node_config_t *self, node_texts_t *texts, node_complaint_t
 
 const char *node_config_data_dir (const node_config_t *self)
 {
-    return self->resolved_data_dir && access (self->data_dir, F_OK) != 0 ? self->resolved_data_dir
-                                                                         : self->data_dir;
+    return self->resolved_data_dir ? self->resolved_data_dir : self->data_dir;
 }
 
 void node_config_deinit (node_config_t *self)

@@ -6,6 +6,7 @@
 #include <linux/fs.h>
 #include <linux/magic.h>
 #include <linux/openat2.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,6 +35,7 @@ struct vfs_posix {
     // The root as a C string that stays valid if the program changes its working directory.
     dt_buffer_t absolute;
     char *resolved; // Owned: where that led at the start. NULL if unknown.
+    atomic_bool has_warned; // That `absolute` leads nowhere.
 };
 
 typedef struct {
@@ -470,9 +472,15 @@ static bool s_is_lost (vfs_t *vfs, const char *path, vfs_file_t *file)
 {
     // A restart would use what the configured name leads to. If that is nothing, only a link or the
     // working directory may be gone.
-    const vfs_posix_t *self = s_self (vfs);
+    vfs_posix_t *self = s_self (vfs);
     const char *root = (const char *) self->absolute.data;
     if (self->resolved && access (root, F_OK) != 0) {
+        if (access (self->resolved, F_OK) == 0 && !atomic_exchange (&self->has_warned, true)) {
+            dt_log_warn (self->env, "disk",
+                         "the path %s is gone, but its files are still in use at %s; make sure "
+                         "that the next start finds them, or it will begin without them",
+                         root, self->resolved);
+        }
         root = self->resolved;
     }
     dt_buffer_t whole = {0};

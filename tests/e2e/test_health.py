@@ -63,6 +63,7 @@ def test_a_node_outlives_its_start_folder_and_a_link_to_its_data(workspace):
         node.start()
         until((real / "backup_dir").exists, "the schedule has begun")
         shutil.rmtree(start)
+        node.wait_log("is gone, but its files are still in use at .*/real/data;")
 
         node.ctl("group", "add", "2", "--voters", "1")
         node.ctl("topic", "add", "t")
