@@ -13,10 +13,8 @@ static const struct {
     uint32_t level;
     bool loads_all_it_writes;
 } s_releases[] = {
-    {"0.1.0", DT_LEVEL_FIRST, false},
-    {"0.2.0", DT_LEVEL_ATTACHED, false},
-    {"0.3.0", DT_LEVEL_TOPICS, false},
-    {"0.4.0", DT_LEVEL_CORRECTIONS, true},
+    {"0.1.0", DT_LEVEL_FIRST, false},     {"0.2.0", DT_LEVEL_ATTACHED, false},
+    {"0.3.0", DT_LEVEL_TOPICS, false},    {"0.4.0", DT_LEVEL_CORRECTIONS, true},
     {"0.5.0", DT_LEVEL_MANY_RATES, true},
 };
 
