@@ -30,6 +30,7 @@ import traceback
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 WAIT_S = 30  # how long anything may take before a test gives up on it
+HANG_S = 600  # a program that runs for longer is taken to hang
 SKIPPED = 77  # exit code of a file whose tests were all skipped; ctest knows it
 
 PR_SET_PDEATHSIG = 1
@@ -149,7 +150,7 @@ class Ran(collections.namedtuple("Ran", "code out err arguments")):
         return records[0]
 
 
-def run(arguments, code=0, stdin=b"", env=None, cwd=None, wait_s=120, pass_fds=()):
+def run(arguments, code=0, stdin=b"", env=None, cwd=None, wait_s=HANG_S, pass_fds=()):
     """Run a program to its end; fail unless it ends with this exit code (None: any)."""
     full_env = dict(os.environ, **env) if env else None
     # With a preexec_fn, Python would copy this whole process for each program.
@@ -264,7 +265,7 @@ class Node:
     def resume(self):
         self.process.send_signal(signal.SIGCONT)
 
-    def ctl(self, *arguments, code=0, stdin=b"", env=None, wait_s=120):
+    def ctl(self, *arguments, code=0, stdin=b"", env=None, wait_s=HANG_S):
         """Run dtctl against this node; fail unless it ends with this exit code (None: any)."""
         return run([self.workspace.program("dtctl"), "--endpoint", self.endpoint, *arguments],
                    code=code, stdin=stdin, env=env, wait_s=wait_s)

@@ -6,6 +6,7 @@ sample runs. DT_CTEST adds arguments for ctest, such as "-R e2e_types".
 
 import os
 import pathlib
+import re
 import shlex
 import shutil
 
@@ -41,7 +42,9 @@ def prepare(workspace):
     (source / "build").symlink_to(f"{ROOT}/build")  # It has the tools that tests need.
     run(["cmake", "--preset", "test", "-B", listed], cwd=source, wait_s=300)
     for file in listed.rglob("CTestTestfile.cmake"):
-        file.write_text(file.read_text().replace(str(listed), workspace.build))
+        text = file.read_text().replace(str(listed), workspace.build)
+        file.write_text(re.sub(r' TIMEOUT "\d{1,3}"', "", text))  # These only guard against hangs.
+    shutil.copy(f"{workspace.build}/DartConfiguration.tcl", listed)  # Today's limit replaces them.
     return listed
 
 
