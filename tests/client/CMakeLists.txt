@@ -68,4 +68,4 @@ if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/bench/CMakeLists.txt)
 endif ()
 
 dt_schedule ("^test_(client|polled)_faults$" LABEL slow ALONE) # Their calls have deadlines of 50 ms.
-dt_schedule ("^test_(client_(lock_object|work)|polled_(lock_object|session|watch_object))$" LABEL slow)
+dt_schedule ("^test_(client_(lock_object|mount|move|work)|polled_(lock_object|session|watch_object))$" LABEL slow)

@@ -176,4 +176,4 @@ dt_fuzz (fuzz_dtkv_restore SOURCES fuzz_dtkv_restore.c LINK dt_kv_model)
 
 dt_test (test_dtkv_splices SOURCES test_dtkv_splices.c LINK dt_dtkv dt_kv_model)
 
-dt_schedule ("^test_dtkv_(sweep|cross_model|feed_model|queue_model|versions_move|versions_parts)$" LABEL slow)
+dt_schedule ("^test_dtkv_(sweep|cross_model|feed_model|queue_model|splices|versions_move|versions_parts|watch_turns)$" LABEL slow)

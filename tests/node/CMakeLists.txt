@@ -52,4 +52,4 @@ foreach (library engine node)
     add_dependencies (e2e_programs tally_${library})
 endforeach ()
 
-dt_schedule ("^test_dt_(replica|rpc)$" LABEL slow)
+dt_schedule ("^test_dt_(replica|rpc|server)$" LABEL slow)

@@ -28,4 +28,4 @@ dt_schedule ("^python_(aio|queues|readme|store|topics)$|^clients_python_sync" LA
 dt_schedule ("^clients_python_sync$" LABEL slow)
 dt_schedule ("^clients_python_" COST 70)
 dt_schedule ("_guarded$" COST 30)
-dt_schedule ("^python_(any_lock|any_watch|store)$" LABEL slow)
+dt_schedule ("^python_(any_.*|store)$" LABEL slow)

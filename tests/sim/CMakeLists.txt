@@ -229,5 +229,5 @@ dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|regression_.*)$" LABEL
 dt_schedule ("^dtsim_.*_long$" LABEL seeds COST 100)
 dt_schedule ("^dtsim_(all|store)_sample$" LABEL swarm)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)
-dt_schedule ("^test_sim_(rejoin|topics)$" LABEL slow)
+dt_schedule ("^test_sim_(rejoin|topics|turns)$" LABEL slow)
 dt_schedule ("^dtsim_(scale_flat|all_in_two_processes|plans_sample|watches_sample)$" LABEL slow)
