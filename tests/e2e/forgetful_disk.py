@@ -7,9 +7,11 @@ become unreadable. Tests use the class Disk: an ext4 on such a device. Python's 
 
 from __future__ import annotations
 
+import collections
 import contextlib
 import ctypes
 import errno
+import mmap
 import os
 import re
 import select
@@ -17,6 +19,7 @@ import shutil
 import struct
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 
 import lib
@@ -28,7 +31,7 @@ ROOT = 1  # the node id of the only file
 INIT, FORGET, GETATTR, SETATTR, OPEN, READ, WRITE = 26, 2, 3, 4, 14, 15, 16
 STATFS, RELEASE, FSYNC, FLUSH, INTERRUPT, BATCH_FORGET = 17, 18, 20, 25, 36, 42
 SILENT = (FORGET, INTERRUPT, BATCH_FORGET)  # requests without an answer
-INIT_MAX_PAGES = 1 << 22
+INIT_MAX_PAGES, INIT_ASYNC_DIO = 1 << 22, 1 << 15
 OPEN_DIRECT_IO = 1  # the kernel keeps no copy: after a cut it would show what is gone
 
 
@@ -37,13 +40,14 @@ class Medium:
 
     def __init__(self, size: int) -> None:
         self.size = size
-        self.durable = bytearray(size)
+        self.durable = mmap.mmap(-1, size, mmap.MAP_PRIVATE)
         self.cache: dict[int, bytes] = {}  # blocks that were not flushed, by number
         self.powered = True
         self.fails = False  # flushes do, and what they were to keep is lost
         self.flushes = 0  # so far
         self.users = 0  # who have the file open
         self.unreadable: set[int] = set()  # blocks, until they are written anew
+        self.due = 0.0  # when the last read or write ends, by time.monotonic ()
 
     def read(self, offset: int, size: int) -> bytes:
         size = max(min(size, self.size - offset), 0)
@@ -70,8 +74,8 @@ class Medium:
         self.cache.clear()
         self.flushes += 1
 
-    def command(self, word: str) -> None:
-        """What the test does to the disk."""
+    def command(self, word: str) -> int:
+        """What the test does to the disk. Returns the number of flushes."""
         if word == "fail":
             self.fails = True
         elif word in ("on", "off"):
@@ -83,6 +87,7 @@ class Medium:
             self.unreadable.update(
                 match.start() // BLOCK for match in re.finditer(re.escape(mark), content)
             )
+        return self.flushes
 
 
 def _attributes(medium: Medium) -> bytes:
@@ -115,9 +120,9 @@ def _answer(medium: Medium, operation: int, body: bytes) -> bytes:
             7,
             31,
             WRITE_MAX,
-            INIT_MAX_PAGES,
-            16,
-            12,
+            INIT_MAX_PAGES | INIT_ASYNC_DIO,
+            1024,
+            1024,
             WRITE_MAX,
             1,
             WRITE_MAX // BLOCK,
@@ -155,15 +160,22 @@ def _answer(medium: Medium, operation: int, body: bytes) -> bytes:
 def _serve(medium: Medium, device: int) -> None:
     """Answer the kernel, and the test, until that is gone and nobody has the file open any more."""
     sources = [device, 0]
-    while 0 in sources or medium.users > 0:
-        ready, _, _ = select.select(sources, [], [])
+    answers: collections.deque[tuple[float, bytes]] = collections.deque()
+    while 0 in sources or medium.users > 0 or answers:
+        wait_s = answers[0][0] - time.monotonic() if answers else None
+        if wait_s is not None and wait_s <= 0:
+            with contextlib.suppress(OSError):  # whoever asked is gone
+                os.write(device, answers.popleft()[1])
+            continue
+        ready, _, _ = select.select(sources, [], [], wait_s)
+        if not ready:
+            continue
         if 0 in ready:
             word = os.read(0, 100).decode().strip()
             if not word:
                 sources.remove(0)
                 continue
-            medium.command(word)
-            os.write(1, b"%d\n" % medium.flushes)
+            os.write(1, b"%d\n" % medium.command(word))
             continue
         try:
             request = os.read(device, WRITE_MAX + BLOCK)
@@ -179,22 +191,23 @@ def _serve(medium: Medium, device: int) -> None:
             body = _answer(medium, operation, request[40:])
         except OSError as error:
             code = -(error.errno or errno.EIO)
-        try:
-            os.write(device, struct.pack("<IiQ", 16 + len(body), code, unique) + body)
-        except OSError:
-            pass  # whoever asked is gone
+        answer = struct.pack("<IiQ", 16 + len(body), code, unique) + body
+        if operation in (READ, WRITE):
+            answers.append((medium.due, answer))
+        else:
+            answers.appendleft((0, answer))
 
 
-def _program(path: str, size: int) -> None:
-    """Serve `size` bytes at a path, which is a file."""
-    device = os.open("/dev/fuse", os.O_RDWR)
+def serve_at(path: str, medium: Medium) -> None:
+    """Serve a medium at a path, which is a file."""
+    device = os.open("/dev/fuse", os.O_RDWR | os.O_NONBLOCK)
     options = f"fd={device},rootmode=100000,user_id=0,group_id=0,allow_other,max_read={WRITE_MAX}"
     libc = ctypes.CDLL(None, use_errno=True)
     if libc.mount(b"forgetful", path.encode(), b"fuse", 0, options.encode()) != 0:
         raise OSError(ctypes.get_errno(), "mounting a FUSE file")
     os.write(1, b"0\n")
     try:
-        _serve(Medium(size), device)
+        _serve(medium, device)
     finally:
         lazily = 2
         libc.umount2(path.encode(), lazily)
@@ -214,6 +227,9 @@ def _keep_mounts() -> None:
 class Disk:
     """An ext4 whose power can be cut, at `place`, on a device with sectors of a size."""
 
+    PROGRAM = __file__
+    LOOP_FLAGS: tuple[str, ...] = ()
+
     def __init__(
         self, workspace: lib.Workspace, name: str, sector: int = 512, mib: int = 160
     ) -> None:
@@ -223,16 +239,14 @@ class Disk:
             or not all(map(os.path.exists, needs))
             or not shutil.which("mkfs.ext4")
         ):
-            raise lib.Skipped(
-                "a disk whose power can be cut needs root, FUSE, loop devices and mkfs.ext4"
-            )
+            raise lib.Skipped("a disk with faults needs root, FUSE, loop devices and mkfs.ext4")
         self.sector = sector
         self.place: str = workspace.directory(name)
         self.image: str = workspace.file(f"{name}.disk")
         self.loop = ""
         self.mounted = False
         self.server = subprocess.Popen(
-            [sys.executable, "-B", __file__, self.image, str(mib << 20)],
+            [sys.executable, "-B", self.PROGRAM, self.image, str(mib << 20)],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
         )
@@ -256,9 +270,8 @@ class Disk:
         return self._hear()
 
     def _attach(self) -> None:
-        self.loop = lib.run(
-            ["losetup", "--find", "--show", "--sector-size", str(self.sector), self.image]
-        ).text.strip()
+        flags = ["--sector-size", str(self.sector), *self.LOOP_FLAGS]
+        self.loop = lib.run(["losetup", "--find", "--show", *flags, self.image]).text.strip()
         lib.check(self._is_attached(), f"{self.loop} does not stand on {self.image}")
 
     def _mount(self) -> None:
@@ -336,4 +349,4 @@ def disk_of(workspace: lib.Workspace, sector: int = 512) -> Iterator[Disk]:
 
 
 if __name__ == "__main__":
-    _program(sys.argv[1], int(sys.argv[2]))
+    serve_at(sys.argv[1], Medium(int(sys.argv[2])))

@@ -13,6 +13,8 @@ own for each peer. Faults of a link (source, destination):
     half_open the destination sees its connections end; the source does not, and what it sends vanishes
     deaf      what the source sends arrives, what it is answered vanishes
 
+Apart from its fault, a link can have a latency and a bandwidth: see shape (). It counts its bytes.
+
 One thread with an event loop serves all; set() returns when the fault is in force.
 """
 
@@ -23,6 +25,8 @@ import random
 import socket
 import struct
 import threading
+
+from wire import Wire, WireReader
 
 PIECE = 65536
 KINDS = ("pass", "delay", "hold", "cut", "lossy", "half_open", "deaf")
@@ -74,8 +78,8 @@ class _Connection:
 
     def __init__(self, link, source, target):
         self.link = link
-        self.source = source  # (reader, writer) of who connected
-        self.target = target
+        self.source = WireReader(source[0], link.there), source[1]  # (reader, writer) of who connected
+        self.target = WireReader(target[0], link.back), target[1]
 
     def reset(self):
         for _, writer in (self.source, self.target):
@@ -100,6 +104,7 @@ class _Link:
         self.fault = Fault()
         self.changed = asyncio.Event()
         self.connections = set()
+        self.there, self.back = Wire(), Wire()
 
     def set(self, fault):
         self.fault = fault
@@ -168,6 +173,23 @@ class Proxy:
             self._link(source, destination).set(fault)
         self._run(change())
 
+    def shape(self, source, destination, round_trip_s=0.0, rate=0):
+        """Give a link a latency, and a bandwidth in bytes per second for each direction; 0: no limit.
+
+        Its connections share the bandwidth. Faults and healing leave both as they are."""
+        async def change():
+            link = self._link(source, destination)
+            for wire in link.there, link.back:
+                wire.delay_s, wire.rate = round_trip_s / 2, rate
+        self._run(change())
+
+    def carried(self, source, destination):
+        """The bytes that the source has sent, and those that it was answered."""
+        async def count():
+            link = self._link(source, destination)
+            return link.there.carried, link.back.carried
+        return self._run(count())
+
     def heal(self):
         """Let all links pass. Connections that are half open or deaf are reset: nothing else ends them."""
         async def change():
@@ -220,6 +242,8 @@ class Proxy:
         finally:
             link.connections.discard(connection)
             connection.reset()
+            for each, _ in (connection.source, connection.target):
+                await each.close()
 
     async def _forward(self, connection):
         link = connection.link

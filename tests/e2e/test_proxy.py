@@ -147,6 +147,32 @@ def test_delay_keeps_order_and_takes_time(_work):
         check_equal(far.recv(1), b"2")
 
 
+def test_connections_share_the_bandwidth_of_their_link(_work):
+    with wires("a") as made:
+        pairs = made.connect("a"), made.connect("a")
+        made.proxy.shape("me", "a", rate=200_000)
+        made.proxy.heal()
+        data, begin = os.urandom(40_000), time.monotonic()
+        for near, _ in pairs:
+            near.sendall(data)
+            near.shutdown(socket.SHUT_WR)
+        for _, far in pairs:
+            check_equal(far.makefile("rb").read(), data)
+        check(time.monotonic() - begin >= 0.35, "it came too early")
+        check_equal(made.proxy.carried("me", "a"), (80_000, 0))
+
+
+def test_latency_delays_both_directions(_work):
+    with wires("a") as made:
+        near, far = made.connect("a")
+        made.proxy.shape("me", "a", round_trip_s=0.2)
+        for sender, receiver in (near, far), (far, near):
+            begin = time.monotonic()
+            sender.sendall(b"x")
+            check_equal(receiver.recv(1), b"x")
+            check(time.monotonic() - begin >= 0.09, "it came too early")
+
+
 def test_lossy_link_loses_its_connections(_work):
     with wires("a") as made:
         near, far = made.connect("a")
