@@ -6,6 +6,8 @@ prose says: what must exist first, which commands fail or keep running, and what
 
 Commands keep their addresses and ports, because they run in a network of their own. Paths below
 /etc and /var lie in the workspace.
+
+With DT_ZONES=1, the hosts lie in three distant zones, and the workspace on a slow volume.
 """
 
 import os
@@ -13,11 +15,16 @@ import re
 import shlex
 import subprocess
 import sys
+import tempfile
 import textwrap
 from pathlib import Path
 
 import lib
+from volume import CLOUD, volumes
+from zones import zones
 
+IN_ZONES = os.environ.get("DT_ZONES") == "1"
+ON_HOST = {}  # In zones: the start of a command that runs on a host, by its number.
 DOCS = Path(lib.ROOT, "docs")
 HOSTS = "127.0.0.1 localhost\n10.0.0.1 db1\n10.0.0.2 db2\n10.0.0.3 db3\n10.0.0.9 old1 old2\n"
 COMMAND = re.compile(
@@ -188,14 +195,32 @@ class Page:
         return process, output
 
 
+def _main_in_zones(tests):
+    """The nodes share one volume, which has the IOPS and the bandwidth of three."""
+    workspace = lib.Workspace("")
+    try:
+        with zones() as hosts, volumes(workspace, "v", mib=12288) as (volume,):
+            ON_HOST.update(hosts)
+            volume.shape(CLOUD["latency_s"], 3 * CLOUD["iops"], 3 * CLOUD["rate"])
+            tempfile.tempdir = volume.place
+            lib.main(tests)
+    except lib.Skipped as reason:
+        lib.leave_out("the manual in zones", reason)
+        sys.exit(lib.SKIPPED)
+    finally:
+        workspace.close(False)
+
+
 def main(tests):
     """Run the tests with their own network, host names and processes."""
     if sys.argv[1:2] == ["--inside"]:
         del sys.argv[1]
-        return lib.main(tests)
+        return _main_in_zones(tests) if IN_ZONES else lib.main(tests)
     alone = "unshare --map-root-user --net --pid --kill-child --mount-proc".split()
+    if IN_ZONES:
+        alone.remove("--map-root-user")  # A volume needs the real root.
     if lib.run([*alone, "ip", "link"], code=None).code != 0:
-        lib.leave_out("the commands of the manual", "they need user namespaces and iproute2")
+        lib.leave_out("the commands of the manual", "they need namespaces and iproute2")
         sys.exit(lib.SKIPPED)
     prepare = f"""
         ip link set lo up

@@ -14,20 +14,33 @@ from manual import Page
 INSTALLING = {"operate/INSTALL.md", "operate/HELM.md"}
 READY = "grep -q 'dtd.* ready' output"
 SERVES = "grep -q 'serves at' output"
-QUICK = "--election-time 1s --heartbeat 50ms"
+QUICK = "" if manual.IN_ZONES else "--election-time 1s --heartbeat 50ms"
+MEMBERS = " ".join(f"{n}=tcp://10.0.0.{n}:9331,tcp://10.0.0.{n}:9332" for n in (1, 2, 3))
+FOUNDER = f"--cluster-id 7 --members '{MEMBERS}'"
 CERTIFICATE = """
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=db1 \
         -addext subjectAltName=DNS:db1 -keyout tls.key -out tls.crt
     cp tls.crt ca.crt"""
 
 
-def node(page, flags=""):
+def single_node(page, flags=""):
     return page.background(f"dtd --data-dir DIR --service 'tcp://*:9332' {flags}", READY)
+
+
+def node(page, flags="", own_flags=""):
+    """The node at this host. In zones, it has two peers, and the farther one leads. Returns all."""
+    if not manual.IN_ZONES:
+        return [single_node(page, f"{flags} {own_flags}")]
+    peers = [member(page, n, f"--data-dir peer{n} {FOUNDER} {flags}") for n in (2, 3)]
+    own = f"--node-id 1 --replicate tcp://10.0.0.1:9331 {own_flags}"
+    first = single_node(page, f"{FOUNDER} {flags} {own}")
+    page.shell("dtctl -e ipc://DIR/admin.sock transfer-leader 3")
+    return [first, *peers]
 
 
 def node_with_rules(page, flags=""):
     page.shell("dtctl key new-cluster cluster.key")
-    node(page, f"--cluster-key cluster.key {flags}")
+    node(page, "--cluster-key cluster.key", flags)
     page.shell("dtctl -e ipc://DIR/admin.sock access init admin.key --cluster cluster.key")
     page.environment.update(DTCTL_KEY="admin.key", DTCTL_ENDPOINT="db1")
 
@@ -35,7 +48,8 @@ def node_with_rules(page, flags=""):
 def member(page, number, flags):
     host = f"tcp://10.0.0.{number}"
     own = f"--node-id {number} --replicate {host}:9331 --service {host}:9332"
-    return page.background(f"dtd {own} {QUICK} {flags}", "test -s output")
+    there = manual.ON_HOST.get(number, "")
+    return page.background(f"{there} dtd {own} {QUICK} {flags}", "test -s output")
 
 
 def newcomer(page, number, flags):
@@ -45,9 +59,7 @@ def newcomer(page, number, flags):
 
 
 def cluster(page):
-    members = " ".join(f"{n}=tcp://10.0.0.{n}:9331,tcp://10.0.0.{n}:9332" for n in (1, 2, 3))
-    flags = f"--cluster-id 7 --members '{members}'"
-    nodes = {n: member(page, n, f"--data-dir node{n} {flags}") for n in (1, 2, 3)}
+    nodes = {n: member(page, n, f"--data-dir node{n} {FOUNDER}") for n in (1, 2, 3)}
     page.environment["DTCTL_ENDPOINT"] = "db3"
     page.wait("dtctl catalog show && dtctl cluster")
     return nodes
@@ -338,12 +350,12 @@ def test_security(workspace):
         page.placeholders = {"CLUSTER-PUBLIC-KEY": old, "OLD": old}
         page.shell("mkdir -p etc/dongting etc/app; cp cluster.key etc/dongting")
         write(page, "dtd.zpl", page.block("insecure = no"))
-        server = node(page, "--config dtd.zpl")
+        servers = " ".join(str(each.pid) for each in node(page, "--config dtd.zpl"))
         page.run("put other", code=5)
         page.shell("dtctl access rm alice; dtctl key new web.key --cluster cluster.key")
         page.run("access check", code=5)
         page.before("new.key", "dtctl access add alice alice.key; cp alice.key etc/app/key")
-        reload = f"cp cluster.key etc/dongting; kill -HUP {server.pid}"
+        reload = f"cp cluster.key etc/dongting; kill -HUP {servers}"
         page.before("NEW,OLD", reload)
         page.placeholders["NEW"] = public_key_in(page.shell("dtctl key show cluster.key"))
         page.before("--finish", reload)
@@ -427,7 +439,7 @@ def test_backup(workspace):
         write(page, "dtd.zpl", "data-dir = DIR\ncluster-id = 8\n")
         lib.check("is complete" in page.run("--restore monday"), "the restore is complete")
         page.stop(*nodes.values())
-        node(page, "--cluster-id 8")
+        single_node(page, "--cluster-id 8")
         write(page, "dtd.zpl", "data-dir = restored\ncluster-id = 9\n")
         page.before("grant anyone", "dtctl -e ipc://DIR/admin.sock access init admin.key")
         page.before("survivors", "mkdir -p survivors var/lib/dongting; mv node3 node4 survivors")

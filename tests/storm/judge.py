@@ -12,6 +12,7 @@ from typing import Iterator, Union
 from records import BATONS, FENCED, OWNED, REGISTERS, History, Read, State, Write, state_after
 
 NEVER = 2**63
+COPIES_MAX = 2.2  # Two, and some other traffic.
 Faults = Iterator[str]
 
 
@@ -39,6 +40,7 @@ class Judge:
         """The faults of each kind that has some."""
         found = {"errors": self.history.errors, "feeds": list(self._feeds())}
         found["once"] = list(self._once())
+        found["progress"] = list(self._progress())
         if not found["feeds"]:  # The other checks need the order.
             found["transactions"] = [*self._refusals(), *self._serializable("read")]
             found["listings"] = list(self._listings())
@@ -177,6 +179,13 @@ class Judge:
     def _once(self) -> Faults:
         if self.history.counter != self.history.increments:
             yield f"{self.history.increments} increments have added {self.history.counter}"
+
+    def _progress(self) -> Faults:
+        for burst in self.history.bursts:
+            if burst.failures:
+                yield f"work that fits has failed: {burst}"
+            if max(burst.entries / burst.puts, burst.sent_bytes / burst.value_bytes) > COPIES_MAX:
+                yield f"work was sent more than twice: {burst}"
 
     def _sessions(self) -> Faults:
         for client, paths in self.history.sessions:

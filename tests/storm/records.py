@@ -79,6 +79,19 @@ class Grant:
 
 
 @dataclass
+class Burst:
+    """Puts that were made at once, and that fit through the links and disks well within their timeout."""
+
+    client: str
+    fault: str
+    puts: int
+    value_bytes: int  # Of all puts.
+    entries: int = 0  # That their group's log has gained.
+    sent_bytes: int = 0  # Between the nodes, for each follower. All other traffic counts too.
+    failures: list[str] = field(default_factory=list)
+
+
+@dataclass
 class History:
     writes: list[Write] = field(default_factory=list)
     reads: list[Read] = field(default_factory=list)
@@ -87,6 +100,7 @@ class History:
     pages: list[Page] = field(default_factory=list)  # Of the feed.
     grants: list[Grant] = field(default_factory=list)
     sessions: list[tuple[str, list[str]]] = field(default_factory=list)  # A client, and the keys.
+    bursts: list[Burst] = field(default_factory=list)
     increments: int = 0  # Of the counter. None has an unknown outcome.
     errors: list[str] = field(default_factory=list)  # That no fault excuses.
     feed: list[Change] = field(default_factory=list)  # All of it, at the end.

@@ -21,8 +21,11 @@ from cluster import ProxiedCluster  # noqa: E402
 from faults import ROUND, Faults  # noqa: E402
 from judge import Judge  # noqa: E402
 from load import GROUPS, Load  # noqa: E402
+from slow_faults import SlowFaults  # noqa: E402
+from volume import Volume, volumes  # noqa: E402
 
 PLACEMENTS = [{"placement": "compact"}, {"placement": "spread", "io_threads": 1}, {"placement": 2}]
+DISKS = ["disk1", "disk2", "disk3"]
 FAULTS_SHOWN = 3  # Of each kind.
 
 
@@ -44,18 +47,25 @@ def report(load: Load, faults: Faults) -> None:
         totals[activity] += count
     print("  faults:", ", ".join(faults.done))
     print("  done:", ", ".join(f"{name} {count}" for name, count in totals.items()))
+    for burst in load.history.bursts:
+        print(f"  {burst}"[:200])
     missed = sum("missed changes" in failure for failure in load.excused)
     print(f"  refused or unknown: {len(load.excused)}, with {missed} watches that missed changes")
 
 
-def every_client_is_right_in_a_storm(workspace: lib.Workspace, seed: int, seconds: float) -> None:
+def every_client_is_right_in_a_storm(
+    workspace: lib.Workspace, seed: int, seconds: float, disks: list[Volume]
+) -> None:
+    """With disks, the storm is a slow one."""
     placement = PLACEMENTS[seed % len(PLACEMENTS)]
     print(f"seed {seed}, placement {placement['placement']}", flush=True)
     cluster = ProxiedCluster(workspace, seed=seed, heartbeat="150ms", **placement)
     with contextlib.closing(cluster):
+        for node, disk in zip(cluster.nodes.values(), disks):
+            node.data_dir = disk.place
         start(cluster, seed)
         load = Load(cluster, seed)
-        faults = Faults(cluster, load, seed)
+        faults = SlowFaults(cluster, load, seed, disks) if disks else Faults(cluster, load, seed)
         try:
             load.start()
             end = time.monotonic() + seconds
@@ -83,13 +93,18 @@ def passes(options: argparse.Namespace, seed: int) -> bool:
     workspace = lib.Workspace(os.path.abspath(options.build))
     has_failed = False
     try:
-        every_client_is_right_in_a_storm(workspace, seed, options.seconds)
+        with volumes(workspace, *(DISKS if options.slow else [])) as disks:
+            every_client_is_right_in_a_storm(workspace, seed, options.seconds, disks)
+    except lib.Skipped as reason:
+        lib.leave_out("the storm", reason)
+        sys.exit(lib.SKIPPED)
     except Exception:
         has_failed = True
         traceback.print_exc(file=sys.stdout)
-        print(f"again: {sys.argv[0]} {options.build} --seed {seed} --seconds {options.seconds:g}")
+        flags = f"--seed {seed} --seconds {options.seconds:g}" + options.slow * " --slow"
+        print(f"again: {sys.argv[0]} {options.build} {flags}")
         if options.keep:
-            data = shutil.ignore_patterns("node?")
+            data = shutil.ignore_patterns("node?", "disk*")
             shutil.copytree(
                 workspace.path, options.keep / str(seed), ignore=data, dirs_exist_ok=True
             )
@@ -107,6 +122,7 @@ def main() -> None:
     )
     add("--seconds", type=float, default=0, help=f"of faults per seed (default: {ROUND} faults)")
     add("--minutes", type=float, default=0, help="continue with the next seeds for so long")
+    add("--slow", action="store_true", help="slow links and disks, and bursts; this needs root")
     add("--keep", type=Path, help="a directory for the logs and records of seeds that fail")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, signal.default_int_handler)

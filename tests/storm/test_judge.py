@@ -7,7 +7,8 @@ import sys
 import unittest
 
 from judge import Judge
-from records import BATONS, FENCED, OWNED, REGISTERS, Grant, History, Page, Read, Watch, Write
+from records import BATONS, FENCED, OWNED, REGISTERS
+from records import Burst, Grant, History, Page, Read, Watch, Write
 
 SERIAL_CHECK = sys.argv.pop(1)
 X, Y = "app.x", "app.east.y"
@@ -38,6 +39,7 @@ def true_history():
         grants=[Grant("a", 50, 51, 7), Grant("b", 60, 61, 8)],
         sessions=[("a", list(OWNED))],
         feed=sum(changes, []),
+        bursts=[Burst("a", "zones", puts=10, value_bytes=1000, entries=20, sent_bytes=2000)],
         increments=2,
         counter=2,
         results={"1": "1"},
@@ -122,6 +124,11 @@ FALSIFICATIONS = {
     "once": {
         "a lost increment": lambda h: change(h, counter=1),
         "a repeated increment": lambda h: change(h, counter=3),
+    },
+    "progress": {
+        "a put has failed": lambda h: h.bursts[0].failures.append("TIMEOUT"),
+        "a client repeats its puts": lambda h: change(h.bursts[0], entries=30),
+        "a leader repeats its entries": lambda h: change(h.bursts[0], sent_bytes=3000),
     },
     "sessions": {
         "a key comes twice": lambda h: h.sessions[0][1].append(OWNED[0]),
