@@ -12,6 +12,8 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/crossing/cross_transaction.h"
 
+enum { TURN_TICKS = 8 * CROSS_TOUCH_TICKS }; // A lost nudge is noticed within this time.
+
 static cross_home_t *s_home (cross_coordinator_t *self, uint32_t group)
 {
     cross_home_t *home = dt_by_id_find (&self->homes, group);
@@ -30,6 +32,16 @@ void cross_coordinator_send_short (cross_coordinator_t *self, uint32_t group,
     step.needs = RAFT_ROOM_NONE;
     self->port.send (self->port.argument, group, &step,
                      is_heard ? cross_coordinator_on_heard : NULL, self);
+}
+
+static void s_on_touched (cross_coordinator_t *self, cross_part_t *part, const cross_heard_t *heard)
+{
+    const dtkv_verdict_t *verdict = heard->verdict;
+    part->is_touching = false;
+    part->asks_first = verdict && verdict->list.bytes > 0;
+    if (part->state == QUEUED && (!verdict || verdict->kind != DTKV_VERDICT_QUEUED)) {
+        cross_coordinator_nudge (self, heard->group, heard->id);
+    }
 }
 
 void cross_coordinator_on_heard (void *argument, const cross_heard_t *heard)
@@ -58,9 +70,8 @@ void cross_coordinator_on_heard (void *argument, const cross_heard_t *heard)
         cross_decide_on_heard (self, transaction, heard);
     } else if (heard->kind == DTKV_CROSS_COMMIT) {
         cross_decide_on_committed (self, transaction, at, heard);
-    } else if (transaction->parts[at].state == QUEUED &&
-               (!heard->verdict || heard->verdict->kind != DTKV_VERDICT_QUEUED)) {
-        cross_coordinator_nudge (self, heard->group, heard->id);
+    } else {
+        s_on_touched (self, &transaction->parts[at], heard);
     }
 }
 
@@ -101,6 +112,12 @@ void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_
     }
 }
 
+bool cross_coordinator_is_running (const cross_coordinator_t *self, uint64_t id)
+{
+    return dt_by_id_find (&self->transactions, id) ||
+           cross_listings_is_running (&self->listings, id);
+}
+
 static void s_tick (cross_coordinator_t *self, cross_transaction_t *transaction, int64_t now_ns)
 {
     if (transaction->phase <= PREPARING && now_ns >= transaction->request->deadline_ns) {
@@ -117,10 +134,15 @@ static void s_tick (cross_coordinator_t *self, cross_transaction_t *transaction,
     if (transaction->phase == COMMITTING || ++transaction->ticks % CROSS_TOUCH_TICKS != 0) {
         return;
     }
+    // Each touch is a log entry, and those of a long line would delay its turns.
+    const bool checks_turn = transaction->ticks % TURN_TICKS == 0;
     for (size_t at = 0; at < transaction->count; at++) {
-        if (cross_transaction_has_hold (transaction, at)) {
+        cross_part_t *part = &transaction->parts[at];
+        if (cross_transaction_has_hold (transaction, at) && !part->is_touching &&
+            (!part->asks_first || (part->state == QUEUED && checks_turn))) {
+            part->is_touching = true;
             cross_coordinator_send_short (
-                self, transaction->parts[at].group,
+                self, part->group,
                 (dtkv_cross_step_t){.kind = DTKV_CROSS_TOUCH, .id = transaction->id});
         }
     }

@@ -41,6 +41,9 @@ void cross_coordinator_add (cross_coordinator_t *self, net_requests_t *request,
 // It is the turn of a hold that has waited.
 void cross_coordinator_nudge (cross_coordinator_t *self, uint32_t group, uint64_t id);
 
+// Whether the attempt with this id still needs its holds.
+bool cross_coordinator_is_running (const cross_coordinator_t *self, uint64_t id);
+
 // See `renew` in cross_port_t.
 void cross_coordinator_renewed (cross_coordinator_t *self, uint32_t group, uint64_t id);
 

@@ -1,5 +1,6 @@
 // The message CLUSTER_CROSS has a run of steps for the group that it names, and is answered as by
 // raft_calls_propose. With group 0 it has a group and an id for a coordinator, whose hold has its turn.
+// Both may be 0. Further ids may follow, and the reply has those that the coordinator still works on.
 
 #include "dtkv/crossing/cross_links.h"
 
@@ -10,8 +11,9 @@
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "dtkv/reconciler/cluster_messages.h"
 
-// The time limit of a call. It doubles after a timeout, so that a slow disk gets through in the end.
-#define CALL_NS CLUSTER_MS (1000)
+// The silence that ends a call. It doubles after a timeout, because older nodes get no grace.
+#define CALL_NS  CLUSTER_MS (1000)
+#define GRACE_NS CLUSTER_MS (30000)
 
 enum {
     DOUBLINGS_MAX = 3,
@@ -208,13 +210,15 @@ static void s_call (s_link_t *link, uint32_t node, const s_batch_t *batch, raft_
     // Short reads wait for no disk, and must not sit out a long limit after their group has returned.
     const bool is_quick = link->only_reads && !batch->steps[0]->goes_alone;
     const uint32_t doublings = is_quick && link->timeouts > 1 ? 1 : link->timeouts;
+    const int64_t grace_ns = is_quick ? CLUSTER_GRACE_NS : GRACE_NS;
     const raft_call_t call = {.node_id = node,
                               .group_id = link->route.id,
                               .operation = is_own ? DTKV_CROSS : CLUSTER_CROSS,
                               .body = batch->payloads.data,
                               .bytes = batch->payloads.bytes,
                               .deadline_ns = fiber_now_ns () + (CALL_NS << doublings),
-                              .only_reads = link->only_reads};
+                              .only_reads = link->only_reads,
+                              .grace_ns = link->only_reads && is_own ? 0 : grace_ns};
     if (!is_own) {
         cluster_actor_want_link (service->cluster, node);
     }
@@ -328,6 +332,34 @@ void cross_links_send (cross_links_t *self, uint32_t group, const dtkv_cross_ste
     s_start (link);
 }
 
+void cross_links_ask_running (cross_links_t *self, uint32_t node, const dt_buffer_t *ids,
+                              dt_buffer_t *running)
+{
+    const group_service_t *service = self->service;
+    if (node != service->node_id) {
+        if (!service->cluster || service->is_stopping) {
+            return;
+        }
+        cluster_actor_want_link (service->cluster, node);
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_uint (&body, 0);
+    msgpack_write_uint (&body, 0);
+    dt_buffer_append (&body, ids->data, ids->bytes);
+    const raft_call_t call = {.node_id = node,
+                              .operation = CLUSTER_CROSS,
+                              .body = body.data,
+                              .bytes = body.bytes,
+                              .deadline_ns = fiber_now_ns () + CALL_NS / 2,
+                              .grace_ns = GRACE_NS};
+    raft_call_reply_t reply = {0};
+    if (raft_calls_message (service->calls, &call, &reply) == 0 && reply.code == 0) {
+        dt_buffer_append (running, reply.body.data, reply.body.bytes);
+    }
+    dt_buffer_deinit (&reply.body);
+    dt_buffer_deinit (&body);
+}
+
 bool cross_links_resume (cross_links_t *self)
 {
     bool are_left = false;
@@ -392,6 +424,11 @@ void cross_links_answer (cross_links_t *self, const raft_call_asked_t *asked,
         msgpack_cursor_t cursor = dtkv_cursor_of (asked->body, asked->bytes);
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);
         self->nudge (self->argument, group, msgpack_cursor_uint (&cursor));
+        for (uint64_t id; (id = msgpack_cursor_uint (&cursor)) != 0;) {
+            if (self->is_running (self->argument, id)) {
+                msgpack_write_uint (&reply->body, id);
+            }
+        }
         return;
     }
     bool only_reads;

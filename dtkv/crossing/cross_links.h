@@ -14,6 +14,7 @@ typedef struct {
     group_service_t *service;
     void *argument;
     void (*nudge) (void *argument, uint32_t group, uint64_t id); // As cross_coordinator_nudge.
+    bool (*is_running) (void *argument, uint64_t id);            // As cross_coordinator_is_running.
     void (*settle) (void *argument); // The replies to a batch have been handed out.
     dt_by_id_t links;                // Owned, by group. Start with the rest zero.
     uint32_t senders;                // Fibers that are at work.
@@ -32,6 +33,11 @@ bool cross_links_is_silent (const cross_links_t *self, uint32_t group);
 
 // Start fibers for steps that could get none when they were sent. Returns whether any are left.
 bool cross_links_resume (cross_links_t *self);
+
+// Ask a node which of a run of ids its coordinator still works on, and append those to `running`.
+// A node that is silent, or older than 0.6.0, confirms none.
+void cross_links_ask_running (cross_links_t *self, uint32_t node, const dt_buffer_t *ids,
+                              dt_buffer_t *running);
 
 // Takes the message CLUSTER_CROSS.
 void cross_links_answer (cross_links_t *self, const raft_call_asked_t *asked,

@@ -404,6 +404,12 @@ void cross_listings_nudge (cross_listings_t *self, uint64_t id)
     }
 }
 
+bool cross_listings_is_running (const cross_listings_t *self, uint64_t id)
+{
+    const s_listing_t *listing = dt_by_id_find (&self->items, id);
+    return listing && !self->port->is_silent (self->port->argument, listing->group);
+}
+
 // While a group is silent, the holds are not touched, so the other groups soon release them.
 void cross_listings_tick (cross_listings_t *self, int64_t now_ns)
 {

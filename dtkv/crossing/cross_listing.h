@@ -20,6 +20,7 @@ typedef struct {
 void cross_listings_add (cross_listings_t *self, net_requests_t *request, bool is_long);
 
 void cross_listings_nudge (cross_listings_t *self, uint64_t id);
+bool cross_listings_is_running (const cross_listings_t *self, uint64_t id);
 void cross_listings_tick (cross_listings_t *self, int64_t now_ns);
 void cross_listings_stop (cross_listings_t *self);
 void cross_listings_deinit (cross_listings_t *self);

@@ -7,7 +7,7 @@
 #include "raft/core/raft_room.h"
 #include "transport/protocol/protocol_holds.h"
 
-enum { QUIET_ROUNDS = 3 }; // A coordinator touches its holds in every round.
+enum { QUIET_ROUNDS = 3 }; // An older coordinator touches its holds in every round.
 
 typedef struct {
     const cross_port_t *port;
@@ -17,6 +17,28 @@ typedef struct {
     uint32_t unanswered; // Of the steps that commit the other groups.
     bool has_failed;     // One of those has.
 } s_orphan_t;
+
+void cross_orphans_suspect (const dtkv_holds_t *holds, dt_buffer_t *suspects)
+{
+    const dtkv_hold_t *hold;
+    for (size_t at = 0; (hold = dtkv_holds_at (holds, at)); at++) {
+        if (hold->quiet_rounds + 1 >= QUIET_ROUNDS) {
+            msgpack_write_uint (suspects, hold->node);
+            msgpack_write_uint (suspects, hold->id);
+        }
+    }
+}
+
+void cross_orphans_spare (dtkv_holds_t *holds, msgpack_slice_t ids)
+{
+    msgpack_cursor_t cursor = dtkv_cursor_of (ids.data, holds->items.count > 0 ? ids.bytes : 0);
+    for (uint64_t id; (id = msgpack_cursor_uint (&cursor)) != 0;) {
+        dtkv_hold_t *hold = dtkv_holds_find (holds, id);
+        if (hold) {
+            hold->quiet_rounds = 0;
+        }
+    }
+}
 
 void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans)
 {

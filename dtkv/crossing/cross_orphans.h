@@ -13,6 +13,12 @@
 
 #define CROSS_ORPHANS_ROUND_NS (250 * INT64_C (1000000))
 
+// Append the coordinator's node and the id of each hold that the next round would take for an orphan.
+void cross_orphans_suspect (const dtkv_holds_t *holds, dt_buffer_t *suspects);
+
+// The coordinators still work on this run of ids.
+void cross_orphans_spare (dtkv_holds_t *holds, msgpack_slice_t ids);
+
 // Call this once in each round, on the store's thread. It appends the holds that have been quiet for too long.
 void cross_orphans_find (dtkv_holds_t *holds, dt_buffer_t *orphans);
 

@@ -9,10 +9,9 @@
 #include "dtkv/crossing/cross_links.h"
 #include "dtkv/crossing/cross_orphans.h"
 #include "dtkv/crossing/cross_pause.h"
-#include "dtkv/machine/dtkv_machine.h"
+#include "dtkv/crossing/cross_search.h"
 #include "dtkv/reconciler/cluster_messages.h"
 #include "raft/hosting/raft_calls_actor.h"
-#include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_holds.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -125,6 +124,11 @@ static void s_nudge (void *self, uint32_t group, uint64_t id)
     cross_coordinator_nudge (((cross_service_t *) self)->coordinator, group, id);
 }
 
+static bool s_is_running (void *self, uint64_t id)
+{
+    return cross_coordinator_is_running (((cross_service_t *) self)->coordinator, id);
+}
+
 static void s_on_message (void *self, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
     cross_links_answer (&((cross_service_t *) self)->links, asked, reply);
@@ -194,50 +198,10 @@ static void s_divert (void *argument, net_requests_t *writes)
 
 // --- orphans ---------------------------------------------------------------------------------------
 
-typedef struct {
-    uint32_t group;
-    dt_buffer_t orphans;
-} s_found_t;
-
-// On the thread of the state machine.
-static void s_visit_machine (void *found, const raft_inspected_t *seen)
-{
-    s_found_t one = {seen->group_id, {0}};
-    if (dtkv_machine_is (seen->machine)) {
-        cross_orphans_find (dtkv_store_visit_holds (dtkv_machine_store (seen->machine)),
-                            &one.orphans);
-    }
-    dt_buffer_append (found, &one, one.orphans.bytes > 0 ? sizeof one : 0);
-}
-
-static void s_visit_core (void *leads, const raft_inspected_t *seen)
-{
-    raft_status_t status = {0};
-    if (seen->core) {
-        raft_core_status (seen->core, &status);
-    }
-    *(bool *) leads = status.caught_up;
-}
-
 static void s_search (void *argument)
 {
     cross_service_t *self = argument;
-    raft_node_t *node = raft_calls_node (self->service.calls);
-    dt_buffer_t run = {0};
-    raft_node_inspect (node, &(raft_inspection_t){RAFT_INSPECT_MACHINES, 0, s_visit_machine, &run});
-    s_found_t *found = (s_found_t *) (void *) run.data;
-    for (size_t i = 0; i < run.bytes / sizeof *found; i++) {
-        bool leads = false;
-        if (!self->service.is_stopping) {
-            raft_node_inspect (node, &(raft_inspection_t){RAFT_INSPECT_CORES, found[i].group,
-                                                          s_visit_core, &leads});
-        }
-        if (leads) {
-            cross_orphans_resolve (&self->port, &self->orphans, found[i].group, &found[i].orphans);
-        }
-        dt_buffer_deinit (&found[i].orphans);
-    }
-    dt_buffer_deinit (&run);
+    cross_search (&self->links, &self->port, &self->orphans);
     self->is_searching = false;
 }
 
@@ -365,8 +329,11 @@ cross_service_t *cross_service_new (const dt_env_t *env)
         (cross_port_t){self, s_send, s_answer, s_is_abandoned, s_renew, s_postpone, s_is_silent};
     self->figures =
         (cross_figures_t){.service = &self->service, .argument = self, .renewed = s_on_renewed};
-    self->links = (cross_links_t){
-        .service = &self->service, .argument = self, .nudge = s_nudge, .settle = s_settle};
+    self->links = (cross_links_t){.service = &self->service,
+                                  .argument = self,
+                                  .nudge = s_nudge,
+                                  .is_running = s_is_running,
+                                  .settle = s_settle};
     cross_routes_init (&self->routes);
     pthread_mutex_init (&self->lock, NULL);
     return self;

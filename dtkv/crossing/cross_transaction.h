@@ -35,6 +35,8 @@ typedef struct {
     bool is_nudged;              // Its turn has come before the answer that it has to wait.
     dt_buffer_t seen;            // From its verdict on READ.
     dt_buffer_t renames;         // From its latest verdict on PREPARE (dtkv_return_note_rename).
+    bool is_touching;            // A touch has not been answered yet.
+    bool asks_first;             // The group's leader asks this node before it gives the hold up.
 } cross_part_t;
 
 typedef struct {

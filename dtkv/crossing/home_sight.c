@@ -210,7 +210,8 @@ static int s_ask_node (home_guard_t *self, group_route_t *route, const home_ques
                               .operation = CLUSTER_HOME,
                               .body = body.data,
                               .bytes = body.bytes,
-                              .deadline_ns = fiber_now_ns () + CALL_NS};
+                              .deadline_ns = fiber_now_ns () + CALL_NS,
+                              .grace_ns = CLUSTER_GRACE_NS};
     if (call.node_id != 0 && call.node_id != self->service.node_id) {
         cluster_actor_want_link (self->service.cluster, call.node_id);
     }

@@ -8,7 +8,7 @@
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/protocol_operation.h"
 
-// The time limit of a request. It doubles after a timeout, so that a slow disk gets through in the end.
+// The silence that ends a request. It doubles after a timeout, so that a slow disk gets through in the end.
 #define CALL_NS CLUSTER_MS (1000)
 
 enum { DOUBLINGS_MAX = 3, HOPS_MAX = 3 };
@@ -86,6 +86,7 @@ static int s_call_node (migrator_job_t *job, raft_call_t call)
     }
     call.operation = is_message ? CLUSTER_MOVE_STEP : call.operation;
     call.deadline_ns = fiber_now_ns () + (CALL_NS << job->timeouts);
+    call.grace_ns = CLUSTER_GRACE_NS; // A subtree may be frozen meanwhile.
     const int rc = is_message ? raft_calls_message (service->calls, &call, &job->reply)
                               : raft_calls_request (service->calls, &call, &job->reply);
     if (rc != 0) {

@@ -14,7 +14,8 @@
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 
-#define RENEWAL_NS CLUSTER_MS (1000)
+#define RENEWAL_NS CLUSTER_MS (4000)
+#define SILENCE_NS CLUSTER_MS (400)
 
 enum { HOPS_MAX = 4 }; // Nodes that are asked in the search for a leader.
 
@@ -41,6 +42,8 @@ static void s_ask (const group_service_t *service, uint32_t group, uint64_t kind
         if (route.node != service->node_id) {
             cluster_actor_want_link (service->cluster, route.node);
         }
+        const int64_t spare_ns = deadline_ns - fiber_now_ns () - SILENCE_NS;
+        const int64_t grace_ns = spare_ns > 0 ? spare_ns : 0;
         raft_call_reply_t reply = {0};
         const int rc = raft_calls_message (service->calls,
                                            &(raft_call_t){.node_id = route.node,
@@ -48,7 +51,8 @@ static void s_ask (const group_service_t *service, uint32_t group, uint64_t kind
                                                           .operation = CLUSTER_QUOTAS,
                                                           .body = body.data,
                                                           .bytes = body.bytes,
-                                                          .deadline_ns = deadline_ns},
+                                                          .deadline_ns = deadline_ns - grace_ns,
+                                                          .grace_ns = grace_ns},
                                            &reply);
         dt_buffer_deinit (&reply.body);
         if (rc != 0 || reply.code != DT_ERR_NOT_LEADER) {

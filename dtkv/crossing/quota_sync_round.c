@@ -174,7 +174,8 @@ static bool s_ask_next (s_round_t *round)
                               .operation = CLUSTER_QUOTAS,
                               .body = body.data,
                               .bytes = body.bytes,
-                              .deadline_ns = fiber_now_ns () + CALL_NS};
+                              .deadline_ns = fiber_now_ns () + CALL_NS,
+                              .grace_ns = CLUSTER_GRACE_NS};
     raft_call_reply_t reply = {0};
     if (call.node_id != 0 && call.node_id != self->service.node_id) {
         cluster_actor_want_link (self->service.cluster, call.node_id);

@@ -53,7 +53,10 @@ static int s_call (cluster_actor_t *self, bool is_message, raft_call_t call,
 int cluster_actor_send (cluster_actor_t *self, uint32_t node_id, cluster_message_t message,
                         const dt_buffer_t *body, int64_t deadline_ns, raft_call_reply_t *reply)
 {
-    const raft_call_t call = {.node_id = node_id, .operation = message, .deadline_ns = deadline_ns};
+    const raft_call_t call = {.node_id = node_id,
+                              .operation = message,
+                              .deadline_ns = deadline_ns,
+                              .grace_ns = message == CLUSTER_POLL ? CLUSTER_GRACE_NS : 0};
     return s_call (self, true, call, body, reply);
 }
 

@@ -19,6 +19,7 @@
 
 #define CLUSTER_POLL_NS   CLUSTER_MS (1000) // Between two polls of a node at rest.
 #define CLUSTER_CALL_NS   CLUSTER_MS (700)  // For a routine call.
+#define CLUSTER_GRACE_NS  CLUSTER_MS (2800) // It may take this much longer on a full link.
 #define CLUSTER_LONELY_NS CLUSTER_MS (2200) // A node that is not polled this long greets others.
 #define CLUSTER_SILENT_NS CLUSTER_MS (3500) // A node that is not heard this long counts as down.
 #define CLUSTER_LOG_PART  "cluster"

@@ -170,7 +170,8 @@ static int s_port_call (void *argument, const reconciler_call_t *call, dt_buffer
                                                 .body = call->body ? call->body->data : NULL,
                                                 .bytes = call->body ? call->body->bytes : 0,
                                                 .epoch = {self->generation, self->term},
-                                                .deadline_ns = call->deadline_ns},
+                                                .deadline_ns = call->deadline_ns,
+                                                .grace_ns = CLUSTER_GRACE_NS},
                                  &reply);
     if (rc == 0 && reply.is_deposed) {
         reconciler_end (self);

@@ -32,6 +32,7 @@ struct raft_calls_waiter {
     uint32_t entries;          // Of raft_calls_propose: those that have no reply yet.
     bool is_done;              // The reply has come.
     bool is_early;             // It says that the call was not looked at.
+    raft_calls_grace_t grace;
 };
 
 static void s_clear (raft_call_reply_t *reply)
@@ -90,10 +91,14 @@ static int s_await (raft_calls_t *self, raft_calls_waiter_t *waiter, int64_t dea
 static void s_complete (raft_calls_t *self, uint32_t node_id, const raft_wire_reply_t *got)
 {
     raft_calls_waiter_t *waiter = self->waiters;
-    while (waiter && (waiter->id != got->id || waiter->node_id != node_id)) {
+    while (waiter && (waiter->id != (got->id | 1) || waiter->node_id != node_id)) {
         waiter = waiter->next;
     }
     if (!waiter || waiter->is_done) {
+        return;
+    }
+    if (waiter->id != got->id) {
+        raft_calls_grace_on_answer (&waiter->grace, got);
         return;
     }
     raft_call_reply_t *reply = waiter->reply;
@@ -247,12 +252,17 @@ static int s_call_self (raft_calls_t *self, const raft_call_t *call, bool is_mes
 
 // --- other nodes ---------------------------------------------------------------------------------
 
+peer_channel_t raft_calls_channel (size_t body_bytes)
+{
+    return body_bytes > CONTROL_BYTES_MAX ? PEER_BULK : PEER_CONTROL;
+}
+
 // The body is the message's second part, so a full queue drops it before it drops a heartbeat.
 void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body, size_t bytes)
 {
     peer_message_t *base = &message->base;
-    base->channel = bytes > CONTROL_BYTES_MAX ? PEER_BULK : PEER_CONTROL;
     if (bytes > 0) {
+        base->channel = raft_calls_channel (bytes);
         base->blob = dt_blob_new (bytes);
         base->data = memcpy (dt_blob_data (base->blob), body, bytes);
         base->bytes = bytes;
@@ -260,6 +270,19 @@ void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body
     if (actor_send (self->actor, self->peers, &base->message) != 0) {
         peer_message_destroy (&base); // To the caller this is a lost message.
     }
+}
+
+static int s_await_other (raft_calls_t *self, raft_calls_waiter_t *waiter, const raft_call_t *call)
+{
+    if (call->grace_ns == 0) {
+        return s_await (self, waiter, call->deadline_ns);
+    }
+    raft_calls_grace_begin (self, call, &waiter->grace);
+    int rc;
+    do {
+        rc = s_await (self, waiter, fiber_now_ns () + waiter->grace.period_ns);
+    } while (rc == DT_ERR_TIMEOUT && raft_calls_grace_look (self, &waiter->grace, waiter->id));
+    return rc;
 }
 
 // A node verifies a new incarnation within a round trip, so an early call is soon accepted.
@@ -272,13 +295,13 @@ static int s_call_other (raft_calls_t *self, const raft_call_t *call, bool is_me
         const raft_wire_call_t head = {
             .id = waiter.id,
             .directory_id = self->options->directory_id,
-            .timeout_ms = s_timeout_ms (call->deadline_ns),
+            .timeout_ms = s_timeout_ms (call->deadline_ns + call->grace_ns),
             .is_message = is_message,
             .call = *call,
         };
         raft_wire_call_write (&message->base.head, &head);
         raft_calls_send (self, message, call->body, call->bytes);
-        int rc = s_await (self, &waiter, call->deadline_ns);
+        int rc = s_await_other (self, &waiter, call);
         if (rc != 0 || !waiter.is_early) {
             return rc;
         }
@@ -311,9 +334,11 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, s_kind_t kind,
     self->waiting.count++;
     self->waiting.bytes += bytes;
     const bool is_message = kind == S_MESSAGE;
-    int rc = kind == S_ENTRIES ? s_propose (self, call, reply)
+    raft_call_t local = *call; // It cannot be lost.
+    local.deadline_ns += call->grace_ns;
+    int rc = kind == S_ENTRIES ? s_propose (self, &local, reply)
              : call->node_id == self->options->node_id
-                 ? s_call_self (self, call, is_message, reply)
+                 ? s_call_self (self, &local, is_message, reply)
                  : s_call_other (self, call, is_message, reply);
     self->waiting.count--;
     self->waiting.bytes -= bytes;
@@ -404,7 +429,7 @@ static void s_run (void *argument)
 }
 
 raft_calls_t *raft_calls_new (raft_node_t *node, const raft_node_options_t *options, actor_t *net,
-                              actor_t *peers)
+                              peers_t *peers)
 {
     dt_assert (options->cluster.run);
     raft_calls_t *self = dt_zalloc (1, sizeof *self);
@@ -412,7 +437,8 @@ raft_calls_t *raft_calls_new (raft_node_t *node, const raft_node_options_t *opti
     self->node = node;
     self->options = options;
     self->net = net;
-    self->peers = peers;
+    self->peers = peers ? peers_actor (peers) : NULL;
+    self->links = peers;
     self->actor = actor_new (options->lanes[0].disk, &(actor_options_t){
                                                          .name = "cluster",
                                                          .mailbox_max = MAILBOX_MAX,

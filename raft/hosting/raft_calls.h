@@ -45,15 +45,18 @@ typedef struct {
 } raft_call_epoch_t;
 
 typedef struct {
-    uint32_t node_id;   // The receiver. It may be this node.
-    uint32_t group_id;  // A request may name a hidden group. A message passes this through.
-    uint32_t operation; // A protocol_operation_t, or any number that the service gives a message.
-    uint32_t read_mode; // A protocol_read_mode_t. It applies to requests only.
-    const void *body;   // Borrowed. In a request, one msgpack array, or no bytes for nil.
-    size_t bytes;       // The length of the body.
+    uint32_t node_id;        // The receiver. It may be this node.
+    uint32_t group_id;       // A request may name a hidden group. A message passes this through.
+    uint32_t operation;      // A protocol_operation_t, or the service's number of a message; not 0.
+    uint32_t read_mode;      // A protocol_read_mode_t. It applies to requests only.
+    const void *body;        // Borrowed. In a request, one msgpack array, or no bytes for nil.
+    size_t bytes;            // The length of the body.
     raft_call_epoch_t epoch; // The receiver refuses the call if it has seen a higher one.
     int64_t deadline_ns;     // On the clock of fiber_now_ns.
     bool only_reads;         // The entries of raft_calls_propose are linearizable reads instead.
+    // The call may take this much longer if it is only slow. It ends sooner once it is known to be lost, or
+    // its receiver has been silent for as long as the deadline allowed. The receiver's deadline includes it.
+    int64_t grace_ns;
 } raft_call_t;
 
 // Start with all zero. A reply can be used for several calls. Free `body` with dt_buffer_deinit.

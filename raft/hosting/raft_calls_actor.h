@@ -5,10 +5,11 @@
 
 #include "raft/hosting/raft_calls.h"
 #include "raft/node/raft_node.h"
+#include "transport/peer/peer_actor.h"
 
 // Create the actor before the hosts start. `options` must outlive it, and name a service.
 raft_calls_t *raft_calls_new (raft_node_t *node, const raft_node_options_t *options, actor_t *net,
-                              actor_t *peers);
+                              peers_t *peers);
 
 // Cancel the service, and answer DT_ERR_STOPPING from now on. The actor itself keeps running until
 // its group is asked to stop, because clients' requests may still be on their way to it. Any thread.

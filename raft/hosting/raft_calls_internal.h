@@ -34,6 +34,7 @@ struct raft_calls {
     const raft_node_options_t *options; // The node's.
     actor_t *net;                       // Carries out requests on this node.
     actor_t *peers;                     // Reaches other nodes.
+    const peers_t *links;               // Of that actor.
     fiber_t *service;                   // Runs the service; NULL when that has ended.
     bool is_stopping;                   // Once this is set, nothing new begins.
 
@@ -58,7 +59,8 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
 // Give a message to the service of this node.
 void raft_calls_hand_over (raft_calls_t *self, const raft_call_sender_t *sender,
                            const raft_call_t *call, raft_call_reply_t *reply);
-// Copy a body into a message for the peer actor, choose its channel, and send it.
+peer_channel_t raft_calls_channel (size_t body_bytes);
+// Copy a body into a message for the peer actor, and send it. A body chooses the channel.
 void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body, size_t bytes);
 // Make the reply a refusal. `code` may be a reason.
 void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text);
@@ -68,6 +70,27 @@ void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text);
 void raft_calls_on_call (raft_calls_t *self, peer_call_t *message);
 void raft_calls_on_client (raft_calls_t *self, net_requests_t *requests);
 void raft_calls_cancel_jobs (raft_calls_t *self);
+bool raft_calls_has_job (const raft_calls_t *self, uint64_t call_id);
+peer_call_t *raft_calls_new_reply (const peer_call_t *asked);
+
+// raft_calls_grace.c
+typedef struct {
+    const raft_call_t *call;
+    int64_t period_ns;     // Between two looks.
+    int64_t answered_ns;   // When a probe was last answered.
+    uint32_t frames;       // peers_frames_from at the last look.
+    uint32_t silent_looks; // In a row.
+    uint64_t missed;       // The channels on which the receiver has said that it lacks the call.
+} raft_calls_grace_t;
+
+void raft_calls_grace_begin (const raft_calls_t *self, const raft_call_t *call,
+                             raft_calls_grace_t *grace);
+// Call this after each period. Returns whether the call with this id keeps waiting.
+bool raft_calls_grace_look (raft_calls_t *self, raft_calls_grace_t *grace, uint64_t id);
+// The id of a call is odd. That of its probes and their answers is one less.
+void raft_calls_grace_on_answer (raft_calls_grace_t *grace, const raft_wire_reply_t *answer);
+void raft_calls_grace_on_probe (raft_calls_t *self, const peer_call_t *asked,
+                                const raft_wire_call_t *probe);
 
 // raft_calls_trust.c
 raft_call_sender_t raft_calls_judge (const raft_calls_t *self, const peer_call_t *message,

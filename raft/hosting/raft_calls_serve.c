@@ -30,12 +30,18 @@ struct raft_calls_job {
 
 // --- other nodes ---------------------------------------------------------------------------------
 
-static void s_reply (raft_calls_t *self, const peer_call_t *asked, uint64_t id,
-                     raft_call_outcome_t outcome, const raft_call_reply_t *reply)
+peer_call_t *raft_calls_new_reply (const peer_call_t *asked)
 {
     peer_call_t *message = peer_call_new (asked->base.node_id, PEER_LINK_CALL_REPLY);
     message->base.is_answer = !asked->has_link;
     transport_route_copy (&message->route, &asked->route);
+    return message;
+}
+
+static void s_reply (raft_calls_t *self, const peer_call_t *asked, uint64_t id,
+                     raft_call_outcome_t outcome, const raft_call_reply_t *reply)
+{
+    peer_call_t *message = raft_calls_new_reply (asked);
     const raft_wire_reply_t head = {
         .id = id,
         .outcome = reply->is_deposed ? RAFT_CALL_DEPOSED : outcome,
@@ -204,6 +210,15 @@ static bool s_start (raft_calls_t *self, const raft_calls_job_t *wanted, raft_ca
     return true;
 }
 
+bool raft_calls_has_job (const raft_calls_t *self, uint64_t call_id)
+{
+    const raft_calls_job_t *job = self->jobs;
+    while (job && job->call.id != call_id) {
+        job = job->next;
+    }
+    return job != NULL;
+}
+
 void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
 {
     raft_calls_job_t job = {.message = &message->base.message};
@@ -219,7 +234,10 @@ void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
     bool is_greeting = greeting != 0 && job.call.is_message && job.call.call.operation == greeting;
     bool is_early = message->is_early && !(is_greeting && job.sender.is_trusted);
     raft_call_reply_t refusal = {0};
-    if (s_is_duplicate (self, &job)) {
+    if (job.call.is_message && job.call.call.operation == 0) {
+        raft_calls_grace_on_probe (self, message, &job.call);
+        actor_message_free (&job.message);
+    } else if (s_is_duplicate (self, &job)) {
         actor_message_free (&job.message);
     } else if (is_early || !s_start (self, &job, &refusal)) {
         s_reply (self, message, job.call.id, is_early ? RAFT_CALL_EARLY : RAFT_CALL_ANSWERED,

@@ -112,8 +112,7 @@ static void s_new_lane_actors (raft_node_t *self)
 static void s_new_calls (raft_node_t *self)
 {
     if (self->options.cluster.run) {
-        self->calls = raft_calls_new (self, &self->options, net_actor (self->nets[0]),
-                                      self->peers ? peers_actor (self->peers) : NULL);
+        self->calls = raft_calls_new (self, &self->options, net_actor (self->nets[0]), self->peers);
     }
     if (self->calls && self->peers) {
         peers_set_calls (self->peers, raft_calls_actor (self->calls));

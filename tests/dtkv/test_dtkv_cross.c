@@ -5,6 +5,7 @@
 
 #include "dtkv/core/modules/cross/dtkv_holds.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
+#include "dtkv/crossing/cross_orphans.h"
 #include "tests/dtkv/cross_world.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_holds.h"
@@ -275,6 +276,44 @@ START_TEST (while_the_home_is_silent_only_the_held_paths_wait)
 }
 END_TEST
 
+START_TEST (a_hold_stays_without_touches_while_its_coordinator_confirms_it)
+{
+    cross_call_t *call = s_prepare (PROTOCOL_TRANSACTION, BOTH);
+    const cross_coordinator_t *coordinator = s_world->nodes[1].coordinator;
+    dtkv_holds_t *holds = dtkv_store_visit_holds (s_two->store);
+    const uint64_t id = dtkv_holds_at (holds, 0)->id;
+    for (int round = 0; round < 30; round++) {
+        dt_buffer_t suspects = {0};
+        cross_orphans_suspect (holds, &suspects);
+        if (suspects.bytes > 0) {
+            ck_assert_uint_eq (suspects.data[0], 1); // The node.
+            ck_assert (cross_coordinator_is_running (coordinator, id));
+            cross_orphans_spare (holds, (msgpack_slice_t){suspects.data + 1, suspects.bytes - 1});
+        }
+        dt_buffer_deinit (&suspects);
+        cross_world_search (s_world);
+    }
+    ck_assert_uint_eq (cross_world_find (s_world, DTKV_CROSS_ASK), s_world->count);
+    (void) s_finish (call);
+    ck_assert (!cross_coordinator_is_running (coordinator, id));
+}
+END_TEST
+
+START_TEST (a_slow_transaction_touches_its_hold_once)
+{
+    cross_call_t *call = s_prepare (PROTOCOL_TRANSACTION, BOTH);
+    const uint64_t entries = s_world->entries;
+    for (int tick = 0; tick < 8 * CROSS_TOUCH_TICKS; tick++) {
+        cross_world_tick (s_world);
+        while (tick >= 4 * CROSS_TOUCH_TICKS && s_world->count > 1) { // The log is slow at first.
+            cross_world_deliver (s_world, 1);
+        }
+    }
+    ck_assert_uint_eq (s_world->entries, entries + 1);
+    (void) s_finish (call);
+}
+END_TEST
+
 START_TEST (a_leader_asks_a_slow_home_about_a_hold_only_once)
 {
     (void) s_prepare (PROTOCOL_TRANSACTION, BOTH);
@@ -369,6 +408,8 @@ int main (void)
     tcase_add_loop_test (tcase, a_dead_coordinator_leaves_all_or_nothing, 0, 2);
     tcase_add_test (tcase, steps_that_arrive_again_after_the_commit_change_nothing);
     tcase_add_test (tcase, while_the_home_is_silent_only_the_held_paths_wait);
+    tcase_add_test (tcase, a_hold_stays_without_touches_while_its_coordinator_confirms_it);
+    tcase_add_test (tcase, a_slow_transaction_touches_its_hold_once);
     tcase_add_test (tcase, a_leader_asks_a_slow_home_about_a_hold_only_once);
     tcase_add_test (tcase, requests_for_one_key_are_served_in_order);
     tcase_add_test (tcase, a_step_is_read_as_it_was_written_and_only_as_a_whole);

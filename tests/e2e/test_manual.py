@@ -23,8 +23,9 @@ CERTIFICATE = """
     cp tls.crt ca.crt"""
 
 
-def single_node(page, flags=""):
-    return page.background(f"dtd --data-dir DIR --service 'tcp://*:9332' {flags}", READY)
+def single_node(page, flags, host=1):
+    there = manual.ON_HOST.get(host, "")
+    return page.background(f"{there} dtd --data-dir DIR --service 'tcp://*:9332' {flags}", READY)
 
 
 def node(page, flags="", own_flags=""):
@@ -34,7 +35,8 @@ def node(page, flags="", own_flags=""):
     peers = [member(page, n, f"--data-dir peer{n} {FOUNDER} {flags}") for n in (2, 3)]
     own = f"--node-id 1 --replicate tcp://10.0.0.1:9331 {own_flags}"
     first = single_node(page, f"{FOUNDER} {flags} {own}")
-    page.shell("dtctl -e ipc://DIR/admin.sock transfer-leader 3")
+    key = "any.key" if page.holds("dtctl key new any.key --cluster cluster.key") else "none"
+    page.shell(f"dtctl --key {key} transfer-leader 3")
     return [first, *peers]
 
 
@@ -341,6 +343,9 @@ def test_quotas(workspace):
     with Page(workspace, "operate/QUOTAS.md") as page:
         node_with_rules(page)
         page.shell("dtctl key new shop.key --cluster cluster.key")
+        if manual.IN_ZONES:
+            page.before("usage shop", "dtctl usage shop | grep 'node 3'")
+            page.leave_to("e2e/test_manual.py", "usage shop")  # The page shows a single node.
         page.before("admin.sock", "dtctl limit set admin connections 10")
 
 
@@ -439,7 +444,7 @@ def test_backup(workspace):
         write(page, "dtd.zpl", "data-dir = DIR\ncluster-id = 8\n")
         lib.check("is complete" in page.run("--restore monday"), "the restore is complete")
         page.stop(*nodes.values())
-        single_node(page, "--cluster-id 8")
+        single_node(page, "--cluster-id 8", host=3)
         write(page, "dtd.zpl", "data-dir = restored\ncluster-id = 9\n")
         page.before("grant anyone", "dtctl -e ipc://DIR/admin.sock access init admin.key")
         page.before("survivors", "mkdir -p survivors var/lib/dongting; mv node3 node4 survivors")

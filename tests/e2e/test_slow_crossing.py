@@ -61,11 +61,12 @@ class World:
                 await store.transaction([], operations(count))  # The routes are known from now on.
                 before, began = self._counts(), time.monotonic()
                 calls = (store.transaction([], operations(number)) for number in range(count))
-                failures = await asyncio.gather(*calls, return_exceptions=True)
+                results = await asyncio.gather(*calls, return_exceptions=True)
+                failures = [str(each) for each in results if isinstance(each, Exception)]
                 took_s = time.monotonic() - began
                 entries, sent = ((now - then) / count for now, then in zip(self._counts(), before))
                 print(f"  {count} in {took_s:.1f} s; each {entries:.1f} entries, {sent:.0f} bytes")
-                check_equal(collections.Counter(map(str, filter(None, failures))), {}, "failures")
+                check_equal(collections.Counter(failures), {}, "failures")
                 return entries, sent
 
         return asyncio.run(run())
@@ -119,6 +120,25 @@ def test_transactions_that_publish_take_their_turns(workspace):
         world.shape_links()
         entries, _ = world.at_once(60, operations)
         check_equal(len(world.ctl("read", "app.c.jobs", "--from", "first").lines), 61, "messages")
+        check(entries <= 60, "waiting in line fills the logs")
+
+
+def test_space_that_far_groups_have_freed_can_be_used_at_once(workspace):
+    with world_of(workspace) as world:
+        world.ctl("quota", "set", "app", "--bytes", "150000")
+        world.shape_links(farther=6)  # As between continents, or behind a full queue.
+        for path in "app.b.big", "app.c.big", "app.big":
+            world.ctl("put", path, 100_000 * "x")
+            other = "app.c.more" if path == "app.b.big" else "app.b.more"
+
+            def is_refused(other=other):
+                ran = world.ctl("txn", f"put {other} {100_000 * 'x'}", code=None)
+                if ran.code == 0:
+                    world.ctl("rm", other)
+                return "quota" in ran.err
+
+            lib.until(is_refused, "the quota counts the other groups")
+            world.ctl("rm", path)
 
 
 if __name__ == "__main__":

@@ -340,6 +340,57 @@ START_TEST (a_call_times_out_if_its_receiver_restarts_or_knows_no_calls)
 }
 END_TEST
 
+// The service takes a second, and the deadline allows 200 ms.
+static void s_begin_slow_call (uint32_t from, int64_t grace_ms)
+{
+    s_order.call = (raft_call_t){.node_id = 1, .operation = SLOW_ECHO, .grace_ns = MS (grace_ms)};
+    s_order.is_message = true;
+    s_order.timeout_ms = 200;
+    calls_world_begin (&s_world, from, &s_order);
+}
+
+START_TEST (a_slow_call_gets_its_grace_and_no_more)
+{
+    calls_world_init (&s_world, _i);
+    for (uint32_t from = 2; from <= NODES; from++) {
+        const unsigned before = s_world.nodes[1].messages;
+        s_begin_slow_call (from, 30000);
+        ck_assert_int_eq (calls_world_finish (&s_world, &s_order), 0);
+        ck_assert_uint_eq (s_world.nodes[1].messages, before + 1);
+        s_begin_slow_call (from, 500);
+        ck_assert_int_eq (calls_world_finish (&s_world, &s_order), DT_ERR_TIMEOUT);
+    }
+}
+END_TEST
+
+START_TEST (a_dead_receiver_gets_no_grace)
+{
+    calls_world_init (&s_world, _i);
+    s_begin_slow_call (2, 30000);
+    calls_world_pass (&s_world, 500);
+    ck_assert (!s_order.is_done);
+    calls_world_kill (&s_world, 1);
+    calls_world_pass (&s_world, 260);
+    ck_assert (s_order.is_done);
+    ck_assert_int_eq (s_order.rc, DT_ERR_TIMEOUT);
+}
+END_TEST
+
+START_TEST (a_lost_call_gets_no_grace)
+{
+    calls_world_init (&s_world, _i);
+    s_order = (calls_order_t){
+        .call = {.node_id = 1, .operation = SLOW_ECHO, .grace_ns = MS (30000)}, .is_message = true};
+    calls_world_begin (&s_world, 2, &s_order);
+    calls_world_pass (&s_world, 10);
+    calls_world_kill (&s_world, 1);
+    calls_world_start (&s_world, 1);
+    calls_world_pass (&s_world, 3000);
+    ck_assert (s_order.is_done);
+    ck_assert_int_eq (s_order.rc, DT_ERR_TIMEOUT);
+}
+END_TEST
+
 START_TEST (the_service_answers_clients_later_and_while_the_node_stops)
 {
     calls_world_init (&s_world, _i);
@@ -372,6 +423,9 @@ int main (void)
         a_duplicated_call_is_carried_out_once,
         a_reply_to_an_earlier_process_is_not_taken,
         a_call_times_out_if_its_receiver_restarts_or_knows_no_calls,
+        a_slow_call_gets_its_grace_and_no_more,
+        a_dead_receiver_gets_no_grace,
+        a_lost_call_gets_no_grace,
         the_service_answers_clients_later_and_while_the_node_stops,
     };
     TCase *tcase = tcase_create ("sim_calls");

@@ -10,6 +10,11 @@ set_tests_properties (storm_compact storm_spread storm_two_threads
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 COST 45)
 dt_schedule ("^storm_spread$" BUSY)
 
+foreach (seed 3 4 5)
+    add_test (NAME storm_slow_${seed} COMMAND ${storm} --slow --seed ${seed})
+    set_tests_properties (storm_slow_${seed} PROPERTIES LABELS "e2e;zones" SKIP_RETURN_CODE 77 COST 100)
+endforeach ()
+
 add_test (NAME storm_long COMMAND ${storm} --seconds 60 --minutes 15 --keep ${CMAKE_CURRENT_BINARY_DIR}/failed)
 set_tests_properties (storm_long PROPERTIES LABELS "e2e;seeds" SKIP_RETURN_CODE 77)
 dt_schedule ("^storm_long$" ALONE)

@@ -27,6 +27,7 @@ enum {
     TICK_MIN_MS = 5,
     TICK_MAX_MS = 100,
     OFFER_EVERY_MS = 500,
+    FRAME_COUNTERS = 1021,
 };
 
 struct peers {
@@ -43,6 +44,7 @@ struct peers {
     peers_counters_t counters; //
     peers_wrong_directory_fn *on_wrong_directory; // NULL once it has been called
     void *argument;                               // of on_wrong_directory
+    atomic_uint frames[FRAME_COUNTERS];           // see peers_frames_from
 };
 
 // --- what groups say ---------------------------------------------------------------------------
@@ -257,6 +259,7 @@ static void s_hear (peers_t *self, peer_link_t *peer, const peer_frame_t *frame,
     peer->epoch_heard = frame->header.epoch;
     bool came = new_life || peer->silent || !peer_link_connected (peer, now_ns);
     peer->heard_ns = now_ns;
+    self->frames[peer->node_id % FRAME_COUNTERS]++;
     if (new_life) {
         peer->hello_due = true; // it does not know us yet
         peer->members_ns = 0;
@@ -722,6 +725,11 @@ void peers_destroy (peers_t **self_p)
 actor_t *peers_actor (peers_t *self)
 {
     return self->actor;
+}
+
+uint32_t peers_frames_from (const peers_t *self, uint32_t node_id)
+{
+    return self->frames[node_id % FRAME_COUNTERS];
 }
 
 bool peers_status (const peers_t *self, uint32_t node_id, peer_status_t *status)

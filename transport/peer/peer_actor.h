@@ -69,6 +69,9 @@ void peers_take_own (peers_t *self, const curve_keyring_t *own);
 // Whether groups and nodes know this one by the newest of its own keys. Any thread.
 bool peers_own_is_known (const peers_t *self);
 
+// A number that changes with each frame from a node. Nodes whose ids are far apart may share it. Any thread.
+uint32_t peers_frames_from (const peers_t *self, uint32_t node_id);
+
 // Free what is left after the host was joined, closing the port. Accepts NULL.
 void peers_destroy (peers_t **self_p);
 
