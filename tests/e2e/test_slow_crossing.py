@@ -126,7 +126,7 @@ def test_transactions_that_publish_take_their_turns(workspace):
 def test_space_that_far_groups_have_freed_can_be_used_at_once(workspace):
     with world_of(workspace) as world:
         world.ctl("quota", "set", "app", "--bytes", "150000")
-        world.shape_links(farther=6)  # As between continents, or behind a full queue.
+        world.shape_links(farther=9)  # As between continents, or behind a full queue.
         for path in "app.b.big", "app.c.big", "app.big":
             world.ctl("put", path, 100_000 * "x")
             other = "app.c.more" if path == "app.b.big" else "app.b.more"
