@@ -188,9 +188,14 @@ static int s_fill (log_spares_t *self, log_spare_t *spare, uint64_t upto_bytes)
                 return 0;
             }
             end = end < upto ? end : upto;
+            uint64_t chunk_end = log_align (spare->filled + 1, LOG_ZERO_CHUNK_BYTES);
+            end = end < chunk_end ? end : chunk_end;
             int rc = log_zero_fill (spare->file, spare->filled, end);
             if (rc) {
                 return rc;
+            }
+            if (end == chunk_end) {
+                log_progress_tell (&self->progress);
             }
         }
         spare->filled = end;

@@ -17,6 +17,7 @@
 #include <stdint.h>
 
 #include "base/dt_env.h"
+#include "storage/log/log_progress.h"
 #include "storage/log/log_sector.h"
 #include "storage/vfs/vfs.h"
 
@@ -52,6 +53,7 @@ typedef struct {
     log_spare_t next;
     uint32_t ready_count;
     log_spare_t *ready; // owned; the first is taken first
+    log_progress_t progress; // Set by the owner.
 } log_spares_t;
 
 void log_spares_init (log_spares_t *self, vfs_t *vfs, const dt_env_t *env, const char *directory,

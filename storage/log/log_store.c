@@ -364,9 +364,11 @@ static log_store_t *s_new (const log_store_options_t *options)
     self->least_bytes = LOG_SEGMENT_BYTES_MIN;
     self->spares_max = options->spares_max ? options->spares_max : LOG_SPARES_DEFAULT;
     self->piece_bytes = options->piece_bytes ? options->piece_bytes : LOG_ZERO_CHUNK_BYTES;
+    self->progress = options->progress;
     self->bulk.large_bytes = options->large_bytes ? options->large_bytes : LOG_BULK_LARGE_BYTES;
     log_spares_init (&self->spares, self->vfs, self->env, self->directory, self->segment_bytes,
                      self->piece_bytes, self->spares_max);
+    self->spares.progress = options->progress;
     return self;
 }
 

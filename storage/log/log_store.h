@@ -22,6 +22,7 @@
 
 #include "base/dt_env.h"
 #include "storage/log/log_entry.h"
+#include "storage/log/log_progress.h"
 #include "storage/storage_identity.h"
 #include "storage/vfs/vfs.h"
 
@@ -55,6 +56,7 @@ typedef struct {
     bool discard;                // leave repair: drop whatever is there, start after the snapshot
     bool salvage;                // log_store_open_readonly: of a CORRUPT log show what stands
                                  // before the damage, be that a whole segment
+    log_progress_t progress;     // of long flushes
 } log_store_options_t;
 
 typedef enum {

@@ -11,6 +11,8 @@
 // A large write buffer is freed after it has carried this many small writes in a row.
 enum { SMALL_WRITE_BYTES = 32 * 1024, SMALL_WRITES_MAX = 16 };
 
+enum { PART_BYTES_MIN = 256 * 1024, PART_DOUBLINGS_MAX = 4 }; // See log_progress_t.
+
 enum { BLOCK_BYTES = 4096 }; // File systems mark whole blocks as written.
 
 // --- segments ------------------------------------------------------------------------------------
@@ -192,6 +194,7 @@ static int s_fill_ahead (log_store_t *self, const log_extent_t *extent)
     int rc = log_zero_fill (current->file, from, to);
     self->filling = false;
     self->filled_to = to;
+    log_progress_tell (&self->progress);
     return rc ? log_store_fail (self, rc, "filling a segment with zeros") : self->failed;
 }
 
@@ -246,6 +249,34 @@ static void s_land (log_store_t *self)
     }
 }
 
+// Parts grow while the disk is quick, because each costs a sync.
+static int s_write_parts (log_store_t *self, vfs_file_t *file, const uint8_t *data, size_t bytes,
+                          uint64_t offset)
+{
+    const int64_t part_ns = self->progress.part_ns;
+    if (part_ns == 0 || bytes <= PART_BYTES_MIN) {
+        return file->ops->write_sync (file, data, bytes, offset);
+    }
+    for (size_t done = 0; done < bytes;) {
+        const size_t most = (size_t) PART_BYTES_MIN << self->part_doublings;
+        const size_t part = bytes - done < most ? bytes - done : most;
+        const int64_t began_ns = self->env->now_ns (self->env);
+        const int rc = file->ops->write_sync (file, data + done, part, offset + done);
+        if (rc != 0 || self->failed) {
+            return rc;
+        }
+        done += part;
+        const int64_t taken_ns = self->env->now_ns (self->env) - began_ns;
+        if (taken_ns > part_ns) {
+            self->part_doublings /= 2;
+        } else if (part == most && taken_ns < part_ns / 2) {
+            self->part_doublings += self->part_doublings < PART_DOUBLINGS_MAX;
+        }
+        log_progress_tell (&self->progress);
+    }
+    return 0;
+}
+
 static int s_write_extent (log_store_t *self, const log_write_buffer_t *buffer,
                            log_extent_t *extent)
 {
@@ -255,16 +286,18 @@ static int s_write_extent (log_store_t *self, const log_write_buffer_t *buffer,
             return rc;
         }
         extent->begins_segment = false;
+        log_progress_tell (&self->progress);
     }
     int fill_rc = s_fill_ahead (self, extent);
     if (fill_rc) {
         return fill_rc;
     }
     vfs_file_t *file = log_store_current (self)->file;
-    size_t bytes = extent->to - extent->from;
-    int rc = (dt_planted (DT_PLANTED_ACK_BEFORE_SYNC) ? file->ops->write : file->ops->write_sync) (
-        file, buffer->bytes.data + extent->from, log_align (bytes, LOG_FLUSH_ALIGN),
-        extent->file_offset);
+    const uint8_t *data = buffer->bytes.data + extent->from;
+    size_t bytes = log_align (extent->to - extent->from, LOG_FLUSH_ALIGN);
+    int rc = dt_planted (DT_PLANTED_ACK_BEFORE_SYNC)
+                 ? file->ops->write (file, data, bytes, extent->file_offset)
+                 : s_write_parts (self, file, data, bytes, extent->file_offset);
     if (rc && dt_planted (DT_PLANTED_RETRY_SYNC)) {
         rc = file->ops->sync (file);
     }

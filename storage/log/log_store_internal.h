@@ -56,6 +56,8 @@ struct log_store {
     uint32_t segment_bytes;     // wanted of the next segment; falls only while the disk is short
     uint32_t least_bytes;       // that it must have: enough for the longest record so far
     uint32_t piece_bytes;       // zeros written at a time
+    log_progress_t progress;    // as in the options
+    unsigned part_doublings;    // How far the parts of a long flush have grown.
     uint32_t segment_bytes_max; // of any
     uint32_t salt;
 

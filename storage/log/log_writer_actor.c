@@ -100,6 +100,9 @@ static void s_keep_persist (log_writer_t *self, log_writer_persist_t *persist)
 {
     free (self->persist);
     self->persist = persist;
+    if (persist->begins_repair && self->repair_until == 0) {
+        self->repair_until = UINT64_MAX;
+    }
     self->due = false; // entries that follow it must not be durable before it is
 }
 

@@ -58,7 +58,7 @@ enum {
     LOG_WRITER_READ_DONE,    // log_writer_read_done_t
     LOG_WRITER_RESET_DONE,   // log_writer_reset_t
     LOG_WRITER_FULL,         // log_writer_full_t: the disk is full, or is not any more
-    LOG_WRITER_STALLED,      // log_writer_stalled_t: a write takes too long, or has ended
+    LOG_WRITER_STALLED,      // log_writer_stalled_t: a write takes too long, or has made progress
     LOG_WRITER_FAILED,       // log_writer_failed_t: final; after it come READ_DONEs at most
 };
 
@@ -111,6 +111,7 @@ typedef struct {
 typedef struct {
     actor_message_t message;
     hard_state_value_t value; // commit and repair_until are the log writer's own
+    bool begins_repair;       // The log has lost entries: set repair_until, unless it is set.
 } log_writer_persist_t;
 
 typedef struct {

@@ -207,6 +207,24 @@ void log_writer_end_write (log_writer_t *self, int64_t *write, int rc)
     }
 }
 
+void log_writer_note_progress (void *argument)
+{
+    log_writer_t *self = argument;
+    const int64_t since_ns = s_writing_since_ns (self);
+    if (!since_ns || self->failed || fiber_now_ns () - since_ns < s_stall_ns (self) / 8) {
+        return;
+    }
+    for (int i = 0; i < WRITES_MAX; i++) {
+        self->writes[i] = self->writes[i] ? fiber_now_ns () : 0;
+    }
+    if (self->stalled) {
+        s_tell_stalled (self, false, since_ns);
+        fiber_condition_signal_later (self->watch);
+    } else {
+        log_writer_answer (self, log_writer_message_new (LOG_WRITER_STALLED));
+    }
+}
+
 // While writes follow each other the watcher wakes once in stall_ms, however many there are. It is
 // gone when it finds none.
 void log_writer_run_watch (void *argument)

@@ -64,6 +64,8 @@ void log_writer_answer (log_writer_t *self, void *message);
 // log_writer_actor_disk.c
 // Tell the owner that the disk failed, once; from then on every request is dropped.
 void log_writer_fail (log_writer_t *self, int rc);
+// The disk has written a part of a flush, so it is slow at worst. The argument is the log writer.
+void log_writer_note_progress (void *argument);
 // Fail if a restart would not find the files that are being written.
 void log_writer_check_files (log_writer_t *self);
 // Tell it that the disk is full, or has room again, when that is news.

@@ -215,6 +215,7 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
         .snapshot_term = open->snapshot_term,
         .durable_hint = value->commit,
         .sets_aside = value->repair_until > 0,
+        .progress = {(int64_t) self->options.stall_ms * 1000000 / 2, log_writer_note_progress, self},
     };
     log_report_t report = {0};
     int rc = log_store_open (&options, &self->store, &report);
