@@ -322,14 +322,26 @@ static void s_watch_silence (peer_link_t *self, int64_t now_ns)
     }
 }
 
+// Reconnecting drops all that waits, so a full link to a node that is heard gets much more time.
+static bool s_is_stuck (const peer_link_t *self, peer_channel_t channel, int64_t now_ns)
+{
+    peer_port_t *port = self->links->port;
+    if (!s_refused_for (self, channel, self->remake_wait_ns, now_ns)) {
+        return false;
+    }
+    return s_refused_for (self, channel, REMAKE_MAX_NS, now_ns) ||
+           !peer_link_connected (self, now_ns) || !port->is_full ||
+           !port->is_full (port, self->node_id, channel);
+}
+
 static void s_watch_refusals (peer_link_t *self, int64_t now_ns)
 {
     peer_links_t *links = self->links;
     if (peer_link_connected (self, now_ns)) {
         self->remake_wait_ns = links->dead_after_ns; // it is there: no reason to be patient
     }
-    bool control = s_refused_for (self, PEER_CONTROL, self->remake_wait_ns, now_ns);
-    bool bulk = s_refused_for (self, PEER_BULK, self->remake_wait_ns, now_ns);
+    bool control = s_is_stuck (self, PEER_CONTROL, now_ns);
+    bool bulk = s_is_stuck (self, PEER_BULK, now_ns);
     bool failed = !self->made && now_ns - self->made_ns >= self->remake_wait_ns;
     if (control || bulk || failed) {
         dt_log_info (links->env, "peers",

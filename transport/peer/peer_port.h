@@ -59,6 +59,9 @@ struct peer_port {
     // DT_ERR_AGAIN: not connected now, or too much is waiting. DT_ERR_NOT_FOUND: no link.
     int (*send) (peer_port_t *self, uint32_t node_id, peer_channel_t channel, dt_buffer_t *frame);
 
+    // Whether a channel that refuses frames is connected, and only has too much waiting. May be NULL.
+    bool (*is_full) (peer_port_t *self, uint32_t node_id, peer_channel_t channel);
+
     // Answer a frame on the connection it came by, best effort: only to say why its sender is
     // refused. Does not take the bytes.
     void (*send_refusal) (peer_port_t *self, const transport_route_t *route, const uint8_t *data,

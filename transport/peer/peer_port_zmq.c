@@ -367,6 +367,22 @@ static int s_send_body (s_port_t *self, s_link_t *link, peer_channel_t channel, 
     return account ? zmq_edge_send_counted (socket, account, frame) : DT_ERR_AGAIN;
 }
 
+// A socket takes messages only once its handshake has succeeded (ZMQ_IMMEDIATE).
+static bool s_is_writable (const s_link_t *link, peer_channel_t channel)
+{
+    void *socket = link->channels[channel].socket;
+    int events = 0;
+    size_t bytes = sizeof events;
+    return socket && zmq_getsockopt (socket, ZMQ_EVENTS, &events, &bytes) == 0 &&
+           (events & ZMQ_POLLOUT);
+}
+
+static bool s_is_full (peer_port_t *base, uint32_t node_id, peer_channel_t channel)
+{
+    const s_link_t *link = s_find (s_self (base), node_id);
+    return link && s_is_writable (link, channel);
+}
+
 static int s_send (peer_port_t *base, uint32_t node_id, peer_channel_t channel, dt_buffer_t *frame)
 {
     dt_assert ((unsigned) channel < PEER_CHANNELS);
@@ -388,6 +404,9 @@ static int s_send (peer_port_t *base, uint32_t node_id, peer_channel_t channel, 
     } else if (rc == DT_ERR_AGAIN) {
         self->counters.busy++;
         link->refused_ns = link->refused_ns ? link->refused_ns : self->env->now_ns (self->env);
+        if (link->took && (s_is_writable (link, PEER_CONTROL) || s_is_writable (link, PEER_BULK))) {
+            link->refused_ns = 0; // The key is accepted, so trying another would only drop the queue.
+        }
     }
     return rc;
 }
@@ -717,6 +736,7 @@ int peer_port_zmq_new (peer_port_t **self_p, void *zmq_context, const dt_env_t *
         .follow = s_follow,
         .disconnect = s_disconnect,
         .send = s_send,
+        .is_full = s_is_full,
         .send_refusal = s_send_refusal,
         .receive_refusal = s_receive_refusal,
         .take_keys = s_take_keys,

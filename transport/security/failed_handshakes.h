@@ -17,4 +17,8 @@ typedef struct {
 void failed_handshakes_add (failed_handshakes_t *self, const dt_env_t *env, const char *endpoint,
                             bool encrypted);
 
+// One more that has timed out or was cut off, which says nothing about keys.
+void failed_handshakes_add_broken (failed_handshakes_t *self, const dt_env_t *env,
+                                   const char *endpoint);
+
 #endif // FAILED_HANDSHAKES_H

@@ -43,6 +43,7 @@ struct zap_server {
     bool of_peers[WATCHED_MAX];           // of each, set before it is counted
     zap_observer_t observer;              // Read only after a socket is counted; may be all NULL.
     void *ears[WATCHED_MAX];              // PAIRs it is told by, the thread's
+    failed_handshakes_t broken;           // by the network; the thread's
     failed_handshakes_t failures[2];      // at plain sockets, at encrypted ones; the thread's
     pending_handshakes_t pending[2];      // at plain sockets, at encrypted ones; the thread's
     int64_t enforce_ns;                   // when they are measured next; the thread's
@@ -269,7 +270,12 @@ static void s_hear (zap_server_t *self, int at)
         memcpy (&kind, event, sizeof kind);
         memcpy (&value, event + sizeof kind, sizeof value);
         s_follow (self, at, kind, value, endpoint);
-        if (kind & (ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL)) {
+        // A wrong key is a failure of the protocol. But a client without one may hang up first.
+        const bool may_lack_key = !self->of_peers[at] && (value == EPIPE || value == ECONNRESET);
+        if (kind == ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL && !may_lack_key) {
+            failed_handshakes_add_broken (&self->broken, self->env, endpoint);
+        } else if (kind &
+                   (ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL)) {
             s_tell_handshake (self, endpoint, self->encrypted[at]);
         }
     }
