@@ -294,6 +294,8 @@
     X (JOBS_NOT_CHARGED, "jobs-not-charged", "the directories above a topic miss its jobs")        \
     X (TYPE_OUTLIVES_KEY, "type-outlives-key", "a removed key leaves its type behind")             \
     X (BACKLOG_STARTS_OVER, "backlog-starts-over", "a deferred removal repeats its first key")     \
+    X (PROBE_REPEATED, "probe-repeated", "a large probe is sent again with every heartbeat")       \
+    X (HEARTBEATS_QUEUE, "heartbeats-queue", "heartbeats wait behind the entries on a full link")  \
     X (TYPE_STAYS_BEHIND, "type-stays-behind", "a moved key becomes text")                         \
     X (MARK_STAYS_BEHIND, "mark-stays-behind", "a key leaves a secret directory without a mark")   \
     X (IMPORTED_VERSION_LOST, "imported-version-lost", "an imported key starts at version 1")       \

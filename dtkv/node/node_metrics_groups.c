@@ -75,6 +75,9 @@ static const char *s_complaint (const protocol_status_item_t *item)
     if (s_is (item->name, "repairing") && item->number != 0) {
         return "the replica is repairing its log";
     }
+    if (s_is (item->name, "behind") && item->number != 0) {
+        return "the replica is far behind the other voters";
+    }
     if (s_is (item->name, "astray") && item->number != 0) {
         return "the replica has diverged and is waiting for a snapshot";
     }

@@ -119,7 +119,7 @@ static void s_read_peers (cluster_replica_t *replica, const raft_core_t *core,
             bool is_near = peer->match + LAG_ENTRIES_MAX >= status->commit ||
                            (replica->commit > 0 && peer->match >= replica->commit);
             if (peer->active && peer->match > 0 && peer->state != RAFT_PEER_SNAPSHOT && is_near &&
-                !peer->repairing && !peer->outdated) {
+                !peer->repairing && !peer->outdated && !peer->is_behind) {
                 (void) cluster_ids_add (&healthy, peer->id);
             }
         }

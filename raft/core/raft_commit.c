@@ -35,7 +35,8 @@ void raft_commit_appended (raft_core_t *self, const raft_event_t *event, raft_ef
     self->durable_ns = self->now_ns;
     self->proven_ns = self->now_ns;
     raft_moments_note (&self->durable_at,
-                       (raft_moment_t){index, self->now_ns, self->options.node_id});
+                       (raft_moment_t){index, self->now_ns, self->options.node_id, false},
+                       self->handed);
 }
 
 // A leader keeps applied entries in memory while a peer that answers lacks them. Any other peer is
@@ -108,7 +109,11 @@ static void s_advance (raft_core_t *self)
     bool own_term = match >= self->lead.own_first || dt_planted (DT_PLANTED_COMMIT_OLD_TERM);
     if (own_term && match > self->commit) {
         self->commit = match;
-        raft_moments_note (&self->commit_at, (raft_moment_t){match, self->now_ns, self->speaker});
+        const raft_peer_t *last = raft_peers_find (self, self->speaker);
+        const bool is_link_full = last && self->now_ns < last->express.full_until_ns;
+        raft_moments_note (&self->commit_at,
+                           (raft_moment_t){match, self->now_ns, self->speaker, is_link_full},
+                           self->handed);
     }
 }
 

@@ -173,6 +173,8 @@ void raft_core_destroy (raft_core_t **self_p)
     raft_install_forget (self);
     raft_message_destroy (&self->reject);
     free (self->reads.items);
+    free (self->durable_at.items);
+    free (self->commit_at.items);
     free (self);
 }
 
@@ -197,6 +199,9 @@ static void s_disk_stalled (raft_core_t *self, const raft_event_t *event, raft_e
 {
     (void) effects;
     self->disk_stalled = event->disk_stalled.on; // what follows is settled: step down, or campaign
+    if (!self->disk_stalled) {
+        self->durable_ns = self->now_ns;
+    }
 }
 
 raft_message_t *raft_core_send (raft_core_t *self, raft_node_id_t to, raft_message_kind_t kind,
@@ -483,6 +488,7 @@ static void s_settle (raft_core_t *self, raft_effects_t *effects)
     raft_repair_settle (self, effects);
     raft_install_settle (self, effects);
     raft_commit_settle (self, effects);
+    raft_lag_settle (self);
     raft_election_note_ready (self);
     raft_membership_settle (self, effects);
     raft_read_settle (self, effects);
@@ -502,6 +508,9 @@ void raft_core_step (raft_core_t *self, const raft_event_t *event, raft_effects_
     dt_assert ((unsigned) event->kind < RAFT_EVENT_KINDS);
     dt_assert (self->started == (event->kind != RAFT_EVENT_START));
     if (event->now_ns > self->now_ns) {
+        if (self->role == RAFT_LEADER && self->lead.stall.stops_time) {
+            self->lead.since_ns += event->now_ns - self->now_ns;
+        }
         self->now_ns = event->now_ns;
     }
     self->wall_ms = event->wall_ms;
@@ -533,6 +542,8 @@ void raft_core_status (const raft_core_t *self, raft_status_t *status)
         .stopping = self->stopping,
         .disk_full = raft_room_on_disk (self) != RAFT_ROOM_ANY,
         .disk_stalls = raft_lease_disk_stalls (self),
+        .is_behind = self->role == RAFT_LEADER ? self->lead.lag.is_behind
+                                               : self->durable < self->behind_until,
         .memory_room = self->memory_room,
         .snapshot_in_progress = self->snapshot.in_progress,
         .failed_rc = self->failed_rc,

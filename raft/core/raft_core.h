@@ -130,6 +130,7 @@ typedef struct {
     bool stopping;             // STOP was seen
     bool disk_full;            // of proposals only those that need little room are taken, or none
     bool disk_stalls;          // a write takes longer than an election timeout
+    bool is_behind;            // It is a voter that is far behind (raft_lag.c).
     raft_room_t memory_room;   // of this node
     bool snapshot_in_progress; // a SNAPSHOT effect waits for its end
     int failed_rc;             // 0, or why the role is FAILED
@@ -208,6 +209,7 @@ typedef struct {
     bool active;          // heard from within an election timeout
     bool repairing;       // it says so: does not count
     bool differs;         // its state was another one than this node's when they were last compared
+    bool is_behind;       // It is a voter that is far behind, or was rolled back.
     bool paced;           // far behind, and nobody waits for it: what it lacks comes in its time
     uint32_t level;       // what it can apply, as it said; 0: not yet
     bool outdated;        // that is not enough for the log: it gets no entries

@@ -61,7 +61,7 @@ typedef enum {
     // disk_full: the log cannot be extended (true) or can again (false). Reads go on [DISK-11].
     RAFT_EVENT_DISK_FULL,
 
-    // disk_stalled: a write of the log or of the hard state takes too long (true), or has ended
+    // disk_stalled: a write of the log or of the hard state takes too long (true), or has advanced
     // (false). Meanwhile this node leaves leading to others, if there are other voters.
     RAFT_EVENT_DISK_STALLED,
 

@@ -178,6 +178,14 @@ static void s_follow (raft_core_t *self, raft_message_t *message, raft_effects_t
     if (append->round > self->round_heard) {
         self->round_heard = append->round;
     }
+    self->is_express_due = append->is_express;
+    if (self->behind_revival != raft_term_revival (message->term)) {
+        self->behind_revival = raft_term_revival (message->term);
+        self->behind_until = 0;
+    }
+    if (append->is_behind && append->commit > self->behind_until) {
+        self->behind_until = append->commit;
+    }
     if (append->no_reads) {
         raft_replica_drop (self); // the answer that follows says so
     }
@@ -186,6 +194,9 @@ static void s_follow (raft_core_t *self, raft_message_t *message, raft_effects_t
         return;
     }
     if (!s_has_prev (self, append)) {
+        if (append->is_rolled_back) {
+            raft_rollback_hear (self, effects);
+        }
         s_reject (self, append);
         return;
     }
@@ -320,6 +331,8 @@ void raft_follow_settle (raft_core_t *self, raft_effects_t *effects)
     reply->level = self->options.level;
     reply->mark = self->astray.marks[0];
     reply->astray = self->applied == self->handed ? self->astray.at : 0;
+    reply->is_express = self->is_express_due;
+    self->is_express_due = false;
     self->ack_due = false;
     if (match > self->acked) {
         self->acked = match;

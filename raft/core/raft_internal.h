@@ -80,6 +80,31 @@ typedef struct {
     bool awaited;     // and whether it still lacks it
 } raft_reader_t;
 
+// Whether a voter stores committed entries in time (raft_lag.c).
+typedef struct {
+    raft_index_t index; // The commit index that it has to reach next,
+    int64_t since_ns;   // and since when.
+    bool is_behind;
+} raft_lag_t;
+
+// Heartbeats that overtake the entries on a full link (raft_replicate.c).
+typedef struct {
+    int64_t next_ns;       // None is sent before then.
+    uint64_t round;        // Of the first that is not answered; 0 if all are.
+    raft_index_t sent;     // The last entry that was sent before that one.
+    int64_t full_until_ns; // One has overtaken entries, so the link counts as full until then.
+} raft_express_t;
+
+// A leader that waits for disks (raft_stall.c).
+typedef struct {
+    raft_index_t index;   // The entry that tests the other disks.
+    int64_t since_ns;     // When its own disk was found stalled.
+    int64_t leave_ns;     // It stops leading then; 0 while its own disk works.
+    int64_t no_other_ns;  // When the other voters last had too few working disks for a quorum.
+    bool is_handing_over; // It has asked another voter to lead.
+    bool stops_time;      // Nobody can write, so the group's time stands still.
+} raft_stall_t;
+
 // A peer as a leader sees it:
 //
 //     PROBE --(an append was accepted)--> PIPELINE
@@ -89,7 +114,7 @@ typedef struct {
 typedef struct {
     raft_node_id_t id;
     raft_peer_state_t state;
-    raft_index_t match;       // agreed and durable there; never falls within a term [RAFT-16]
+    raft_index_t match;       // agreed and durable there; falls only if it is lost [RAFT-16]
     raft_index_t next;        // first entry not sent yet
     raft_index_t commit_told; // highest commit index sent
     uint64_t round_acked;     // highest round it confirmed
@@ -125,6 +150,11 @@ typedef struct {
     bool is_foreign;             // Its log is not this one, so its answers do not count.
     raft_index_t ahead_until;    // It has applied this entry, which the leader lacked; or 0.
     bool waits_for_state;        // it says that it knows, and applies nothing more
+    bool is_stalled;             // Its disk, as it said.
+    uint64_t match_round;        // The current round when `match` last rose.
+    uint64_t rollback_round;     // The first since it was found rolled back; 0 once it is repaired.
+    raft_lag_t lag;              //
+    raft_express_t express;      //
     raft_peer_clock_t clock;     //
     raft_reader_t reader;        //
     raft_flight_t *flights;      // owned; ring, in order
@@ -164,6 +194,8 @@ typedef struct {
     uint64_t growth;                    // bytes a second the log grows by, as measured
     uint64_t growth_mark;               // where it ended then
     int64_t growth_ns;                  // when that was
+    raft_lag_t lag;                     // of its own disk
+    raft_stall_t stall;                 //
 } raft_lead_t;
 
 // A vote that may be told once the hard state that holds it is durable [RAFT-1].
@@ -365,6 +397,9 @@ struct raft_core {
     raft_index_t acked;             // match told last in this term
     int64_t replied_ns;             // when the leader was answered last
     raft_message_t *reject;         // owned: rejection that waits with it; NULL: none
+    bool is_express_due;            // That answer is to an express heartbeat.
+    raft_index_t behind_until;      // A leader found this node far behind, at this commit index
+    uint64_t behind_revival;        // and in this revival. A later one may have a shorter log.
     raft_time_heard_t time_heard;
 
     raft_lead_t lead; // LEADER
@@ -446,6 +481,18 @@ bool raft_repair_asks (const raft_core_t *self);
 void raft_repair_note_last (raft_core_t *self, raft_index_t last);
 // End the repair once the log is whole.
 void raft_repair_settle (raft_core_t *self, raft_effects_t *effects);
+
+// raft_rollback.c: a follower that has come back with an older image of its disk.
+// Whether a leader must ignore this answer, because the peer was rolled back and cannot be repaired yet.
+bool raft_rollback_holds_back (raft_core_t *self, raft_peer_t *peer, const raft_append_reply_t *reply);
+// The leader says that this node has acknowledged entries which it lacks.
+void raft_rollback_hear (raft_core_t *self, raft_effects_t *effects);
+
+// raft_lag.c: a leader judges which voters are far behind.
+void raft_lag_settle (raft_core_t *self);
+
+// raft_stall.c: why a leader must step down because of its own disk or those of others; or NULL.
+const char *raft_stall_settle (raft_core_t *self, raft_effects_t *effects);
 
 // raft_divergence.c: replicas whose states differ.
 // Until when a node whose state is wrong takes no part in elections; in the past: it does.
@@ -793,6 +840,8 @@ void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message,
 raft_handler_fn raft_transfer;
 void raft_transfer_settle (raft_core_t *self, raft_effects_t *effects);
 int64_t raft_transfer_deadline_ns (const raft_core_t *self);
+// Begin to hand over to the fittest voter, if there is one and no transfer is under way.
+void raft_transfer_to_heir (raft_core_t *self, const char *why);
 // Whether entries could be committed without this leader's disk.
 bool raft_transfer_others_have_room (raft_core_t *self);
 // This leader has to go: have the fittest of the others lead, else the next. False: somebody leads,

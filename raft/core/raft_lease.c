@@ -109,6 +109,19 @@ int64_t raft_lease_quorum_heard_ns (const raft_core_t *self)
     return heard > since ? heard : since;
 }
 
+static uint64_t s_answered_of (const raft_peer_t *peer)
+{
+    return peer->heard_ns > 0 ? (uint64_t) peer->heard_ns : 0;
+}
+
+// When a leader gives up unless a quorum answers, whatever its disks do.
+static int64_t s_isolated_ns (const raft_core_t *self)
+{
+    int64_t heard = (int64_t) s_quorum (self, (uint64_t) INT64_MAX, s_answered_of);
+    int64_t since = raft_sleep_since_ns (self);
+    return (heard > since ? heard : since) + raft_core_promise_ns (self);
+}
+
 bool raft_lease_disk_owes (const raft_core_t *self)
 {
     // What waits for room waits for people. The disk does what it is asked, as `proving` shows.
@@ -136,25 +149,24 @@ bool raft_lease_disk_stalls (const raft_core_t *self)
 }
 
 // Why a leader must not go on; NULL: it may.
-static const char *s_unfit (const raft_core_t *self)
+static const char *s_unfit (raft_core_t *self, raft_effects_t *effects)
 {
     if (raft_core_is_alone (self)) {
         return NULL;
     }
-    int64_t timeout_ns = raft_core_promise_ns (self);
-    if (self->now_ns - raft_lease_quorum_heard_ns (self) >= timeout_ns) {
+    if (self->now_ns >= s_isolated_ns (self)) {
         return "no quorum answers"; // [RAFT-8]
     }
-    // A leader that cannot write must not keep the others waiting.
-    return raft_lease_disk_stalls (self) ? "the disk stalls" : NULL;
+    return raft_stall_settle (self, effects);
 }
 
 void raft_lease_settle (raft_core_t *self, raft_effects_t *effects)
 {
+    self->lead.stall.stops_time = false;
     if (self->role != RAFT_LEADER || self->sleep.asleep) {
         return;
     }
-    const char *why = s_unfit (self);
+    const char *why = s_unfit (self, effects);
     if (why) {
         raft_trace (self, DT_LOG_WARN, "step down term=%lu: %s", self->hard_state.term, why);
         raft_election_follow (self, self->hard_state.term, 0, effects);
@@ -174,11 +186,12 @@ int64_t raft_lease_deadline_ns (const raft_core_t *self)
     int64_t deadline_ns = self->lead.heartbeat_ns;
     if (!raft_core_is_alone (self)) {
         int64_t timeout_ns = raft_core_promise_ns (self);
-        int64_t quorum_ns = raft_lease_quorum_heard_ns (self) + timeout_ns;
+        int64_t quorum_ns = s_isolated_ns (self);
         int64_t disk_ns =
             raft_lease_disk_owes (self) ? self->durable_ns + timeout_ns : RAFT_NEVER_NS;
         deadline_ns = quorum_ns < deadline_ns ? quorum_ns : deadline_ns;
-        deadline_ns = disk_ns < deadline_ns ? disk_ns : deadline_ns;
+        disk_ns = self->lead.stall.leave_ns ? self->lead.stall.leave_ns : disk_ns;
+        deadline_ns = disk_ns > self->now_ns && disk_ns < deadline_ns ? disk_ns : deadline_ns;
     }
     return deadline_ns;
 }

@@ -64,6 +64,9 @@ typedef struct {
     uint64_t directory_id; // of the data directory the group knows the follower by; 0: of none yet
     bool sleep;            // no entries: sleep, if nothing is missing
     bool no_reads;         // answer no reads without asking (raft_replica.c)
+    bool is_express;       // A heartbeat that may overtake entries, and so may its answer.
+    bool is_behind;        // The follower is far behind `commit` (raft_lag.c).
+    bool is_rolled_back;   // It has lost entries that it had acknowledged (raft_rollback.c).
     uint64_t cluster_time_ms; // the leader's (raft_time.c); 0: not said
     uint64_t origin;          // what the group was restored from (raft_origin.c); 0: not known
     raft_index_t astray;      // the follower's state was wrong after this entry; 0: it is not
@@ -90,6 +93,7 @@ typedef struct {
     raft_room_t memory_room; // what its memory has room for
     raft_room_t disk_room;   // and its disk; NONE: it takes no entries
     uint64_t clock_ns;       // what its clock shows [LEASE-5]; 0: not said
+    bool is_express;         // It answers an express heartbeat.
     bool asleep;             // it sleeps
     uint32_t level;          // what it can apply (base/dt_level.h)
     raft_state_mark_t mark;  // what its state was lately

@@ -188,6 +188,7 @@ uint32_t raft_core_peers (const raft_core_t *self, raft_peer_status_t *peers, ui
             .active = raft_peer_is_active (self, peer),
             .repairing = peer->repairing,
             .differs = peer->differs > 0 || peer->astray > 0,
+            .is_behind = peer->lag.is_behind || peer->rollback_round > 0,
             .level = peer->level,
             .outdated = raft_level_is_outdated (self, peer),
             .disk_full = peer->disk_room != RAFT_ROOM_ANY ||

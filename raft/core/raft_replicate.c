@@ -2,17 +2,29 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
 #include "raft/core/raft_trace.h"
 
 enum {
     COMMIT_TELL_NS = 5 * 1000 * 1000, // an idle follower learns of a commit this late at most
     SNAPSHOT_RETRY_HEARTBEATS = 10,   // after a transfer that failed
+    SMALL_PROBE_BYTES = 4096,         // Repeating it costs about as much as asking for it.
 };
 
 static int64_t s_heartbeat_ns (const raft_core_t *self)
 {
     return (int64_t) self->options.heartbeat_ms * 1000000;
+}
+
+// The entry after which a heartbeat asks. A large probe is not repeated until the peer says that it
+// lacks it, because on a thin link the copies would pile up faster than they cross.
+static raft_index_t s_last_sent (const raft_peer_t *peer)
+{
+    const bool awaits_probe = peer->state == RAFT_PEER_PROBE &&
+                              peer->flights_bytes > SMALL_PROBE_BYTES &&
+                              !dt_planted (DT_PLANTED_PROBE_REPEATED);
+    return awaits_probe ? peer->flights[peer->flights_first].last : peer->next - 1;
 }
 
 // --- answers -------------------------------------------------------------------------------------
@@ -30,9 +42,10 @@ static void s_need_snapshot (raft_core_t *self, raft_peer_t *peer)
 static void s_on_rejected (raft_core_t *self, raft_peer_t *peer, const raft_append_reply_t *reply)
 {
     // Answers to what was sent before do not count: they would move next back and forth [RAFT-16].
-    if (reply->prev_index <= peer->match || reply->prev_index >= peer->next ||
-        peer->state == RAFT_PEER_SNAPSHOT ||
-        (peer->state == RAFT_PEER_PROBE && reply->prev_index != peer->next - 1)) {
+    if (reply->prev_index <= peer->match || reply->prev_index > s_last_sent (peer) ||
+        peer->state == RAFT_PEER_SNAPSHOT || reply->is_express ||
+        (peer->state == RAFT_PEER_PROBE && reply->prev_index != peer->next - 1 &&
+         reply->prev_index != s_last_sent (peer))) {
         return;
     }
     raft_index_t agreed =
@@ -55,6 +68,7 @@ static void s_on_accepted (raft_core_t *self, raft_peer_t *peer, const raft_appe
     raft_index_t before = peer->match;
     bool took = reply->last >= peer->next || peer->next > raft_log_last (self->log);
     raft_peer_note_match (peer, reply->match);
+    peer->match_round = peer->match > before ? self->lead.round : peer->match_round;
     if (peer->state == RAFT_PEER_SNAPSHOT) {
         // Whatever brought it here: it can go on from the log [RAFT-18].
         if (peer->match > before && peer->match + 1 >= raft_log_first (self->log)) {
@@ -93,6 +107,18 @@ static void s_note_repair (raft_peer_t *peer, const raft_append_reply_t *reply)
     peer->repairing = repairing || (peer->repairing && reply->round <= peer->repair_round);
 }
 
+static void s_note_express (const raft_core_t *self, raft_express_t *express,
+                            const raft_append_reply_t *reply)
+{
+    if (express->round == 0 || reply->round < express->round) {
+        return;
+    }
+    express->round = 0;
+    if (reply->is_express && reply->last < express->sent) {
+        express->full_until_ns = self->now_ns + raft_core_promise_ns (self);
+    }
+}
+
 void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
                               raft_effects_t *effects)
 {
@@ -109,10 +135,12 @@ void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
     bool known = s_is_known_directory (self, peer, reply->directory_id);
     peer->directory_id = reply->directory_id;
     peer->key = curve_key_is_set (&reply->key) ? reply->key : peer->key;
-    if (!known) {
+    if (!known || raft_rollback_holds_back (self, peer, reply)) {
         return;
     }
     peer->heard_ns = self->now_ns;
+    peer->is_stalled = reply->stalled;
+    s_note_express (self, &peer->express, reply);
     if (!reply->stalled) { // [LEASE-6]
         peer->fit_ns = self->now_ns;
         if (reply->round > peer->round_acked && reply->round <= self->lead.round) {
@@ -183,6 +211,8 @@ static raft_message_t *s_new_append (raft_core_t *self, raft_peer_t *peer, raft_
     append->cluster_time_ms = raft_time_ms (self);
     append->origin = raft_core_origin (self);
     append->astray = peer->astray;
+    append->is_behind = peer->lag.is_behind;
+    append->is_rolled_back = peer->rollback_round > 0;
     if (!raft_peer_is_active (self, peer)) {
         raft_core_introduce (self, message);
     }
@@ -201,16 +231,46 @@ static bool s_reaches_back (const raft_core_t *self, const raft_peer_t *peer)
 
 // A message without entries. Its prev asks whether everything sent before arrived; a peer that gets
 // a snapshot is only kept from campaigning.
-static void s_send_heartbeat (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effects)
+static raft_append_t *s_send_heartbeat (raft_core_t *self, raft_peer_t *peer, raft_index_t prev,
+                                        raft_effects_t *effects)
 {
-    if (peer->state != RAFT_PEER_SNAPSHOT && s_reaches_back (self, peer)) {
-        s_new_append (self, peer, effects);
-        return;
-    }
     raft_index_t next = peer->next;
-    peer->next = self->snapshot.index + 1;
-    s_new_append (self, peer, effects);
+    peer->next = prev + 1;
+    if (peer->state == RAFT_PEER_SNAPSHOT || !s_reaches_back (self, peer)) {
+        peer->next = self->snapshot.index + 1;
+    }
+    raft_append_t *append = &s_new_append (self, peer, effects)->append;
     peer->next = next;
+    return append;
+}
+
+// Whether a peer's answer is overdue. Heartbeats queue behind the entries of all groups, so a full
+// link would look like a dead one.
+static bool s_needs_express (const raft_core_t *self, const raft_peer_t *peer)
+{
+    const raft_lead_t *lead = &self->lead;
+    const uint64_t awaited = peer->round_acked + 1;
+    if (awaited >= lead->round || self->now_ns < peer->express.next_ns ||
+        raft_node_list_has (&self->sleep.lost, peer->id) ||
+        dt_planted (DT_PLANTED_HEARTBEATS_QUEUE)) {
+        return false;
+    }
+    const int64_t waited_ns = self->now_ns - lead->round_ns[awaited % RAFT_ROUNDS_KEPT];
+    return awaited + RAFT_ROUNDS_KEPT <= lead->round || waited_ns >= 2 * s_heartbeat_ns (self) ||
+           waited_ns >= raft_core_promise_ns (self) / 5;
+}
+
+// One more heartbeat, on the link's other connection. It asks after nothing that is on its way.
+static void s_send_express (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effects)
+{
+    raft_express_t *express = &peer->express;
+    const raft_index_t prev = peer->match > 0 ? peer->match : peer->next - 1;
+    s_send_heartbeat (self, peer, prev, effects)->is_express = true;
+    express->next_ns = self->now_ns + s_heartbeat_ns (self);
+    if (express->round == 0) {
+        express->round = self->lead.round;
+        express->sent = peer->flights_count > 0 ? s_last_sent (peer) : 0;
+    }
 }
 
 // The part of a piece that fits into one message.
@@ -277,7 +337,7 @@ static bool s_has_window (const raft_core_t *self, const raft_peer_t *peer)
         return false;
     }
     if (peer->state == RAFT_PEER_PROBE) {
-        return self->now_ns >= peer->retry_ns;
+        return self->now_ns >= peer->retry_ns && s_last_sent (peer) < peer->next;
     }
     return peer->state == RAFT_PEER_PIPELINE &&
            peer->flights_bytes < self->options.in_flight_bytes_max &&
@@ -416,10 +476,11 @@ void raft_replicate_settle (raft_core_t *self, raft_effects_t *effects)
         raft_peer_t *peer = &self->lead.peers[i];
         if (raft_sleep_spares (self, peer)) {
             if (peer->owed) {
-                s_send_heartbeat (self, peer, effects);
+                s_send_heartbeat (self, peer, s_last_sent (peer), effects);
             }
             continue;
         }
+        const bool needs_express = peer->owed && s_needs_express (self, peer);
         s_send_entries (self, peer, effects);
         if (peer->state == RAFT_PEER_SNAPSHOT || peer->waits_for_state) {
             s_send_snapshot (self, peer, effects);
@@ -428,7 +489,10 @@ void raft_replicate_settle (raft_core_t *self, raft_effects_t *effects)
             peer->commit_due_ns = self->now_ns + COMMIT_TELL_NS;
         }
         if (peer->owed || self->now_ns >= peer->commit_due_ns) {
-            s_send_heartbeat (self, peer, effects);
+            s_send_heartbeat (self, peer, s_last_sent (peer), effects);
+        }
+        if (needs_express) {
+            s_send_express (self, peer, effects);
         }
     }
 }

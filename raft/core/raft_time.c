@@ -150,5 +150,6 @@ raft_time_state_t raft_core_time_state (const raft_core_t *self)
         state.entry_ms = raft_log_cluster_time_ms (self->log);
         state.time_ms = state.is_running ? raft_core_time_ms (self) : raft_time_begin_ms (self);
     }
+    state.is_running &= !self->lead.stall.stops_time;
     return state;
 }

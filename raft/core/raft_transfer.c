@@ -89,6 +89,18 @@ static int64_t s_look_around_ns (const raft_core_t *self)
     return raft_core_promise_ns (self) / 2;
 }
 
+void raft_transfer_to_heir (raft_core_t *self, const char *why)
+{
+    const raft_peer_t *heir = s_heir (self);
+    if (heir && self->transfer.to == 0 && !self->transfer.waits) {
+        int64_t timeout_ns = raft_core_promise_ns (self);
+        raft_trace (self, DT_LOG_WARN, "the %s here, so another node must lead", why);
+        self->transfer = (raft_transfer_t){.deadline_ns = self->now_ns + timeout_ns};
+        self->lead.leave_ns = self->now_ns + 2 * timeout_ns;
+        s_ask (self, heir->id);
+    }
+}
+
 // A leader whose disk is full has another voter lead, if that one can take writes. Else it goes on
 // with the reads, which a new leader could not even begin. One whose state is wrong has any.
 static void s_leave (raft_core_t *self)
@@ -106,14 +118,8 @@ static void s_leave (raft_core_t *self)
         self->transfer.waits || self->now_ns < leave_ns) {
         return;
     }
-    const raft_peer_t *heir = s_heir (self);
-    if (heir && (astray || raft_transfer_others_have_room (self))) {
-        int64_t timeout_ns = raft_core_promise_ns (self);
-        raft_trace (self, DT_LOG_WARN, "the %s here, so another node must lead",
-                    astray ? "state is wrong" : "disk is full");
-        self->transfer = (raft_transfer_t){.deadline_ns = self->now_ns + timeout_ns};
-        self->lead.leave_ns = self->now_ns + 2 * timeout_ns;
-        s_ask (self, heir->id);
+    if (astray || raft_transfer_others_have_room (self)) {
+        raft_transfer_to_heir (self, astray ? "state is wrong" : "disk is full");
     }
 }
 

@@ -109,6 +109,22 @@ static uint32_t s_add_setting_alarms (const raft_measures_t *measures, dt_buffer
     return 1;
 }
 
+// A follower may not know that it is behind: its version is older, or the news is stuck on its link.
+static void s_add_voters_behind (const raft_group_t *self, dt_buffer_t *pairs)
+{
+    raft_peer_status_t peers[RAFT_CONFIG_NODES_MAX];
+    const uint32_t count = raft_core_peers (self->core, peers, RAFT_CONFIG_NODES_MAX);
+    dt_buffer_t ids = {0};
+    for (uint32_t i = 0; i < count && i < RAFT_CONFIG_NODES_MAX; i++) {
+        if (peers[i].is_behind) {
+            dt_buffer_printf (&ids, "%s%" PRIu32, ids.bytes ? " " : "", peers[i].id);
+        }
+    }
+    dt_buffer_append (&ids, "", 1);
+    protocol_status_add_text (pairs, "voters_behind", (const char *) ids.data);
+    dt_buffer_deinit (&ids);
+}
+
 static void s_on_status (raft_group_t *self, net_requests_t *requests)
 {
     raft_status_t status;
@@ -191,7 +207,9 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     }
     s_add_alarmed (self->options.alarmed, pairs);
     protocol_status_add_bool (pairs, "superseded", status.superseded);
-    message->count = 15 + sizeof numbers / sizeof *numbers;
+    protocol_status_add_bool (pairs, "behind", status.is_behind);
+    s_add_voters_behind (self, pairs);
+    message->count = 17 + sizeof numbers / sizeof *numbers;
     message->count += s_add_setting_alarms (self->options.measures, pairs);
     const char *sickness = raft_group_sickness (self);
     protocol_status_add_text (pairs, "writes", sickness ? sickness : "ok");

@@ -15,6 +15,9 @@ static void s_persist (raft_group_t *self, const raft_effect_t *effect)
     log_writer_persist_t *persist = log_writer_message_new (LOG_WRITER_PERSIST);
     persist->value.term = effect->hard_state.term;
     persist->value.vote = effect->hard_state.vote;
+    raft_status_t status;
+    raft_core_status (self->core, &status);
+    persist->begins_repair = status.repair_until > 0;
     actor_answer (self->actor, self->log_writer, &persist->message);
 }
 
@@ -72,6 +75,7 @@ static void s_apply (raft_group_t *self, raft_effect_t *effect)
             .durable_ns = effect->apply.durable.ns,
             .agreed_ns = effect->apply.committed.ns,
             .agreed_by = effect->apply.committed.by,
+            .is_link_full = effect->apply.committed.is_link_full,
         };
         s_measure_commit (self, batch, &passed);
         if (batch->origin) {

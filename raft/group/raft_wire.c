@@ -19,6 +19,10 @@ enum {
     FLAG_ASLEEP = 4,
     FLAG_SLEEP = 1,
     FLAG_NO_READS = 2,
+    FLAG_EXPRESS = 4,
+    FLAG_BEHIND = 8,
+    FLAG_ROLLED_BACK = 16,
+    FLAG_EXPRESS_REPLY = 512,
     FLAG_STALLED = 8,
     FLAG_FULL = 16,
     MEMORY_SHIFT = 5, // two bits: raft_room_t
@@ -179,7 +183,11 @@ static void s_encode_append (raft_wire_cache_t *cache, const raft_message_t *mes
     s_write_numbers (&peer->head, 6, numbers);
     msgpack_write_text (&peer->head, message->from_peer); // it may be ""
     msgpack_write_uint (&peer->head,
-                        (append->sleep ? FLAG_SLEEP : 0) | (append->no_reads ? FLAG_NO_READS : 0));
+                        (append->sleep ? FLAG_SLEEP : 0) | (append->no_reads ? FLAG_NO_READS : 0) |
+                            (append->is_express ? FLAG_EXPRESS : 0) |
+                            (append->is_behind ? FLAG_BEHIND : 0) |
+                            (append->is_rolled_back ? FLAG_ROLLED_BACK : 0));
+    peer->channel = append->is_express ? PEER_BULK : PEER_CONTROL;
     msgpack_write_uint (&peer->head, append->cluster_time_ms);
     s_write_numbers (&peer->head, more, (uint64_t[]){append->origin, append->astray});
     if (count > 0) {
@@ -203,6 +211,7 @@ static void s_encode_append_reply (const raft_append_reply_t *reply, dt_buffer_t
         (reply->rejected ? FLAG_REJECTED : 0) | (reply->repairing ? FLAG_REPAIRING : 0) |
             (reply->asleep ? FLAG_ASLEEP : 0) | (reply->stalled ? FLAG_STALLED : 0) |
             (reply->disk_room == RAFT_ROOM_NONE ? FLAG_FULL : 0) |
+            (reply->is_express ? FLAG_EXPRESS_REPLY : 0) |
             (uint64_t) reply->memory_room << MEMORY_SHIFT |
             (uint64_t) reply->disk_room << DISK_SHIFT,
         reply->prev_index,
@@ -258,6 +267,7 @@ peer_message_t *raft_wire_encode (raft_wire_cache_t *cache, uint32_t group_id,
         s_encode_append (cache, message, peer);
         break;
     case RAFT_MESSAGE_APPEND_REPLY:
+        peer->channel = message->append_reply.is_express ? PEER_BULK : PEER_CONTROL;
         s_encode_append_reply (&message->append_reply, head);
         break;
     case RAFT_MESSAGE_READ:
@@ -384,6 +394,7 @@ static void s_decode_append_reply (s_body_t *body, raft_append_reply_t *reply)
     reply->rejected = flags & FLAG_REJECTED;
     reply->repairing = flags & FLAG_REPAIRING;
     reply->asleep = flags & FLAG_ASLEEP;
+    reply->is_express = flags & FLAG_EXPRESS_REPLY;
     reply->stalled = flags & FLAG_STALLED;
     reply->disk_room = flags & FLAG_FULL ? RAFT_ROOM_NONE : (raft_room_t) (flags >> DISK_SHIFT & 3);
     reply->memory_room = flags >> MEMORY_SHIFT & 3;
@@ -442,6 +453,9 @@ static void s_decode_body (s_body_t *body, raft_message_t *message, uint32_t *co
         uint64_t asks = body->left > 0 ? s_number (body) : 0;
         message->append.sleep = asks & FLAG_SLEEP;
         message->append.no_reads = asks & FLAG_NO_READS;
+        message->append.is_express = asks & FLAG_EXPRESS;
+        message->append.is_behind = asks & FLAG_BEHIND;
+        message->append.is_rolled_back = asks & FLAG_ROLLED_BACK;
         message->append.cluster_time_ms = body->left > 0 ? s_number (body) : 0;
         message->append.origin = body->left > 0 ? s_number (body) : 0;
         message->append.astray = body->left > 0 ? s_number (body) : 0;

@@ -235,6 +235,8 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
         self->is_hidden ? RAFT_NODE_HIDDEN_SEGMENT_BYTES : options->segment_bytes;
     uint32_t spares_max = self->is_hidden ? HIDDEN_SPARES_MAX : s_spares (options);
     storage_identity_t identity = {options->cluster_id, self->group_id, options->node_id};
+    uint32_t stall_ms =
+        options->election_timeout_ms > LOG_WRITER_STALL_MS ? options->election_timeout_ms : 0;
     s_name (self, "log", name);
     self->log_writer = log_writer_new (lane->disk, &(log_writer_options_t){
                                                        .name = name,
@@ -243,6 +245,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                        .identity = identity,
                                                        .segment_bytes = segment_bytes,
                                                        .spares_max = spares_max,
+                                                       .stall_ms = stall_ms,
                                                        .check_ms = s_check_ms (node),
                                                        .env = s_env (node, self),
                                                        .reserve = options->reserve,

@@ -9,6 +9,8 @@
 //   there on is sent again, once for each offset; if that was lost too, silence tells.
 // - Silence: one piece is sent from the last acknowledged offset, none until it is answered, and
 //   the time allowed doubles. A link that is slower than we thought is not flooded.
+// - The time allowed is at least twice what recent pieces took. If an acknowledgement ends a silence,
+//   the other pieces were probably only slow too, and are not repeated unless the receiver asks.
 // - The first piece, which opens the transfer, goes alone for the same reason.
 // - Pieces go at the node's pace (raft_pace.h): entries and heartbeats come first.
 // - After the last piece an empty one asks, again and again, whether all of it is durable.
@@ -55,6 +57,8 @@ struct snapshot_sender {
     int64_t from_ns;             // not sent before
     uint32_t silent;             // times in a row that nothing was heard
     int64_t deadline_ns;         // of the next answer
+    int64_t acked_ns;            // when `acked` last rose, or the transfer began
+    int64_t piece_ns;            // the longest that this has taken lately
     bool restart;                // the receiver does not know the transfer
     bool ended;                  // with rc
     int rc;                      //
@@ -67,7 +71,10 @@ static void s_rearm (snapshot_sender_t *self)
 {
     uint32_t growth = self->silent < 3 ? 1u << self->silent : RESEND_GROWTH_MAX;
     int64_t wait_ms = (int64_t) self->snapshots->options.resend_ms * growth;
-    self->deadline_ns = fiber_now_ns () + wait_ms * MS_NS;
+    int64_t most_ms = (int64_t) self->snapshots->options.resend_ms * RESEND_GROWTH_MAX;
+    int64_t slow_ms = 2 * self->piece_ns / MS_NS;
+    slow_ms = slow_ms < most_ms ? slow_ms : most_ms;
+    self->deadline_ns = fiber_now_ns () + (wait_ms > slow_ms ? wait_ms : slow_ms) * MS_NS;
 }
 
 static void s_go_to (snapshot_sender_t *self, uint64_t offset)
@@ -83,6 +90,7 @@ static void s_begin_transfer (snapshot_sender_t *self)
         self->transfer = env->entropy (env);
     } while (self->transfer == 0);
     self->acked = 0;
+    self->acked_ns = fiber_now_ns ();
     self->reach = 0;
     self->went_back = NOWHERE;
     self->restart = false;
@@ -103,6 +111,13 @@ static void s_end (snapshot_sender_t *self, int rc)
 static void s_on_ack (snapshot_sender_t *self, uint64_t next)
 {
     self->acked = next;
+    const int64_t taken_ns = fiber_now_ns () - self->acked_ns, before_ns = self->piece_ns / 8 * 7;
+    self->piece_ns = taken_ns > before_ns ? taken_ns : before_ns; // Some pieces are short.
+    self->acked_ns = fiber_now_ns ();
+    s_rearm (self);
+    if (self->careful && self->sent < self->reach && self->reach < self->info.total_bytes) {
+        s_go_to (self, self->reach);
+    }
     self->careful = false;
     if (self->sent < next) {
         s_go_to (self, next); // we had gone back, needlessly

@@ -393,7 +393,7 @@ static raft_role_t s_role (void)
     return status.role;
 }
 
-START_TEST (leader_with_a_stalled_disk_steps_down)
+START_TEST (stalled_leader_stays_if_no_quorum_can_do_without_it)
 {
     s_new_pair ();
     one_core_step_at (1000, (raft_event_t){.kind = RAFT_EVENT_TICK});
@@ -403,7 +403,7 @@ START_TEST (leader_with_a_stalled_disk_steps_down)
     s_get_vote_at (1002, false, 1);
     ck_assert_int_eq (s_role (), RAFT_LEADER);
     s_stall_at (1003, true);
-    ck_assert_int_eq (s_role (), RAFT_FOLLOWER);
+    ck_assert_int_eq (s_role (), RAFT_LEADER);
     one_core_end ();
 }
 END_TEST
@@ -696,7 +696,7 @@ int main (void)
     tcase_add_test (tcase, failed_disk_drains_without_what_only_others_have);
     tcase_add_test (tcase, candidates_and_leaders_not_heard_of_say_where_they_are);
     tcase_add_test (tcase, report_of_an_older_hard_state_is_passed_over);
-    tcase_add_test (tcase, leader_with_a_stalled_disk_steps_down);
+    tcase_add_test (tcase, stalled_leader_stays_if_no_quorum_can_do_without_it);
     tcase_add_test (tcase, stalled_disk_keeps_a_voter_from_campaigning_until_it_goes_on);
     tcase_add_test (tcase, sole_voter_leads_on_with_a_stalled_disk);
     tcase_add_test (tcase, clock_entry_comes_when_the_machine_is_due_and_not_before);

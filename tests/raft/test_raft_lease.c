@@ -153,10 +153,10 @@ END_TEST
 
 START_TEST (peers_whose_disks_stall_do_not_keep_a_leader) // [LEASE-6]
 {
-    leader_open ((leader_setup_t){.voters = 123});
+    leader_open ((leader_setup_t){.voters = 12345}); // 3, 4 and 5 might do better
     for (int ms = 0; ms < LEADER_TIMEOUT_MS; ms += LEADER_HEARTBEAT_MS) {
         leader_reply (2, (raft_append_reply_t){.stalled = true});
-        leader_pass (LEADER_HEARTBEAT_MS, 0);
+        leader_pass (LEADER_HEARTBEAT_MS, 3);
     }
     ck_assert (!s_leads ());
 }
@@ -168,8 +168,11 @@ START_TEST (leader_whose_write_hangs_steps_down) // [LEASE-6]
     leader.disk_hangs = true;
     leader_propose (0);
     leader_pass (LEADER_TIMEOUT_MS - 1, 23);
-    ck_assert (s_leads ());
+    ck_assert (!leader.transfer_sent);
     leader_pass (1, 23);
+    leader_ack (23);
+    ck_assert (leader.transfer_sent);
+    leader_pass (LEADER_TIMEOUT_MS, 23); // nobody takes over
     ck_assert (!s_leads ());
 }
 END_TEST
@@ -178,6 +181,7 @@ START_TEST (leader_that_is_told_of_a_stall_steps_down) // [LEASE-6]
 {
     leader_open ((leader_setup_t){.voters = 123});
     leader_step ((raft_event_t){.kind = RAFT_EVENT_DISK_STALLED, .disk_stalled.on = true});
+    leader_pass ((int64_t) 2 * LEADER_TIMEOUT_MS, 2); // 3 is silent
     ck_assert (!s_leads ());
 }
 END_TEST
@@ -187,7 +191,7 @@ START_TEST (idle_leader_notices_a_dead_disk) // [LEASE-6]
     leader_open ((leader_setup_t){.voters = 123});
     leader.disk_hangs = _i;
     leader_pass ((int64_t) 12 * LEADER_TIMEOUT_MS, 23);
-    ck_assert (s_leads () == !leader.disk_hangs);
+    ck_assert (leader.transfer_sent == leader.disk_hangs);
 }
 END_TEST
 

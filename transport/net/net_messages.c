@@ -226,6 +226,7 @@ static protocol_stages_t s_stages (const net_requests_t *requests, const net_pas
         .leaderless_us = passed ? (uint64_t) (passed->leaderless_ns + 999) / 1000 : 0,
         .abandoned_us = passed ? s_since_us (requests, passed->abandoned_ns) : 0,
         .is_unwritten = passed && passed->is_unwritten,
+        .is_link_full = passed && passed->is_link_full,
     };
 }
 

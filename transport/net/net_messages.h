@@ -122,6 +122,7 @@ typedef struct {
     int64_t agreed_ns;  // writes: on a quorum's disks; reads: this node may answer
     uint32_t agreed_by; // the node whose word was the last that this took; 0: nobody was asked
     bool is_unwritten;  // They are abandoned writes that were still waiting for this node's disk.
+    bool is_link_full;  // Entries were queued on the link to the node `agreed_by`.
     int64_t leaderless_ns; // How long they waited for a leader.
     int64_t abandoned_ns;  // When the group stopped waiting and refused them.
 } net_passed_t;

@@ -54,7 +54,8 @@ protocol_latency_t protocol_latency_of_node (const protocol_stages_t *stages)
     // A request that waits for the disk would wait just as long with a leader.
     const uint64_t leaderless_us = s_clamp (stages->leaderless_us, 0, ready_us - written_us);
 
-    protocol_latency_t self = {.agreed_by = stages->agreed_by};
+    protocol_latency_t self = {.agreed_by = stages->agreed_by,
+                               .is_link_full = stages->is_link_full};
     self.us[PROTOCOL_STAGE_QUEUE] = taken_us;
     self.us[PROTOCOL_STAGE_DISK] = written_us - taken_us;
     self.us[PROTOCOL_STAGE_LEADER] = leaderless_us;

@@ -29,6 +29,7 @@ typedef enum {
 typedef struct {
     uint64_t us[PROTOCOL_STAGE_COUNT]; // The duration of each stage.
     uint32_t agreed_by;                // The node that completed the quorum; 0 if none did.
+    bool is_link_full;                 // Entries were queued on the link to that node.
 } protocol_latency_t;
 
 // The stages that a node knows, in the order in which they are listed. Scripts may rely on the places

@@ -9,7 +9,7 @@ enum { DEPTH = 4 }; // Of what a later version adds.
 
 static void s_stages (msgpack_codec_t codec, protocol_stages_t *self)
 {
-    uint32_t rest = msgpack_codec_enter (codec, 5, 3);
+    uint32_t rest = msgpack_codec_enter (codec, 5, 3 + (codec.out && self->is_link_full));
     msgpack_codec_u64 (codec, &self->taken_us);
     msgpack_codec_u64 (codec, &self->durable_us);
     msgpack_codec_u64 (codec, &self->agreed_us);
@@ -25,6 +25,11 @@ static void s_stages (msgpack_codec_t codec, protocol_stages_t *self)
         self->leaderless_us = 0;
         self->abandoned_us = self->agreed_us == 0 ? self->answered_us : 0;
         self->is_unwritten = false;
+    }
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_bool (codec, &self->is_link_full);
+    } else if (codec.in) {
+        self->is_link_full = false;
     }
     msgpack_codec_skip (codec, rest, DEPTH);
 }

@@ -1,7 +1,8 @@
 // protocol_slow - where the time of a request went, and the requests that took longest, as nodes
 // tell them (docs/internals/PROTOCOL.md: want-stages, slow).
 //
-//     stages = [ taken, durable, agreed, agreed-by, answered, leaderless ?, abandoned ?, unwritten ? ]
+//     stages = [ taken, durable, agreed, agreed-by, answered, leaderless ?, abandoned ?, unwritten ?,
+//                link-full ? ]
 //     slow   = [ time-ms, operation, group, code, requests, principal, path, stages ]
 //
 // Times are microseconds since the node had read the request; leaderless is a duration. What a later
@@ -27,6 +28,7 @@ typedef struct {
     uint64_t leaderless_us; // How long it waited for a leader after it was taken.
     uint64_t abandoned_us;  // The group stopped waiting and refused it; 0 if it did not.
     bool is_unwritten;      // It is an abandoned write that was still waiting for this node's disk.
+    bool is_link_full;      // Entries were queued on the link to the node `agreed_by`.
 } protocol_stages_t;
 
 typedef struct {

@@ -47,7 +47,8 @@ void dtctl_stages_draw (dt_buffer_t *out, const char *what, const protocol_laten
         dt_buffer_printf (out, "%-8s %9.2f ms  ", protocol_stage_name (stage), s_ms (us));
         s_draw_bar (out, from_us, from_us + us, whole_us);
         if (s_names_node (latency, stage)) {
-            dt_buffer_printf (out, "  node %" PRIu32 " was the last", latency->agreed_by);
+            dt_buffer_printf (out, "  node %" PRIu32 " was the last%s", latency->agreed_by,
+                              latency->is_link_full ? ": the link to it is full" : "");
         }
         dt_buffer_printf (out, "\n");
         from_us += us;
@@ -67,7 +68,8 @@ void dtctl_stages_tell (dt_buffer_t *out, const protocol_stages_t *stages)
                           s_ms (latency.us[stage]));
         comma = ", ";
         if (s_names_node (&latency, stage)) {
-            dt_buffer_printf (out, " (node %" PRIu32 ")", latency.agreed_by);
+            dt_buffer_printf (out, " (node %" PRIu32 "%s)", latency.agreed_by,
+                              latency.is_link_full ? ": full link" : "");
         }
     }
 }

@@ -93,6 +93,7 @@ static void s_add_answered (protocol_latency_t *latency, const protocol_stages_t
     }
     latency->us[PROTOCOL_STAGE_NETWORK] += attempt_us - seen.answered_us;
     latency->agreed_by = node.agreed_by;
+    latency->is_link_full = node.is_link_full;
 }
 
 protocol_latency_t client_trace_end (dt_client_t *self, const dt_result_t *result)

@@ -272,7 +272,11 @@ static void s_fold_group (cluster_group_t *group, admin_replica_t *const *replic
         }
     }
     for (size_t i = 0; i < known; i++) {
-        if (members[i]->is_healthy && !admin_states_differ (states, known, i)) {
+        bool is_behind = false;
+        for (size_t j = 0; j < known; j++) {
+            is_behind |= admin_node_finds_behind (&members[j]->status, members[i]->node_id);
+        }
+        if (members[i]->is_healthy && !is_behind && !admin_states_differ (states, known, i)) {
             cluster_ids_add (&group->healthy, members[i]->node_id);
         }
     }

@@ -1,6 +1,7 @@
 #include "dtkv/service/cluster/admin_node.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_level.h"
@@ -73,6 +74,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } truths[] = {
         {"disk_full", &self->disk_full},
         {"repairing", &self->repairing},
+        {"behind", &self->is_behind},
         {"superseded", &self->superseded},
         {"insecure", &self->insecure},
         {"astray", &self->diverged},
@@ -89,6 +91,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"role", self->role, sizeof self->role},
         {"disk", self->disk, sizeof self->disk},
         {"writes", self->sickness, sizeof self->sickness},
+        {"voters_behind", self->voters_behind, sizeof self->voters_behind},
         {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
         {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
@@ -178,12 +181,25 @@ bool admin_states_differ (const admin_state_t *states, size_t count, size_t node
     return states[node].index > 0 && differ >= agree;
 }
 
+bool admin_node_finds_behind (const admin_node_t *self, uint64_t id)
+{
+    char *rest;
+    uint64_t listed = strtoull (self->voters_behind, &rest, 10);
+    while (listed != 0 && listed != id) {
+        listed = strtoull (rest, &rest, 10);
+    }
+    return listed != 0;
+}
+
 void admin_nodes_compare (admin_node_t *nodes, uint32_t count)
 {
     s_blame_clocks (nodes, count);
     admin_state_t compared[DT_GROUP_NODES_MAX];
     for (uint32_t i = 0; i < count; i++) {
         compared[i] = nodes[i].compared;
+        for (uint32_t j = 0; j < count; j++) {
+            nodes[i].is_behind |= admin_node_finds_behind (&nodes[j], nodes[i].id);
+        }
     }
     for (uint32_t i = 0; i < count; i++) {
         nodes[i].differs =
@@ -210,7 +226,7 @@ const char *admin_node_health (const admin_node_t *self)
     }
     return self->diverged || self->differs ? "state differs"
            : self->repairing               ? "repairing"
-           : self->ready                   ? "ok"
+           : self->ready                   ? (self->is_behind ? "far behind" : "ok")
            : self->leader == 0             ? "knows no leader"
                                            : "begins";
 }

@@ -60,8 +60,10 @@ typedef struct {
     bool ready;            // linearizable requests are answered there
     bool disk_full;
     bool repairing;
-    bool superseded;        // The group was revived without this replica.
-    bool insecure;          // whoever reaches it may do everything
+    bool is_behind;          // It is a voter that is far behind, as it or its leader says.
+    char voters_behind[200]; // The ids of those that a leader knows, as a text.
+    bool superseded;         // The group was revived without this replica.
+    bool insecure;           // whoever reaches it may do everything
     bool started_plain;     // It was started with allow-plain, so `insecure` is about that setting.
     bool diverged;          // it knows that its state is wrong, and waits for another
     bool rules_stale;       // No other node confirms its access rules.
@@ -87,7 +89,10 @@ typedef struct {
 // Take what `status` answered.
 void admin_node_read (admin_node_t *self, const dt_result_t *result);
 
-// Compare what the nodes of a group say of their states: sets `differs`.
+// Whether this node leads, and says that the voter with this id is far behind.
+bool admin_node_finds_behind (const admin_node_t *self, uint64_t id);
+
+// Compare what the nodes of a group say of their states: sets `differs` and `is_behind`.
 void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 
 // "ok", or what is not: "does not answer", "disk full", "state differs", "repairing", "begins" ...
