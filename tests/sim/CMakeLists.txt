@@ -115,6 +115,10 @@ set_tests_properties (dtsim_scale_flat dtsim_scale_flat_long dtsim_scale_early_l
 dt_test (test_sim_cluster SOURCES test_sim_cluster.c LINK dt_sim)
 dt_plant (test_sim_cluster CLOCK_OF_THE_TIMER WAKE_UP_LOST FULL_IS_STALLED STALE_GOES_BACK STRANGERS_BELIEVED)
 
+# Thin links, and disks that are throttled, paused or rolled back.
+dt_test (test_sim_slow SOURCES test_sim_slow.c LINK dt_sim dt_raft)
+dt_plant (test_sim_slow PROBE_REPEATED HEARTBEATS_QUEUE)
+
 # A state machine that takes time for its work.
 dt_test (test_sim_turns SOURCES test_sim_turns.c turns_world.c LINK dt_sim)
 dt_plant (test_sim_turns READS_UNSLICED APPLY_UNSLICED WINDOW_UNBOUNDED)
@@ -210,6 +214,9 @@ foreach (fault IN LISTS faults)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:dtsim> $<TARGET_FILE:dtsim>
                       --known=${fault} 2000 --preset all)
 endforeach ()
+
+# These seeds have limited bandwidth (sim_cluster_faults.c).
+add_test (NAME dtsim_all_throttled_many COMMAND dtsim --preset all --once --from 68 --seeds 3)
 
 # Two processes: other addresses, other memory, another environment.
 foreach (preset all node cluster)

@@ -41,6 +41,27 @@ static int32_t s_draw_ppm (dt_random_t *clock)
     return dt_random_chance (clock, 1, 2) ? most : any - SIM_CLUSTER_DRIFT_PPM;
 }
 
+// Limit the bandwidth of all links and disks, or lift the limits. The seed's last digits decide,
+// and the rates have their own stream, so that all other seeds keep their runs.
+static void s_limit_rates (sim_cluster_t *self, bool on)
+{
+    if (self->seed % 100 < 68 || self->seed % 100 > 73) {
+        return;
+    }
+    dt_random_t rates;
+    dt_random_init_stream (&rates, self->seed, "rates");
+    for (uint32_t from = 1; from <= self->nodes_count; from++) {
+        for (uint32_t to = 1; to <= self->nodes_count; to++) {
+            const uint64_t rate = on ? UINT64_C (50000) << dt_random_below (&rates, 6) : 0;
+            if (to == from) {
+                self->nodes[from - 1].disk_rate = (sim_rate_t){.bytes_per_second = 8 * rate};
+            } else {
+                sim_net_limit (self->net, from, to, rate);
+            }
+        }
+    }
+}
+
 void sim_cluster_draw_faults (sim_cluster_t *self, dt_random_t *swarm)
 {
     // Few kinds, often, find other things than many.
@@ -51,6 +72,7 @@ void sim_cluster_draw_faults (sim_cluster_t *self, dt_random_t *swarm)
     self->mean_fault_ns = (int64_t) dt_random_between (swarm, MS (50), MS (2000));
     self->latency_ns = dt_random_between (swarm, 0, MS (3));
     s_draw_bad_links (self, swarm);
+    s_limit_rates (self, true);
     vfs_sim_faults_t disk = {
         .stall_ppm =
             self->enabled[SIM_CLUSTER_FAULT_stall] ? (uint32_t) dt_random_below (swarm, 20000) : 0,
@@ -309,6 +331,7 @@ void sim_cluster_mend (sim_cluster_t *self)
 {
     sim_net_heal (self->net);
     sim_net_set_faults (self->net, NULL);
+    s_limit_rates (self, false);
     self->options.memory_max = 0;
     for (uint32_t i = 0; i < self->nodes_count; i++) {
         sim_cluster_node_t *node = &self->nodes[i];

@@ -9,6 +9,7 @@
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_cluster_check.h"
 #include "tests/sim/sim_lan.h"
+#include "tests/sim/sim_rate.h"
 #include "tests/sim/sim_register.h"
 
 #define SIM_CLUSTER_MS(n) (INT64_C (1000000) * (n))
@@ -36,6 +37,7 @@ typedef struct {
     dt_env_t env;
     vfs_sim_disk_t *disk;
     vfs_sim_faults_t disk_faults;
+    sim_rate_t disk_rate;
     bool lost;              // its disk is gone: its id never runs again
     bool joins;             // it waits to be added to the groups
     bool is_left_out;       // Its groups were revived without it, so its replicas are not checked.

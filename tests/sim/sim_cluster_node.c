@@ -52,6 +52,9 @@ static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t sta
     int64_t delay = (int64_t) dt_random_below (&cluster->disk_time, cluster->latency_ns + 1);
     delay += (int64_t) bytes + stall_ns; // 1 GB/s
     if (fiber_self ()) {
+        if (op == VFS_SIM_WRITE || op == VFS_SIM_SYNC) {
+            delay += sim_rate_take (&self->disk_rate, bytes, sim_cluster_now_ns (cluster));
+        }
         fiber_sleep_until (s_now_ns (&self->env) + delay);
     }
 }

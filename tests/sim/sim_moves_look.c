@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_level.h"
 #include "dtkv/core/modules/cross/dtkv_cross_state.h"
 #include "tests/sim/sim_moves_merged.h"
 
@@ -323,6 +324,19 @@ static bool s_keeps_empty_parent (const dtkv_store_t *store)
     return node && dtkv_node_subtree_nodes (node) == 1;
 }
 
+// A new group stays below level 11 if one of its founders was silent when it was first written to.
+static bool s_has_level_11 (const sim_cluster_t *cluster, uint32_t group)
+{
+    for (uint32_t i = 0; i < cluster->nodes_count; i++) {
+        sim_node_t *node = cluster->nodes[i].node;
+        const raft_core_t *core = node ? sim_node_core (node, group) : NULL;
+        if (core && raft_core_founded_level (core) >= DT_LEVEL_CORRECTIONS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
 {
     if (!sim_moves_is_at_rest (self, why)) {
@@ -334,7 +348,8 @@ bool sim_moves_is_bare (sim_moves_t *self, char why[SIM_WHY_BYTES])
             return sim_lacks (why, "group %u keeps a key whose session or TTL has ended", id);
         }
         // A move below feature level 11 leaves it for good.
-        if (self->cluster->options.founding_level == 0 && s_keeps_empty_parent (store)) {
+        if (self->cluster->options.founding_level == 0 && s_has_level_11 (self->cluster, id) &&
+            s_keeps_empty_parent (store)) {
             return sim_lacks (why, "group %u keeps a directory that a move has made", id);
         }
         if (dtkv_store_sessions (store) != 0) {

@@ -236,6 +236,7 @@ bool sim_net_takes (sim_net_port_t *port, const sim_net_link_t *link, sim_net_ch
     if (connection->frames >= FRAMES_MAX ||
         (connection->bytes > 0 && connection->bytes + bytes > capacity)) {
         sim_net_count (self, SIM_NET_FAULT_refused_full);
+        self->counters.control_full += channel == &link->channels[PEER_CONTROL];
         return false;
     }
     return true;
@@ -268,11 +269,25 @@ void sim_net_schedule (sim_net_frame_t *frame, int64_t time_ns)
     frame->event = fiber_backend_sim_at (frame->net->backend, time_ns, s_arrive, frame);
 }
 
+void sim_net_limit (sim_net_t *self, uint32_t from, uint32_t to, uint64_t bytes_per_second)
+{
+    sim_net_path (self, from, to)->rate = (sim_rate_t){.bytes_per_second = bytes_per_second};
+}
+
+// TCP shares a path between connections, so a single packet waits only for its own.
+static int64_t s_crossing_ns (const sim_net_frame_t *frame)
+{
+    enum { PACKET_BYTES = 1500 };
+    sim_net_path_t *path = sim_net_path (frame->net, frame->connection->from, frame->connection->to);
+    const int64_t wait_ns = sim_rate_take (&path->rate, frame->bytes, sim_net_now_ns (frame->net));
+    return frame->bytes > PACKET_BYTES ? wait_ns : 0;
+}
+
 // In order behind what was sent on the connection before.
 void sim_net_schedule_in_order (sim_net_frame_t *frame)
 {
     sim_net_connection_t *connection = frame->connection;
-    int64_t time_ns = sim_net_now_ns (frame->net) + sim_net_delay (frame->net);
+    int64_t time_ns = sim_net_now_ns (frame->net) + sim_net_delay (frame->net) + s_crossing_ns (frame);
     connection->last_ns = time_ns > connection->last_ns ? time_ns : connection->last_ns;
     sim_net_schedule (frame, connection->last_ns);
 }

@@ -71,6 +71,7 @@ typedef enum {
 
 typedef struct {
     uint64_t sent, delivered; // frames
+    uint64_t control_full;    // those of refused_full that were for PEER_CONTROL
     uint64_t faults[SIM_NET_FAULTS];
 } sim_net_counters_t;
 
@@ -93,6 +94,9 @@ peer_port_t *sim_net_open (sim_net_t *self, uint32_t node_id, const char *endpoi
 
 // From now on nothing comes in and nothing goes out: the process is dead to the others.
 void sim_net_kill (peer_port_t *port);
+
+// Limit the bandwidth of one direction between two nodes; 0 lifts the limit.
+void sim_net_limit (sim_net_t *self, uint32_t from, uint32_t to, uint64_t bytes_per_second);
 
 // Cut or heal one direction between two nodes.
 void sim_net_cut (sim_net_t *self, uint32_t from, uint32_t to, bool cut);

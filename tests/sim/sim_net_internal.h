@@ -6,6 +6,7 @@
 
 #include "base/dt_random.h"
 #include "tests/sim/sim_net.h"
+#include "tests/sim/sim_rate.h"
 
 #define SIM_NET_MS(n) (INT64_C (1000000) * (n))
 #define SIM_NET_US(n) (INT64_C (1000) * (n))
@@ -84,6 +85,7 @@ typedef struct {
     int64_t since_ns;
     int64_t flap_ns; // mean time between two changes by itself; 0: none
     uint64_t event;  // of the next change
+    sim_rate_t rate;
 } sim_net_path_t;
 
 // What the event of a flapping path needs to know.

@@ -95,6 +95,12 @@ static int s_send (peer_port_t *base, uint32_t node_id, peer_channel_t channel, 
     return 0;
 }
 
+static bool s_is_full (peer_port_t *base, uint32_t node_id, peer_channel_t channel)
+{
+    const sim_net_link_t *link = s_find_link ((sim_net_port_t *) base, node_id);
+    return link && link->channels[channel].connection;
+}
+
 static int s_take (sim_net_list_t *list, transport_message_t *message, uint32_t *to)
 {
     sim_net_frame_t *frame = list->head;
@@ -248,6 +254,7 @@ peer_port_t *sim_net_open (sim_net_t *self, uint32_t node_id, const char *endpoi
         .connect = s_connect,
         .disconnect = s_disconnect,
         .send = s_send,
+        .is_full = s_is_full,
         .send_refusal = s_send_refusal,
         .receive_refusal = s_receive_refusal,
         .prove = s_prove,

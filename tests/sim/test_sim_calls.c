@@ -265,7 +265,7 @@ START_TEST (large_bodies_arrive_apart_from_heartbeats)
     }
     call.bytes++;
     ck_assert_int_eq (s_message (2, call), DT_ERR_TOO_BIG);
-    ck_assert_uint_eq (sim_net_counters (s_world.lan.net)->faults[SIM_NET_FAULT_refused_full], 0);
+    ck_assert_uint_eq (sim_net_counters (s_world.lan.net)->control_full, 0);
     free (body);
 }
 END_TEST
