@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import os
 import re
+import time
 import urllib.error
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -60,6 +61,7 @@ def test_a_voter_that_is_far_behind_in_any_group_counts_as_failed(workspace):
 def test_a_full_link_keeps_its_connection_and_is_named(workspace):
     with contextlib.closing(World(workspace)) as world:
         world.start().proxy.shape(1, 2, rate=2e6)
+        time.sleep(3)  # A new cluster reconnects once, with its node keys, which drops what waits.
         for group in GROUPS * 15:
             world.put(group)
         world.nodes[3].kill()
