@@ -13,6 +13,7 @@ static const net_weight_t s_light = {0}, s_half = {.us = NET_WINDOW_US / 2},
                           s_open = {.us = 1, .is_open_ended = true};
 
 static net_windows_t s_windows;
+static net_backlog_t s_backlog;
 static uint64_t s_last_id;
 static bool s_is_strict;
 static uint8_t s_body[LARGE_BYTES];
@@ -21,6 +22,7 @@ static void s_teardown (void)
 {
     net_windows_deinit (&s_windows);
     ck_assert_uint_eq (s_windows.held_bytes, 0);
+    s_backlog = (net_backlog_t){0};
     s_last_id = 0;
     s_is_strict = false;
 }
@@ -31,7 +33,8 @@ static net_window_verdict_t s_offer_bytes (net_window_key_t key, net_weight_t we
     const protocol_request_t request = {.id = ++s_last_id, .body = {s_body, bytes}};
     return net_windows_offer (
         &s_windows, key,
-        &(net_window_write_t){{NET_WRITE, 1, NULL}, &client, &request, weight, 1, s_is_strict});
+        &(net_window_write_t){
+            {NET_WRITE, 1, NULL}, &client, &request, weight, 1, s_is_strict, &s_backlog});
 }
 
 static net_window_verdict_t s_offer (net_window_key_t key, net_weight_t weight)
@@ -43,7 +46,7 @@ static net_window_verdict_t s_offer (net_window_key_t key, net_weight_t weight)
 static net_load_t s_answer (net_load_t load, uint64_t *id)
 {
     net_load_t released = {0};
-    net_windows_answered (&s_windows, s_alice, &load);
+    net_windows_answered (&s_windows, s_alice, &(net_refund_t){.load = load}, 0);
     for (net_requests_t *requests; (requests = net_windows_release (&s_windows, s_alice));) {
         for (uint32_t i = 0; i < requests->count; i++) {
             *id += 1;
@@ -132,7 +135,8 @@ static net_class_t s_offer_as (uint8_t connection, net_class_t of_class,
         .route = {.bytes = 1, .data = {connection}}, .terms.of_class = of_class, .owner = 1};
     const protocol_request_t request = {.body = {s_body, 1}};
     const net_window_key_t key = net_windows_choose (&s_windows, &client, 1);
-    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client, &request, s_open, 1, false};
+    const net_window_write_t write = {
+        {NET_WRITE, 1, NULL}, &client, &request, s_open, 1, false, &s_backlog};
     ck_assert_int_eq (net_windows_offer (&s_windows, key, &write), wanted);
     return key.of_class;
 }
@@ -153,6 +157,63 @@ START_TEST (upkeep_passes_held_work_but_only_renewals_overtake_their_own_connect
 }
 END_TEST
 
+enum { VALUE_BYTES = 100000, CHARGED_BYTES = VALUE_BYTES + NET_CHARGED_BYTES_MORE, VALUES = 600 };
+static const net_weight_t s_value = {.us = 200, .is_charged = true};
+
+// Alice writes many values at once, through a link that takes so long for each and for a round trip.
+// Returns when the last is answered, and the most that were in the log.
+static int64_t s_load (int64_t each_ms, int64_t round_trip_ms, uint64_t *most)
+{
+    int64_t due_ms[VALUES] = {0};
+    int64_t now_ms = 0;
+    int64_t free_ms = 0;
+    for (int i = 0; i < VALUES; i++) {
+        ck_assert_int_ne (s_offer_bytes (s_alice, s_value, VALUE_BYTES), NET_WINDOW_FULL);
+    }
+    *most = 0;
+    for (uint64_t done = 0, sent = 0; done < VALUES; done++) {
+        net_backlog_time (&s_backlog, now_ms * 1000000);
+        for (; sent < done + s_backlog.bytes / CHARGED_BYTES; sent++) {
+            free_ms = (free_ms > now_ms ? free_ms : now_ms) + each_ms;
+            due_ms[sent] = free_ms + round_trip_ms;
+        }
+        *most = sent - done > *most ? sent - done : *most;
+        now_ms = due_ms[done];
+        const net_refund_t refund = {.use.bytes = CHARGED_BYTES, .load.us = s_value.us};
+        net_windows_answered (&s_windows, s_alice, &refund, now_ms * 1000000);
+        for (net_requests_t *next; (next = net_windows_release (&s_windows, s_alice));) {
+            net_requests_free (next);
+        }
+    }
+    ck_assert_uint_eq (s_backlog.owners, 0);
+    return now_ms;
+}
+
+START_TEST (a_slow_log_is_kept_busy_with_less_than_a_second_of_bytes)
+{
+    uint64_t most;
+    ck_assert_int_eq (s_load (40, 1, &most), VALUES * 40 + 1);
+    ck_assert_uint_lt (most * 40, 1000);
+}
+END_TEST
+
+START_TEST (a_long_fat_link_is_full_after_two_round_trips)
+{
+    uint64_t most;
+    ck_assert_int_le (s_load (2, 80, &most), VALUES * 2 + 80 + 2 * 80);
+}
+END_TEST
+
+START_TEST (a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass)
+{
+    while (s_offer_bytes (s_alice, s_value, VALUE_BYTES) == NET_WINDOW_PASSED) {
+    }
+    ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer_bytes (s_bob, s_value, VALUE_BYTES), NET_WINDOW_PASSED);
+    s_offer_as (2, NET_CLASS_WORK, NET_WINDOW_PASSED);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_windows");
@@ -163,6 +224,10 @@ int main (void)
     tcase_add_test (facts, the_window_follows_the_time_that_open_ended_writes_take);
     tcase_add_test (facts, held_bytes_are_limited_but_no_owner_is_locked_out);
     tcase_add_test (facts, upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection);
+    tcase_add_test (facts, a_slow_log_is_kept_busy_with_less_than_a_second_of_bytes);
+    tcase_add_test (facts, a_long_fat_link_is_full_after_two_round_trips);
+    tcase_add_test (facts,
+                    a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

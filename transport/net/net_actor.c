@@ -25,6 +25,7 @@ enum {
     JOINED_BYTES = 2048, // of replies to a client: no more are joined
     WRITES = 0,          // the first of a group's batches
     LIGHT_BYTES = 4096,  // A shorter write is not weighed by its bytes.
+    TINY_BYTES = 512,    // From this length on it is, if many of its size would fill the backlog.
     BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
     WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
@@ -44,6 +45,7 @@ static void s_stamp (net_t *self, net_served_t *group, net_requests_t *requests,
     requests->worth_ns = net_common_worth_ns (self->common, now_ns);
     requests->net = self->actor;
     if (requests->message.type == NET_WRITE) {
+        net_backlog_time (&group->backlog, now_ns);
         net_crowd_sent (&self->write_batching, &group->writer, requests->count, fiber_now_ns ());
     }
 }
@@ -218,7 +220,8 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
                                       request,
                                       weight,
                                       self->env->now_ns (self->env),
-                                      s_own_work_ms (self) > 0};
+                                      s_own_work_ms (self) > 0,
+                                      &group->backlog};
     const net_window_verdict_t verdict = net_windows_offer (&self->windows, key, &write);
     if (verdict == NET_WINDOW_PASSED) {
         s_add (self, group, NET_WRITE, client, request, frame);
@@ -247,7 +250,10 @@ static inline void s_pass_on (net_t *self, net_served_t *group, uint16_t kind, n
     const protocol_row_t *row = &protocol_rows[request->operation % PROTOCOL_ROWS];
     const size_t in_flight = net_in_flight (self);
     bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max ||
-                      group->in_flight - group->aside >= NET_CROWDED;
+                      group->in_flight - group->aside >= NET_CROWDED ||
+                      (request->body.bytes >= TINY_BYTES && kind == NET_WRITE &&
+                       request->body.bytes * (group->in_flight - group->aside) >
+                           net_backlog_limit (&group->backlog));
     client->terms = (net_terms_t){0};
     if (__builtin_expect (is_charged || row->is_upkeep || row->charge & PROTOCOL_IN (WAITS) ||
                               in_flight >= net_common_in_flight_max (self->common) ||
@@ -568,7 +574,7 @@ static net_served_t *s_whose (net_t *self, const net_replies_t *replies)
 static void s_release_held (net_t *self, net_served_t *group, const net_refund_t *refund)
 {
     const net_window_key_t key = {refund->use.owner, group->incarnation, refund->window};
-    net_windows_answered (&self->windows, key, &refund->load);
+    net_windows_answered (&self->windows, key, refund, self->env->now_ns (self->env));
     for (net_requests_t *held; (held = net_windows_release (&self->windows, key));) {
         net_seal (self, group, &group->batches[WRITES]); // It may have the owner's earlier writes.
         s_stamp (self, group, held, 0);                  // Writes do not time out.

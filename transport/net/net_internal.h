@@ -27,6 +27,7 @@ struct net_served {
     size_t in_flight;               // accepted and not yet answered
     size_t aside;                   // Of these, the waits, renewals and releases.
     net_writer_t writer;            // its writes that are on their way
+    net_backlog_t backlog;          // The bytes of those that are charged.
     net_batch_t batches[NET_KINDS]; // by kind
     bool filling;                   // in the list of those whose batches may be sent
     net_served_t *next_filling;     //

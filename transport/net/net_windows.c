@@ -10,7 +10,7 @@
 enum {
     PIECE_US = NET_WINDOW_US / 4, // Held writes are released in batches of about this much work.
     BATCH_BYTES = 2048,           // The memory of a batch apart from its requests.
-    CONNECTION_SLOTS = 64,
+    CONNECTION_SLOTS = 256,
     ESTIMATE_US_MIN = NET_WINDOW_US / NET_WINDOW_OPEN_ENDED_MAX,
 };
 
@@ -20,6 +20,8 @@ struct net_window {
     net_window_key_t key;
     net_window_t *next;                 // In its bucket.
     net_load_t in_log;                  // Sent on and not answered yet.
+    uint64_t in_log_bytes;              // What these writes are charged.
+    net_backlog_t *backlog;             // Of the group; borrowed.
     bool is_strict;                     // As in the last write that was offered.
     uint64_t estimate_us;               // The work of one open-ended write.
     actor_message_t *first, *last;      // Owned: full batches (net_requests_t) that are held back.
@@ -52,6 +54,7 @@ static void s_remove (net_windows_t *self, net_window_t **link)
     }
     net_batch_deinit (&window->filling);
     self->held_bytes -= window->held_bytes;
+    window->backlog->owners--;
     free (window);
 }
 
@@ -82,6 +85,14 @@ static bool s_has_room (const net_window_t *window, uint64_t next_us)
     const uint64_t us = window->in_log.us + window->in_log.open_ended * window->estimate_us;
     return us == 0 || us + (window->is_strict ? next_us : 0) < NET_WINDOW_US ||
            dt_planted (DT_PLANTED_WINDOW_UNBOUNDED);
+}
+
+static void s_enter (net_window_t *window, net_weight_t weight, size_t body_bytes)
+{
+    const uint64_t bytes = weight.is_charged ? body_bytes + NET_CHARGED_BYTES_MORE : 0;
+    net_load_add (&window->in_log, weight);
+    window->in_log_bytes += bytes;
+    window->backlog->bytes += bytes;
 }
 
 static size_t s_request_bytes (const net_request_t *request)
@@ -144,7 +155,8 @@ static void s_hold (net_windows_t *self, net_window_t *window, const net_window_
     window->held_bytes += bytes;
     self->held_bytes += bytes;
     window->filling_us += item->weight.us;
-    if (item->weight.is_open_ended || window->filling_us >= PIECE_US) {
+    if (item->weight.is_open_ended || window->filling_us >= PIECE_US ||
+        window->filling.bytes >= net_backlog_limit (window->backlog) / 4) {
         s_close_batch (window);
     }
 }
@@ -160,11 +172,17 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
     }
     if (!window) {
         window = *link = dt_malloc (sizeof *window);
-        *window = (net_window_t){.key = key, .estimate_us = NET_WINDOW_US};
+        *window =
+            (net_window_t){.key = key, .backlog = write->backlog, .estimate_us = NET_WINDOW_US};
+        window->backlog->owners++;
     }
     window->is_strict = write->is_strict;
-    if (!holds && s_has_room (window, write->weight.us)) {
-        net_load_add (&window->in_log, write->weight);
+    const bool is_next =
+        write->weight.is_charged
+            ? !holds && net_backlog_has_room (window->backlog, window->in_log_bytes)
+            : !holds || (*s_held_of (window, write->client) == 0 && !window->is_strict);
+    if (is_next && s_has_room (window, write->weight.us)) {
+        s_enter (window, write->weight, write->request->body.bytes);
         return NET_WINDOW_PASSED;
     }
     if (holds && write->client->terms.of_class <= NET_CLASS_WORK &&
@@ -176,12 +194,17 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
     return NET_WINDOW_HELD;
 }
 
-void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_load_t *load)
+void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_refund_t *refund,
+                           int64_t now_ns)
 {
+    const net_load_t *load = &refund->load;
     net_window_t *window = *s_find (self, key);
     dt_assert (window);
     dt_assert (window->in_log.us >= load->us);
     dt_assert (window->in_log.open_ended >= load->open_ended);
+    dt_assert (window->in_log_bytes >= refund->use.bytes);
+    net_backlog_answered (window->backlog, refund->use.bytes, now_ns);
+    window->in_log_bytes -= refund->use.bytes;
     window->in_log.us -= load->us;
     window->in_log.open_ended -= load->open_ended;
     if (load->longest_us > 0) {
@@ -212,7 +235,8 @@ net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
         s_remove (self, link);
         return NULL;
     }
-    if (window->held_bytes == 0 || !s_has_room (window, s_next_us (window))) {
+    if (window->held_bytes == 0 || !s_has_room (window, s_next_us (window)) ||
+        !net_backlog_has_room (window->backlog, window->in_log_bytes)) {
         return NULL;
     }
     if (!window->first) {
@@ -222,7 +246,7 @@ net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
     window->first = window->first->next;
     size_t bytes = BATCH_BYTES;
     for (uint32_t i = 0; i < requests->count; i++) {
-        net_load_add (&window->in_log, requests->items[i].weight);
+        s_enter (window, requests->items[i].weight, requests->items[i].body_bytes);
         bytes += s_request_bytes (&requests->items[i]);
         --*s_held_of (window, &requests->clients[requests->items[i].client]);
     }

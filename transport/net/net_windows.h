@@ -5,6 +5,9 @@
 // held back here, and so are the owner's later writes, which keeps them in order. Small writes of
 // single keys weigh nothing unless they are held back.
 //
+// A write that is charged for its bytes must also fit into its group's backlog (net_backlog.h). While
+// only that holds an owner back, the small writes of its other connections pass.
+//
 // The work of an open-ended write depends on the data. It is assumed to be a whole window at first, and
 // then follows the time that the owner's open-ended writes have really taken.
 //
@@ -16,6 +19,7 @@
 #ifndef NET_WINDOWS_H
 #define NET_WINDOWS_H
 
+#include "transport/net/net_backlog.h"
 #include "transport/net/net_batch.h"
 
 enum {
@@ -52,7 +56,8 @@ typedef struct {
     const protocol_request_t *request;
     net_weight_t weight;
     int64_t received_ns;
-    bool is_strict; // Its owner's writes must fit into the window, or be alone in it.
+    bool is_strict;         // Its owner's writes must fit into the window, or be alone in it.
+    net_backlog_t *backlog; // Of the group. It must outlive the group's windows.
 } net_window_write_t;
 
 // Free everything, including the writes that are held back.
@@ -69,8 +74,9 @@ net_window_key_t net_windows_choose (net_windows_t *self, const net_client_t *cl
 net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t key,
                                         const net_window_write_t *write);
 
-// Writes with this load have been answered. Then call net_windows_release until it returns NULL.
-void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_load_t *load);
+// Writes have been answered. Then call net_windows_release until it returns NULL.
+void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_refund_t *refund,
+                           int64_t now_ns);
 
 // The next writes that may enter the log now, or NULL. The caller owns them, and sends them on after
 // all writes that have passed.
