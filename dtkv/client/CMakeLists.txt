@@ -14,7 +14,7 @@ add_library (dt_client_objects OBJECT
     connection/client_fork.c connection/client_hello.c connection/client_hints.c connection/client_link.c
     connection/client_loop.c connection/client_loops.c connection/client_members.c connection/client_nearest.c
     request/client_complete.c request/client_doubt.c request/client_hooks.c request/client_io.c request/client_places.c
-    request/client_direct.c request/client_trace.c
+    request/client_direct.c request/client_silence.c request/client_trace.c
     request/client_refuse.c request/client_reply.c request/client_route.c request/client_session.c
     request/client_ack.c request/client_pacer.c request/client_submit.c request/client_word.c
     calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c

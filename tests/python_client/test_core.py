@@ -304,6 +304,33 @@ class Nodes(unittest.TestCase):
         world.do(do.put("x", "1"))
         self.assertLess(world.now, 103)
 
+    def test_writes_that_are_answered_one_by_one_are_sent_once(self) -> None:
+        world = World(
+            "a", answer=lambda asked: [0, 0, None] if asked.operation == do.PING else None
+        )
+        options = world.engine.options(timeout=40)
+        tasks = [world.start(world.engine.do(do.put("x", "1"), options)) for _ in range(4)]
+        for number in range(4):
+            world.run(3)
+            world.tell(puts(world)[number], 0, 7, None)
+        world.run(0)
+        self.assertEqual(len(puts(world)), 4)
+        self.assertEqual([task.result() for task in tasks], [7] * 4)
+
+    def test_a_large_write_has_time_to_cross_a_silent_link(self) -> None:
+        world = World("a", answer=lambda asked: None)
+        world.start(world.engine.do(do.put("x", bytes(500000))))
+        world.run(9)
+        self.assertEqual((len(puts(world)), world.engine.links.losses), (1, 0))
+
+    def test_later_writes_do_not_hide_a_dropped_reply(self) -> None:
+        world = World("a", answer=lambda asked: [0, 7, None] if world.asked else None)
+        task = world.start(world.engine.do(do.put("x", bytes(500000))))
+        for _ in range(3):
+            world.run(1)
+            world.do(do.put("y", "1"))
+        self.assertTrue(task.known)
+
     def test_a_slow_read_succeeds_and_keeps_its_connection(self) -> None:
         def answer(asked: Asked) -> Answer:
             if asked.operation == do.PING:

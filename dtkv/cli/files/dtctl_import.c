@@ -26,6 +26,7 @@
 #include "dtkv/cli/files/dtctl_walk.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/service/tree/document_import.h"
 
 enum { S_REFUSALS_PRINTED = 20 };
@@ -169,6 +170,7 @@ static void s_drain (s_import_t *self)
 {
     pthread_mutex_lock (&self->lock);
     while (self->counts.ended < self->submitted) {
+        client_open_wait_in_line (self->dtctl->client, !dtctl_interrupted ());
         struct timespec until;
         clock_gettime (CLOCK_REALTIME, &until);
         until.tv_nsec += 200000000;
@@ -482,6 +484,7 @@ static void s_run (s_import_t *self, dtctl_walk_t *walk)
     dtctl_catch_signals ();
     self->types = document_import_new (DTCTL_CALLER (self->dtctl));
     self->counts.stop_exit = s_look (self);
+    client_open_wait_in_line (self->dtctl->client, true);
     bool going = self->counts.stop_exit == 0;
     if (going && self->to.bytes > 0) {
         // Even an empty source leaves its directory.
@@ -492,6 +495,7 @@ static void s_run (s_import_t *self, dtctl_walk_t *walk)
         going = s_take (self, &entry) && s_counts (self).stop_exit == 0;
     }
     s_drain (self);
+    client_open_wait_in_line (self->dtctl->client, false);
     if (self->counts.stop_exit == 0 || self->counts.stop_exit == DTCTL_EXIT_DENIED) {
         const int rc = document_import_finish (self->types, s_key_acknowledged, self);
         self->counts.unknown += rc == DTCTL_EXIT_UNKNOWN;

@@ -103,7 +103,7 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
     link->refusal = NULL;
     resolver_name_works (link->name);
     link->node_id = hello.node_id <= UINT32_MAX ? (uint32_t) hello.node_id : 0;
-    self->preferred = number;
+    self->preferred = link->is_twin ? self->preferred : number;
     self->home = is_given ? number : self->home;
     for (uint32_t i = 0; i < self->clients_end; i++) {
         if (self->clients[i]) {

@@ -192,6 +192,7 @@ static void s_connect (client_loop_t *self, uint32_t number, client_link_state_t
 {
     client_link_t *link = &self->links[number];
     link->epoch++;
+    link->silence = (client_silence_t){0};
     link->state = state;
     link->due_ms = self->now_ms + s_patience_ms (link);
     if (!client_files_left (CLIENT_FILES_OF_CONNECTION)) {
@@ -557,6 +558,28 @@ int client_link_add (client_loop_t *self, const char *address)
     snprintf (link->address, sizeof link->address, "%s", address);
     self->link_count += place == self->link_count;
     return (int) place;
+}
+
+int client_link_twin (client_loop_t *self, uint32_t number)
+{
+    const client_link_t *link = &self->links[number];
+    for (uint32_t i = 0; i < self->link_count; i++) {
+        const client_link_t *other = &self->links[i];
+        if (i != number && strcmp (other->address, link->address) == 0) {
+            const bool is_ready = s_usable (self, i) >= 0 && other->state == LINK_READY;
+            return is_ready && other->node_id == link->node_id ? (int) i : -1;
+        }
+    }
+    char address[CLIENT_ADDRESS_BYTES_MAX];
+    memcpy (address, link->address, sizeof address);
+    const int twin = client_link_add (self, address);
+    if (twin >= 0) {
+        self->links[twin].is_twin = true;
+        self->links[twin].is_member = link->is_member; // So that both are forgotten together.
+        self->links[twin].group = link->group;
+        client_link_start (self, (uint32_t) twin);
+    }
+    return -1;
 }
 
 void client_link_forget (client_loop_t *self, uint32_t number)

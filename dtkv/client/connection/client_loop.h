@@ -132,11 +132,21 @@ typedef enum {
     LINK_BACKOFF, // waits before the next attempt
 } client_link_state_t;
 
+// What is known about a connection whose replies are late (request/client_silence.h).
+typedef struct {
+    int64_t checked_ms; // When the last ping was sent, and the next two were brought up to date.
+    int64_t heard_ms;   // When a byte last arrived.
+    int64_t load_ms;    // How long the requests in flight may take because of their size.
+    int64_t pinged_ms;  // When the oldest unanswered ping was sent; 0: there is none.
+    int64_t clear_ms;   // When the last ping was sent that has been answered.
+} client_silence_t;
+
 // One node address, and the connection to it if there is one.
 typedef struct {
     char address[CLIENT_ADDRESS_BYTES_MAX]; // "": this entry is free
     client_link_state_t state;
     bool is_member;        // the address was learned from a list of members
+    bool is_twin;          // client_link_twin has added it
     uint32_t group;        // the group whose list that was
     uint32_t node_id;      // from hello; 0: not known
     uint32_t epoch;        // counts the link's connections
@@ -153,6 +163,8 @@ typedef struct {
     char limit[128];       // the message with which the node last refused it for a limit
     int limit_reason;      // the reason that came with that message
     int64_t limit_ms;      // until when that message explains failures; 0: there is none
+
+    client_silence_t silence; // Of the present connection.
 
     // What a borrower has received and left to the I/O thread; QUIET: nothing.
     client_wire_status_t unread_status;
@@ -364,6 +376,9 @@ int client_link_for_lane (client_loop_t *self, client_lane_t *lane);
 
 // Add a link to an address that a node reported. Returns the link, or -1 if the table is full.
 int client_link_add (client_loop_t *self, const char *address);
+
+// A second READY link to the same node. -1: there is none yet, and it is being made if possible.
+int client_link_twin (client_loop_t *self, uint32_t link);
 
 // Free the entry of a link that is not connected.
 void client_link_forget (client_loop_t *self, uint32_t link);

@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_piece.h"
 #include "dtkv/client/request/client_route.h"
+#include "dtkv/client/request/client_silence.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
 #include "transport/protocol/protocol_operation.h"
@@ -166,6 +167,10 @@ static bool s_serve (dt_watch_t *self, s_stream_t *stream, bool chosen)
         if (!served && stream->tag) {
             s_leave (self->client, stream);
             return false;
+        }
+        if (served && now_ms >= state->answer_ms &&
+            client_silence_is_backed_up (self->client, stream->link)) {
+            state->answer_ms = now_ms + client_silence_step_ms (self->client);
         }
         send = client_watch_state_next (state, now_ms, served || chosen);
         if (send && !s_send_next (self, stream, send)) {

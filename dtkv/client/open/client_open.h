@@ -34,6 +34,10 @@ int client_open_following (dt_client_t **client_p, const dt_client_options_t *op
 // instead of returning DT_BUSY to them. Call it before other threads use the client.
 void client_open_let_others_wait (dt_client_t *self);
 
+// While this is on, a write does not time out until the writes before it have made no progress for the
+// client's timeout. It is for programs whose users do not choose how many writes are in flight.
+void client_open_wait_in_line (dt_client_t *self, bool is_on);
+
 // Make the requests in flight time out now, except for writes that a node may be carrying out. Only for a
 // polled client, on the thread that runs it. No callback runs before this returns.
 void client_open_hurry (dt_client_t *self);

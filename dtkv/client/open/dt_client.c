@@ -465,6 +465,11 @@ void client_open_let_others_wait (dt_client_t *self)
     self->others_may_wait = true;
 }
 
+void client_open_wait_in_line (dt_client_t *self, bool is_on)
+{
+    atomic_store (&self->waits_in_line, is_on);
+}
+
 void client_open_hurry (dt_client_t *self)
 {
     client_expire_soon (self);

@@ -11,11 +11,11 @@
 #include "dtkv/client/request/client_ack.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_direct.h"
-#include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/request/client_pacer.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
+#include "dtkv/client/request/client_silence.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_code.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -26,7 +26,6 @@
 enum {
     EXPLANATION_BYTES = 1024,
     ANSWER_MS = 100,
-    SILENCES_MAX = 20,  // By then even the shortest attempt outlasts the longest timeout.
     OVERTIME_MS = 2000, // Each attempt at a write whose outcome is needed gets at least this long.
     PAUSED_MS = 500,    // A timer that is this late shows that the process has not been running.
 };
@@ -112,6 +111,9 @@ void client_complete (dt_client_t *self, uint32_t number, dt_result_t *result)
     if (slot->sequence && (result->body.bytes > CLIENT_ACK_IGNORED_BYTES ||
                            result->outcome == DT_OUTCOME_UNCERTAIN)) {
         client_ack_note (client_session_of (self, result->group), result);
+    }
+    if (result->index && result->code < DT_MALFORMED) {
+        client_silence_note_progress (self, slot, s_frame (slot));
     }
     dt_callback_t *callback = slot->callback;
     void *user = slot->user;
@@ -209,6 +211,7 @@ void client_resend (dt_client_t *self, uint32_t number)
     client_key_t key = from->key;
     key.again = key.session;
     key.group = slot->group;
+    key.is_diverted = slot->is_diverted;
     bool sent_on = (key.session && slot->sequence == 0) || key.group != from->key.group;
     if (sent_on && key.session && !s_number_anew (self, slot)) {
         client_complete_code (
@@ -245,7 +248,7 @@ void client_resend (dt_client_t *self, uint32_t number)
     client_side_mark (&self->own, lane);
     self->counters.retries++;
     int64_t due_ms = slot->deadline_ms;
-    const int64_t patience_ms = (int64_t) self->options.attempt_timeout_ms << slot->silences;
+    const int64_t patience_ms = client_silence_first_ms (self, slot->operation);
     if ((slot->flags & SLOT_SAFE) && self->loop->now_ms + patience_ms < due_ms) {
         due_ms = self->loop->now_ms + patience_ms;
     }
@@ -521,32 +524,19 @@ static void s_expire (dt_client_t *self, uint32_t number)
     client_complete (self, number, &result);
 }
 
-static bool s_is_renewal (const client_slot_t *slot)
-{
-    return slot->operation == PROTOCOL_SESSION_KEEPALIVE || slot->operation == PROTOCOL_LOCK_RENEW ||
-           slot->operation == PROTOCOL_TAKE_EXTEND;
-}
-
 // A node that is connected but silent: ask another one, where that is safe.
 static void s_end_silence (dt_client_t *self, uint32_t number)
 {
     client_slot_t *slot = &self->slots[number];
     client_frame_t *frame = s_frame (slot);
-    if (self->loop->link_count < 2 || client_frame_state (frame) != FRAME_SENT) {
-        s_set_due (self, number, slot->deadline_ms);
-        return;
-    }
-    if (!(slot->flags & SLOT_SAFE)) {
-        int64_t due_ms = client_doubt_applies (slot) ? client_doubt (self, frame) : CLIENT_NEVER;
+    const int64_t due_ms = client_frame_state (frame) == FRAME_SENT
+                               ? client_silence_check (self, slot, frame)
+                               : self->loop->now_ms + client_silence_step_ms (self);
+    if (due_ms == 0) {
+        client_lost (self, number);
+    } else {
         s_set_due (self, number, due_ms < slot->deadline_ms ? due_ms : slot->deadline_ms);
-        return;
     }
-    // A read starts over at each node, so a slow one must get more time. A write's reply is stored.
-    if (!(slot->flags & SLOT_WRITE) && !s_is_renewal (slot) && slot->silences < SILENCES_MAX) {
-        slot->silences++;
-    }
-    client_link_leave (self, &frame->key, frame->link);
-    client_lost (self, number);
 }
 
 static void s_check_slot (dt_client_t *self, uint32_t number, int64_t due_ms)
@@ -561,8 +551,11 @@ static void s_check_slot (dt_client_t *self, uint32_t number, int64_t due_ms)
     }
     const bool is_awaited = s_needs_outcome (slot) && client_frame_state (frame) == FRAME_SENT &&
                             !(slot->flags & SLOT_WAITING);
+    client_silence_extend (self, slot, frame);
     const bool is_overdue = now_ms >= slot->deadline_ms;
-    s_prolong (self, slot, 0);
+    if (is_overdue || !is_awaited) {
+        s_prolong (self, slot, 0);
+    }
     if (is_awaited && now_ms - due_ms >= PAUSED_MS) {
         // The reply has probably arrived, and the session that could repeat it may have expired.
         s_set_due (self, number, now_ms + ANSWER_MS);

@@ -6,9 +6,11 @@
 // outcome is unknown. If the leader is the same, the write is only slow, and the client keeps
 // waiting. It also keeps waiting for what any replica does by itself, such as a snapshot.
 
-#include "dtkv/client/request/client_doubt.h"
+#include <string.h>
+
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/request/client_complete.h"
+#include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -25,7 +27,7 @@ bool client_doubt_applies (const client_slot_t *slot)
            slot->operation != PROTOCOL_SNAPSHOT_BEGIN && slot->operation != PROTOCOL_REPLICA_REVIVE;
 }
 
-static void s_give_up (dt_client_t *self, const client_doubt_t *doubt)
+static void s_give_up (dt_client_t *self, const client_doubt_t *doubt, int leader)
 {
     for (uint32_t number = 0; number < self->slot_count; number++) {
         const client_slot_t *slot = &self->slots[number];
@@ -33,7 +35,11 @@ static void s_give_up (dt_client_t *self, const client_doubt_t *doubt)
         if (frame && client_frame_state (frame) == FRAME_SENT && frame->link == doubt->link &&
             frame->link_epoch == doubt->link_epoch && frame->key.group == doubt->group &&
             !frame->key.home && !(slot->flags & SLOT_WAITING) && client_doubt_applies (slot)) {
-            client_link_leave (self, &frame->key, frame->link);
+            if (leader >= 0) { // A large write must not cross the link once more to be redirected.
+                client_link_prefer (self, &frame->key, (uint32_t) leader);
+            } else {
+                client_link_leave (self, &frame->key, frame->link);
+            }
             client_lost (self, number);
         }
     }
@@ -50,17 +56,26 @@ static void s_answered (void *user, const dt_result_t *result)
     dt_group_t group;
     if (dt_result_group (result, &group) && group.leader != 0 &&
         group.leader != self->loop->links[doubt.link].node_id) {
-        s_give_up (self, &doubt);
+        dt_bytes_t address = {0};
+        for (uint32_t i = 0; i < group.members_count; i++) {
+            address =
+                group.members[i].id == group.leader ? dt_text (group.members[i].service) : address;
+        }
+        s_give_up (self, &doubt, client_link_of_leader (self->loop, group.leader, address));
     }
 }
 
 // The link to ask: a different one each time, and a READY one if possible.
 static uint32_t s_choose_link (const dt_client_t *self, uint32_t silent)
 {
-    uint32_t link = (silent + 1) % self->loop->link_count;
+    const client_link_t *links = self->loop->links;
+    uint32_t link = silent;
     for (uint32_t i = self->loop->link_count; i > 0; i--) {
         uint32_t other = (self->doubt.asked + i) % self->loop->link_count;
-        link = other != silent && self->loop->links[other].state == LINK_READY ? other : link;
+        bool is_better =
+            link == silent || links[other].state == LINK_READY || links[link].state != LINK_READY;
+        link =
+            is_better && strcmp (links[other].address, links[silent].address) != 0 ? other : link;
     }
     return link;
 }

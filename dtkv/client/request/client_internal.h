@@ -25,6 +25,7 @@ enum {
     CLIENT_ATTEMPTS_MAX = 7, // counted
     CLIENT_LANES_MAX = 65536,
     CLIENT_RESERVED_SLOTS = 8, // for the client's own requests, beside in_flight_max
+    CLIENT_PROGRESS_GROUPS = 32,
     CLIENT_SESSIONS_MAX = 1024,
     CLIENT_TIMEOUT_MS_MAX = 600000,
     CLIENT_AWAY_MS = 2000,        // for which a chosen node that does not answer is left alone
@@ -41,6 +42,7 @@ static inline size_t client_operation_end (const uint8_t *request)
 #define CLIENT_NO_SLOT UINT32_MAX
 // Of what nobody waits for.
 #define CLIENT_GOODBYE_ID UINT32_C (0xfffffffd)
+#define CLIENT_PING_ID    UINT32_C (0xfffffffc)
 
 // slot flags
 enum {
@@ -69,7 +71,8 @@ typedef struct {
         struct {              // in flight; none of them wraps around
             uint16_t hops;    // how often it was sent on to another group
             uint8_t freezes;  // how often the present group's store has answered BUSY
-            uint8_t silences; // how often a read has left a silent node
+            uint8_t silences : 7; // how often its patience has doubled
+            bool is_diverted : 1; // as in client_key_t
         };
     };
     uint32_t group; // that the next attempt goes to
@@ -114,6 +117,12 @@ typedef struct {
     uint32_t group;            // that it is for
     uint32_t asked;            // link that was asked last
 } client_doubt_t;
+
+// The last read, or the last write, that a group has carried out (client_silence.h).
+typedef struct {
+    uint32_t group, link;
+    int64_t sent_ms, done_ms;
+} client_progress_t;
 
 typedef enum {
     SESSION_NONE,    // to be opened
@@ -216,6 +225,7 @@ struct dt_client {
 
     // Without the lock, which a thread in a batch may hold.
     _Atomic (bool) locks_poked; // something was asked of the locks
+    _Atomic (bool) waits_in_line; // see client_open_wait_in_line
     _Atomic (uint32_t) *closed; // of who closes it: set when the loop has let go of it
 
     // Read by submitters, written by the I/O thread.
@@ -255,6 +265,7 @@ struct dt_client {
     atomic_uint_fast64_t writes; // carried out, or perhaps; not the client's own
     dt_buffer_t route_text;      // reused: why a request cannot be sent on
     client_doubt_t doubt;
+    client_progress_t progress[CLIENT_PROGRESS_GROUPS][2]; // By group, modulo; reads, then writes.
     client_hints_t hints; // where nodes last said that groups are served
     int64_t timer_ms;     // the earliest of their times
     int64_t locks_due_ms;

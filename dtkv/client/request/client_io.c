@@ -110,6 +110,7 @@ static bool s_send_frame (dt_client_t *self, uint32_t number, client_frame_t *fr
     }
     self->counters.frames_sent++;
     self->counters.bytes_sent += frame->bytes;
+    frame->sent_ms = self->loop->now_ms;
     frame->link = number;
     frame->link_epoch = link->epoch;
     client_frame_set_state (frame, FRAME_SENT);

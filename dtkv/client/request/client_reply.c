@@ -4,6 +4,7 @@
 #include "dtkv/client/request/client_direct.h"
 #include "dtkv/client/request/client_internal.h"
 #include "dtkv/client/request/client_io.h"
+#include "dtkv/client/request/client_silence.h"
 #include "transport/protocol/protocol_reply.h"
 
 // Requests of callbacks that are worth a frame of their own before more replies are read.
@@ -61,6 +62,8 @@ static bool s_is_of_loop (client_loop_t *self, uint32_t link, uint64_t id,
     uint32_t upper = (uint32_t) (id >> 32);
     if (id == CLIENT_HELLO_ID && self->links[link].state == LINK_HELLO) {
         client_hello_answered (self, link, result);
+    } else if (id == CLIENT_PING_ID) {
+        client_silence_note_pong (self, link);
     } else if ((uint32_t) id == CLIENT_MEMBERS_ID) {
         client_members_answered (self, link, upper, result);
     } else if ((uint32_t) id == (uint32_t) CLIENT_HELLO_ID && upper < CLIENT_LOOP_CLIENTS_MAX &&

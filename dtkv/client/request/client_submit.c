@@ -14,6 +14,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
+#include "dtkv/client/request/client_silence.h"
 #include "dtkv/client/request/client_submit.h"
 #include "dtkv/client/wire/client_body.h"
 #include "transport/protocol/protocol.h"
@@ -150,7 +151,7 @@ static bool s_key_equal (const client_key_t *a, const client_key_t *b)
 {
     return a->group == b->group && a->principal == b->principal && a->session == b->session &&
            a->again == b->again && a->home == b->home && a->at == b->at &&
-           a->only_at == b->only_at;
+           a->only_at == b->only_at && a->is_diverted == b->is_diverted;
 }
 
 static size_t s_key_place (const client_lanes_t *lanes, const client_key_t *key)
@@ -532,7 +533,8 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
                         call->flags & SLOT_ASIDE,
                         s_is_for_node (call->operation) && !call->route.seeks_host,
                         call->route.node ? call->route.node : s_at (client, call),
-                        call->route.node != 0};
+                        call->route.node != 0,
+                        false};
     self->lane = client_lanes_find (&self->side->lanes, &key);
     if (!self->lane) {
         s_give_back (self);
@@ -600,13 +602,13 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
 
 // When the slot is to be looked at first: silence of a node ends an attempt early where safe, and
 // makes others be asked about it where not.
-static int64_t s_first_due (const client_request_t *self)
+static int64_t s_first_due (const client_request_t *self, uint8_t operation)
 {
     const dt_client_options_t *options = &self->client->options;
     int64_t timeout_ms =
         self->options->timeout_ms ? self->options->timeout_ms : options->timeout_ms;
-    uint32_t silence_ms =
-        self->flags & SLOT_SAFE ? options->attempt_timeout_ms : (uint32_t) CLIENT_DOUBT_MS;
+    int64_t silence_ms = self->flags & SLOT_SAFE ? client_silence_first_ms (self->client, operation)
+                                                 : CLIENT_DOUBT_MS;
     return self->deadline_ms - timeout_ms + (silence_ms < timeout_ms ? silence_ms : timeout_ms);
 }
 
@@ -629,7 +631,8 @@ void client_request_end (client_request_t *self, const client_call_t *call, uint
     slot->attempts = 0;
     slot->strangers = 0;
     slot->hops = slot->freezes = slot->silences = 0;
-    int64_t due_ms = s_first_due (self);
+    slot->is_diverted = false;
+    int64_t due_ms = s_first_due (self, call->operation);
     atomic_store_explicit (&client->due_ms[self->slot], due_ms, memory_order_relaxed);
     client_lane_commit (self->lane, slot->bytes);
     if (self->sequence) {

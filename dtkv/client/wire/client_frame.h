@@ -40,6 +40,7 @@ typedef struct {
     bool home;          // for a node whose endpoint the options name, and not for whom it names
     uint32_t at;        // the node that is to answer, or DT_NEAREST_NODE; 0: whichever
     bool only_at;       // No other node will do.
+    bool is_diverted;   // Renewals that have left a connection that is backed up.
 } client_key_t;
 
 // Whose a frame is. Moves forward only; from TAKEN on it is the I/O thread's.
@@ -58,6 +59,7 @@ struct client_frame {
     uint64_t session_id;      // in the header when it was sent; 0: none
     uint64_t first;           // session numbers of its requests, in order; 0: none
     uint64_t last;            //
+    int64_t sent_ms;          // When it was handed to its link.
     uint32_t bytes;           // of data
     uint32_t requests;        // not yet answered, and one while the frame was not sent
     uint32_t link;            // where it was sent

@@ -126,7 +126,8 @@ client_wire_t *client_standby_wire_new (client_standby_t *self,
         return NULL;
     }
     s_wire_t *wire = dt_zalloc (1, sizeof *wire);
-    wire->base = (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, plain->fd};
+    wire->base =
+        (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, plain->fd, plain->fd};
     wire->standby = self;
     wire->plain = plain;
     wire->queue = dt_malloc (QUEUED_MAX * sizeof *wire->queue);

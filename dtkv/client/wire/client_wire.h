@@ -97,7 +97,8 @@ struct client_wire {
     // Free it; linger_ms for what is still to be sent.
     void (*close) (client_wire_t *self, int linger_ms);
 
-    int fd; // Becomes readable when a message arrives, once `settle` has returned false.
+    int fd;     // Becomes readable when a message arrives, once `settle` has returned false.
+    int socket; // The connection itself, only to ask the kernel about it; -1: not known.
 };
 
 // Begin to connect; NULL: errno says why it cannot.

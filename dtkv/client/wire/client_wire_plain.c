@@ -258,7 +258,7 @@ static client_wire_t *s_new (const client_wire_options_t *options, bool asks)
     }
     s_configure (fd);
     s_wire_t *self = dt_zalloc (1, sizeof *self);
-    self->base = (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, fd};
+    self->base = (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, fd, fd};
     self->epoll = options->epoll;
     self->mark = options->mark;
     self->asks = asks;

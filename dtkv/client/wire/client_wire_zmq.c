@@ -20,7 +20,7 @@
 #define MONITORED                                                                                  \
     (ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |                        \
      ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |                       \
-     ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED)
+     ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED | ZMQ_EVENT_CONNECTED)
 
 enum { CONNECT_MS = 3000 };
 
@@ -99,6 +99,10 @@ static client_wire_status_t s_look (client_wire_t *base, const struct epoll_even
     s_wire_t *self = (s_wire_t *) base;
     uint32_t value = 0;
     int said = event->data.u64 == self->mark ? 0 : s_event (self->monitor, &value);
+    if (said == ZMQ_EVENT_CONNECTED) {
+        base->socket = (int) value;
+        said = s_event (self->monitor, &value);
+    }
     if (!self->open) { // nobody receives yet; and before the first send it must know of its connection
         (void) s_get (self->dealer, ZMQ_EVENTS);
     }
@@ -236,7 +240,7 @@ client_wire_t *client_wire_zmq_new (const client_wire_options_t *options, void *
                                     const client_secret_t *secret, uint32_t cluster_key)
 {
     s_wire_t *self = dt_zalloc (1, sizeof *self);
-    self->base = (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, -1};
+    self->base = (client_wire_t){s_look, s_receive, s_send, s_settle, s_mute, s_close, -1, -1};
     self->epoll = options->epoll;
     self->mark = options->mark;
     self->dealer = zmq_socket (context, ZMQ_DEALER);

@@ -395,6 +395,7 @@ static int s_open (console_clients_t *self, const s_name_t *name,
         return code;
     }
     client_open_let_others_wait (client);
+    client_open_wait_in_line (client, true);
     s_place_t *place = dt_malloc (sizeof *place);
     *place = (s_place_t){.name = {dt_strdup (name->authorization), dt_strdup (name->endpoint),
                                   name->keyring, name->rank},

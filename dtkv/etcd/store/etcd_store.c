@@ -191,6 +191,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
         dt_client_close (&client);
         return rc;
     }
+    client_open_wait_in_line (client, true);
     client_sessions_follow_paths (client); // A revision is an index of the group that has the keys.
     etcd_store_t *self = s_new (loop, client, options);
     self->own_home = home ? s_new (loop, home, options) : NULL;

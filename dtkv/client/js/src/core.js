@@ -54,6 +54,7 @@ const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not
  * @property {bigint} [client] the client id to send, if it is not that of the write's session or of the core
  * @property {number} [timeout] in ms
  * @property {() => boolean} [persists] while true, the timeout restarts; a write keeps its number, so it learns what it has done
+ * @property {boolean} [patient] the timeout restarts while its link is backed up
  * @property {Map<number, unknown>} [options] of the protocol
  * @property {(reply: Reply) => void} [push] many replies come, until one has a code
  * @property {(error: Error | undefined, reply: Reply | undefined, sentAt: number) => void} done
@@ -71,6 +72,9 @@ export class Call {
     this.seq = 0;
     this.maybe = false; // an attempt may have been carried out
     this.sentAt = 0; // of the earliest attempt that an answer may be about
+    this.leftAt = 0; // of the last attempt
+    this.silences = 0; // how often its patience has doubled
+    this.hasPushed = false;
     this.due = Infinity;
     this.routedAt = 0; // when its group was chosen
     this.attempts = 0;
@@ -157,6 +161,10 @@ export class Core {
     const first = !call.limit;
     call.due = this.alarms.now + timeout;
     call.limit = this.alarms.after(timeout, () => {
+      if (call.request.patient && call.link?.silence?.isBackedUp) {
+        this.#limit(call, timeout);
+        return;
+      }
       const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
       const switching = call.refused?.code === codes.MOVED && call.hops > HOPS_AT_ONCE;
       const error = switching
@@ -219,9 +227,17 @@ export class Core {
     else (sessions?.in(call.group) ?? this.session(call.group)).take(call);
   }
 
-  /** @param {Call} call */
-  send(call) {
-    const link = call.request.link ?? this.nodes.choose(call.group);
+  /** The attempt in flight counts as lost. @param {Call} call @param {Link} [link] for the next one */
+  resend(call, link) {
+    if (!call.link?.flight.delete(call.id)) return;
+    call.link = undefined;
+    call.maybe = true;
+    if (link) this.send(call, link);
+    else this.#resume(call);
+  }
+
+  /** @param {Call} call @param {Link} [link] */
+  send(call, link = call.request.link ?? this.nodes.choose(call.group)) {
     if (link?.up) {
       call.link = link;
       link.outbox.add(call);
@@ -342,6 +358,7 @@ export class Core {
       call.id = ++this.#id;
       // A numbered write that is repeated may be answered with the stored reply to an earlier attempt.
       if (!(call.session && call.maybe && call.sentAt)) call.sentAt = this.alarms.now;
+      call.leftAt = this.alarms.now;
       link.flight.set(call.id, call);
       this.#write(writer, call);
     }
@@ -385,6 +402,7 @@ export class Core {
     const call = link.flight.get(reply.id);
     if (!call) return; // it was given up
     if (call.request.push && reply.code === 0) {
+      call.hasPushed = true;
       call.request.push(reply);
       return;
     }
@@ -394,6 +412,7 @@ export class Core {
     if (call.request.link) this.settle(call, undefined, reply);
     else {
       this.nodes.served(link);
+      if (reply.index && reply.code < 64) link.silence?.noteProgress(call);
       this.#answered(call, reply, link);
     }
   }
@@ -556,7 +575,7 @@ export class Core {
   #end() {
     this.closed = true;
     const closed = new DongtingError(codes.CLOSED);
-    const links = [...this.nodes.links.values()];
+    const links = this.nodes.all();
     const calls = links.flatMap((link) => [...link.flight.values(), ...link.outbox]);
     for (const call of [...calls, ...this.#waiting, ...this.#resting]) this.cancel(call, closed);
     this.nodes.close();

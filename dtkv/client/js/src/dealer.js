@@ -22,6 +22,7 @@ import { checkDescriptors } from './descriptors.js';
 
 const FRAME_BYTES_MAX = 8 << 20;
 const CURVE_BYTES = 33; // encryption takes so much of each frame
+const UNTAKEN_MS = 5000; // the kernel ends a connection that takes no bytes for so long
 const DROPPED = /** @type {const} */ (['disconnect', 'close', 'close:error', 'connect:retry']);
 
 if (isMainThread) loadZeromq(); // a broken installation shows at import
@@ -61,6 +62,7 @@ export function dial({ endpoint, connectTimeout, curve }, tell) {
       immediate: true,
       ipv6: endpoint.startsWith('tcp://['),
       connectTimeout,
+      tcpMaxRetransmitTimeout: UNTAKEN_MS,
       sendTimeout: 0,
       sendHighWaterMark: 0,
       receiveHighWaterMark: 0,

@@ -42,7 +42,10 @@ export class Sockets {
 
   /** @param {Link} link */
   open(link) {
-    const route = this.#routes.get(link) ?? { host: new Host(link.address), clusterKey: 0 };
+    const route = this.#routes.get(link.first ?? link) ?? {
+      host: new Host(link.address),
+      clusterKey: 0,
+    };
     const attempt = { link, route };
     const { host } = route;
     this.#routes.set(link, route);
@@ -138,7 +141,7 @@ export class Sockets {
     this.#attempts.delete(link);
     if (!attempt?.connection) return;
     attempt.connection.close();
-    if (link.up && !link.failures) return; // an address and a key that worked are tried once more
+    if (link.first || (link.up && !link.failures)) return; // an address and a key that worked are tried once more
     const { route } = attempt;
     route.clusterKey = (route.clusterKey + 1) % (this.keys?.key.clusterKeys.length ?? 1);
     if (route.clusterKey === 0) route.host.advance();

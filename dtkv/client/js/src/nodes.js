@@ -6,6 +6,7 @@ import { refusal } from './core.js';
 import { codes } from './errors.js';
 import * as protocol from './protocol.js';
 import { CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE } from './reasons.js';
+import { LOOK_MS, SILENCE_MAX_MS, Silence } from './silence.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
@@ -13,10 +14,8 @@ import { encode, exact, toText } from './wire.js';
 /** @import { Reply } from './wire.js' */
 
 const DIAL_MS = 3000; // for a connection to be made
-const LOOK_MS = 500; // between looks at a connection that owes answers
 const BLOCKED_MS = 10; // a look that is this late may follow a blocked event loop
 const SILENCE_MS = 1500; // a ping is answered at once, or the node is left
-const SILENCE_MAX_MS = 60000;
 const REDIRECT_MS = 3000; // a redirect explains a timeout for so long; a call that waits is redirected more often
 const REFRESH_MS = 30000; // between questions who the members are
 const CAUSES = [KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST]; // the first that applies wins
@@ -43,6 +42,9 @@ export class Link {
   /** @type {Set<Call>} */ outbox = new Set();
   /** @type {Map<number, Call>} */ flight = new Map();
   /** @type {Alarm | undefined} */ alarm = undefined;
+  /** @type {Silence | undefined} */ silence = undefined; // of the last connection
+  /** @type {Link | undefined} */ twin = undefined; // a second connection, made when this one is backed up
+  /** @type {Link | undefined} */ first = undefined; // whose twin this is
 
   /** @param {string} address @param {boolean} given by the user, who knows better than nodes do */
   constructor(address, given) {
@@ -75,6 +77,21 @@ export class Nodes {
     return link;
   }
 
+  /** A second connection to the same node, unless it is still being made. @param {Link} link */
+  twinOf(link) {
+    if (!link.twin && !link.first) {
+      link.twin = new Link(link.address, false);
+      link.twin.first = link;
+      this.#dial(link.twin);
+    }
+    return link.twin?.up && [0, link.node].includes(link.twin.node) ? link.twin : undefined;
+  }
+
+  /** All links, twins included. */
+  all() {
+    return [...this.links.values()].flatMap((link) => (link.twin ? [link, link.twin] : [link]));
+  }
+
   /** @param {Link} link */
   #dial(link) {
     link.alarm = this.#core.alarms.after(DIAL_MS, () =>
@@ -85,9 +102,10 @@ export class Nodes {
 
   /** @param {Link} link */
   connected(link) {
-    if (link.up || this.links.get(link.address) !== link) return;
+    if (link.up || !this.all().includes(link)) return;
     this.#core.alarms.cancel(link.alarm);
     link.up = true;
+    link.silence = new Silence(this.#core, link);
     link.pinged = 0;
     link.heard = this.#core.alarms.now;
     this.#mind(link);
@@ -97,7 +115,7 @@ export class Nodes {
 
   /** The connection is gone, or is to be. @param {Link} link @param {string} why @param {number} [reason] */
   disconnected(link, why, reason = 0) {
-    if (this.links.get(link.address) !== link) return;
+    if (!this.all().includes(link)) return;
     link.why = why;
     link.reason = reason;
     link.limited = false;
@@ -106,9 +124,11 @@ export class Nodes {
     if (link.node) this.losses++;
     link.up = false;
     link.node = 0;
-    link.alarm = this.#core.alarms.after(this.#core.backoff(link.failures++, 2000), () =>
-      this.#dial(link),
-    );
+    if (link.first) link.first.twin = undefined;
+    else {
+      const pause = this.#core.backoff(link.failures++, 2000);
+      link.alarm = this.#core.alarms.after(pause, () => this.#dial(link));
+    }
     for (const [group, leader] of this.#leaders) if (leader === link) this.#leaders.delete(group);
     this.#core.dropped(link, why);
   }
@@ -145,15 +165,16 @@ export class Nodes {
       // While a ping has not left, the event loop has not turned, so no answer could be read either.
       const isUnsure = link.pinged && late > BLOCKED_MS;
       if (isUnsure && (late > LOOK_MS || (ping && link.outbox.has(ping)))) link.pinged = now;
-      if (link.pinged && now - link.pinged > link.patience) {
+      if (link.pinged && !link.silence?.isCrossing() && now - link.pinged > link.patience) {
         link.patience = Math.min(2 * link.patience, SILENCE_MAX_MS);
         this.disconnected(link, 'the node has stopped answering');
         return;
       }
       if (isUnsure || (!link.pinged && link.flight.size && now - link.heard >= LOOK_MS)) {
         link.pinged ||= now;
-        ping = this.#core.submit({ operation: protocol.PING, body: encode(null), link, done() {} });
+        ping = link.silence?.ping();
       }
+      if (late <= LOOK_MS) link.silence?.check();
       this.#mind(link, ping);
     });
   }
@@ -200,6 +221,7 @@ export class Nodes {
       for (const address of addresses) if (address) this.add(address);
       for (const known of this.links.values()) {
         if (known.given || known.up || addresses.has(known.address)) continue;
+        if (known.twin) this.disconnected(known.twin, 'the node has left the group');
         this.#core.alarms.cancel(known.alarm);
         this.#core.net.close(known);
         this.links.delete(known.address);
@@ -241,11 +263,11 @@ export class Nodes {
   named({ leader, leaderId }) {
     if (!leader) return undefined;
     const link = this.add(leader);
-    return link.node === Number(leaderId) ? link : (this.#greetedAs(leaderId) ?? link);
+    return link.node === Number(leaderId) ? link : (this.greetedAs(leaderId) ?? link);
   }
 
   /** @param {Reply['leaderId']} id */
-  #greetedAs(id) {
+  greetedAs(id) {
     return id ? this.ups().find((link) => link.node === Number(id)) : undefined;
   }
 
@@ -261,7 +283,7 @@ export class Nodes {
     if (trouble || !last || this.#core.alarms.now - last.time > REDIRECT_MS) return trouble;
     const { code, leader: address, leaderId } = last.reply;
     const leader = this.links.get(address);
-    if (!leader || this.#greetedAs(leaderId)) return '';
+    if (!leader || this.greetedAs(leaderId)) return '';
     if (leader.limited) return `${address}: ${leader.why}`;
     if (leader.up && leader !== last.from && !(leaderId && leader.node)) return '';
     const role = code === codes.NOT_LEADER ? 'leads' : 'has';
@@ -305,7 +327,7 @@ export class Nodes {
   }
 
   close() {
-    for (const link of this.links.values()) this.#core.net.close(link);
+    for (const link of this.all()) this.#core.net.close(link);
     this.links.clear();
   }
 }

@@ -135,8 +135,8 @@ export class Stream {
   /** @param {number} operation @param {unknown} body @param {Link} link @param {Request['done']} done */
   #ask(operation, body, link, done) {
     const options = operation === protocol.WATCH_ACK ? STALE : undefined;
-    const [group, timeout] = [this.#group, OPEN_MS];
-    this.core.submit({ operation, body: encode(body), group, link, options, timeout, done });
+    const request = { operation, body: encode(body), group: this.#group, link, options };
+    this.core.submit({ ...request, timeout: OPEN_MS, patient: true, done });
   }
 
   /** @param {Link} [oldLink] to a node that is known to ignore the parts */
@@ -178,9 +178,12 @@ export class Stream {
       },
     });
     this.#stream = stream;
-    this.core.alarms.after(OPEN_MS, () => {
-      if (!this.#id) this.#leave(stream);
-    });
+    const check = () => {
+      if (this.#id) return;
+      if (!stream.over && stream.link?.silence?.isBackedUp) this.core.alarms.after(OPEN_MS, check);
+      else this.#leave(stream);
+    };
+    this.core.alarms.after(OPEN_MS, check);
   }
 
   /**

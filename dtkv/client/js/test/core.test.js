@@ -239,6 +239,28 @@ test('a node that does not even answer a ping is left', () => {
   assert.equal(outcome.code, 0);
 });
 
+test('a large write has time to cross a silent link', () => {
+  const world = begun([A]);
+  world.submit({ body: new Uint8Array([0xc6, 0, 4, 0, 0, ...new Uint8Array(4 << 16)]) });
+  world.asked(A);
+  world.pass(9000);
+  assert(!world.closed.includes(world.link(A)));
+});
+
+test('a call whose reply was dropped is sent again, ever more rarely', () => {
+  const world = begun([A]);
+  world.submit({ timeout: 60000 });
+  let puts = 0;
+  for (let ms = 0; ms < 60000; ms += 100) {
+    for (const asked of world.asked(A)) {
+      if (asked.operation === protocol.PUT) puts++;
+      else world.answer(asked, 0);
+    }
+    world.pass(100);
+  }
+  assert.equal(puts, 3);
+});
+
 test('a slow node that answers pings is waited for', () => {
   const world = begun([A, B]);
   const { outcome } = world.submit({ write: false });

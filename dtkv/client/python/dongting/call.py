@@ -33,11 +33,12 @@ from .codes import (
 )
 from .errors import error_of, is_known
 from .kernel import backoff, log
-from .links import Link
+from .links import READY, Link
 from .operations import (
     COMMAND,
     LOCK_RENEW,
     SESSION_KEEPALIVE,
+    SESSION_OPEN,
     TAKE_EXTEND,
     Reply,
     Request,
@@ -47,11 +48,11 @@ from .operations import (
 )
 from .places import move_pause
 from .session import LARGE_BYTES, Session
+from .silence import FIRST_S, LEADER_FACTOR, SILENCE_S, STEP_S
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
 
-ATTEMPT_S = 2.0  # a node that is silent for so long is left
 HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 DOUBT_S = 1.0  # a remembered group that is unavailable for so long may have lost the subtree
 PAUSE_S = (0.002, 0.25)  # before the next attempt
@@ -98,7 +99,11 @@ class Call:
         self.fields: Optional[Dict[int, Any]] = None  # protocol options, instead of a read's own
         self.refusal = ""  # the message of the last reply that led to a retry
         self.failures = 0
-        self.patience = ATTEMPT_S  # of the next attempt
+        self.patience = SILENCE_S  # of the next attempt
+        self.sent = 0.0  # the last attempt
+        self.twin: Optional[Link] = None  # a renewal has left its connection for this one
+        self.renews = request.operation in RENEWALS or request.operation == SESSION_KEEPALIVE
+        self.needs_leader = not request.reads or self.renews or request.operation == SESSION_OPEN
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
         self.freezes = 0  # how often the store of the present group has answered BUSY
@@ -171,7 +176,7 @@ class Call:
             error = error_of(outcome.code, outcome.message)
             log.warning("still trying to settle or extend a job: %r", error)
         self.overdue = True
-        self.deadline = self.engine.kernel.now + max(self.options.timeout, ATTEMPT_S)
+        self.deadline = self.engine.kernel.now + max(self.options.timeout, SILENCE_S)
         return True
 
     def _settle(self) -> None:
@@ -220,15 +225,19 @@ class Call:
             if self.request.attaches:
                 options[SESSIONS_HERE] = True
         links = engine.links
-        link = self.link = links.leader(self.group) or await links.choose(self.group, self.deadline)
+        twin, self.twin = self.twin, None
+        link = twin if twin and twin.state == READY else links.leader(self.group)
+        link = self.link = link or await links.choose(self.group, self.deadline)
         if link is None:
             refused, text = engine.links.trouble()
             if engine.closed:
                 return Reply.own(CLOSED, text)
             return Reply.own(DENIED if refused else TIMEOUT, text, engine.links.reason(self.group))
         left = self.deadline - engine.kernel.now
-        sent = engine.kernel.now
-        patience = self.patience + self.options.wait
+        self.sent = engine.kernel.now
+        first = FIRST_S + self.options.wait
+        if self.renews:
+            first = STEP_S if link.silence.load_s() else 2 * STEP_S
         self.in_flight = True
         reply = await engine.links.ask(
             link,
@@ -237,14 +246,17 @@ class Call:
             self.group,
             left,
             options,
-            patience if self.request.numbered and patience < left else left,
+            first if self.request.numbered and first < left else left,
             self.lane,
+            self._more_s if self.request.numbered else None,
+            not self.request.reads,
         )
         self.in_flight = False
+        if reply and reply.at and reply.code < 64 and not self.renews:
+            link.silence.progress[self.group, self.needs_leader] = self.sent, engine.kernel.now
         if reply is None:
-            engine.links.leave(self.group, link)
-            if engine.kernel.now >= sent + patience:
-                self._note_silence(link, sent)
+            if not self.twin:
+                engine.links.leave(self.group, link)
             if not self.request.numbered:
                 return Reply.own(OUTCOME_UNKNOWN, "no answer from the node")
         elif self.session and reply.code in (BUSY, SESSION_WINDOW_FULL):
@@ -253,12 +265,35 @@ class Call:
             self.session.note_kept(engine.links.size_of(reply.body))
         return reply
 
-    def _note_silence(self, link: Link, since: float) -> None:
-        """A read starts over at each node, so a slow one must get more time. A write's reply is stored."""
-        if self.request.reads and self.request.operation != SESSION_KEEPALIVE:
-            self.patience *= 2
-        if link.heard <= since:
-            self.engine.kernel.background(self.engine.links.probe(link))
+    def _more_s(self) -> float:
+        """The reply is late. How much longer to wait before the next check; 0: the attempt counts as lost."""
+        assert self.link
+        now, silence = self.engine.kernel.now, self.link.silence
+        last_sent, last_done = silence.progress.get((self.group, self.needs_leader), (0.0, 0.0))
+        is_overtaken = last_sent > self.sent
+        since = max(
+            self.sent + self.options.wait, 0.0 if is_overtaken or self.renews else last_done
+        )
+        if now < since + FIRST_S - STEP_S / 2 and not self.renews:
+            return min(since + FIRST_S, self.deadline) - now
+        is_backed_up = silence.is_backed_up()
+        if is_backed_up and self.renews and now >= silence.pinged + STEP_S:
+            twin = self.engine.links.twin(self.link)
+            if twin and twin.silence.pinged > now - STEP_S:
+                self.twin = twin
+                return 0.0
+        backs_off = silence.is_clear() or not self.needs_leader
+        patience = self.patience if backs_off else SILENCE_S
+        if backs_off and self.needs_leader and not is_overtaken:
+            patience = LEADER_FACTOR * patience + silence.load_s()
+        if now >= since + patience and not is_backed_up:
+            if backs_off:
+                self.patience *= 4 if self.needs_leader else 2
+        elif not (self.needs_leader and silence.is_deposed(self.group, since)):
+            return min(STEP_S, self.deadline - now)
+        if self.link.heard <= since + STEP_S:
+            self.engine.kernel.background(silence.probe())
+        return 0.0
 
     async def _wait_for_number(self, session: Session) -> int:
         is_doubtful = self._is_remembered() and not session.is_open()

@@ -15,11 +15,10 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Protocol, Se
 import msgpack
 
 from .codes import DENIED, PROTOCOL_VERSION, SESSION_UNKNOWN, TOO_BIG
-from .kernel import Kernel, Promise, backoff
+from .kernel import FOREVER, Kernel, Promise, backoff
 from .operations import (
     CONFIG_GET,
     HELLO,
-    PING,
     SESSION_KEEPALIVE,
     SESSION_OPEN,
     SESSION_OPEN_AS,
@@ -27,11 +26,11 @@ from .operations import (
     to_text,
 )
 from .reasons import CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE
+from .silence import BYTES_PER_S_MIN, STEP_S, Silence
 
 IDLE, OPENING, GREETING, READY = range(4)
 OPEN_S = 5.0  # for a connection, and again for its greeting
 PATIENCE_S = 1.0  # for those of a leader, before others are asked whether it still leads
-PROBE_S = 0.5  # for the answer to a ping, after a request has got none
 LEARN_S = 60.0  # after that a node is asked again who belongs to the group
 LOOK_AGAIN_S = 0.05  # while no node is ready
 PAUSE_S = (0.05, 2.0)  # after a failure, doubled each time up to the second
@@ -42,6 +41,8 @@ CAUSES = (KEY_REFUSED, CONNECTION_LIMIT, UNREACHABLE, UNKNOWN_HOST)  # the first
 CLIENT_ID, STRICT = 1, 4  # in the frame header; STRICT: refuse what is not understood
 LABEL = 12  # an option of these operations:
 LABELLED = frozenset((SESSION_OPEN, SESSION_OPEN_AS, SESSION_KEEPALIVE))
+TWIN = " (second connection)"  # follows the address of such a link
+LATE = Reply.own(0)  # stands in for a reply when it is time to check on it
 
 
 class Network(Protocol):
@@ -96,6 +97,7 @@ class Link:
         self.failures = 0  # in a row
         self.due = 0.0  # no new attempt before
         self.heard = 0.0  # when it last said something
+        self.silence: Silence  # of the last connection that was opened
         self.trouble = ""  # why there is no connection
         self.reason = 0  # that goes with `trouble`
         self.refusals = 0  # in a row: the node turned us away
@@ -104,6 +106,10 @@ class Link:
         self.has_watched = False  # a watch has had a stream here
         self.outbox: List[bytearray] = []  # frames
         self.lane = 0  # of the last of them
+
+    def grace_s(self) -> float:
+        """How much longer to wait for an answer that is due, before asking here again."""
+        return STEP_S if self.state == READY and self.silence.is_backed_up() else 0.0
 
     def is_hopeless(self) -> bool:
         """It will not let us in. Once is not enough: a node that ends hangs up as well."""
@@ -136,6 +142,7 @@ class Links:
         self._left: Dict[int, Link] = {}  # by group: whom to ask last
         self._changed: Promise[None] = Promise(kernel)
         self._next_id = 1
+        self._posted_bytes = 0  # of the last request
         self._redirects: Dict[int, Redirect] = {}  # by group
         # A Packer is for one thread only.
         self._pack: Callable[[Any], bytes] = msgpack.Packer(use_bin_type=True).pack
@@ -238,6 +245,20 @@ class Links:
         if self._leaders.get(group) is link:
             del self._leaders[group]
 
+    def others(self, link: Link) -> List[Link]:
+        """The other nodes that are ready. Connects to the rest."""
+        for other in self._links.values():
+            self._start(other)
+        return [other for other in self.ready() if other.node != link.node]
+
+    def twin(self, link: Link) -> Optional[Link]:
+        """A second connection to the same node. None: it is still being made."""
+        address, suffix, _ = link.address.partition(TWIN)
+        address += "" if suffix else TWIN
+        twin = self._links.setdefault(address, Link(address))
+        self._start(twin)
+        return twin if twin.state == READY and twin.node == link.node else None
+
     def count(self) -> int:
         return len(self._links)
 
@@ -283,10 +304,11 @@ class Links:
 
         self.kernel.sleep(seconds).then(expire)
 
-    def opened(self, address: str) -> None:
+    def opened(self, address: str, idle_s: Callable[[], float] = lambda: FOREVER) -> None:
         link = self._links[address]
         if link.state == OPENING:
             link.state = GREETING
+            link.silence = Silence(self, link, idle_s)
             self.expect(address, OPEN_S)
             self.kernel.background(self._greet(link))
 
@@ -323,15 +345,6 @@ class Links:
                 is_wanted = old.given or old.address in members or old in leaders
                 if old.state == IDLE and not is_wanted:
                     del self._links[old.address]
-
-    async def probe(self, link: Link) -> None:
-        """Close a silent connection, unless its node answers a ping and so is only slow."""
-        if link.state != READY:
-            return
-        before = link.attempt, link.heard
-        await self.ask(link, PING, None, 0, PROBE_S)
-        if (link.attempt, link.heard) == before:
-            self.closed_by(link, "silent")
 
     def closed_by(self, link: Link, why: str, refused: bool = False, reason: int = 0) -> None:
         """A connection has ended, or is to be."""
@@ -396,16 +409,30 @@ class Links:
         options: Optional[Dict[int, Any]] = None,
         wait_s: float = 0.0,
         lane: int = 0,
+        more_s: Optional[Callable[[], float]] = None,
+        writes: bool = False,
     ) -> Optional[Reply]:
-        """Send a request and wait for its answer. None: none came in time (wait_s), or the connection ended."""
+        """Send a request and wait for its answer. None: none came in time, or the connection ended.
+
+        The time is wait_s, and then as much as `more_s` grants again and again.
+        """
         number = self.post(link, operation, body, group, limit_s, options, lane)
         if not number:
             return Reply.own(TOO_BIG, f"a request may have at most {FRAME_BYTES_MAX} bytes (8 MiB)")
-        promise = link.waiting[number] = Promise(self.kernel)
-        self.kernel.at(self.kernel.now + (wait_s or limit_s), promise, None)
+        silence, wait_s = link.silence, wait_s or limit_s
+        load = self._posted_bytes if writes or self._posted_bytes >= BYTES_PER_S_MIN else 0
+        silence.load += load
         try:
-            return await promise
+            while True:
+                promise = link.waiting[number] = Promise(self.kernel)
+                self.kernel.at(self.kernel.now + wait_s, promise, LATE)
+                reply = await promise
+                if reply is not LATE:
+                    return reply
+                if not more_s or number not in link.waiting or (wait_s := more_s()) <= 0:
+                    return None
         finally:
+            silence.load -= load
             if link.waiting.pop(number, None):
                 promise.resolve(None)  # after a cancellation, this releases the timer
 
@@ -429,6 +456,7 @@ class Links:
         if options is not None:
             request.append(options)
         packed = self._pack(request)
+        self._posted_bytes = len(packed)
         space = FRAME_BYTES_MAX - 64 - len(packed)
         if space < 0:
             return 0

@@ -4,16 +4,19 @@ One DEALER for each connection, never reconnected by libzmq: so replies of an ol
 new one. A monitor tells when it has come about, and when it has ended.
 """
 
+import socket as system
 import struct
+import sys
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set
 
 import zmq
 
 from . import resolver
 from .hosts import Host
+from .kernel import FOREVER
 from .key_text import Key
 from .keys import KeyFile, refusal
-from .links import FRAME_BYTES_MAX, OPEN_S, Links
+from .links import FRAME_BYTES_MAX, OPEN_S, TWIN, Links
 from .reasons import KEY_REFUSED, UNKNOWN_HOST
 
 EVENTS = (
@@ -23,11 +26,13 @@ EVENTS = (
     | zmq.EVENT_HANDSHAKE_FAILED_AUTH
     | zmq.EVENT_DISCONNECTED
     | zmq.EVENT_CLOSED
+    | zmq.EVENT_CONNECTED
 )
 REASONS = {zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL: "detail", zmq.EVENT_HANDSHAKE_FAILED_AUTH: "auth"}
 # Plain integers, because arithmetic on pyzmq's enums takes microseconds.
 POLLIN, NOBLOCK = int(zmq.POLLIN), int(zmq.NOBLOCK)
 READ_MAX = 1000  # messages from one socket in one turn
+LAST_DATA_RECV = struct.Struct("=52xI")  # in Linux's struct tcp_info
 
 
 class Pair(NamedTuple):
@@ -39,11 +44,23 @@ class Route:
     """How one endpoint is reached. It outlives the connections to that endpoint."""
 
     def __init__(self, address: str) -> None:
-        self.host = Host(address)
+        self.host = Host(address.partition(TWIN)[0])
+        self.fd = -1  # of the last connection, which libzmq owns
         self.needs_address = False  # a connection is wanted, and waits for the host name's lookup
         self.connecting = False  # no handshake with the host's current address has succeeded yet
         self.key: Optional[Key] = None  # the key with which the last connection was made
         self.cluster_key = 0  # which of the key file's cluster keys the node is expected to have
+
+    def idle_s(self) -> float:
+        """The time since a byte has arrived. Only the kernel knows of a frame that is incomplete."""
+        if sys.platform != "linux":
+            return FOREVER
+        try:
+            with system.fromfd(self.fd, system.AF_INET, system.SOCK_STREAM) as copy:
+                info = copy.getsockopt(system.IPPROTO_TCP, system.TCP_INFO, LAST_DATA_RECV.size)
+        except OSError:  # it has ended, or is a unix socket
+            return FOREVER
+        return float(LAST_DATA_RECV.unpack(info)[0]) / 1000
 
 
 class Sockets:
@@ -255,10 +272,13 @@ class Sockets:
 
     def _take_event(self, address: str, event: int, value: int) -> None:
         route = self._routes[address]
+        if event == zmq.EVENT_CONNECTED:
+            route.fd = value
+            return
         if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
             route.connecting = self._key_failed = False
             route.host.worked()
-            self.links.opened(address)
+            self.links.opened(address, route.idle_s)
             return
         kind = REASONS.get(
             event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else ""

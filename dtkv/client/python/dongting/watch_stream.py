@@ -256,6 +256,8 @@ class Stream:
         beat = None
         try:
             opened = await inbox.next(OPEN_S + ANSWER_S)
+            while opened is None and number in link.streams and (grace := link.grace_s()):
+                opened = await inbox.next(grace)
             if opened is None or opened.code:
                 return opened and opened._replace(body=None)
             stream = opened.body[1]
@@ -322,9 +324,11 @@ class Stream:
         added: Promise[Tuple[Optional[Reply], int]] = Promise(kernel)
         number = self._engine.links.post(link, do.WATCH_ADD, body, self.group, OPEN_S)
         link.streams[number] = lambda reply: added.resolve((reply, inbox.drop_pushes()))
-        kernel.at(kernel.now + OPEN_S, added, (None, 0))
         try:
-            return await added
+            wait_s = OPEN_S
+            while wait_s and not await kernel.wait(added, kernel.now + wait_s):
+                wait_s = link.grace_s()
+            return added.result() if added.known else (None, 0)
         finally:
             link.streams.pop(number, None)
 
@@ -377,8 +381,9 @@ class Stream:
         while True:
             await self._engine.kernel.sleep(BEAT_S)
             taken = self._stream[3] if self._stream else 0
+            body, options = [stream, taken], {5: 2, 8: STALE_MS}
             reply = await self._engine.links.ask(
-                link, do.WATCH_ACK, [stream, taken], self.group, ANSWER_S, {5: 2, 8: STALE_MS}
+                link, do.WATCH_ACK, body, self.group, ANSWER_S, options, more_s=link.grace_s
             )
             # If the connection had no room for them, no later push shows the gap: the window is full.
             came = self._stream[2] if self._stream else 0
