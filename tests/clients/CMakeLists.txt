@@ -48,6 +48,22 @@ add_test (NAME clients_moves_asyncio COMMAND ${moves} ${python_runner} asyncio)
 set_tests_properties (clients_moves_c clients_moves_js clients_moves_sync clients_moves_asyncio
                       PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 
+# The cases with slow links.
+set (slow ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --case slow_write)
+add_test (NAME clients_slow_write_c COMMAND ${slow} $<TARGET_FILE:clients_runner>)
+foreach (name start read watch job burst neighbour or_frozen)
+    list (APPEND slow --case slow_${name})
+endforeach ()
+add_test (NAME clients_zones_c COMMAND ${slow} $<TARGET_FILE:clients_runner>)
+add_test (NAME clients_zones_c_encrypted COMMAND ${slow} --guarded $<TARGET_FILE:clients_runner>)
+add_test (NAME clients_zones_js COMMAND ${deps_js} ${slow} --guarded node ${js}/test/runner.js)
+add_test (NAME clients_zones_sync COMMAND ${slow} ${python_runner} sync)
+add_test (NAME clients_zones_asyncio COMMAND ${slow} --guarded ${python_runner} asyncio)
+add_test (NAME clients_zones_programs
+          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_slow_programs.py ${CMAKE_BINARY_DIR})
+set_tests_properties (clients_slow_write_c clients_zones_c clients_zones_c_encrypted clients_zones_js clients_zones_sync
+                      clients_zones_asyncio clients_zones_programs PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
+
 # The case of watches above subtrees that move, and the same at random.
 set (merged ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded --case merged_watches)
 add_test (NAME clients_merged_c COMMAND ${merged} $<TARGET_FILE:clients_runner>)
@@ -111,4 +127,5 @@ dt_schedule ("^clients_benchmarks$" LABEL benchmarks)
 dt_schedule ("^clients_(c|c_guarded|js|js_guarded|js_core|vectors)$" LABEL quick)
 dt_schedule ("^clients_(c|js)$" LABEL slow COST 70) # These have the cases with faults.
 dt_schedule ("_guarded$|^clients_js_installed$" COST 30)
+dt_schedule ("^clients_zones_" LABEL zones COST 100)
 dt_schedule ("^clients_generated$" LABEL script)

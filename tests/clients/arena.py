@@ -13,6 +13,7 @@ from proxy import PIECE, Proxy
 
 CLIENTS = "clients"  # whoever connects
 TUNNEL = 100  # added to a node's number: the proxy's destination for a tunnel to that node
+PEER = 200  # likewise, for the other nodes' connections to it
 
 
 class ClientProxy(Proxy):
@@ -82,7 +83,11 @@ class ClientProxy(Proxy):
 class Arena(lib.Cluster):
     """Three nodes. What they tell clients of each other leads through the proxy."""
 
-    def __init__(self, workspace: lib.Workspace, **settings: Any) -> None:
+    def __init__(
+        self, workspace: lib.Workspace, proxies_peers: bool = False, **settings: Any
+    ) -> None:
+        self.proxies_peers = proxies_peers
+        self.peer_bound: dict[int, str] = {}
         self.key_file = ""  # of clients; empty: they have none
         self.proxy = ClientProxy()
         self.bound: dict[int, str] = {}
@@ -111,11 +116,30 @@ class Arena(lib.Cluster):
             self.service[
                 number
             ] = f"tcp://127.0.0.1:{self.proxy.listen(number, ports[2 * number - 1])}"
+            if self.proxies_peers:
+                self.peer_bound[number] = self.peer[number]
+                port = self.proxy.listen(PEER + number, ports[2 * number - 2])
+                self.peer[number] = f"tcp://127.0.0.1:{port}"
 
     def _node(self, number: int, **settings: Any) -> lib.Node:
         node = super()._node(number, **settings)
         node.endpoint = self.bound[number]
+        if self.proxies_peers:
+            node.settings.update(
+                replicate=self.peer_bound[number], advertise_peer=self.peer[number]
+            )
         return node
+
+    def slow(self, link: str, rate: int = 0, round_trip_ms: int = 0) -> None:
+        """Limit the links of the "clients" or the "peers" to each node."""
+        self.ill = True
+        for number in self.nodes:
+            destination = number + {"clients": 0, "peers": PEER}[link]
+            self.proxy.shape(CLIENTS, destination, round_trip_ms / 1000, rate)
+
+    def traffic(self) -> int:
+        """The bytes that clients have sent and received."""
+        return sum(sum(self.proxy.carried(CLIENTS, number)) for number in self.nodes)
 
     def _links(self, kind: str) -> None:
         for number in self.nodes:
@@ -187,6 +211,8 @@ class Arena(lib.Cluster):
         """Let everything run and reach each other; wait until somebody leads."""
         self.proxy.hold_answers(False)
         self.proxy.heal()
+        self.slow("clients")
+        self.slow("peers")
         if self.proxy.detour:
             self.proxy.detour = 0
             self._cut()
@@ -222,12 +248,12 @@ class Arena(lib.Cluster):
 class GuardedArena(Arena):
     """The nodes encrypt, and clients have a key that may do nothing but in the directory of their case."""
 
-    def __init__(self, workspace: lib.Workspace) -> None:
+    def __init__(self, workspace: lib.Workspace, proxies_peers: bool = False) -> None:
         self.cluster_key, self.admin_key = (
             os.path.join(workspace.path, name) for name in ("cluster.key", "admin.key")
         )
         lib.run([workspace.program("dtctl"), "key", "new-cluster", self.cluster_key])
-        super().__init__(workspace, cluster_key=self.cluster_key)
+        super().__init__(workspace, proxies_peers, cluster_key=self.cluster_key)
         self.key_file = os.path.join(workspace.path, "tenant.key")
         self.home = ""
         for key in (self.admin_key, self.key_file):

@@ -161,6 +161,7 @@ class Case:
         self.later: dict[str, tuple[threading.Thread, list[Any]]] = {}
         self.clients = {step.get("client", "a") for step in case["steps"] if "do" in step}
         self.key_file = arena.key_file
+        self.traffic = 0  # when links were last made slow
 
     def _ask(self, **call: Any) -> Any:
         return self.runner.ask(call).result(ANSWER_S)
@@ -251,6 +252,12 @@ class Case:
             self.arena.move_subtree(step["path"], step["to"], step.get("voters", ""))
         elif step.get("fault") == "freeze clients":
             freeze(self.runner.process.pid, step["ms"])
+        elif step.get("fault") == "slow":
+            self.traffic = self.arena.traffic()
+            self.arena.slow(written(step["link"], self.kept), step["rate"], step["round_trip_ms"])
+        elif "traffic" in step:
+            traffic = self.arena.traffic() - self.traffic
+            lib.check(traffic <= step["traffic"], f"{json.dumps(step)}: it was {traffic} bytes")
         elif step.get("fault") == "wait":
             time.sleep(step["ms"] / 1000)
         elif "fault" in step:
@@ -302,7 +309,7 @@ def has_faults(case: dict[str, Any]) -> bool:
 def fits(case: dict[str, Any], guarded: bool) -> bool:
     """Is it run with such rights? Faults take long, and are left to the run without a key unless they need one."""
     if "rights" in case:
-        return bool(case["rights"] == ("subtree" if guarded else "all"))
+        return case["rights"] in ("any", "subtree" if guarded else "all")
     return not guarded or not has_faults(case)
 
 
@@ -354,7 +361,8 @@ def main() -> int:
         arena = ShardedArena(workspace)
         chosen = [case for case in chosen if case["name"] not in ABOUT_GROUPS]
     else:
-        arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
+        is_slow = any(step.get("fault") == "slow" for case in chosen for step in case["steps"])
+        arena = (GuardedArena if arguments.guarded else Arena)(workspace, proxies_peers=is_slow)
     passed = failed = 0
     try:
         arena.start()
