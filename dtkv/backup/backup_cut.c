@@ -10,7 +10,7 @@
 
 enum {
     BUSY_MS = 3600 * 1000, // A group counts as busy for so long after a transaction.
-    LEASE_MS = 2000,       // Of the pause, in case the backup dies. Each busy group adds a little.
+    LEASE_MS = 2000, // Of the pause, in case the backup dies. Busy groups and failures add to it.
     GROUP_LEASE_MS = 2,
     FAILURES_MAX = 5,
     RETRY_MS = 250, // Times the failures. Groups end a dead node's transactions within a second.
@@ -160,7 +160,7 @@ static int s_each_busy (backup_cut_t *self, int (*step) (backup_cut_t *, backup_
 static int s_attempt (backup_cut_t *self, size_t busy)
 {
     const backup_source_t *source = self->source;
-    const size_t wanted_ms = LEASE_MS + GROUP_LEASE_MS * busy;
+    const size_t wanted_ms = (size_t) LEASE_MS * (1 + self->failures) + GROUP_LEASE_MS * busy;
     const size_t lease_ms = wanted_ms < PROTOCOL_PAUSE_MS_MAX ? wanted_ms : PROTOCOL_PAUSE_MS_MAX;
     int rc = s_each_busy (self, s_prepare);
     if (rc != 0) {

@@ -6,6 +6,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_piece.h"
 #include "storage/topic/topic_check.h"
 #include "storage/topic/topic_file.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -22,6 +23,7 @@ typedef struct {
     backup_file_t *file; // That file.
     topic_check_t check; // Has seen the blocks that are in it.
     dt_buffer_t piece;
+    dt_piece_t size; // Of the pieces that are fetched.
     backup_why_t why;
 } s_copy_t;
 
@@ -90,11 +92,15 @@ static int s_ask (s_copy_t *self, uint32_t count)
 static int s_fetch_piece (s_copy_t *self)
 {
     const uint32_t left = self->check.file.blocks - self->check.blocks;
-    const uint32_t count = left < PIECE_BLOCKS ? left : PIECE_BLOCKS;
+    const uint32_t wanted = self->size.bytes / TOPIC_BLOCK_BYTES;
+    const uint32_t count = left < wanted ? left : wanted;
+    const dt_env_t *env = self->owner->dir->env;
+    const int64_t start_ns = env->now_ns (env);
     const int rc = s_ask (self, count);
     if (rc != 0) {
-        return rc;
+        return rc == DT_ERR_TOO_BIG && dt_piece_fall_back (&self->size) ? 0 : rc;
     }
+    dt_piece_note (&self->size, self->piece.bytes, env->now_ns (env) - start_ns);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, self->piece.data, self->piece.bytes);
     const msgpack_slice_t blocks = msgpack_cursor_bytes (&cursor);
@@ -160,7 +166,8 @@ static int s_keep_unchanged (backup_messages_t *self, backup_group_t *group)
 int backup_messages_save (backup_messages_t *self, backup_replica_t replica, backup_group_t *group,
                           backup_why_t *why)
 {
-    s_copy_t copy = {.owner = self, .replica = replica, .group = group};
+    s_copy_t copy = {
+        .owner = self, .replica = replica, .group = group, .size = dt_piece (PIECE_BYTES)};
     int rc = s_keep_unchanged (self, group);
     for (size_t i = 0; rc == 0 && i < group->files_count; i++) {
         rc = group->files[i].stored.bytes > 0 ? 0 : s_save_file (&copy, &group->files[i], why);

@@ -73,6 +73,7 @@ typedef struct {
 
     // Send topic_file_read with the body `request`, and append the body of the reply to `body`.
     // DT_ERR_AGAIN: the replica has deleted the blocks, but a new snapshot may be taken there.
+    // DT_ERR_TOO_BIG: the node is too old for so many blocks, or the link too slow.
     int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
                        dt_buffer_t *body, backup_why_t *why);
 
@@ -89,7 +90,7 @@ typedef struct {
     int (*prepare) (void *context, backup_replica_t replica, backup_why_t *why);
 
     // Have all nodes that answer hold back new transactions for so long, and wait for the running ones.
-    // 0 ends the pause.
+    // `begin` and `ask_holds` renew the pause, and 0 ends it.
     void (*hold_back) (void *context, uint32_t duration_ms);
 
     // Send snapshot_begin to begun->replica, and set begun->taken. DT_ERR_SNAPSHOT_BUSY.

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_piece.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/migration/dtkv_export.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
@@ -25,6 +26,8 @@
 
 // A page that took long has waited for a group or a node, and has not kept clients waiting.
 #define SCAN_PAUSE_MAX_NS CLUSTER_MS (1000)
+
+#define DISTANT_NS CLUSTER_MS (10) // A shorter latency of the target is ignored.
 
 enum {
     PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
@@ -55,6 +58,8 @@ typedef struct {
     bool has_other_enclaves; // When it was last looked at, the subtree did not have exactly those.
     bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
+    dt_piece_t piece;        // What the way to the target carries in good time.
+    int64_t latency_ns;      // Of a small step in the target.
 
     int64_t waiting_ns; // Since when the move has made no progress; 0 if it has.
     int64_t pause_ns;
@@ -425,6 +430,28 @@ static void s_visit_begin (void *argument, dtkv_store_t *store)
     dtkv_export_begin (dtkv_store_mover (store), ((s_move_t *) argument)->attempt);
 }
 
+// Begin the arrival, and measure the target's latency. A slow answer may be an accident, so the step is
+// then repeated.
+static bool s_open_target (s_move_t *self)
+{
+    self->latency_ns = INT64_MAX;
+    for (int answers = 0; answers < 2 && self->latency_ns > 0;) {
+        dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
+        open.data = (msgpack_slice_t){self->enclaves.data, self->enclaves.bytes};
+        const int64_t start_ns = fiber_now_ns ();
+        const int refusal = migrator_step (self->job, &self->target, &open);
+        const int64_t took_ns = fiber_now_ns () - start_ns;
+        if (refusal != 0 && !s_may_retry (self, &self->target, refusal)) {
+            return false;
+        }
+        if (refusal == 0 && took_ns < self->latency_ns) {
+            self->latency_ns = took_ns < DISTANT_NS ? 0 : took_ns;
+        }
+        answers += refusal == 0;
+    }
+    return true;
+}
+
 static bool s_begin_attempt (s_move_t *self)
 {
     const dt_env_t *env = self->job->migrator->service.env;
@@ -441,19 +468,8 @@ static bool s_begin_attempt (s_move_t *self)
             return false;
         }
     }
-    if (!s_check_groups (self) || !s_check_mounts (self)) {
+    if (!s_check_groups (self) || !s_check_mounts (self) || !s_open_target (self)) {
         return false;
-    }
-    for (;;) {
-        dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
-        open.data = (msgpack_slice_t){self->enclaves.data, self->enclaves.bytes};
-        const int refusal = migrator_step (self->job, &self->target, &open);
-        if (refusal == 0) {
-            break;
-        }
-        if (!s_may_retry (self, &self->target, refusal)) {
-            return false;
-        }
     }
     dt_log_info (env, s_part, "group %" PRIu32 ": copying a subtree to group %" PRIu32,
                  self->job->group_id, self->seen.target);
@@ -469,7 +485,7 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
     s_move_t *self = argument;
     const dt_env_t *env = self->job->migrator->service.env;
     const size_t bytes =
-        self->page_bytes < self->page_bytes_limit ? self->page_bytes : self->page_bytes_limit;
+        dtkv_least (dtkv_least (self->page_bytes, self->page_bytes_limit), self->piece.bytes);
     if (self->has_messages) {
         const dt_buffer_t *reply = &self->job->reply.body;
         dtkv_export_add_messages (dtkv_store_mover (store), self->attempt,
@@ -548,6 +564,7 @@ static bool s_send_page (s_move_t *self)
     if (self->progress.is_empty) {
         return true;
     }
+    const int64_t start_ns = fiber_now_ns ();
     int code;
     while ((code = migrator_call (self->job, &self->target, DTKV_STEP, &self->page)) != 0) {
         if (code == -DT_ERR_TOO_BIG) {
@@ -558,6 +575,9 @@ static bool s_send_page (s_move_t *self)
             return false;
         }
     }
+    const int64_t took_ns = fiber_now_ns () - start_ns;
+    self->latency_ns = took_ns < self->latency_ns ? took_ns : self->latency_ns;
+    dt_piece_note (&self->piece, self->page.bytes, took_ns - self->latency_ns);
     s_note_progress (self);
     return true;
 }
@@ -641,18 +661,30 @@ static void s_skip_quiet (s_move_t *self)
     }
 }
 
+// Give clients their turn after a page. They have had the latency already. If that was more than their
+// share, the pages grow.
+static void s_rest (s_move_t *self, int64_t took_ns)
+{
+    const int64_t pause_ns = SCAN_PAUSES * (took_ns - self->latency_ns) - self->latency_ns;
+    if (pause_ns < 0) {
+        self->page_bytes = PAGE_BYTES_MAX;
+    } else {
+        migrator_pause (self->job, pause_ns < SCAN_PAUSE_MAX_NS ? pause_ns : SCAN_PAUSE_MAX_NS);
+    }
+}
+
 static void s_copy (s_move_t *self)
 {
     int64_t quiet_ns = fiber_now_ns () + QUIET_NS;
     self->page_bytes = PAGE_BYTES_MIN;
+    self->piece = dt_piece (PAGE_BYTES_MAX);
     do {
         const int64_t start_ns = fiber_now_ns ();
         if (!s_send_page (self)) {
             return;
         }
         if (self->progress.is_scanning) {
-            const int64_t pause_ns = SCAN_PAUSES * (fiber_now_ns () - start_ns);
-            migrator_pause (self->job, pause_ns < SCAN_PAUSE_MAX_NS ? pause_ns : SCAN_PAUSE_MAX_NS);
+            s_rest (self, fiber_now_ns () - start_ns);
         }
     } while (self->progress.is_scanning);
 

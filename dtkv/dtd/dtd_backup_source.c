@@ -8,7 +8,7 @@
 
 enum {
     GREETING_MS = 700, // The first calls over a new link can be lost, so they are repeated.
-    GREETINGS_MAX = 8,
+    GREETINGS_MAX = 4, // Each further one waits as long as all before it.
     REQUEST_MS = 5000,
     DISK_MS = 30000, // For a request that waits for the node's disk.
     SNAPSHOT_WAIT_MS = 600 * 1000,
@@ -16,9 +16,7 @@ enum {
 
 static uint32_t s_timeout_ms (uint32_t operation)
 {
-    return operation == PROTOCOL_GROUP_LIST       ? GREETING_MS
-           : operation == PROTOCOL_SNAPSHOT_BEGIN ? SAVE_BEGIN_MS
-           : operation == PROTOCOL_SNAPSHOT_TAKE || operation == PROTOCOL_SNAPSHOT_READ ||
+    return operation == PROTOCOL_SNAPSHOT_TAKE || operation == PROTOCOL_SNAPSHOT_READ ||
                    operation == PROTOCOL_TOPIC_FILE_READ
                ? DISK_MS
                : REQUEST_MS;
@@ -26,9 +24,9 @@ static uint32_t s_timeout_ms (uint32_t operation)
 
 // Returns the code of the reply or of the failure to get one: 0, a result of the store, or a
 // DT_ERR_*.
-static int s_call (dtd_backup_source_t *self, raft_call_t call)
+static int s_call (dtd_backup_source_t *self, raft_call_t call, uint32_t timeout_ms)
 {
-    raft_calls_question_t question = {.call = call, .timeout_ms = s_timeout_ms (call.operation)};
+    raft_calls_question_t question = {.call = call, .timeout_ms = timeout_ms};
     const int rc = self->port.ask (self->port.context, &question, &self->reply);
     if (rc != 0) {
         dt_buffer_deinit (&self->reply.body);
@@ -43,7 +41,7 @@ static int s_greet (dtd_backup_source_t *self, raft_call_t call)
     int code = DT_ERR_TIMEOUT;
     const bool is_silent = backup_queue_has (&self->silent, call.node_id);
     for (int i = 0; !is_silent && code == DT_ERR_TIMEOUT && i < GREETINGS_MAX; i++) {
-        code = s_call (self, call);
+        code = s_call (self, call, GREETING_MS << (i > 0 ? i - 1 : 0));
     }
     if (code == DT_ERR_TIMEOUT) {
         backup_queue_push (&self->silent, call.node_id);
@@ -67,7 +65,7 @@ static int s_reach (dtd_backup_source_t *self, raft_call_t call)
         call.node_id == self->port.node_id || (backup_queue_has (&self->reached, call.node_id) &&
                                                !backup_queue_has (&self->silent, call.node_id));
     int code = is_known ? 0 : s_greet (self, greeting);
-    code = code ? code : s_call (self, call);
+    code = code ? code : s_call (self, call, s_timeout_ms (call.operation));
     // A large snapshot outlasts the request, and is adopted when it is finished.
     if (call.operation == PROTOCOL_SNAPSHOT_TAKE &&
         (code == DT_ERR_TIMEOUT || code == DT_ERR_OUTCOME_UNKNOWN) &&

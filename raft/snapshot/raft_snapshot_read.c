@@ -9,13 +9,13 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_piece.h"
 #include "raft/snapshot/raft_snapshot_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum {
-    PIECE_BYTES = 256 * 1024,
     CODE_NOT_FOUND = 2, // docs/PROTOCOL.md, 6
     CODE_REFUSED = 15,  // CLIENT_REQ_ERROR
 };
@@ -26,7 +26,8 @@ struct snapshot_serving {
     raft_snapshots_t *snapshots; // whose it is
     fiber_channel_t *requests;   // net_requests_t * and snapshot_reuse_t *, not answered yet
     bool runs;                   // there is a fiber for them
-    uint8_t *piece;              // while it runs
+    uint8_t *piece;              // while a request is answered
+    size_t piece_bytes;          // its size
     snapshot_image_t *held;      // Owned: a snapshot that is not on the disk, or NULL.
     int64_t held_until_ns;
     uint64_t charged_bytes; // What the node's budget counts for it, also while it is being built.
@@ -86,7 +87,7 @@ static int s_read (snapshot_serving_t *self, uint64_t index, uint64_t offset, si
     snapshot_store_t *store = self->snapshots->store;
     *total = raft_snapshot_serving_renew (self, index);
     if (*total > 0) {
-        *got = snapshot_image_read (self->held, offset, self->piece, PIECE_BYTES);
+        *got = snapshot_image_read (self->held, offset, self->piece, self->piece_bytes);
         self->readers += offset == 0;
         // The backup's next group may need the memory.
         if (*got > 0 && offset + *got == *total && self->readers > 0 && --self->readers == 0) {
@@ -94,7 +95,8 @@ static int s_read (snapshot_serving_t *self, uint64_t index, uint64_t offset, si
         }
         return offset <= *total ? 0 : DT_ERR_INVALID;
     }
-    return store ? snapshot_store_read (store, index, offset, self->piece, PIECE_BYTES, got, total)
+    return store ? snapshot_store_read (store, index, offset, self->piece, self->piece_bytes, got,
+                                        total)
                  : DT_ERR_NOT_FOUND;
 }
 
@@ -194,17 +196,21 @@ static void s_run (void *argument)
 {
     snapshot_serving_t *self = argument;
     void *requests;
-    self->piece = dt_malloc (PIECE_BYTES);
     while (fiber_channel_try_take (self->requests, &requests) == 0) {
         if (((actor_message_t *) requests)->type == SNAPSHOT_REUSE) {
             s_reuse (self, requests);
             continue;
         }
+        const net_request_t *request = ((net_requests_t *) requests)->items;
+        const uint64_t wanted =
+            protocol_piece_bytes ((msgpack_slice_t){request->body, request->body_bytes});
+        self->piece_bytes = wanted < DT_PIECE_BYTES_MAX ? wanted : DT_PIECE_BYTES_MAX;
+        self->piece = dt_malloc (self->piece_bytes);
         s_answer (self, requests);
+        free (self->piece);
+        self->piece = NULL;
         net_requests_free (requests);
     }
-    free (self->piece);
-    self->piece = NULL;
     self->runs = false;
     raft_snapshots_fiber_ended (self->snapshots);
 }

@@ -4,6 +4,7 @@
 #define RAFT_FILES_INTERNAL_H
 
 #include "actors/fiber/fiber_condition.h"
+#include "base/dt_piece.h"
 #include "raft/topic/raft_file.h"
 #include "raft/topic/raft_files.h"
 #include "storage/topic/topic_file.h"
@@ -12,7 +13,8 @@
 
 enum {
     FILES_WRITE_BLOCKS = 256, // A file is written when so many blocks have gathered.
-    FILES_PIECE_BLOCKS = 128, // The most that a node or a backup gets at a time.
+    FILES_PIECE_BLOCKS = 128, // The most that a node gets in one message.
+    FILES_RANGE_BLOCKS = DT_PIECE_BYTES_MAX / TOPIC_BLOCK_BYTES, // The most in one round trip.
     FILES_PINS_MAX = 64,
 };
 

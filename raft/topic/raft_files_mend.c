@@ -23,7 +23,8 @@ typedef struct {
     bool ignores_local;
     uint8_t *piece;    // The blocks that are being looked at.
     uint8_t *received; // The answer of a source.
-    s_state_t states[FILES_PIECE_BLOCKS];
+    dt_piece_t size;   // It grows only while blocks are fetched.
+    s_state_t states[FILES_RANGE_BLOCKS];
     uint32_t previous; // The checksum of the block before, if has_previous is set.
     bool has_previous;
     bool is_lacking; // No source has one of the blocks.
@@ -47,9 +48,15 @@ static uint32_t s_source_count (s_mender_t *self)
 
 static bool s_ask (s_mender_t *self, uint32_t source, files_range_t range)
 {
+    self->received = dt_realloc (self->received, (size_t) range.count * TOPIC_BLOCK_BYTES);
+    const int64_t start_ns = fiber_now_ns ();
     self->is_silent[source] =
         self->is_silent[source] ||
         !raft_files_ask (self->handle.files, self->sources.ids[source], range, self->received);
+    if (!self->is_silent[source]) {
+        dt_piece_note (&self->size, (size_t) range.count * TOPIC_BLOCK_BYTES,
+                       fiber_now_ns () - start_ns);
+    }
     return !self->is_silent[source];
 }
 
@@ -154,11 +161,13 @@ static int s_mend_from (s_mender_t *self, uint32_t from)
     const topic_extent_t *extent = &self->mend->extent;
     self->has_previous = self->is_foreign = self->is_lacking = false;
     int rc = 0;
-    for (; rc == 0 && from < extent->blocks; from += FILES_PIECE_BLOCKS) {
-        const uint32_t left = extent->blocks - from;
-        rc = s_mend_piece (self,
-                           (files_range_t){extent->id, from,
-                                           left < FILES_PIECE_BLOCKS ? left : FILES_PIECE_BLOCKS});
+    while (rc == 0 && from < extent->blocks) {
+        const uint32_t left = extent->blocks - from, wanted = self->size.bytes / TOPIC_BLOCK_BYTES;
+        const uint32_t count = left < wanted ? left : wanted;
+        self->piece = dt_aligned_new (TOPIC_BLOCK_BYTES, (size_t) count * TOPIC_BLOCK_BYTES);
+        rc = s_mend_piece (self, (files_range_t){extent->id, from, count});
+        dt_aligned_free (self->piece);
+        from += count;
     }
     return rc == 0 && self->is_lacking ? DT_ERR_CORRUPT : rc;
 }
@@ -182,8 +191,7 @@ int raft_files_mend (raft_files_t *self, files_mend_t *mend)
     s_mender_t mender = {
         .handle = {.files = self, .id = mend->extent.id},
         .mend = mend,
-        .piece = dt_aligned_new (TOPIC_BLOCK_BYTES, PIECE_BYTES),
-        .received = dt_malloc (PIECE_BYTES),
+        .size = dt_piece (PIECE_BYTES),
     };
     int rc = s_mend_from (&mender, mend->from);
     if (rc == DT_ERR_FOREIGN) {
@@ -193,7 +201,6 @@ int raft_files_mend (raft_files_t *self, files_mend_t *mend)
         rc = DT_ERR_TIMEOUT;
     }
     raft_files_close (&mender.handle);
-    dt_aligned_free (mender.piece);
     free (mender.received);
     return rc;
 }

@@ -15,6 +15,7 @@
 //
 // Blocks carry their own checksums, which cover their place. The body of LOW_ON_SPACE is the format.
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/core/raft_message.h"
@@ -52,10 +53,9 @@ struct files_job {
     net_requests_t *requests; // Owned: the request of a backup, or NULL.
 };
 
-static bool s_is_valid (files_range_t range)
+static bool s_is_valid (files_range_t range, uint32_t count_max)
 {
-    return range.count > 0 && range.count <= FILES_PIECE_BLOCKS &&
-           range.from <= TOPIC_FILE_BLOCKS_MAX;
+    return range.count > 0 && range.count <= count_max && range.from <= TOPIC_FILE_BLOCKS_MAX;
 }
 
 // Takes the blob, which may be NULL.
@@ -99,23 +99,46 @@ raft_node_list_t raft_files_others (raft_files_t *self)
     return self->options.peers ? self->others : (raft_node_list_t){0};
 }
 
-bool raft_files_ask (raft_files_t *self, uint32_t node_id, files_range_t range, uint8_t *blocks)
+// Wait for the answer to a request that was sent once.
+static bool s_await (raft_files_t *self, files_ask_t *ask)
 {
-    files_ask_t ask = {self->asks, node_id, range, blocks, false, 0};
-    self->asks = &ask;
-    while (ask.unanswered < ASKS_MAX && !ask.is_answered && !self->ended_rc) {
-        s_send (self, node_id, RAFT_MESSAGE_FILE_ASK, range, NULL);
-        const int64_t until_ns = fiber_now_ns () + (FILES_SECOND_NS << ask.unanswered++);
-        while (!ask.is_answered && !self->ended_rc && fiber_now_ns () < until_ns) {
+    for (;;) {
+        const int64_t until_ns = fiber_now_ns () + (FILES_SECOND_NS << ask->unanswered++);
+        while (!ask->is_answered && !self->ended_rc && fiber_now_ns () < until_ns) {
             (void) fiber_condition_wait (self->changed, until_ns);
         }
+        if (ask->is_answered || self->ended_rc || ask->unanswered == ASKS_MAX) {
+            return ask->is_answered;
+        }
+        s_send (self, ask->node_id, RAFT_MESSAGE_FILE_ASK, ask->range, NULL);
     }
-    files_ask_t **link = &self->asks;
-    while (*link != &ask) {
-        link = &(*link)->next;
+}
+
+// A long range takes several requests at once, which nodes of every version queue.
+bool raft_files_ask (raft_files_t *self, uint32_t node_id, files_range_t range, uint8_t *blocks)
+{
+    dt_assert (range.count <= FILES_RANGE_BLOCKS);
+    files_ask_t asks[FILES_RANGE_BLOCKS / FILES_PIECE_BLOCKS];
+    size_t count = 0;
+    bool is_answered = !self->ended_rc;
+    for (uint32_t at = 0; is_answered && at < range.count; at += FILES_PIECE_BLOCKS) {
+        const uint32_t left = range.count - at;
+        const files_range_t part = {range.id, range.from + at,
+                                    left < FILES_PIECE_BLOCKS ? left : FILES_PIECE_BLOCKS};
+        asks[count] = (files_ask_t){
+            self->asks, node_id, part, blocks + (size_t) at * TOPIC_BLOCK_BYTES, false, 0};
+        self->asks = &asks[count++];
+        s_send (self, node_id, RAFT_MESSAGE_FILE_ASK, part, NULL);
     }
-    *link = ask.next;
-    return ask.is_answered;
+    for (size_t i = 0; i < count; i++) {
+        is_answered = is_answered && s_await (self, &asks[i]);
+        files_ask_t **link = &self->asks;
+        while (*link != &asks[i]) {
+            link = &(*link)->next;
+        }
+        *link = asks[i].next;
+    }
+    return is_answered;
 }
 
 static void s_on_blocks (raft_files_t *self, const peer_message_t *message, files_range_t range)
@@ -270,7 +293,7 @@ void raft_files_take_backup (raft_files_t *self, net_requests_t *requests)
     job.range.id.first = msgpack_cursor_uint (&cursor);
     job.range.from = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
     job.range.count = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
-    if (cursor.rc != 0 || elements < 5 || !s_is_valid (job.range)) {
+    if (cursor.rc != 0 || elements < 5 || !s_is_valid (job.range, FILES_RANGE_BLOCKS)) {
         s_answer_backup (self, requests,
                          &(net_answer_t){.code = DT_ERR_MALFORMED,
                                          .text = protocol_row (PROTOCOL_TOPIC_FILE_READ)->form});
@@ -315,7 +338,7 @@ static bool s_handle (raft_files_t *self, const peer_message_t *message)
     const bool asks = message->kind == RAFT_MESSAGE_FILE_ASK;
     const bool has_blocks =
         !asks && message->bytes == HEAD_BYTES + (size_t) range.count * TOPIC_BLOCK_BYTES;
-    if (!s_is_valid (range) || (message->bytes != HEAD_BYTES && !has_blocks)) {
+    if (!s_is_valid (range, FILES_PIECE_BLOCKS) || (message->bytes != HEAD_BYTES && !has_blocks)) {
         return false;
     }
     if (asks) {

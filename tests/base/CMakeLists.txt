@@ -1,5 +1,6 @@
 dt_test (test_base SOURCES test_base.c LINK dt_base dt_base_posix)
 dt_test (test_text SOURCES test_text.c LINK dt_base)
+dt_test (test_piece SOURCES test_piece.c LINK dt_base)
 dt_test (test_ranked SOURCES test_ranked.c LINK dt_base)
 dt_test (test_by_id SOURCES test_by_id.c LINK dt_base)
 dt_test (test_histogram SOURCES test_histogram.c LINK dt_base)

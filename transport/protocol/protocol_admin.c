@@ -72,9 +72,27 @@ int protocol_number_read (msgpack_slice_t body, uint64_t *number)
 
 void protocol_piece_write (dt_buffer_t *body, uint64_t index, uint64_t offset)
 {
-    msgpack_write_array (body, 2);
+    protocol_piece_write_sized (body, index, offset, PROTOCOL_PIECE_BYTES);
+}
+
+void protocol_piece_write_sized (dt_buffer_t *body, uint64_t index, uint64_t offset, uint32_t bytes)
+{
+    msgpack_write_array (body, bytes == PROTOCOL_PIECE_BYTES ? 2 : 3);
     msgpack_write_uint (body, index);
     msgpack_write_uint (body, offset);
+    if (bytes != PROTOCOL_PIECE_BYTES) {
+        msgpack_write_uint (body, bytes);
+    }
+}
+
+uint64_t protocol_piece_bytes (msgpack_slice_t body)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    (void) msgpack_cursor_array (&cursor);
+    s_skip (&cursor, 2);
+    const uint64_t bytes = msgpack_cursor_uint (&cursor);
+    return cursor.rc == 0 && bytes > 0 ? bytes : PROTOCOL_PIECE_BYTES;
 }
 
 int protocol_piece_read (msgpack_slice_t body, uint64_t *index, uint64_t *offset)

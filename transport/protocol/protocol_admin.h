@@ -4,7 +4,7 @@
 //     group_add      = [ voters, observers, [ [ id, peer, service ] ... ], flags ?, settings ?, term ? ]
 //     commit, abort  = [ joint-index ? ]
 //     transfer       = [ node ? ]               ; 0: whoever is fit
-//     snapshot_read  = [ index, offset ]
+//     snapshot_read  = [ index, offset, piece-bytes ? ]
 //     index          = [ index ]                ; reply to prepare, commit and abort
 //     leader         = [ node ]                 ; reply to transfer
 //     config         = { "index", "term", "leader", "joint", "auto_commit",
@@ -60,5 +60,10 @@ int protocol_number_read (msgpack_slice_t body, uint64_t *number);
 // The body of snapshot_read: which snapshot, and from where on in its file.
 void protocol_piece_write (dt_buffer_t *body, uint64_t index, uint64_t offset);
 int protocol_piece_read (msgpack_slice_t body, uint64_t *index, uint64_t *offset);
+
+// The same with the size of the piece. The usual size is left out, because older nodes may refuse one.
+enum { PROTOCOL_PIECE_BYTES = 256 * 1024 };
+void protocol_piece_write_sized (dt_buffer_t *body, uint64_t index, uint64_t offset, uint32_t bytes);
+uint64_t protocol_piece_bytes (msgpack_slice_t body);
 
 #endif // PROTOCOL_ADMIN_H

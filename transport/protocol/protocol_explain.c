@@ -119,6 +119,7 @@ static const s_term_t s_terms[] = {
     {.name = "term", .added = true},
     {.name = "remove-flags", .limit = 1, .added = true},
     {.name = "config-index", .added = true},
+    {.name = "piece-bytes", .added = true},
     {.name = "list-flags", .limit = 7, .added = true},
     {.name = "latencies", .limit = 1, .added = true},
     {.name = "shared", .kind = TERM_BOOL, .added = true},

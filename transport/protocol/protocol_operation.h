@@ -165,9 +165,9 @@ typedef enum {
     X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ [ name, number or nil ] ... ]") \
     X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "[ index, offset ]", .labels = "index,offset") \
+       PORT, "[ index, offset, piece-bytes ? ]", .labels = "index,offset") \
     X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       PORT, "[ index, create-index, first-offset, block, blocks ]; at most 128 blocks", \
+       PORT, "[ index, create-index, first-offset, block, blocks ]; at most 1024 blocks", \
        .labels = "index,topic,first offset,block") \
     X (REPLICA_REVIVE,    190, replica_revive,    ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        PORT, "[ step, revival, source, commit-index, last-index, last-term, [ node ... ] ]", \

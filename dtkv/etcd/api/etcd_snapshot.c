@@ -21,6 +21,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_piece.h"
 #include "dtkv/backup/backup_scan.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -50,6 +51,8 @@ typedef struct {
     uint64_t index;       // Of the snapshot.
     uint64_t bytes;       // Of its file.
     uint64_t offset;      // So much of the file was sent.
+    dt_piece_t piece;     // How much is asked for.
+    int64_t asked_ms;     // When the last piece was asked for.
     backup_scan_t *scan;  // Owned; checks what is sent.
     EVP_MD_CTX *checksum; // Owned; of what was sent.
     dt_buffer_t who;      // The caller, for the log.
@@ -121,8 +124,15 @@ static bool s_send_content (s_snapshot_t *self, const void *data, size_t bytes)
 {
     const int added = EVP_DigestUpdate (self->checksum, data, bytes);
     dt_assert (added == 1);
-    self->offset += bytes;
-    return s_send (self, data, bytes, s_padded (self->bytes) - self->offset);
+    for (size_t at = 0; at < bytes; at += PROTOCOL_PIECE_BYTES) { // Clients limit a message's size.
+        const size_t part = bytes - at < PROTOCOL_PIECE_BYTES ? bytes - at : PROTOCOL_PIECE_BYTES;
+        self->offset += part;
+        if (!s_send (self, (const uint8_t *) data + at, part,
+                     s_padded (self->bytes) - self->offset)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 // Whether the directory of the keys is at or below a mount point, and so in another group.
@@ -178,7 +188,10 @@ static void s_on_piece (s_snapshot_t *self, const dt_result_t *result)
 {
     dt_bytes_t piece;
     uint64_t bytes;
-    if (result->code != DT_NOT_FOUND && !dt_code_is_success (result->code)) {
+    const bool has_failed = result->code != DT_NOT_FOUND && !dt_code_is_success (result->code);
+    if (has_failed && dt_piece_fall_back (&self->piece)) {
+        etcd_download_continue (&self->download);
+    } else if (has_failed) {
         s_fail_with (self, result);
     } else if (result->node_id != self->node) {
         s_fail (self, ETCD_UNAVAILABLE, "the gateway has switched to another node", "; try again");
@@ -197,6 +210,8 @@ static void s_on_piece (s_snapshot_t *self, const dt_result_t *result)
     } else if (self->offset == self->bytes) {
         s_finish (self);
     } else {
+        const int64_t now_ms = tcp_loop_now_ms (etcd_call_loop (self->download.call));
+        dt_piece_note (&self->piece, piece.bytes, (now_ms - self->asked_ms) * 1000000);
         etcd_download_continue (&self->download);
     }
 }
@@ -323,7 +338,8 @@ static void s_fetch (etcd_download_t *download, etcd_store_t *store)
         ETCD_STORE_ASK (store, s_on_answer, self, dt_client_status_async, NULL);
     } else {
         dt_buffer_t body = {0};
-        protocol_piece_write (&body, self->index, self->offset);
+        protocol_piece_write_sized (&body, self->index, self->offset, self->piece.bytes);
+        self->asked_ms = tcp_loop_now_ms (etcd_call_loop (download->call));
         ETCD_STORE_ASK (store, s_on_answer, self, dt_client_admin_async, DT_ADMIN_SNAPSHOT_READ,
                         dt_bytes (body.data, body.bytes), NULL);
         dt_buffer_deinit (&body);
@@ -336,6 +352,7 @@ void etcd_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
     s_snapshot_t *self = dt_zalloc (1, sizeof *self);
     self->download = (etcd_download_t){.fetch = s_fetch, .destroy = s_destroy};
     etcd_guard_describe_caller (etcd_guard_of (call), call, &self->who);
+    self->piece = dt_piece (PROTOCOL_PIECE_BYTES);
     self->asks_home = true;
     self->deadline_ms = tcp_loop_now_ms (etcd_call_loop (call)) + S_TAKE_MS;
     etcd_download_begin (&self->download, call);

@@ -3,9 +3,13 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_piece.h"
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_types.h"
+
+enum { FIRST_PIECE_BYTES = 256 * 1024 };
 
 // --- the plan ------------------------------------------------------------------------------------
 
@@ -144,6 +148,7 @@ typedef struct {
 typedef struct {
     dt_txn_t *txn;
     size_t actions;
+    size_t bytes;     // At most.
     uint64_t items;   // Conditions and operations, as batch-items-max counts them.
     uint64_t changes; // Those that the user is told about.
     bool is_optional; // The restore is not to fail if it is refused for the sake of types.
@@ -210,20 +215,21 @@ static size_t s_bytes (const s_action_t *action, dt_bytes_t path)
 
 // Take the first action, and as many more as fit.
 static s_batch_t s_gather (restore_t *self, const restore_part_t *part, const s_action_t *action,
-                           const s_action_t *end, uint64_t items_max)
+                           const s_action_t *end, uint64_t items_max, const dt_piece_t *piece)
 {
     s_batch_t batch = {.txn = dt_txn_new ()};
     for (size_t bytes = 0; action < end; action++) {
         const dt_bytes_t path = restore_step_path (self, part, action->step);
         const uint64_t items = batch.items + action->checks + action->writes;
         bytes += s_bytes (action, path);
-        if (batch.actions > 0 &&
-            (items > items_max || bytes > self->caller->limits.frame_bytes_max / 2)) {
+        if (batch.actions > 0 && (items > items_max || bytes > piece->bytes ||
+                                  bytes > self->caller->limits.frame_bytes_max / 2)) {
             break;
         }
         s_add (batch.txn, action, path);
         batch.actions++;
         batch.items = items;
+        batch.bytes = bytes;
         batch.changes += action->writes && action->step->kind != RESTORE_NOTHING;
     }
     return batch;
@@ -326,6 +332,17 @@ static void s_forgo_types (restore_t *self, const restore_part_t *part, const re
     }
 }
 
+// What fits into one transaction stays atomic, however slow the link is.
+static dt_piece_t s_first_piece (restore_t *self, const restore_part_t *part,
+                                 const s_action_t *actions, size_t count)
+{
+    const dt_piece_t whole = dt_piece (UINT32_MAX);
+    s_batch_t batch = s_gather (self, part, actions, actions + count,
+                                self->caller->limits.batch_items_max, &whole);
+    dt_txn_destroy (&batch.txn);
+    return batch.actions == count ? whole : dt_piece (FIRST_PIECE_BYTES);
+}
+
 // After a refusal, the keys are tried without their types, and then each `%types` key by itself.
 static int s_write_part (restore_t *self, const restore_part_t *part)
 {
@@ -339,12 +356,15 @@ static int s_write_part (restore_t *self, const restore_part_t *part)
     }
     bool may_defer = types > 0 && (types < count || part->beside > 0);
     uint64_t items_max = self->caller->limits.batch_items_max;
+    dt_piece_t piece = count > 0 ? s_first_piece (self, part, actions, count) : dt_piece (0);
     int rc = restore_interruption (self);
     for (size_t next = 0; rc == 0 && next < count;) {
         const size_t end = next < needed ? needed : next + 1;
-        s_batch_t batch = s_gather (self, part, actions + next, actions + end, items_max);
+        s_batch_t batch = s_gather (self, part, actions + next, actions + end, items_max, &piece);
+        const uint64_t start_ms = service_now_ms ();
         batch.is_optional = may_defer || next >= needed;
         rc = s_send (self, part, &batch, &items_max);
+        dt_piece_note (&piece, batch.bytes, (int64_t) (service_now_ms () - start_ms) * 1000000);
         if (batch.refusal && may_defer) {
             needed = next + s_defer_types (part, actions + next, count - next);
             may_defer = false;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_piece.h"
 #include "dtkv/backup/backup_topic.h"
 #include "dtkv/client/calls/client_send.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -12,19 +13,34 @@
 #include "dtkv/client/wire/client_topic_body.h"
 #include "dtkv/service/backup/restore_internal.h"
 #include "dtkv/service/cluster/admin_mounts.h"
+#include "dtkv/service/service_retry.h"
 #include "transport/protocol/protocol_fill.h"
+
+enum { PAGES_MAX = 256, FIRST_PIECE_BYTES = 256 * 1024 };
+
+// A page that is on its way.
+typedef struct {
+    dt_buffer_t body;
+    client_waiter_t waiter;
+    int submitted;       // What the library said when it got the request.
+    dt_result_t *result; // Owned.
+} s_page_t;
 
 typedef struct {
     restore_files_t files; // First, because backup_topic_t has one context. Its group is in hand.
     restore_t *plan;
     service_caller_t *caller;
-    restore_topic_t *item;    // The one that is being worked on.
-    dt_buffer_t body;         // Of the next request, without the path.
-    dt_result_t *result;      // Of the last one.
-    dtkv_store_t *store;      // Loaded from that group, or NULL.
-    int page_rc;              // What the caller made of a page that has failed.
-    uint64_t bytes;           // Of the pages so far.
-    restore_quotas_t *quotas; // Only while the groups are asked.
+    restore_topic_t *item;     // The one that is being worked on.
+    dt_buffer_t body;          // Of the next request, without the path.
+    dt_result_t *result;       // Of the last one.
+    dtkv_store_t *store;       // Loaded from that group, or NULL.
+    int page_rc;               // What the caller made of a page that has failed.
+    uint64_t bytes;            // Of the pages so far.
+    restore_quotas_t *quotas;  // Only while the groups are asked.
+    s_page_t pages[PAGES_MAX]; // Together they are one piece.
+    size_t pages_count, pages_bytes;
+    uint64_t sent_ms; // When the first of them was sent.
+    dt_piece_t piece;
 } s_run_t;
 
 static void s_deinit (s_run_t *self)
@@ -227,15 +243,60 @@ static int s_count_partitions (s_run_t *self)
 
 // --- filling -------------------------------------------------------------------------------------
 
+// Wait for all pages. One that has overtaken another was refused, and is now sent in its turn.
+static void s_collect_pages (s_run_t *self)
+{
+    for (s_page_t *page = self->pages; page < self->pages + self->pages_count; page++) {
+        int code = client_waiter_wait (&page->waiter, page->submitted);
+        dt_result_free (&self->result);
+        self->result = page->result;
+        if (self->page_rc == 0 && code == DT_OUT_OF_SEQUENCE) {
+            dt_buffer_append (&self->body, page->body.data, page->body.bytes);
+            code = s_call (self, DT_OPERATION_TOPIC_FILL, 4, self->item->group);
+        }
+        self->page_rc = self->page_rc ? self->page_rc : s_judge (self, code);
+        dt_buffer_deinit (&page->body);
+    }
+    if (self->pages_count > 0) {
+        dt_piece_note (&self->piece, self->pages_bytes,
+                       (int64_t) (service_now_ms () - self->sent_ms) * 1000000);
+        self->bytes += self->pages_bytes;
+        self->plan->progress (self->caller, 0, self->bytes);
+    }
+    self->pages_count = self->pages_bytes = 0;
+}
+
+static void s_submit_page (s_run_t *self, msgpack_slice_t content)
+{
+    self->sent_ms = self->pages_count == 0 ? service_now_ms () : self->sent_ms;
+    self->pages_bytes += content.bytes;
+    s_page_t *page = &self->pages[self->pages_count++];
+    msgpack_write_uint (&page->body, self->item->id);
+    dt_buffer_append (&page->body, content.data, content.bytes);
+    const dt_call_options_t options = restore_write_options (self->plan, self->item->group);
+    const client_element_t body[] = {client_as_path (s_path (self)),
+                                     {CLIENT_AS_ENCODED, 4, restore_bytes (&page->body)}};
+    dt_client_t *client = self->caller->client;
+    const int rc = client_waiter_init (&page->waiter, client, &page->result);
+    page->submitted = rc ? rc
+                         : client_send (client, DT_OPERATION_TOPIC_FILL, body, 2, &options,
+                                        client_waiter_done, &page->waiter);
+}
+
+// Pages are small, so many travel together. Only pages of messages may, because they name their offset.
 static int s_send_page (void *context, msgpack_slice_t page)
 {
     s_run_t *self = context;
-    msgpack_write_uint (&self->body, self->item->id);
-    dt_buffer_append (&self->body, page.data, page.bytes);
-    self->page_rc = s_judge (self, s_call (self, DT_OPERATION_TOPIC_FILL, 4, self->item->group));
-    self->bytes += page.bytes;
-    self->plan->progress (self->caller, 0, self->bytes);
-    return self->page_rc ? DT_ERR_INTERRUPTED : restore_interruption (self->plan);
+    const bool has_messages = page.data[0] == PROTOCOL_FILL_MESSAGES;
+    if (!has_messages || self->pages_count == PAGES_MAX ||
+        self->pages_bytes + page.bytes > self->piece.bytes) {
+        s_collect_pages (self);
+    }
+    if (self->page_rc != 0) {
+        return DT_ERR_INTERRUPTED;
+    }
+    s_submit_page (self, page);
+    return restore_interruption (self->plan);
 }
 
 // Fill the item if it is a topic of the group that is to be loaded.
@@ -251,6 +312,7 @@ static int s_fill (s_run_t *self)
                                                       item->from.data, item->from.bytes);
         rc = backup_topic_send (
             &(backup_topic_t){self->store, topic, restore_files_read, s_send_page, self});
+        s_collect_pages (self);
     }
     return self->page_rc ? self->page_rc : rc;
 }
@@ -340,7 +402,7 @@ static int s_finish (s_run_t *self)
 // New topics come first, so that a path that is not free is found before a topic has been replaced.
 int restore_write_topics (restore_t *self)
 {
-    s_run_t run = {.plan = self, .caller = self->caller};
+    s_run_t run = {.plan = self, .caller = self->caller, .piece = dt_piece (FIRST_PIECE_BYTES)};
     int rc = s_for_each (&run, s_begin_new);
     rc = rc ? rc : s_for_each (&run, s_count_partitions);
     rc = rc ? rc : s_for_each (&run, s_begin_existing);

@@ -105,9 +105,14 @@ static bool s_pause (const s_visit_t *self, uint32_t duration_ms)
     return self->port->pause (self->port->context, duration_ms);
 }
 
+static int64_t s_now_ns (const save_source_t *self)
+{
+    return self->port.env->now_ns (self->port.env);
+}
+
 static uint64_t s_now_ms (const s_visit_t *self)
 {
-    return (uint64_t) (self->port->env->now_ns (self->port->env) / 1000000);
+    return (uint64_t) (s_now_ns (self->source) / 1000000);
 }
 
 // --- pauses --------------------------------------------------------------------------------------
@@ -156,19 +161,32 @@ static void s_send_pause (save_source_t *self, s_pause_kind_t kind, uint32_t dur
 
 static void s_hold_back (void *context, uint32_t duration_ms)
 {
+    save_source_t *self = context;
+    self->held_ms = duration_ms;
     if (duration_ms == 0) {
-        s_send_pause (context, PAUSE_TRANSACTIONS, 0);
+        s_send_pause (self, PAUSE_TRANSACTIONS, 0);
         return;
     }
-    s_greet_nodes (context);
-    s_send_pause (context, PAUSE_TRANSACTIONS, duration_ms);
-    s_send_pause (context, PAUSE_AND_WAIT, duration_ms);
+    s_greet_nodes (self);
+    s_send_pause (self, PAUSE_TRANSACTIONS, duration_ms);
+    self->held_at_ms = (uint64_t) (s_now_ns (self) / 1000000);
+    s_send_pause (self, PAUSE_AND_WAIT, duration_ms);
+}
+
+// A cut takes some round trips for each group, so no fixed pause is long enough.
+static void s_keep_holding (save_source_t *self)
+{
+    const uint64_t now_ms = (uint64_t) (s_now_ns (self) / 1000000);
+    if (self->held_ms > 0 && now_ms >= self->held_at_ms + self->held_ms / 2) {
+        self->held_at_ms = now_ms;
+        s_send_pause (self, PAUSE_TRANSACTIONS, self->held_ms);
+    }
 }
 
 static void s_hold_moves (void *context, bool holds)
 {
     save_source_t *self = context;
-    const uint64_t now_ms = (uint64_t) (self->port.env->now_ns (self->port.env) / 1000000);
+    const uint64_t now_ms = (uint64_t) (s_now_ns (self) / 1000000);
     if (holds && now_ms >= self->renew_ms) {
         self->renew_ms = now_ms + MOVES_RENEW_MS;
         s_greet_nodes (self);
@@ -184,6 +202,9 @@ static int s_begin_fetch (s_visit_t *self, save_source_t *source, backup_replica
                           uint32_t node_id, backup_why_t *why)
 {
     s_hold_moves (source, source->renew_ms != 0);
+    if (source->read_node != node_id) {
+        source->piece = dt_piece (PROTOCOL_PIECE_BYTES);
+    }
     source->read_node = node_id;
     return s_begin_at (self, source, replica, node_id, why);
 }
@@ -232,11 +253,26 @@ static int s_fail_request (const s_visit_t *self)
     return s_fail (self, SAVE_REQUEST_FAILED, cause.text);
 }
 
+// Whether a request may have failed only because of the size that it asked for.
+static bool s_may_be_of_size (int code)
+{
+    return code == DT_MALFORMED || code == DT_CLIENT_REQ_ERROR || code == DT_TIMEOUT;
+}
+
 static int s_ask_piece (const s_visit_t *self, uint64_t index, uint64_t offset)
 {
-    dt_buffer_t body = {0};
-    protocol_piece_write (&body, index, offset);
-    return s_send (self, DT_ADMIN_SNAPSHOT_READ, &body, self->options);
+    dt_piece_t *piece = &self->source->piece;
+    const int64_t start_ns = s_now_ns (self->source);
+    int code;
+    do {
+        dt_buffer_t body = {0};
+        protocol_piece_write_sized (&body, index, offset, piece->bytes);
+        code = s_send (self, DT_ADMIN_SNAPSHOT_READ, &body, self->options);
+    } while (s_may_be_of_size (code) && dt_piece_fall_back (piece));
+    if (code == DT_SUCCESS) {
+        dt_piece_note (piece, self->link->result.body.bytes, s_now_ns (self->source) - start_ns);
+    }
+    return code;
 }
 
 // If a client's step before the download was denied, ask for the download itself, so that the node
@@ -588,13 +624,14 @@ static int s_prepare (void *context, backup_replica_t replica, backup_why_t *why
 
 static int s_begin_snapshot (void *context, backup_begun_t *begun, backup_why_t *why)
 {
+    s_keep_holding (context);
     s_visit_t visit;
     const int rc = s_begin (&visit, context, begun->replica, why);
     if (rc != 0) {
         return rc;
     }
     const dt_result_t *result = &visit.link->result;
-    visit.options.timeout_ms = SAVE_BEGIN_MS;
+    visit.options.timeout_ms = visit.source->held_ms;
     const int code = s_send (&visit, DT_OPERATION_SNAPSHOT_BEGIN, &(dt_buffer_t){0}, visit.options);
     if (code != DT_SUCCESS) {
         return code == DT_SNAPSHOT_BUSY
@@ -631,6 +668,7 @@ static int s_await (void *context, const backup_begun_t *begun, backup_taken_t *
 static int s_ask_holds (void *context, backup_replica_t replica, bool is_stale,
                         protocol_holds_t *holds, backup_why_t *why)
 {
+    s_keep_holding (context);
     s_visit_t visit;
     const int rc = s_begin (&visit, context, replica, why);
     if (rc != 0) {
@@ -729,6 +767,9 @@ static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffe
     case DT_CORRUPT:
         return backup_why (why, DT_ERR_CORRUPT,
                            "it is damaged beyond repair; trim the topic past it");
+    case DT_MALFORMED:
+    case DT_TIMEOUT:
+        return backup_why (why, DT_ERR_TOO_BIG, "%s", dt_code_text (visit.link->result.code));
     default:
         return s_fail_request (&visit);
     }

@@ -8,6 +8,7 @@
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/service/backup/save_replica.h"
 #include "dtkv/service/cluster/admin_hosts.h"
+#include "transport/protocol/protocol_admin.h"
 
 void save_note (const save_source_t *self, const char *format, ...)
 {
@@ -271,7 +272,7 @@ int save_source_record (save_source_t *self, backup_why_t *why)
 
 void save_source_init (save_source_t *self, const save_port_t *port)
 {
-    *self = (save_source_t){.port = *port};
+    *self = (save_source_t){.port = *port, .piece = dt_piece (PROTOCOL_PIECE_BYTES)};
     (void) admin_link_home (&self->home, &self->port.cluster);
     self->source = (backup_source_t){.context = self,
                                      .nearest = self->home.limits.node_id,

@@ -8,10 +8,9 @@
 #define SAVE_SOURCE_H
 
 #include "base/dt_env.h"
+#include "base/dt_piece.h"
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/service/cluster/admin_cluster.h"
-
-enum { SAVE_BEGIN_MS = 2000 }; // The timeout of snapshot_begin, during which transactions wait.
 
 // Why a replica gives no snapshot.
 typedef enum {
@@ -47,6 +46,9 @@ typedef struct {
     admin_link_t member; // To a node that reaches the reconciler, if the nearest one does not.
     dt_buffer_t paused;  // The ids of the nodes that are asked to pause, as uint32_t.
     uint64_t renew_ms;   // When to renew the pause of moves; 0 if there is none.
+    uint32_t held_ms;    // The length of the pause of transactions; 0 if there is none.
+    uint64_t held_at_ms; // When that pause was last renewed.
+    dt_piece_t piece;    // Of the snapshots of `read_node`.
     uint32_t read_node;  // The node whose snapshot was read last. It also has the message files.
     bool has_sought;     // It is looked for only once.
 } save_source_t;
