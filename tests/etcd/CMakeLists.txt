@@ -10,6 +10,10 @@ foreach (name python_etcd3 clientv3 patroni import_etcd move kubernetes helm)
     etcd_test (${name} ${name})
 endforeach ()
 
+etcd_test (import_conflicts import_busy test_a_backlog_does_not_overwrite_newer_writes)
+etcd_test (import_busy import_busy --except test_a_backlog_does_not_overwrite_newer_writes)
+dt_schedule ("^etcd_import_busy$" LABEL zones)
+
 # The same tests against etcd itself show that they expect the right results.
 foreach (name etcdctl python_etcd3)
     etcd_test (${name}_of_etcd ${name})
@@ -19,7 +23,7 @@ endforeach ()
 # One function needs a real etcd beside the gateway, so it is a test of its own.
 etcd_test (etcdctl etcdctl --except test_a_mirror_is_made_both_ways)
 etcd_test (etcdctl_mirror etcdctl test_a_mirror_is_made_both_ways)
-dt_schedule ("^etcd_(clientv3|import_etcd|move|etcdctl_mirror|.*_of_etcd)$" LABEL etcd)
+dt_schedule ("^etcd_(clientv3|import_conflicts|import_etcd|move|etcdctl_mirror|.*_of_etcd)$" LABEL etcd)
 dt_schedule ("^etcd_(patroni|kubernetes|helm)$" LABEL peers)
 dt_schedule ("^etcd_(kubernetes|helm)$" COST 40)
 
@@ -41,7 +45,7 @@ dt_test (test_etcd_teams SOURCES test_etcd_teams.c LINK dt_etcd_api dt_etcd_fake
 if (TARGET dt_service_etcd)
     dt_fuzz (fuzz_etcd_db SOURCES fuzz_etcd_db.c LINK dt_etcd_db)
     set (mirror etcd_mirror.c mirror_batch.c mirror_cursor.c mirror_lease.c mirror_receipt.c mirror_record.c
-                mirror_revision.c)
+                mirror_request.c mirror_revision.c mirror_write.c)
     list (TRANSFORM mirror PREPEND ${PROJECT_SOURCE_DIR}/dtkv/service/etcd/)
     dt_test (test_etcd_mirror SOURCES test_etcd_mirror.c ${mirror} LINK dt_etcd_db)
 endif ()

@@ -51,9 +51,15 @@ static ProtobufCMessage *s_answer_for_keys (etcd_remote_t *self, const ProtobufC
     Etcdserverpb__ResponseHeader header = ETCDSERVERPB__RESPONSE_HEADER__INIT;
     if (request->descriptor == &etcdserverpb__txn_request__descriptor) {
         const Etcdserverpb__RequestOp *op =
-            ((const Etcdserverpb__TxnRequest *) request)->success[0];
+            ((const Etcdserverpb__TxnRequest *) request)->success[0]->request_txn->success[0];
         Etcdserverpb__TxnResponse written = ETCDSERVERPB__TXN_RESPONSE__INIT;
-        // The mirror also reads the keys that it has written. None of them existed before.
+        Etcdserverpb__TxnResponse guarded = ETCDSERVERPB__TXN_RESPONSE__INIT;
+        Etcdserverpb__ResponseOp response = ETCDSERVERPB__RESPONSE_OP__INIT, *responses = &response;
+        guarded.succeeded = true;
+        response.response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN;
+        response.response_txn = &guarded;
+        written.n_responses = 1;
+        written.responses = &responses;
         ck_assert_int_ne (op->request_case, ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE);
         self->revision += op->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
         header.revision = self->revision;
@@ -118,6 +124,16 @@ int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *r
     return 0;
 }
 
+int etcd_remote_call_together (etcd_remote_t *self, const ProtobufCMessage *const *requests,
+                               size_t count, int *codes, etcd_remote_code_t harmless)
+{
+    (void) harmless;
+    for (size_t i = 0; i < count; i++) {
+        codes[i] = etcd_remote_call (self, requests[i]);
+    }
+    return 0;
+}
+
 etcd_remote_watch_t *etcd_remote_watch_new (etcd_remote_t *self, const ProtobufCMessage *request)
 {
     (void) self, (void) request;
@@ -131,6 +147,7 @@ int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, Protobu
     response.events = &s_event;
     response.n_events = 1;
     *answer = s_event ? s_copy (&response.base) : NULL;
+    s_event = NULL;
     s_now_ms += wait_ms;
     return 0;
 }

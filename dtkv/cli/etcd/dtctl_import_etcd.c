@@ -16,19 +16,30 @@ enum {
     S_WAIT_MS = 200,   // for changes, before other things are looked after
     S_EQUAL_MS = 500,  // how often both sides are compared
     S_AGAIN_MS = 500,  // after a failure
-    S_DRAIN_MS = 3000, // After an interruption, for the changes that are still on their way.
+    S_DRAIN_MS = 3000, // After an interruption, it waits so long beyond --timeout for progress.
+    S_KEEPS_UP_MS = 3 * S_EQUAL_MS,
+    S_BEHIND_MS = 3000, // The lag is reported when the sides have not been equal for so long,
+    S_REMIND_MS = 5000, // and so often again.
 };
 
 typedef struct {
     dtctl_caller_t caller;
     mirror_t mirror;
     dtctl_progress_t progress;
-    bool once;        // end when both are equal
-    bool equal;       // they were when it was looked at last
-    bool told;        // that they are
-    bool waiting;     // a side does not answer, which was said
-    int64_t revision; // of FROM, at that time
-    uint64_t changes; // that were followed by then
+    bool once;           // end when both are equal
+    bool equal;          // they were when it was looked at last
+    bool told;           // that they are
+    bool waiting;        // a side does not answer, which was said
+    int64_t revision;    // of FROM, at that time
+    uint64_t changes;    // that were followed by then
+    int64_t goal;        // The revision of FROM at the interruption.
+    uint64_t give_up_ms; // 0 before the interruption.
+    bool is_drained;     // All up to there is copied.
+    int64_t mark;        // A revision of FROM that measures the lag.
+    uint64_t mark_ms;    // When FROM had it.
+    uint64_t current_ms; // All that FROM had at this time is copied.
+    uint64_t idle_ms;    // When there was last nothing to copy.
+    uint64_t remind_ms;  // When the lag may be reported again; 0 if it has not been.
 } s_import_t;
 
 #define S_NOT_COUNTED UINT64_MAX
@@ -45,8 +56,8 @@ static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
     dtctl_output_simple (
         out,
         "%s%s at revision %" PRId64 ": copied %" PRIu64 " keys, %.*s; followed %" PRIu64 " changes",
-        has_ended ? "ended, " : "", differing == 0 ? "equal" : "caught up", mirror->seen,
-        mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
+        has_ended ? "ended, " : "", differing == 0 && self->equal ? "equal" : "caught up",
+        mirror->seen, mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
     if (differing == S_NOT_COUNTED) {
         dtctl_output_simple (out, "; changes at the destination were not counted");
     } else if (differing > 0) {
@@ -64,6 +75,8 @@ static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
     } else {
         dtctl_output_number (out, "differing", differing);
     }
+    dtctl_output_number (out, "behind",
+                         self->equal ? 0 : (uint64_t) (self->revision - mirror->seen));
     dtctl_output_end (out);
     dtctl_output_flush (out);
     dt_buffer_deinit (&size);
@@ -89,6 +102,9 @@ static int s_exit_of (int code)
 static int s_fail (s_import_t *self, int code)
 {
     mirror_t *mirror = &self->mirror;
+    if (code == ETCD_REMOTE_ABORTED) {
+        return 0;
+    }
     if (code == ETCD_REMOTE_OUT_OF_RANGE || code == ETCD_REMOTE_NOT_FOUND) {
         mirror->seen =
             0; // a revision was compacted, a lease has ended: what differs is found by a new copy
@@ -112,39 +128,81 @@ static int s_fail (s_import_t *self, int code)
     return 0;
 }
 
+// Report how far the destination is behind `revision`. is_idle: no change has come since the last call.
+static void s_show_lag (s_import_t *self, bool is_idle)
+{
+    const uint64_t now_ms = dtctl_now_ms ();
+    const int64_t seen = self->mirror.seen;
+    // A gateway's revision also rises without changes.
+    const bool is_current = self->equal || (is_idle && self->remind_ms == 0);
+    if (is_current || seen >= self->mark) {
+        self->current_ms = is_current ? now_ms : self->mark_ms;
+        self->mark = self->revision;
+        self->mark_ms = now_ms;
+    }
+    const uint64_t lag_ms = now_ms - self->current_ms;
+    if (self->equal && self->remind_ms != 0) {
+        service_note (&self->caller.base, "caught up at revision %" PRId64, seen);
+        self->remind_ms = 0;
+    } else if (!is_current && now_ms >= self->remind_ms && seen != 0 &&
+               now_ms >= self->idle_ms + S_BEHIND_MS) {
+        dtctl_progress_clear (&self->progress);
+        service_note (&self->caller.base,
+                      "behind by %" PRId64 " revisions, a lag of at most %.1f s",
+                      self->revision - seen, (double) lag_ms / 1000);
+        self->remind_ms = now_ms + S_REMIND_MS;
+    }
+    self->idle_ms = is_current ? now_ms : self->idle_ms;
+}
+
 // Compare both sides, and say so when they have become equal.
 static int s_compare (s_import_t *self)
 {
-    bool thorough = !self->told && self->changes == self->mirror.changes;
+    const bool is_ending = dtctl_interrupted ();
+    const bool is_idle = self->changes == self->mirror.changes;
+    const bool thorough = is_idle && (!self->told || self->remind_ms != 0 || is_ending);
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
     if (code == 0 && self->waiting) {
         dtctl_complain ("import-etcd: the server is reachable again");
         self->waiting = false;
     }
-    if (code == 0 && self->equal && !self->told) {
-        s_report (self, false, self->mirror.kept); // The copy has just compared all keys.
+    if (code == 0) {
+        s_show_lag (self, is_idle && !thorough);
+    }
+    if (code == 0 && is_ending) {
+        // The removal of a key whose lease has ended must not be cut off.
+        self->goal = self->goal == 0 || self->mirror.has_orphan ? self->revision : self->goal;
+        self->mirror.has_orphan = false;
+        self->is_drained = self->equal || self->mirror.seen >= self->goal;
+        return 0;
+    }
+    // A busy source is always a little ahead. The line then says "caught up".
+    const bool keeps_up = self->remind_ms != 0 && self->mirror.seen != 0 &&
+                          dtctl_now_ms () < self->current_ms + S_KEEPS_UP_MS;
+    if (code == 0 && (self->equal || keeps_up) && !self->told) {
+        s_report (self, false, self->mirror.kept + self->mirror.withheld.count);
         self->told = true;
     }
     return code;
 }
 
-// Take the changes that the source made before the interruption. An operator stops the programs that
-// write, and then this command, so their last writes may not have arrived yet.
-static int s_drain (s_import_t *self, etcd_remote_watch_t *watch)
+static void s_renew_patience (s_import_t *self)
 {
-    mirror_t *mirror = &self->mirror;
-    const uint64_t deadline_ms = dtctl_now_ms () + S_DRAIN_MS;
-    int code = mirror_is_equal (mirror, true, &self->equal, &self->revision);
-    while (code == 0 && !self->equal && mirror->seen != 0 && mirror->seen < self->revision &&
-           dtctl_now_ms () < deadline_ms) {
-        const int64_t seen = mirror->seen;
-        code = mirror_follow (mirror, watch, 0);
-        if (mirror->seen == seen) {
-            service_sleep (1);
-        }
+    self->give_up_ms = dtctl_now_ms () + S_DRAIN_MS + self->caller.base.timeout_ms;
+}
+
+// An operator stops the programs that write, and then this command, so their last writes may not have
+// arrived yet. It therefore goes on after an interruption, for as long as it makes progress.
+static bool s_goes_on (s_import_t *self)
+{
+    if (!dtctl_interrupted ()) {
+        return !(self->once && self->equal);
     }
-    return code;
+    if (self->give_up_ms == 0) {
+        s_renew_patience (self);
+    }
+    return self->mirror.seen != 0 && !self->is_drained && dtctl_now_ms () < self->give_up_ms;
 }
 
 // Follow until something fails, the user interrupts, or --once is fulfilled.
@@ -157,16 +215,20 @@ static int s_follow (s_import_t *self)
     }
     etcd_remote_watch_t *watch = mirror_watch (mirror);
     uint64_t next_ms = 0;
-    while (code == 0 && mirror->seen != 0 && !dtctl_interrupted () &&
-           !(self->once && self->equal)) {
-        code = mirror_follow (mirror, watch, next_ms == 0 ? 0 : S_WAIT_MS);
-        if (code == 0 && mirror->seen != 0 && dtctl_now_ms () >= next_ms) {
+    while (code == 0 && mirror->seen != 0 && s_goes_on (self)) {
+        const int64_t seen = mirror->seen;
+        code = mirror_follow (mirror, watch,
+                              next_ms == 0           ? 0
+                              : dtctl_interrupted () ? 1
+                                                     : S_WAIT_MS);
+        const bool may_end = dtctl_interrupted () && mirror->seen >= self->goal;
+        if (code == 0 && mirror->seen != 0 && (may_end || dtctl_now_ms () >= next_ms)) {
             code = s_compare (self);
             next_ms = dtctl_now_ms () + S_EQUAL_MS;
         }
-    }
-    if (code == 0 && dtctl_interrupted ()) {
-        code = s_drain (self, watch);
+        if (dtctl_interrupted () && (mirror->seen > seen || code == ETCD_REMOTE_ABORTED)) {
+            s_renew_patience (self);
+        }
     }
     etcd_remote_watch_destroy (&watch);
     return code;
@@ -207,7 +269,7 @@ static void s_finish (s_import_t *self)
     if (mirror_check_source (&self->mirror) != 0 ||
         mirror_leases_renew (&self->mirror.leases) != 0 ||
         mirror_is_equal (&self->mirror, true, &self->equal, &self->revision) != 0) {
-        self->equal = false;
+        self->equal = self->is_drained = false;
     }
 }
 
@@ -224,17 +286,24 @@ static int s_run (s_import_t *self)
     dtctl_progress_init (&self->progress, "copied");
     int rc = 0;
     dtctl_catch_signals ();
-    while (rc == 0 && !dtctl_interrupted () && !(self->once && self->equal)) {
+    self->mark_ms = self->idle_ms = dtctl_now_ms ();
+    while (rc == 0 && s_goes_on (self)) {
         code = mirror->seen == 0 ? s_copy (self)
                : mirror->db      ? s_end_snapshot (self)
                                  : s_follow (self);
         rc = code == 0 ? 0 : s_fail (self, code);
     }
-    if (mirror->overwritten > 0) {
+    if (mirror->overwritten.count > 0) {
         service_note (&self->caller.base,
                       "warning: changes of the source have overwritten %" PRIu64
                       " changes that were made at the destination",
-                      mirror->overwritten);
+                      mirror->overwritten.count);
+    }
+    if (mirror->withheld.count > 0) {
+        service_note (&self->caller.base,
+                      "warning: %" PRIu64 " changes of the source were not copied, because their "
+                      "keys were changed at the destination",
+                      mirror->withheld.count);
     }
     if (rc != 0) {
         return rc;
@@ -243,7 +312,12 @@ static int s_run (s_import_t *self)
     if (*mirror->refusal) {
         return s_fail (self, ETCD_REMOTE_PRECONDITION);
     }
-    if (!self->equal) {
+    if (!self->equal && self->is_drained && mirror->seen != 0) {
+        service_note (&self->caller.base,
+                      "warning: the source is still being written to; its changes after "
+                      "revision %" PRId64 " were not copied",
+                      mirror->seen);
+    } else if (!self->equal) {
         dtctl_complain (
             "import-etcd: stopped before every change of the source was copied; to continue, run "
             "the "

@@ -138,6 +138,23 @@ static void s_limits (etcd_call_t *call, const ProtobufCMessage *message)
 
 #define S_VERSION_MAX (INT64_C (1) << 52) // Of put_imported.
 
+typedef struct {
+    etcd_unary_t unary;
+    bool is_guarded;
+} s_import_t;
+
+static void s_list_refused (const dt_result_t *result, dt_buffer_t *refused)
+{
+    dt_iterator_t changes, inner;
+    dt_result_t change;
+    const bool is_valid = dt_result_txn (result, NULL, &changes);
+    while (is_valid && dt_txn_result_next (&changes, &change)) {
+        bool held = false;
+        const uint8_t is_refused = !dt_result_txn (&change, &held, &inner) || !held;
+        dt_buffer_append (refused, &is_refused, 1);
+    }
+}
+
 // An older node cannot decode the transaction. A newer leader names the member that holds the level back.
 static void s_on_imported (void *user, const dt_result_t *result)
 {
@@ -160,18 +177,27 @@ static void s_on_imported (void *user, const dt_result_t *result)
         Dongtingpb__ImportResponse answer = DONGTINGPB__IMPORT_RESPONSE__INIT;
         answer.revision =
             (int64_t) etcd_head_revision (etcd_store_head (self->store), result->index);
+        dt_buffer_t refused = {0};
+        if (((s_import_t *) self)->is_guarded) {
+            s_list_refused (result, &refused);
+        }
+        answer.refused = (ProtobufCBinaryData){refused.bytes, refused.data};
+        answer.has_guards = true;
         etcd_call_reply (self->call, &answer.base);
+        dt_buffer_deinit (&refused);
     }
     free (self);
 }
 
 static void s_add_change (dt_txn_t *txn, etcd_store_t *store, const Dongtingpb__Change *change)
 {
-    if (change->version == 0) {
+    if (change->version == 0 || change->recreates) {
         dt_buffer_t names = {0};
         const dt_range_t range = etcd_range_of (&change->key, &(ProtobufCBinaryData){0}, &names);
         dt_txn_range_remove (txn, etcd_store_root (store), &range, DT_ABSENT_OK);
         dt_buffer_deinit (&names);
+    }
+    if (change->version == 0) {
         return;
     }
     const client_imported_t key = {
@@ -182,6 +208,16 @@ static void s_add_change (dt_txn_t *txn, etcd_store_t *store, const Dongtingpb__
         .flags = DT_PARENTS,
     };
     client_txn_put_imported (txn, &key);
+}
+
+static void s_add_guarded (dt_txn_t *txn, etcd_store_t *store, const Dongtingpb__Change *change)
+{
+    const dt_comparison_t guard = {.what = DT_TXN_MODIFY_INDEX, .number = (uint64_t) change->guard};
+    dt_txn_t *guarded = dt_txn_new ();
+    dt_txn_compare (guarded, etcd_store_path (store, change->key.data, change->key.len), &guard);
+    s_add_change (guarded, store, change);
+    dt_txn_nested (txn, guarded);
+    dt_txn_destroy (&guarded);
 }
 
 static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
@@ -195,14 +231,15 @@ static void s_import (etcd_call_t *call, const ProtobufCMessage *message)
             return;
         }
     }
-    etcd_unary_t *self = etcd_unary_begin (call, sizeof *self);
+    s_import_t *self = etcd_unary_begin (call, sizeof *self);
     if (!self) {
         return;
     }
-    etcd_store_t *store = self->store;
+    self->is_guarded = request->is_guarded;
+    etcd_store_t *store = self->unary.store;
     dt_txn_t *txn = dt_txn_new ();
     for (size_t i = 0; i < request->n_changes; i++) {
-        s_add_change (txn, store, request->changes[i]);
+        (self->is_guarded ? s_add_guarded : s_add_change) (txn, store, request->changes[i]);
     }
     if (request->n_changes == 0) { // This branch never runs, but it needs the feature level too.
         dt_txn_else (txn);

@@ -7,11 +7,13 @@
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
+#include "dtkv/service/etcd/mirror_write.h"
 #include "dtkv/service/service_retry.h"
 
 enum {
     S_CHECK_MS = 500,  // How often a copy checks the destination, even if it writes nothing.
     S_COUNT_MS = 2000, // The time for counting differences. An operator is waiting to switch over.
+    S_GATHER_MS = 300, // The longest time for filling a batch with changes that have arrived.
 };
 
 mirror_key_text_t mirror_key_text (ProtobufCBinaryData key)
@@ -106,155 +108,21 @@ int mirror_check_source (mirror_t *self)
 // Copying
 // ------------------------------------------------------------------------------------------
 
-// The version that the destination is to have for a key; 0 if it counts versions by itself.
-static int64_t s_version (const mirror_t *self, const Mvccpb__KeyValue *kv)
-{
-    return !self->batch.has_versions ? 0 : kv->version > 0 ? kv->version : 1;
-}
-
-// Record what the destination has for a key. kv NULL: nothing, or it is not known.
-static void s_record (mirror_t *self, ProtobufCBinaryData key, mirror_entry_state_t state,
-                      const Mvccpb__KeyValue *kv)
-{
-    mirror_entry_t *entry = mirror_record_entry (&self->record, key);
-    entry->state = state;
-    entry->value = kv ? mirror_record_hash (&self->record, kv->value) : 0;
-    entry->version = kv ? s_version (self, kv) : 0;
-    entry->mod_revision = kv ? kv->mod_revision : 0;
-    entry->lease = kv ? kv->lease : 0;
-    entry->grants = self->leases.grants;
-}
-
-// `revision` is that of the write; 0 if it was not confirmed.
-static void s_record_batch (mirror_t *self, int64_t revision)
-{
-    const bool is_confirmed = revision != 0;
-    const mirror_batch_t *batch = &self->batch;
-    for (size_t i = 0; i < batch->count; i++) {
-        const mirror_change_t *item = &batch->items[i];
-        const ProtobufCBinaryData key = mirror_batch_key (batch, item);
-        const Mvccpb__KeyValue kv = {.value = {item->value_bytes, batch->bytes.data + item->value},
-                                     .version = item->version,
-                                     .mod_revision = revision,
-                                     .lease = item->lease};
-        if (is_confirmed && !item->remove) {
-            s_record (self, key, MIRROR_ENTRY_PRESENT, &kv);
-        } else {
-            s_record (self, key, is_confirmed ? MIRROR_ENTRY_ABSENT : MIRROR_ENTRY_UNSURE, NULL);
-        }
-    }
-}
-
-// Whether a change has replaced another program's. `before` is the key's mod_revision, or 0.
-static bool s_has_overwritten (const mirror_change_t *item, const mirror_entry_t *entry,
-                               int64_t before)
-{
-    if (before == 0) { // A key with a lease may have expired.
-        return !item->remove && entry->state == MIRROR_ENTRY_PRESENT && entry->lease == 0;
-    }
-    return entry->state != MIRROR_ENTRY_UNSURE && before != entry->mod_revision;
-}
-
-static void s_name_once (mirror_t *self, ProtobufCBinaryData key)
-{
-    const uint64_t hash = mirror_record_hash (&self->record, key);
-    bool is_due = self->named_count < MIRROR_NAMED_MAX;
-    for (size_t i = 0; is_due && i < self->named_count; i++) {
-        is_due = self->named[i] != hash;
-    }
-    if (is_due) {
-        self->named[self->named_count++] = hash;
-        service_note (self->caller,
-                      "warning: the key %s was changed at the destination, and "
-                      "a change of the source has overwritten it%s",
-                      mirror_key_text (key).text,
-                      self->named_count == MIRROR_NAMED_MAX ? "; further keys are only counted"
-                                                            : "");
-    }
-}
-
-// Name the keys in which the batch, written at `revision`, has replaced what others wrote. A failure
-// is only reported, because the batch is written.
-static void s_report_overwritten (mirror_t *self, int64_t revision)
-{
-    const mirror_batch_t *batch = &self->batch;
-    int64_t before[MIRROR_BATCH_ITEMS];
-    if (mirror_batch_read (batch, self->to, revision - 1, before) != 0) {
-        if (!self->has_missed_check) {
-            service_note (self->caller,
-                          "warning: cannot always check whether a change overwrites "
-                          "what another program wrote to the destination: %s",
-                          etcd_remote_error (self->to));
-        }
-        self->has_missed_check = true;
-        return;
-    }
-    for (size_t i = 0; i < batch->count; i++) {
-        const mirror_change_t *item = &batch->items[i];
-        const ProtobufCBinaryData key = mirror_batch_key (batch, item);
-        if (s_has_overwritten (item, mirror_record_entry (&self->record, key), before[i])) {
-            self->overwritten++;
-            s_name_once (self, key);
-        }
-    }
-}
-
-// Write the batch, and get a receipt for it. The old receipt is checked after the write, which may have
-// waited through a loss.
-static int s_write (mirror_t *self)
-{
-    int64_t revision = 0;
-    int code = mirror_receipt_is_strong (&self->receipt) ? 0 : mirror_check_destination (self);
-    code = code ? code : mirror_batch_send (&self->batch, self->to, &revision);
-    code = code ? code : mirror_check_destination (self);
-    if (code == 0) {
-        mirror_receipt_take (&self->receipt, &self->batch, revision);
-    }
-    return code;
-}
-
-// Send the batch. If the destination refuses its content, say which keys it had.
-static int s_send (mirror_t *self)
-{
-    mirror_batch_t *batch = &self->batch;
-    const int code = batch->count > 0 ? s_write (self) : 0;
-    const int64_t revision = code == 0 ? self->receipt.needed : 0;
-    // A copy has checked what it overwrites.
-    if (revision != 0 && batch->count > 0 && self->seen != 0) {
-        s_report_overwritten (self, revision);
-    }
-    s_record_batch (self, revision);
-    if (code == ETCD_REMOTE_INVALID || code == ETCD_REMOTE_EXHAUSTED) {
-        const mirror_change_t *largest = &batch->items[0];
-        for (size_t i = 1; i < batch->count; i++) {
-            const mirror_change_t *item = &batch->items[i];
-            if (item->key_bytes + item->value_bytes > largest->key_bytes + largest->value_bytes) {
-                largest = item;
-            }
-        }
-        const ProtobufCBinaryData key = mirror_batch_key (batch, largest);
-        snprintf (
-            self->refusal, sizeof self->refusal,
-            "%s; the largest of the %zu refused changes is to the key %s, with a value of %zu "
-            "bytes and lease %016" PRIx64,
-            etcd_remote_error (self->to), batch->count, mirror_key_text (key).text,
-            largest->value_bytes, (uint64_t) largest->lease);
-    }
-    mirror_batch_clear (batch);
-    return code;
-}
-
 // Have a key changed or removed over there.
 static int s_change (mirror_t *self, const Mvccpb__KeyValue *kv, bool remove, int64_t lease)
 {
-    int code = 0;
-    if (!mirror_batch_takes (&self->batch, kv->key, remove ? 0 : kv->value.len)) {
-        code = s_send (self);
+    mirror_growth_t growth = {0};
+    mirror_batch_measure (&self->batch, kv, remove, &growth);
+    const bool is_full = !mirror_batch_takes (&self->batch, growth) ||
+                         (self->seen == 0 && mirror_batch_is_ripe (&self->batch));
+    const int code = is_full ? mirror_write (self) : 0;
+    if (code != 0) {
+        return code;
     }
     mirror_change_t *item = mirror_batch_add (&self->batch, kv->key, remove ? NULL : &kv->value);
     item->lease = remove ? 0 : lease;
-    item->version = remove ? 0 : s_version (self, kv);
-    return code;
+    item->version = remove ? 0 : mirror_version (self, kv);
+    return 0;
 }
 
 // Whether a key that is gone from the source is left to its lease, which has expired there.
@@ -292,7 +160,7 @@ static bool s_is_as_recorded (mirror_t *self, const mirror_entry_t *entry,
     const bool is_written =
         entry->state == MIRROR_ENTRY_PRESENT || entry->state == MIRROR_ENTRY_LEFT;
     // A put of the same value changes only the version, and programs draw ids in that way.
-    const bool is_same_put = entry->version == s_version (self, kv) ||
+    const bool is_same_put = entry->version == mirror_version (self, kv) ||
                              (is_destination && entry->mod_revision == kv->mod_revision);
     return is_written && is_same_put && entry->lease == kv->lease &&
            entry->value == mirror_record_hash (&self->record, kv->value);
@@ -344,12 +212,12 @@ static int s_copy_key (mirror_t *self, const Mvccpb__KeyValue *ours, const Mvccp
         return code;
     }
     if (theirs && (theirs->lease == lease || theirs->lease == ours->lease) &&
-        s_version (self, ours) <= s_version (self, theirs) &&
+        mirror_version (self, ours) <= mirror_version (self, theirs) &&
         dtkv_bytes_compare (ours->value.data, ours->value.len, theirs->value.data,
                             theirs->value.len) == 0) {
-        s_record (self, ours->key, MIRROR_ENTRY_PRESENT, theirs);
-        mirror_record_entry (&self->record, ours->key)->version = s_version (self, ours);
-        self->higher += s_version (self, theirs) > s_version (self, ours);
+        mirror_remember (self, ours->key, MIRROR_ENTRY_PRESENT, theirs);
+        mirror_record_entry (&self->record, ours->key)->version = mirror_version (self, ours);
+        self->higher += mirror_version (self, theirs) > mirror_version (self, ours);
         writes = mirror_revisions_is_low (&self->revisions, revision, theirs->mod_revision);
     } else {
         code = s_may_overwrite (self, ours->key, ours, theirs, &writes);
@@ -424,7 +292,7 @@ int mirror_copy (mirror_t *self)
     const Mvccpb__KeyValue *first;
     mirror_witness_t latest = {0};
     self->keys = self->bytes = self->kept = self->higher = 0;
-    mirror_batch_clear (&self->batch); // of an attempt that failed
+    mirror_abandon (self);
     self->record.sweeps++;
     if (self->receipt.revision == 0) {
         self->revisions.floor = 0; // Nothing shows that an earlier raise has lasted.
@@ -443,8 +311,8 @@ int mirror_copy (mirror_t *self)
     }
     code = code ? code : s_merge_all (self, &here, &there, &latest);
     if (code == 0 && !self->caller->is_interrupted ()) {
-        code = s_send (self);
-        self->seen = code == 0 ? here.revision : 0;
+        code = mirror_write (self);
+        self->seen = self->taken = code == 0 ? here.revision : 0;
     }
     if (self->seen != 0) {
         mirror_record_end_sweep (&self->record);
@@ -463,63 +331,74 @@ int mirror_copy (mirror_t *self)
 // Following
 // ------------------------------------------------------------------------------------------
 
+static void s_drop_answer (mirror_t *self)
+{
+    etcdserverpb__watch_response__free_unpacked (self->answer, NULL);
+    self->answer = NULL;
+    self->answer_at = 0;
+}
+
 etcd_remote_watch_t *mirror_watch (mirror_t *self)
 {
     Etcdserverpb__WatchCreateRequest create = ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
     Etcdserverpb__WatchRequest request = ETCDSERVERPB__WATCH_REQUEST__INIT;
-    mirror_batch_clear (&self->batch); // what a watch before this one left comes again
+    s_drop_answer (self); // what a watch before this one left comes again
     create.key = create.range_end = MIRROR_ZERO;
-    create.start_revision = self->seen + 1;
+    create.start_revision = self->taken + 1;
     create.progress_notify = true;
     request.request_union_case = ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
     request.create_request = &create;
     return etcd_remote_watch_new (self->from, &request.base);
 }
 
-// Have what one revision changed made over there: with what waits already, or after it if a key is in both.
-static int s_take_revision (mirror_t *self, Mvccpb__Event *const *events, size_t count)
+static bool s_is_removal (const Mvccpb__Event *event)
 {
-    size_t bytes = 0;
+    return event->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
+}
+
+static int s_take_event (mirror_t *self, const Mvccpb__Event *event)
+{
+    int64_t lease = event->kv->lease;
+    bool is_left = false;
     int code = 0;
-    for (size_t i = 0; i < count; i++) {
-        bytes += events[i]->kv->key.len + events[i]->kv->value.len;
+    if (!s_is_removal (event)) {
+        code = mirror_lease_need (&self->leases, &lease);
+        self->has_orphan |= lease != event->kv->lease;
+    } else if (!mirror_batch_find (&self->batch, event->kv->key)) {
+        code = s_is_left_to_lease (self, event->kv->key, &is_left);
     }
-    bool together = self->batch.count + count <= MIRROR_BATCH_ITEMS;
-    for (size_t i = 0; i < count && together; i++) {
-        together = mirror_batch_takes (&self->batch, events[i]->kv->key, bytes);
+    return code != 0 || is_left ? code : s_change (self, event->kv, s_is_removal (event), lease);
+}
+
+// Add the answer's next revision to the batch, unless *is_full becomes true.
+static int s_take_revision (mirror_t *self, bool *is_full)
+{
+    Mvccpb__Event *const *events = self->answer->events + self->answer_at;
+    const int64_t revision = events[0]->kv->mod_revision;
+    const size_t left = self->answer->n_events - self->answer_at;
+    mirror_growth_t growth = {0};
+    size_t count = 0;
+    for (; count < left && events[count]->kv->mod_revision == revision; count++) {
+        mirror_batch_measure (&self->batch, events[count]->kv, s_is_removal (events[count]),
+                              &growth);
     }
-    if (!together) {
-        code = s_send (self);
-        // If earlier values were written again after a failure, their keys' versions would rise.
-        self->seen = code == 0 ? events[0]->kv->mod_revision - 1 : self->seen;
+    *is_full = !mirror_batch_takes (&self->batch, growth) ||
+               (growth.count > 0 && mirror_batch_is_ripe (&self->batch));
+    int code = 0;
+    for (size_t i = 0; !*is_full && i < count && code == 0; i++) {
+        code = s_take_event (self, events[i]);
     }
-    for (size_t i = 0; i < count && code == 0; i++) {
-        bool remove = events[i]->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
-        int64_t lease = remove ? 0 : events[i]->kv->lease;
-        bool is_left = false;
-        code = remove ? s_is_left_to_lease (self, events[i]->kv->key, &is_left)
-                      : mirror_lease_need (&self->leases, &lease);
-        if (code == 0 && !is_left) {
-            code = s_change (self, events[i]->kv, remove, lease);
-        }
+    if (code == 0 && !*is_full) {
+        self->changes += count;
+        self->answer_at += count;
+        self->taken = self->witness.revision = revision;
+        s_witness (self, &self->witness, events[0]->kv, s_is_removal (events[0]));
     }
-    self->changes += count;
     return code;
 }
 
-static int s_take_events (mirror_t *self, Mvccpb__Event *const *events, size_t count)
-{
-    int code = 0;
-    for (size_t begin = 0, end; begin < count && code == 0; begin = end) {
-        int64_t revision = events[begin]->kv->mod_revision;
-        for (end = begin; end < count && events[end]->kv->mod_revision == revision; end++) {
-        }
-        code = s_take_revision (self, events + begin, end - begin);
-    }
-    return code ? code : s_send (self);
-}
-
-static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
+// Take what an answer says apart from its events.
+static int s_take_notice (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
 {
     if (answer->canceled && answer->compact_revision == 0) {
         snprintf (self->refusal, sizeof self->refusal, "the watch was cancelled: %s",
@@ -530,25 +409,43 @@ static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
         self->seen = 0; // what it needs was compacted
         return 0;
     }
-    int code = s_take_events (self, answer->events, answer->n_events);
-    if (code == 0 && answer->n_events > 0) {
-        const Mvccpb__Event *last = answer->events[answer->n_events - 1];
-        self->seen = self->witness.revision = last->kv->mod_revision;
-        s_witness (self, &self->witness, last->kv, last->type == MVCCPB__EVENT__EVENT_TYPE__DELETE);
-    } else if (code == 0 && !answer->created && answer->header->revision > self->seen) {
-        self->seen = answer->header->revision; // a progress answer: nothing happened up to there
+    if (answer->n_events == 0 && !answer->created && answer->header->revision > self->taken) {
+        self->taken = answer->header->revision; // a progress answer: nothing happened up to there
+    }
+    return 0;
+}
+
+// Fill the batch with all that has arrived. Only the first answer is waited for.
+static int s_gather (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_ms)
+{
+    const uint64_t end_ms = service_now_ms () + S_GATHER_MS;
+    bool is_full = false;
+    int code = 0;
+    for (; code == 0 && self->seen != 0 && !is_full; wait_ms = 0) {
+        if (self->answer && self->answer_at < self->answer->n_events) {
+            code = s_take_revision (self, &is_full);
+            is_full |= service_now_ms () >= end_ms;
+            continue;
+        }
+        ProtobufCMessage *answer = NULL;
+        s_drop_answer (self);
+        code = etcd_remote_watch_next (watch, wait_ms, &answer);
+        if (!answer) {
+            break;
+        }
+        self->answer = (Etcdserverpb__WatchResponse *) answer;
+        code = s_take_notice (self, self->answer);
     }
     return code;
 }
 
 int mirror_follow (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_ms)
 {
-    ProtobufCMessage *answer = NULL;
-    int code = etcd_remote_watch_next (watch, wait_ms, &answer);
-    if (answer) {
-        code = s_take (self, (const void *) answer);
-        protobuf_c_message_free_unpacked (answer, NULL);
+    int code = self->batch.is_sent ? 0 : s_gather (self, watch, wait_ms);
+    if (code != 0 && !self->batch.is_sent) {
+        mirror_abandon (self); // It may end in the middle of a revision.
     }
+    code = code || self->seen == 0 ? code : mirror_write (self);
     code = code ? code : mirror_leases_renew (&self->leases);
     code = code ? code : s_forget_expired (self);
     if (self->leases.lost) {
@@ -596,6 +493,7 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
         *equal = self->seen != 0 && !self->leases.lost;
         return 0;
     }
+    const uint64_t now_ms = service_now_ms ();
     code = s_source_revision (self, revision);
     if (code == 0) {
         *equal = self->seen >= *revision;
@@ -605,6 +503,10 @@ int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revisi
         } else if (!*equal && thorough && self->seen != 0) {
             code = s_is_unchanged (self, *revision, equal);
         }
+    }
+    if (*equal) {
+        self->equal_ms = now_ms;
+        self->equal_changes = self->changes;
     }
     return code ? code
                 : mirror_leases_revoke (&self->leases, *revision, *equal ? *revision : self->seen);
@@ -641,7 +543,8 @@ const char *mirror_error (const mirror_t *self)
 
 void mirror_deinit (mirror_t *self)
 {
-    dt_buffer_deinit (&self->batch.bytes);
+    mirror_batch_clear (&self->batch);
+    s_drop_answer (self);
     mirror_record_deinit (&self->record);
     mirror_receipt_deinit (&self->receipt);
     dt_buffer_deinit (&self->witness.key);

@@ -1,8 +1,8 @@
 // etcd_mirror - keeps one etcd equal to another one.
 //
 // It copies what is there, as it was at one revision, and follows the changes from then on. Both sides are
-// asked by etcd's API, so either may be a gateway of ours. What a revision changed is one transaction over
-// there, too, as far as MIRROR_BATCH_ITEMS allow. Everything may be done again: after a failure it begins at
+// asked by etcd's API, so either may be a gateway of ours. The revisions that wait become one transaction
+// over there, as far as a batch allows. Everything may be done again: after a failure it begins at
 // `seen`, or with a new copy, which changes only what differs. Programs may already write to the
 // destination by then, so a new copy applies only what the source has changed.
 
@@ -19,7 +19,14 @@
 #include "dtkv/service/etcd/mirror_record.h"
 #include "dtkv/service/etcd/mirror_revision.h"
 
-enum { MIRROR_NAMED_MAX = 20 }; // Overwritten keys that get a warning.
+enum { MIRROR_NAMED_MAX = 20 }; // Keys that get a warning, for each outcome.
+
+// Followed changes of keys that others had changed at the destination.
+typedef struct {
+    uint64_t count;
+    uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the keys that were reported.
+    size_t named_count;
+} mirror_conflicts_t;
 
 // The latest known change of the source. A source that does not have it has lost a part of its history.
 typedef struct {
@@ -44,10 +51,13 @@ typedef struct {
     bool is_in_doubt; // The receipt has failed, and no copy has been completed since.
     bool replaces;    // The next copy overwrites what others have written, and then clears this.
     bool has_import;  // The destination has the method Move/Import.
-    bool has_missed_check; // A check for overwritten keys has failed, which was reported.
-    uint64_t overwritten;  // The writes of others that followed changes have replaced.
-    uint64_t named[MIRROR_NAMED_MAX]; // Hashes of the overwritten keys that were reported.
-    size_t named_count;
+    bool has_orphan; // A key was taken without its lease, which had ended. Its removal comes later.
+    mirror_conflicts_t overwritten, withheld; // The change was made; or it was not.
+    Etcdserverpb__WatchResponse *answer;      // Owned: the one that is being taken, or NULL.
+    size_t answer_at;                         // Its next event.
+    int64_t taken;                        // All up to this revision is over there or in the batch.
+    uint64_t equal_ms;                    // When both sides were last found equal.
+    uint64_t equal_changes, seen_changes; // `changes` at that time, and at `seen`.
     uint64_t higher;    // The keys that the last copy left with a higher version than the source's.
     uint64_t kept;      // The keys that the last copy left as others had written them.
     int64_t seen;       // all up to this revision is over there; 0: it has to be copied
@@ -73,7 +83,7 @@ int mirror_check_destination (mirror_t *self);
 // Fail if the source has lost changes that were mirrored, as after a restore. As mirror_copy.
 int mirror_check_source (mirror_t *self);
 
-// The changes since then, one watch of them. mirror_follow returns after each answer or after wait_ms; as
+// The changes since then, one watch of them. mirror_follow returns after a batch or after wait_ms; as
 // mirror_copy. Whatever it fails with, open a new watch; a new copy is needed if `seen` is 0.
 etcd_remote_watch_t *mirror_watch (mirror_t *self);
 int mirror_follow (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_ms);

@@ -66,6 +66,7 @@ struct etcd_remote {
     CURL *easy;               // of the calls
     bool connected;           // that was used last, and not in vain
     char error[S_ERROR_BYTES];
+    etcd_remote_t *twins[ETCD_REMOTE_CALLS_MAX]; // Owned: for calls at the same time; or NULL.
 };
 
 // One request and what has come for it.
@@ -151,6 +152,9 @@ void etcd_remote_destroy (etcd_remote_t **self_p)
     etcd_remote_t *self = *self_p;
     if (!self) {
         return;
+    }
+    for (size_t i = 0; i < ETCD_REMOTE_CALLS_MAX; i++) {
+        etcd_remote_destroy (&self->twins[i]);
     }
     self->curl.easy_cleanup (self->easy);
     self->curl.multi_cleanup (self->multi);
@@ -422,6 +426,14 @@ static bool s_turn (const etcd_curl_t *curl, CURLM *multi, const dt_buffer_t *an
 // Calls
 // ------------------------------------------------------------------------------------------
 
+static int s_end_call (s_exchange_t *self, CURLcode outcome)
+{
+    etcd_remote_t *owner = self->owner;
+    owner->curl.multi_remove_handle (owner->multi, self->easy);
+    owner->connected = self->status != S_NO_STATUS;
+    return s_outcome (self, outcome);
+}
+
 static int s_perform (s_exchange_t *self)
 {
     etcd_remote_t *owner = self->owner;
@@ -430,9 +442,7 @@ static int s_perform (s_exchange_t *self)
     owner->curl.multi_add_handle (owner->multi, self->easy);
     while (!s_turn (&owner->curl, owner->multi, &self->answer, S_CALL_WAIT_MS, &outcome)) {
     }
-    owner->curl.multi_remove_handle (owner->multi, self->easy);
-    owner->connected = self->status != S_NO_STATUS;
-    return s_outcome (self, outcome);
+    return s_end_call (self, outcome);
 }
 
 // Log in, if the endpoint has a name for that and it was not done.
@@ -511,6 +521,57 @@ int etcd_remote_call (etcd_remote_t *self, const ProtobufCMessage *request)
     return code;
 }
 
+// Each call gets its own connection, because libcurl before 8.0.0 cannot share one (see s_http_version).
+static void s_begin_at_twin (etcd_remote_t *self, size_t number, const ProtobufCMessage *request,
+                             s_exchange_t *exchange)
+{
+    if (!self->twins[number]) {
+        self->twins[number] = etcd_remote_new (&self->options);
+    }
+    etcd_remote_t *twin = self->twins[number];
+    dt_assert (twin);
+    twin->at = self->at;
+    free (twin->token);
+    twin->token = self->token ? dt_strdup (self->token) : NULL;
+    *exchange = (s_exchange_t){.owner = twin, .easy = twin->easy};
+    s_add_message (exchange, request);
+    s_prepare (exchange, self->options.timeout_ms);
+    self->curl.multi_add_handle (twin->multi, twin->easy);
+}
+
+int etcd_remote_call_together (etcd_remote_t *self, const ProtobufCMessage *const *requests,
+                               size_t count, int *codes, etcd_remote_code_t harmless)
+{
+    dt_assert (count <= ETCD_REMOTE_CALLS_MAX);
+    s_exchange_t exchanges[ETCD_REMOTE_CALLS_MAX];
+    for (size_t i = 0; i < count; i++) {
+        s_begin_at_twin (self, i, requests[i], &exchanges[i]);
+    }
+    bool has_ended[ETCD_REMOTE_CALLS_MAX] = {0};
+    for (size_t left = count; left > 0; service_sleep (S_CALL_WAIT_MS)) {
+        for (size_t i = 0; i < count; i++) {
+            CURLcode outcome;
+            if (!has_ended[i] &&
+                s_turn (&self->curl, self->twins[i]->multi, &exchanges[i].answer, 0, &outcome)) {
+                codes[i] = s_end_call (&exchanges[i], outcome);
+                s_exchange_deinit (&exchanges[i]);
+                has_ended[i] = true;
+                left--;
+            }
+        }
+    }
+    // An ordinary call tries the other endpoints and a new login, and explains its failure.
+    for (size_t i = 0; i < count; i++) {
+        if (codes[i] != 0 && codes[i] != (int) harmless) {
+            codes[i] = etcd_remote_call (self, requests[i]);
+        }
+        if (codes[i] != 0 && codes[i] != (int) harmless) {
+            return codes[i];
+        }
+    }
+    return 0;
+}
+
 const void *etcd_remote_answer (const etcd_remote_t *self)
 {
     dt_assert (self->answer);
@@ -560,7 +621,7 @@ int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, Protobu
     etcd_remote_t *owner = exchange->owner;
     uint64_t deadline_ms = service_now_ms () + wait_ms;
     int code = 0;
-    for (bool turned = false;; turned = true) {
+    for (bool is_dry = false;;) {
         *answer = s_take_message (exchange, &code);
         if (*answer || code != 0) {
             return code;
@@ -570,12 +631,14 @@ int etcd_remote_watch_next (etcd_remote_watch_t *self, uint32_t wait_ms, Protobu
             return code ? code : s_fail (owner, ETCD_REMOTE_UNAVAILABLE, "ended the stream");
         }
         uint64_t now_ms = service_now_ms ();
-        if (turned && (now_ms >= deadline_ms || owner->options.caller->is_interrupted ())) {
+        if (is_dry && (now_ms >= deadline_ms || owner->options.caller->is_interrupted ())) {
             return 0;
         }
         uint64_t left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 0;
+        const size_t bytes = exchange->answer.bytes;
         bool begun = exchange->answer.bytes > exchange->taken;
         self->ended = s_turn (&owner->curl, self->multi, &exchange->answer,
                               begun ? S_CALL_WAIT_MS : (uint32_t) left_ms, &self->outcome);
+        is_dry = exchange->answer.bytes == bytes;
     }
 }

@@ -25,6 +25,7 @@ typedef enum {
     ETCD_REMOTE_DENIED = 7,
     ETCD_REMOTE_EXHAUSTED = 8,
     ETCD_REMOTE_PRECONDITION = 9,
+    ETCD_REMOTE_ABORTED = 10,      // the work is to be done again at once
     ETCD_REMOTE_OUT_OF_RANGE = 11, // a revision that was compacted
     ETCD_REMOTE_UNIMPLEMENTED = 12,
     ETCD_REMOTE_UNAVAILABLE = 14, // nobody answers, or nobody who can serve: it may be so later
@@ -61,6 +62,12 @@ void *etcd_remote_take_answer (etcd_remote_t *self);
 typedef void (etcd_remote_answer_fn) (void *context, const ProtobufCMessage *answer);
 int etcd_remote_call_many (etcd_remote_t *self, const ProtobufCMessage *const *requests,
                            size_t count, etcd_remote_answer_fn *each, void *context);
+
+// Make up to so many calls at once, and drop their answers. Each must be safe to repeat. `codes` gets 0 or
+// `harmless` for each; any other code is returned.
+enum { ETCD_REMOTE_CALLS_MAX = 64 };
+int etcd_remote_call_together (etcd_remote_t *self, const ProtobufCMessage *const *requests,
+                               size_t count, int *codes, etcd_remote_code_t harmless);
 
 // An endpoint that is reached without TLS; NULL if there is none.
 const char *etcd_remote_plain_url (const etcd_remote_t *self);

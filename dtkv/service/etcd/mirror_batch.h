@@ -1,4 +1,4 @@
-// mirror_batch - changes that a mirror makes in one transaction.
+// mirror_batch - changes that a mirror makes in one transaction. It has only the latest change of a key.
 
 #ifndef MIRROR_BATCH_H
 #define MIRROR_BATCH_H
@@ -7,58 +7,99 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/dt_buffer.h"
+#include "base/dt_piece.h"
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/service/etcd/etcd_remote.h"
 
 enum {
-    MIRROR_BATCH_ITEMS = 100,         // etcd takes 128, unless it is told to take fewer
-    MIRROR_BATCH_BYTES = 1024 * 1024, // etcd takes 1.5 MiB
+    MIRROR_BATCH_ITEMS = 3200, // With their guards, they are within the default batch-items-max.
+    MIRROR_BATCH_SLOTS = 8192,
+    MIRROR_BATCH_BYTES = 1500 * 1024, // etcd takes 1.5 MiB
     MIRROR_WRAPPING_BYTES = 34, // What a change adds to its key and value in a request, at most.
+    MIRROR_GUARD_BYTES = 34,    // What a guard adds, apart from the key that etcd needs again.
 };
 
+//     DUE -> WRITTEN -> SETTLED
+//     ^ |                 ^
+//     | v                 |
+//     DISPUTED -----------+
+typedef enum {
+    MIRROR_CHANGE_DUE,
+    MIRROR_CHANGE_WRITTEN,
+    MIRROR_CHANGE_DISPUTED, // The destination's key has to be looked at first.
+    MIRROR_CHANGE_SETTLED,
+} mirror_change_state_t;
+
 typedef struct {
-    size_t key, key_bytes, value, value_bytes; // in `bytes`
+    ProtobufCBinaryData key, value; // Owned, in one allocation.
     int64_t lease;
     int64_t version; // At least 1, unless the key is removed.
+    int64_t guard;   // The mod_revision that the key is to have before; 0 if it is to be absent.
+    mirror_change_state_t state;
     bool remove;
+    bool recreates;  // The key was removed before this put.
+    bool overwrites; // The guard is that of another program's write.
 } mirror_change_t;
 
-// A zeroed one is empty. Its owner frees `bytes`.
+// A zeroed one is empty.
 typedef struct {
-    dt_buffer_t bytes;
     mirror_change_t items[MIRROR_BATCH_ITEMS];
+    uint16_t slots[MIRROR_BATCH_SLOTS]; // A hash table of the items' numbers, from 1.
     size_t count;
-    size_t request_bytes_max; // Of the destination; 0 if it is not known.
-    bool has_versions;        // The destination takes versions, through the method Move/Import.
+    size_t key_bytes, value_bytes; // Of all items.
+    bool is_sent;                  // The destination may have it.
+    dt_piece_t piece;              // What the link carries in good time.
+    size_t items_max;              // 0 until the destination has refused a batch as too large.
+    size_t request_bytes_max;      // Of the destination; 0 if it is not known.
+    bool has_versions; // The destination takes versions, through the method Move/Import.
+    bool lacks_guards; // That method ignores `guard` and `recreates`.
 } mirror_batch_t;
 
-static inline ProtobufCBinaryData mirror_batch_key (const mirror_batch_t *self,
-                                                    const mirror_change_t *item)
-{
-    return (ProtobufCBinaryData){item->key_bytes, self->bytes.data + item->key};
-}
+// What some changes would add to a batch, at most.
+typedef struct {
+    size_t count, key_bytes, value_bytes;
+} mirror_growth_t;
 
-// May a change of this key, with so many bytes of value, go along? A key changes once in a transaction.
-bool mirror_batch_takes (const mirror_batch_t *self, ProtobufCBinaryData key, size_t value_bytes);
+// The change of a key, or NULL.
+mirror_change_t *mirror_batch_find (mirror_batch_t *self, ProtobufCBinaryData key);
+
+// Add what a change would need to *growth.
+void mirror_batch_measure (mirror_batch_t *self, const Mvccpb__KeyValue *kv, bool remove,
+                           mirror_growth_t *growth);
+
+// Whether the destination would take the batch with so much more. An empty batch takes anything.
+bool mirror_batch_takes (const mirror_batch_t *self, mirror_growth_t growth);
+
+// Take only half as many items from now on, or else half as many bytes.
+void mirror_batch_halve (mirror_batch_t *self, bool by_items);
+
+// Whether the batch is as large as suits the link.
+bool mirror_batch_is_ripe (const mirror_batch_t *self);
 
 // Add a change; the bytes are copied. value NULL: the key is removed. There must be a place left.
 // The caller sets the lease and the version of a put in the result.
 mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
                                    const ProtobufCBinaryData *value);
 
+size_t mirror_batch_count (const mirror_batch_t *self, mirror_change_state_t state);
+
+// Free the changes.
+void mirror_batch_clear (mirror_batch_t *self);
+
+// mirror_request.c. These return gRPC's code.
+
 // Ask a destination that has the method Move/Import whether its cluster takes versions, and set
-// has_versions if so. Returns gRPC's code, which is ETCD_REMOTE_UNIMPLEMENTED if it does not.
+// has_versions if so. The code is ETCD_REMOTE_UNIMPLEMENTED if it does not.
 int mirror_batch_ask_for_versions (mirror_batch_t *self, etcd_remote_t *to);
 
-// Have them made, all or none. There must be some. *revision is the destination's after them.
-// Returns gRPC's code.
-int mirror_batch_send (const mirror_batch_t *self, etcd_remote_t *to, int64_t *revision);
+// Send the changes that are due. Each is then written, or disputed if its guard has failed. *revision is
+// the destination's after them.
+int mirror_batch_send (mirror_batch_t *self, etcd_remote_t *to, bool is_guarded, int64_t *revision);
 
-// Read the mod_revision that each change's key had at a revision of the destination; 0 if it did not
-// exist. Returns gRPC's code.
-int mirror_batch_read (const mirror_batch_t *self, etcd_remote_t *to, int64_t revision,
-                       int64_t mod_revisions[MIRROR_BATCH_ITEMS]);
-
-void mirror_batch_clear (mirror_batch_t *self);
+// Read the keys of the disputed changes. `theirs` is NULL for a key that the destination lacks.
+typedef void (mirror_judge_fn) (void *context, mirror_change_t *item,
+                                const Mvccpb__KeyValue *theirs);
+int mirror_batch_read (mirror_batch_t *self, etcd_remote_t *to, mirror_judge_fn *judge,
+                       void *context);
 
 #endif // MIRROR_BATCH_H

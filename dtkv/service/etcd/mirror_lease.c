@@ -98,7 +98,6 @@ static int s_look (mirror_leases_t *self, mirror_lease_t *lease)
             s_add (&self->left, (mirror_lease_t){.id = lease->id, .safe_until_ms = end_ms});
         }
         s_remove (&self->kept, lease);
-        self->has_expired = true;
     }
     return 0;
 }
@@ -111,19 +110,40 @@ int mirror_lease_grant (etcd_remote_t *etcd, int64_t id, int64_t ttl_s)
     return etcd_remote_call (etcd, &grant.base);
 }
 
-static int s_grant (mirror_leases_t *self, mirror_lease_t lease)
+int mirror_leases_grant (mirror_leases_t *self)
 {
-    const int code = mirror_lease_grant (self->to, lease.id, lease.ttl_s);
-    const bool is_there = code == ETCD_REMOTE_PRECONDITION; // from a mirror before this one
-    if (code != 0 && !is_there) {
-        return code;
+    Etcdserverpb__LeaseGrantRequest requests[ETCD_REMOTE_CALLS_MAX];
+    const ProtobufCMessage *pointers[ETCD_REMOTE_CALLS_MAX] = {0};
+    int codes[ETCD_REMOTE_CALLS_MAX];
+    for (size_t i = 0; i < self->due_count; i++) {
+        etcdserverpb__lease_grant_request__init (&requests[i]);
+        requests[i].id = self->due[i].id;
+        requests[i].ttl = self->due[i].ttl_s;
+        pointers[i] = &requests[i].base;
     }
-    if (is_there && self->has_expired) {
-        self->lost = true; // The source uses the id again, and the old lease's keys must go.
+    const int code = etcd_remote_call_together (self->to, pointers, self->due_count, codes,
+                                                ETCD_REMOTE_PRECONDITION);
+    for (; code == 0 && self->due_count > 0; self->due_count--) {
+        if (codes[self->due_count - 1] != 0) { // It is there, from a mirror before this one.
+            self->next_ms = 0;
+            // Or the source uses the id again, and the old lease's keys must go.
+            self->lost |= s_find (&self->left, self->due[self->due_count - 1].id) != NULL;
+        }
     }
-    lease.grant = ++self->grants;
-    s_add (&self->kept, lease);
-    return 0;
+    return code;
+}
+
+static int s_keep (mirror_leases_t *self, mirror_lease_t lease)
+{
+    const int code = self->due_count == ETCD_REMOTE_CALLS_MAX ? mirror_leases_grant (self) : 0;
+    if (code == 0) {
+        const uint64_t due_ms = service_now_ms () + s_period_ms (lease.ttl_s);
+        self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
+        lease.grant = ++self->grants;
+        self->due[self->due_count++] = lease;
+        s_add (&self->kept, lease);
+    }
+    return code;
 }
 
 int mirror_lease_need (mirror_leases_t *self, int64_t *id)
@@ -140,8 +160,7 @@ int mirror_lease_need (mirror_leases_t *self, int64_t *id)
         *id = 0;
         return 0;
     }
-    self->next_ms = 0;
-    return s_grant (self, lease);
+    return s_keep (self, lease);
 }
 
 int mirror_leases_take_snapshot (mirror_leases_t *self)
@@ -150,12 +169,10 @@ int mirror_leases_take_snapshot (mirror_leases_t *self)
     for (size_t i = 0; i < self->db->lease_count && code == 0; i++) {
         const mirror_lease_t lease = {.id = self->db->leases[i].id,
                                       .ttl_s = self->db->leases[i].ttl_s};
-        const uint64_t due_ms = service_now_ms () + s_period_ms (lease.ttl_s);
-        self->next_ms = due_ms < self->next_ms ? due_ms : self->next_ms;
-        code = s_find (&self->kept, lease.id) ? 0 : s_grant (self, lease);
+        code = s_find (&self->kept, lease.id) ? 0 : s_keep (self, lease);
         code = code ? code : mirror_leases_renew (self);
     }
-    return code;
+    return code ? code : mirror_leases_grant (self);
 }
 
 int mirror_leases_of_source (const mirror_leases_t *self, int64_t **ids, size_t *count)
@@ -227,6 +244,10 @@ int mirror_leases_renew (mirror_leases_t *self)
     }
     // Those known stay alive while nobody can say which have ended.
     int code = self->db ? 0 : s_compare (self);
+    const int granted = mirror_leases_grant (self);
+    if (granted != 0) {
+        return granted;
+    }
     uint64_t period_ms = S_PERIOD_MS_MAX;
     Etcdserverpb__LeaseKeepAliveRequest *requests =
         dt_zalloc (self->kept.count + 1, sizeof *requests);
@@ -305,8 +326,28 @@ int mirror_lease_revoke (etcd_remote_t *etcd, int64_t id)
     return etcd_remote_call (etcd, &request.base);
 }
 
+static int s_revoke_all (mirror_leases_t *self, const int64_t *ids, size_t count)
+{
+    Etcdserverpb__LeaseRevokeRequest requests[ETCD_REMOTE_CALLS_MAX];
+    const ProtobufCMessage *pointers[ETCD_REMOTE_CALLS_MAX] = {0};
+    int codes[ETCD_REMOTE_CALLS_MAX];
+    for (size_t i = 0; i < count; i++) {
+        etcdserverpb__lease_revoke_request__init (&requests[i]);
+        requests[i].id = ids[i];
+        pointers[i] = &requests[i].base;
+    }
+    const int code =
+        etcd_remote_call_together (self->to, pointers, count, codes, ETCD_REMOTE_NOT_FOUND);
+    for (size_t i = 0; code == 0 && i < count; i++) {
+        s_remove (&self->kept, s_find (&self->kept, ids[i]));
+    }
+    return code;
+}
+
 int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t applied)
 {
+    int64_t ids[ETCD_REMOTE_CALLS_MAX] = {0};
+    size_t count = 0;
     int code = 0;
     for (size_t i = self->kept.count; i > 0 && code == 0; i--) {
         mirror_lease_t *lease = &self->kept.items[i - 1];
@@ -318,14 +359,14 @@ int mirror_leases_revoke (mirror_leases_t *self, int64_t revision, int64_t appli
         }
         code = s_look (self, lease); // The source may have granted the same id again.
         if (code == 0 && lease->is_revoked) {
-            code = mirror_lease_revoke (self->to, lease->id);
-            if (code == 0 || code == ETCD_REMOTE_NOT_FOUND) {
-                s_remove (&self->kept, lease);
-                code = 0;
-            }
+            ids[count++] = lease->id;
+        }
+        if (count == ETCD_REMOTE_CALLS_MAX) {
+            code = s_revoke_all (self, ids, count);
+            count = 0;
         }
     }
-    return code;
+    return code ? code : s_revoke_all (self, ids, count);
 }
 
 void mirror_leases_deinit (mirror_leases_t *self)

@@ -34,16 +34,18 @@ typedef struct {
     const etcd_db_t *db; // Borrowed. If the source is a snapshot, this is set and `from` is NULL.
     mirror_lease_set_t kept; // The mirror renews these.
     mirror_lease_set_t left; // These have expired at the source, but maybe not at the destination.
-    uint64_t next_left_ms;   // When the destination is next asked about those that are left.
-    uint64_t grants;         // How many leases the mirror has granted.
-    bool has_expired;        // A lease has been left to expire at the destination.
-    uint64_t next_ms;        // when they are to be renewed
+    mirror_lease_t due[ETCD_REMOTE_CALLS_MAX]; // These are kept, but not granted yet.
+    size_t due_count;
+    uint64_t next_left_ms; // When the destination is next asked about those that are left.
+    uint64_t grants;       // How many leases the mirror has granted.
+    uint64_t next_ms;      // when they are to be renewed
     bool lost; // A lease has the wrong keys at the destination, so a new copy is needed.
 } mirror_leases_t;
 
-// Have a lease over there. *id becomes 0 if it is gone where it comes from: its keys go next. Returns gRPC's
-// code.
+// Have a lease over there, from the next mirror_leases_grant on. *id becomes 0 if it is gone where it comes
+// from: its keys go next. Both return gRPC's code.
 int mirror_lease_need (mirror_leases_t *self, int64_t *id);
+int mirror_leases_grant (mirror_leases_t *self);
 
 // List the leases of the source. The caller frees *ids. Returns gRPC's code.
 int mirror_leases_of_source (const mirror_leases_t *self, int64_t **ids, size_t *count);

@@ -288,6 +288,7 @@ static int s_check_versions (mirror_t *mirror)
 
 int mirror_prepare (mirror_t *self)
 {
+    self->batch.piece = dt_piece (MIRROR_BATCH_BYTES / 4);
     int code = self->db ? 0 : s_check_apart (self);
     code = code ? code : s_check_room (self);
     code = code ? code : s_find_move (self->to, &self->revisions.has_move);

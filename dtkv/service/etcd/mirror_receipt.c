@@ -2,8 +2,9 @@
 
 #include <string.h>
 
-#include "base/dt_assert.h"
 #include "dtkv/service/etcd/mirror_cursor.h"
+
+enum { S_VALUE_BYTES_MAX = 4096 };
 
 static void s_set (dt_buffer_t *buffer, const uint8_t *data, size_t bytes)
 {
@@ -13,19 +14,23 @@ static void s_set (dt_buffer_t *buffer, const uint8_t *data, size_t bytes)
 
 void mirror_receipt_take (mirror_receipt_t *self, const mirror_batch_t *batch, int64_t revision)
 {
-    dt_assert (batch->count > 0);
     // A put proves more than a deletion, and a small value is cheap to read again.
-    const mirror_change_t *best = &batch->items[0];
-    for (size_t i = 1; i < batch->count; i++) {
+    const mirror_change_t *best = NULL;
+    for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
-        if (!item->remove && (best->remove || item->value_bytes < best->value_bytes)) {
+        if (item->state == MIRROR_CHANGE_WRITTEN &&
+            (!best || (!item->remove && (best->remove || item->value.len < best->value.len)))) {
             best = item;
         }
     }
+    if (!best) {
+        return;
+    }
     self->needed = self->revision = revision;
     self->mod_revision = best->remove ? 0 : revision;
-    s_set (&self->key, batch->bytes.data + best->key, best->key_bytes);
-    s_set (&self->value, batch->bytes.data + best->value, best->value_bytes);
+    s_set (&self->key, best->key.data, best->key.len);
+    self->omits_value = best->value.len > S_VALUE_BYTES_MAX;
+    s_set (&self->value, best->value.data, self->omits_value ? 0 : best->value.len);
 }
 
 bool mirror_receipt_is_strong (const mirror_receipt_t *self)
@@ -47,9 +52,11 @@ static bool s_matches (const mirror_receipt_t *self, const Etcdserverpb__RangeRe
 int mirror_receipt_check (mirror_receipt_t *self, etcd_remote_t *to, bool *holds)
 {
     // The present is read first, so a loss between the two reads is noticed now or by the next check.
-    const ProtobufCBinaryData key =
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    request.key =
         self->key.bytes > 0 ? (ProtobufCBinaryData){self->key.bytes, self->key.data} : MIRROR_ZERO;
-    int code = mirror_get (to, key, 0);
+    request.keys_only = self->omits_value;
+    int code = etcd_remote_call (to, &request.base);
     if (code != 0) {
         return code;
     }
@@ -58,7 +65,8 @@ int mirror_receipt_check (mirror_receipt_t *self, etcd_remote_t *to, bool *holds
     *holds = self->revision == 0 ||
              (s_matches (self, now) && (is_quiet || mirror_receipt_is_strong (self)));
     if (!*holds) {
-        code = mirror_get (to, key, self->revision);
+        request.revision = self->revision;
+        code = etcd_remote_call (to, &request.base);
         *holds = code == 0 && s_matches (self, etcd_remote_answer (to));
     }
     if (*holds) {

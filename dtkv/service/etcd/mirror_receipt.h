@@ -8,6 +8,7 @@
 #ifndef MIRROR_RECEIPT_H
 #define MIRROR_RECEIPT_H
 
+#include "base/dt_buffer.h"
 #include "dtkv/service/etcd/mirror_batch.h"
 
 // A zeroed one holds for any destination.
@@ -17,9 +18,10 @@ typedef struct {
     dt_buffer_t key;  // Empty until the mirror has written.
     int64_t mod_revision; // Of the key at `revision`; 0 if it did not exist.
     dt_buffer_t value;    // Of the key at `revision`.
+    bool omits_value;     // The value is too large to be read back after each write.
 } mirror_receipt_t;
 
-// Replace the receipt by one for a batch that was written at `revision`. Check the old one in between.
+// Replace the receipt by one for the changes that were written at `revision`. Check the old one in between.
 void mirror_receipt_take (mirror_receipt_t *self, const mirror_batch_t *batch, int64_t revision);
 
 // Whether the key's state proves the history by itself. Otherwise the proof is mainly that the revision has
