@@ -331,6 +331,11 @@ int mirror_copy (mirror_t *self)
 // Following
 // ------------------------------------------------------------------------------------------
 
+static bool s_has_events (const mirror_t *self)
+{
+    return self->answer && self->answer_at < self->answer->n_events;
+}
+
 static void s_drop_answer (mirror_t *self)
 {
     etcdserverpb__watch_response__free_unpacked (self->answer, NULL);
@@ -422,7 +427,7 @@ static int s_gather (mirror_t *self, etcd_remote_watch_t *watch, uint32_t wait_m
     bool is_full = false;
     int code = 0;
     for (; code == 0 && self->seen != 0 && !is_full; wait_ms = 0) {
-        if (self->answer && self->answer_at < self->answer->n_events) {
+        if (s_has_events (self)) {
             code = s_take_revision (self, &is_full);
             is_full |= service_now_ms () >= end_ms;
             continue;
@@ -484,7 +489,8 @@ static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
 int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision)
 {
     *equal = false;
-    int code = mirror_check_destination (self);
+    // With a backlog, each write checks the destination.
+    int code = s_has_events (self) && !thorough ? 0 : mirror_check_destination (self);
     if (code != 0) {
         return code;
     }

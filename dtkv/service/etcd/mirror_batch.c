@@ -79,6 +79,8 @@ mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key
         self->items[self->count++] = (mirror_change_t){.key.len = key.len};
         self->key_bytes += key.len;
         *slot = (uint16_t) self->count;
+    } else {
+        self->items[*slot - 1].is_hot = true;
     }
     mirror_change_t *item = &self->items[*slot - 1];
     const size_t value_bytes = value ? value->len : 0;

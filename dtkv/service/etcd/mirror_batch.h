@@ -38,6 +38,7 @@ typedef struct {
     mirror_change_state_t state;
     bool remove;
     bool recreates;  // The key was removed before this put.
+    bool is_hot;     // It has replaced an earlier change of its key.
     bool overwrites; // The guard is that of another program's write.
 } mirror_change_t;
 

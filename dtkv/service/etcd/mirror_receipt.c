@@ -12,14 +12,22 @@ static void s_set (dt_buffer_t *buffer, const uint8_t *data, size_t bytes)
     dt_buffer_append (buffer, data, bytes);
 }
 
+// A put proves more than a deletion. A key that changes again takes a second read, and a small value is
+// cheap to read.
+static bool s_is_better (const mirror_change_t *one, const mirror_change_t *other)
+{
+    if (one->remove != other->remove) {
+        return other->remove;
+    }
+    return one->is_hot != other->is_hot ? other->is_hot : one->value.len < other->value.len;
+}
+
 void mirror_receipt_take (mirror_receipt_t *self, const mirror_batch_t *batch, int64_t revision)
 {
-    // A put proves more than a deletion, and a small value is cheap to read again.
     const mirror_change_t *best = NULL;
     for (size_t i = 0; i < batch->count; i++) {
         const mirror_change_t *item = &batch->items[i];
-        if (item->state == MIRROR_CHANGE_WRITTEN &&
-            (!best || (!item->remove && (best->remove || item->value.len < best->value.len)))) {
+        if (item->state == MIRROR_CHANGE_WRITTEN && (!best || s_is_better (item, best))) {
             best = item;
         }
     }
