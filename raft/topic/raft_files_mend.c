@@ -20,6 +20,7 @@ typedef struct {
     bool has_sources; // `sources` is set.
     bool is_silent
         [RAFT_CONFIG_NODES_MAX]; // For each source: it has not answered, and is not asked again.
+    bool has_fetched;            // A source has answered.
     bool ignores_local;
     uint8_t *piece;    // The blocks that are being looked at.
     uint8_t *received; // The answer of a source.
@@ -46,18 +47,23 @@ static uint32_t s_source_count (s_mender_t *self)
     return self->sources.count;
 }
 
+// Blocks that do not arrive are zeros.
 static bool s_ask (s_mender_t *self, uint32_t source, files_range_t range)
 {
-    self->received = dt_realloc (self->received, (size_t) range.count * TOPIC_BLOCK_BYTES);
+    const size_t bytes = (size_t) range.count * TOPIC_BLOCK_BYTES;
     const int64_t start_ns = fiber_now_ns ();
+    self->received = memset (dt_realloc (self->received, bytes), 0, bytes);
     self->is_silent[source] =
         self->is_silent[source] ||
         !raft_files_ask (self->handle.files, self->sources.ids[source], range, self->received);
-    if (!self->is_silent[source]) {
-        dt_piece_note (&self->size, (size_t) range.count * TOPIC_BLOCK_BYTES,
-                       fiber_now_ns () - start_ns);
+    if (self->is_silent[source]) {
+        return false;
     }
-    return !self->is_silent[source];
+    if (self->has_fetched) { // The first piece does not show the source's pace.
+        dt_piece_note (&self->size, bytes, fiber_now_ns () - start_ns);
+    }
+    self->has_fetched = true;
+    return true;
 }
 
 // The shortest range that has all lacking blocks of a piece. It may be empty.
@@ -78,8 +84,8 @@ static void s_fetch_lacking (s_mender_t *self, files_range_t piece)
 {
     files_range_t range = s_lacking (self, piece);
     for (uint32_t source = 0; range.count > 0 && source < s_source_count (self); source++) {
-        const uint32_t count = s_ask (self, source, range) ? range.count : 0;
-        for (uint32_t i = 0; i < count; i++) {
+        (void) s_ask (self, source, range); // A source that falls silent may have sent a part.
+        for (uint32_t i = 0; i < range.count; i++) {
             const uint32_t at = range.from - piece.from + i;
             if (self->states[at] == BLOCK_LACKING &&
                 topic_block_is_sound (s_block (self->received, i), range.id, range.from + i)) {
