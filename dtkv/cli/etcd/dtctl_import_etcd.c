@@ -221,8 +221,10 @@ static int s_follow (s_import_t *self)
                               next_ms == 0           ? 0
                               : dtctl_interrupted () ? 1
                                                      : S_WAIT_MS);
+        // A busy source answers slowly, so it is asked less often while changes wait.
+        const uint64_t due_ms = next_ms + (mirror->answer ? 3 * S_EQUAL_MS : 0);
         const bool may_end = dtctl_interrupted () && mirror->seen >= self->goal;
-        if (code == 0 && mirror->seen != 0 && (may_end || dtctl_now_ms () >= next_ms)) {
+        if (code == 0 && mirror->seen != 0 && (may_end || dtctl_now_ms () >= due_ms)) {
             code = s_compare (self);
             next_ms = dtctl_now_ms () + S_EQUAL_MS;
         }

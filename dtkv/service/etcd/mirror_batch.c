@@ -66,7 +66,9 @@ void mirror_batch_halve (mirror_batch_t *self, bool by_items)
 
 bool mirror_batch_is_ripe (const mirror_batch_t *self)
 {
-    return self->key_bytes + self->value_bytes > self->piece.bytes;
+    enum { WINDOW_BYTES = 960 * 1024 }; // A gateway takes 1 MiB of a request in each round trip.
+    const size_t bytes = self->key_bytes + self->value_bytes;
+    return bytes > self->piece.bytes || (self->has_versions && bytes > WINDOW_BYTES);
 }
 
 mirror_change_t *mirror_batch_add (mirror_batch_t *self, ProtobufCBinaryData key,
