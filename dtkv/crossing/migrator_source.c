@@ -32,8 +32,9 @@
 enum {
     PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
     PAGE_BYTES_MAX = 1024 * 1024,
-    SCAN_PAUSES = 5, // In the first pass, clients get this many times as long as a page took.
-    PAGE_SHRINK = 8, // The divisor, when a page is too large.
+    SCAN_PAUSES = 5,    // In the first pass, clients get this many times as long as a page took.
+    DISTANT_PAUSES = 2, // The same for a distant target: most of that time was the link's.
+    PAGE_SHRINK = 8,    // The divisor, when a page is too large.
     NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX,
     REPOINT_HOPS_MAX = 16,
 };
@@ -665,7 +666,8 @@ static void s_skip_quiet (s_move_t *self)
 // share, the pages grow.
 static void s_rest (s_move_t *self, int64_t took_ns)
 {
-    const int64_t pause_ns = SCAN_PAUSES * (took_ns - self->latency_ns) - self->latency_ns;
+    const int64_t pauses = self->latency_ns > 0 ? DISTANT_PAUSES : SCAN_PAUSES;
+    const int64_t pause_ns = pauses * (took_ns - self->latency_ns) - self->latency_ns;
     if (pause_ns < 0) {
         self->page_bytes = PAGE_BYTES_MAX;
     } else {
