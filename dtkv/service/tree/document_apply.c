@@ -195,20 +195,19 @@ void document_apply_each (document_apply_t *self,
 
 // Within one group, the precondition of release 0.3.0 comes first, so that the feature level stays as it
 // is. A move since the reading can make that one fail although no key has changed.
-static int s_send (const document_apply_t *self, const dt_patch_t *patch, dt_result_t **result_p)
+int document_send_patch (service_caller_t *caller, dt_bytes_t path, const dt_patch_t *patch,
+                         bool has_mounts, uint64_t digest, dt_result_t **result_p)
 {
-    service_caller_t *caller = self->caller;
     const dt_call_options_t options = caller->write_options (caller);
-    if (!self->stored.has_mounts) {
-        const int code = dt_client_patch (caller->client, self->path, patch, &options, result_p);
+    if (!has_mounts) {
+        const int code = dt_client_patch (caller->client, path, patch, &options, result_p);
         if ((code != DT_MOUNT_POINT && code != DT_CAS_MISMATCH) ||
             !document_node_keeps_types (caller, (*result_p)->group)) {
             return code;
         }
         dt_result_free (result_p);
     }
-    return dt_client_patch_if (caller->client, self->path, patch, self->stored.digest, &options,
-                               result_p);
+    return dt_client_patch_if (caller->client, path, patch, digest, &options, result_p);
 }
 
 int document_apply_send (document_apply_t *self, dt_bytes_t message, uint64_t *index)
@@ -221,7 +220,8 @@ int document_apply_send (document_apply_t *self, dt_bytes_t message, uint64_t *i
                               .read_index = self->stored.index,
                               .read_count = self->stored.entries.count - self->stored.foreign};
     dt_result_t *result = NULL;
-    const int code = s_send (self, &patch, &result);
+    const int code = document_send_patch (self->caller, self->path, &patch, self->stored.has_mounts,
+                                          self->stored.digest, &result);
     size_t item;
     dt_bytes_t path = self->path;
     if (dt_result_patch_failed (result, &item) && item < patch.count) {

@@ -52,4 +52,9 @@ void document_apply_each (document_apply_t *self,
 // Write the changes, unless the subtree has changed since it was read. Even a patch without items is sent: it proves that the pages showed one state, and checks the guards.
 int document_apply_send (document_apply_t *self, dt_bytes_t message, uint64_t *index);
 
+// Send a patch on the condition that its subtree is as it was read, even if a part has moved since.
+// Returns the result code.
+int document_send_patch (service_caller_t *caller, dt_bytes_t path, const dt_patch_t *patch,
+                         bool has_mounts, uint64_t digest, dt_result_t **result_p);
+
 #endif // DOCUMENT_APPLY_H

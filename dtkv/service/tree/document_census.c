@@ -87,17 +87,16 @@ static int s_count (s_census_t *self)
     return rc;
 }
 
-int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_digest,
+int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_mounts,
                      uint64_t *digest)
 {
-    s_census_t census = {caller, path, .flags = 0};
-    int rc = s_count (&census);
+    s_census_t census = {caller, path, .flags = digest ? DT_META : 0};
+    const int rc = s_count (&census);
     patch->if_unchanged = true;
     patch->read_index = census.index;
     patch->read_count = census.count;
-    if (rc == 0 && has_digest && (*has_digest = census.has_mounts)) {
-        census = (s_census_t){caller, path, .flags = DT_META};
-        rc = s_count (&census);
+    if (digest) {
+        *has_mounts = census.has_mounts;
         *digest = census.digest;
     }
     return rc;

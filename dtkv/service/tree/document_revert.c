@@ -314,7 +314,7 @@ static void s_restart (document_revert_t *self, bool is_kept)
     *self = (document_revert_t){.caller = self->caller,
                                 .options = self->options,
                                 .patch = self->patch,
-                                .has_digest = self->has_digest,
+                                .spans_groups = self->spans_groups,
                                 .digest = self->digest,
                                 .stamp = self->stamp,
                                 .reach.is_exact = true,
@@ -463,11 +463,11 @@ int document_revert_plan (document_revert_t *self)
         }
     }
     // The count must come before the changes, or a removal between the two would go unnoticed.
-    int rc = document_census (caller, path, &self->patch, &self->has_digest, &self->digest);
+    int rc = document_census (caller, path, &self->patch, &self->spans_groups, &self->digest);
     rc = rc == 0 ? s_collect (self) : rc;
     if (rc == 0 && self->top.bytes < path.bytes) { // The patch must begin further up.
         const dt_bytes_t parent = self->top;
-        rc = document_census (caller, parent, &self->patch, &self->has_digest, &self->digest);
+        rc = document_census (caller, parent, &self->patch, &self->spans_groups, &self->digest);
         rc = rc == 0 ? s_collect (self) : rc;
         if (rc == 0 && self->top.bytes < parent.bytes) {
             return document_revert_refuse_changed (caller);

@@ -29,8 +29,8 @@ typedef struct {
 struct document_revert {
     service_caller_t *caller;
     document_revert_options_t options;
-    dt_patch_t patch; // Has a precondition if the changes are to be sent as a patch.
-    bool has_digest;  // That precondition is `digest`, because the subtree has mount points.
+    dt_patch_t patch;  // Has a precondition if the changes are to be sent as a patch.
+    bool spans_groups; // That precondition is `digest`, because the subtree has mount points.
     uint64_t digest;
     uint64_t stamp; // Of the write to undo, if that is not its index (client_version_next).
     size_t seen, seen_bytes; // The differences that were read, and their paths and values.
@@ -80,9 +80,9 @@ void document_revert_change_free (document_revert_change_t *change);
 // Make a difference a change, unless it has to stay.
 void document_revert_add (document_revert_t *self, const dt_diff_item_t *item);
 
-// Make a patch fail if the subtree changes from now on. If the subtree has mount points, *has_digest is
-// set, and the patch needs dt_client_patch_if. The last two may be NULL.
-int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_digest,
+// Make a patch fail if the subtree changes from now on. The last two are for document_send_patch,
+// and may both be NULL.
+int document_census (service_caller_t *caller, dt_bytes_t path, dt_patch_t *patch, bool *has_mounts,
                      uint64_t *digest);
 
 // Note a difference if its version is gone. `user` is the revert.

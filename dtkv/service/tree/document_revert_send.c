@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/service/tree/document_apply.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_order.h"
 #include "dtkv/service/tree/document_revert_parts.h"
@@ -88,13 +89,9 @@ static int s_send_patch (const document_revert_t *self, uint64_t *index)
             dt_bytes ((const char *) step.path.data + skipped, step.path.bytes - skipped),
             step.after.value};
     }
-    const dt_call_options_t options = caller->write_options (caller);
     dt_result_t *result;
-    patch.if_unchanged = !self->has_digest;
     const int code =
-        self->has_digest
-            ? dt_client_patch_if (caller->client, path, &patch, self->digest, &options, &result)
-            : dt_client_patch (caller->client, path, &patch, &options, &result);
+        document_send_patch (caller, path, &patch, self->spans_groups, self->digest, &result);
     size_t failed;
     if (result && dt_result_patch_failed (result, &failed) && failed < patch.count) {
         const dt_bytes_t name = items[failed].path;
