@@ -108,7 +108,7 @@ def test_a_burst_reaches_throttled_disks(workspace):
 
 def test_every_write_may_take_most_of_a_second(workspace):
     with world_of(workspace) as world:
-        world.shape_disks(latency_s=0.7)
+        world.shape_disks(latency_s=0.15)  # A write that extends a file needs six operations.
         large_transactions_are_not_repeated(world, 10, 50_000)
 
 
