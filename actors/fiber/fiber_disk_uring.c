@@ -2,6 +2,7 @@
 #include <liburing.h>
 #include <sched.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "actors/fiber/fiber_disk.h"
 #include "actors/fiber/fiber_internal.h"
@@ -11,6 +12,7 @@
 #define SUBMIT_ENTRIES     256
 #define COMPLETION_ENTRIES 4096
 #define ASYNC_BYTES        (64 * 1024)
+#define SLOW_NS            2000000
 
 // Kernel threads for what has to wait in the kernel: a sync, a large write, anything on a disk that
 // stands still. The kernel's own bound is four for each processor, which one such disk would keep.
@@ -22,7 +24,30 @@
 struct fiber_disk_uring {
     struct io_uring ring;
     unsigned in_flight; // operations not completed
+
+    const fiber_disk_op_t *timed; // A write or sync in flight, or NULL.
+    int64_t timed_ns;             // When it was queued.
+    bool was_slow;                // The one that was timed before it.
 };
+
+static int64_t s_now_ns (void)
+{
+    struct timespec now;
+    clock_gettime (CLOCK_MONOTONIC, &now);
+    return now.tv_sec * INT64_C (1000000000) + now.tv_nsec;
+}
+
+// ext4 updates a file's time in the thread that submits a write, and may wait for its journal to do so.
+// A paused disk would then stop the heartbeats, so the writes to a slow one go to a kernel worker.
+static bool s_is_slow (fiber_disk_uring_t *self, const fiber_disk_op_t *op)
+{
+    const int64_t now_ns = s_now_ns ();
+    if (!self->timed) {
+        self->timed = op;
+        self->timed_ns = now_ns;
+    }
+    return self->was_slow || now_ns - self->timed_ns > SLOW_NS;
+}
 
 static bool s_supported (struct io_uring *ring)
 {
@@ -104,6 +129,7 @@ void fiber_disk_uring_queue (fiber_disk_uring_t *self, fiber_disk_op_t *op)
     }
     unsigned bytes =
         (unsigned) (op->bytes < FIBER_DISK_BYTES_MAX ? op->bytes : FIBER_DISK_BYTES_MAX);
+    const bool is_slow = op->kind != FIBER_DISK_READ && s_is_slow (self, op);
     op->pending = 0;
     if (op->kind != FIBER_DISK_SYNC) {
         struct io_uring_sqe *sqe = io_uring_get_sqe (&self->ring);
@@ -111,7 +137,7 @@ void fiber_disk_uring_queue (fiber_disk_uring_t *self, fiber_disk_op_t *op)
             io_uring_prep_read (sqe, op->fd, op->buffer, bytes, op->offset);
         } else {
             io_uring_prep_write (sqe, op->fd, op->buffer, bytes, op->offset);
-            if (bytes >= ASYNC_BYTES) {
+            if (bytes >= ASYNC_BYTES || is_slow) {
                 // Pinning the pages of a large write and handing it to the device takes this thread
                 // longer than a kernel worker's wake-up.
                 io_uring_sqe_set_flags (sqe, IOSQE_ASYNC);
@@ -147,6 +173,10 @@ bool fiber_disk_uring_reap (fiber_disk_uring_t *self)
         }
         io_uring_cqe_seen (&self->ring, cqe);
         if (--op->pending == 0) {
+            if (op == self->timed) {
+                self->timed = NULL;
+                self->was_slow = s_now_ns () - self->timed_ns > SLOW_NS;
+            }
             self->in_flight--;
             fiber_unpark (op->fiber);
             any = true;

@@ -169,8 +169,9 @@ set_tests_properties (e2e_manual e2e_manual_clusters PROPERTIES LABELS e2e SKIP_
 add_test (NAME zones_manual COMMAND env DT_ZONES=1 ${manual} --except test_cluster test_groups test_backup)
 add_test (NAME zones_manual_clusters COMMAND env DT_ZONES=1 ${manual} test_cluster test_groups test_backup)
 add_test (NAME zones_crossing COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_slow_crossing.py ${CMAKE_BINARY_DIR})
+add_test (NAME zones_pauses COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_paused_volumes.py ${CMAKE_BINARY_DIR})
 add_test (NAME zones_peers COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_slow_peers.py ${CMAKE_BINARY_DIR})
-set_tests_properties (zones_manual zones_peers zones_manual_clusters zones_crossing PROPERTIES LABELS "e2e;zones" SKIP_RETURN_CODE 77 COST 200)
+set_tests_properties (zones_manual zones_peers zones_manual_clusters zones_crossing zones_pauses PROPERTIES LABELS "e2e;zones" SKIP_RETURN_CODE 77 COST 200)
 
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
