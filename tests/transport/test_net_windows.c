@@ -135,8 +135,8 @@ static net_class_t s_offer_as (uint8_t connection, net_class_t of_class,
         .route = {.bytes = 1, .data = {connection}}, .terms.of_class = of_class, .owner = 1};
     const protocol_request_t request = {.body = {s_body, 1}};
     const net_window_key_t key = net_windows_choose (&s_windows, &client, 1);
-    const net_window_write_t write = {
-        {NET_WRITE, 1, NULL}, &client, &request, s_open, 1, false, &s_backlog};
+    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client,   &request, s_open, 1,
+                                      s_is_strict,          &s_backlog};
     ck_assert_int_eq (net_windows_offer (&s_windows, key, &write), wanted);
     return key.of_class;
 }
@@ -206,6 +206,7 @@ END_TEST
 
 START_TEST (a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass)
 {
+    s_is_strict = _i; // As for a team.
     while (s_offer_bytes (s_alice, s_value, VALUE_BYTES) == NET_WINDOW_PASSED) {
     }
     ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_HELD);
@@ -226,8 +227,8 @@ int main (void)
     tcase_add_test (facts, upkeep_passes_held_work_but_only_renewals_overtake_their_own_connection);
     tcase_add_test (facts, a_slow_log_is_kept_busy_with_less_than_a_second_of_bytes);
     tcase_add_test (facts, a_long_fat_link_is_full_after_two_round_trips);
-    tcase_add_test (facts,
-                    a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass);
+    tcase_add_loop_test (
+        facts, a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass, 0, 2);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

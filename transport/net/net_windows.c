@@ -161,6 +161,17 @@ static void s_hold (net_windows_t *self, net_window_t *window, const net_window_
     }
 }
 
+// The work of the batch that is released next. Only a strict window needs to know it.
+static uint64_t s_next_us (const net_window_t *window)
+{
+    const net_requests_t *next = (const net_requests_t *) window->first;
+    uint64_t us = next ? 0 : window->filling_us;
+    for (uint32_t i = 0; next && window->is_strict && i < next->count; i++) {
+        us += next->items[i].weight.us;
+    }
+    return us;
+}
+
 net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t key,
                                         const net_window_write_t *write)
 {
@@ -180,8 +191,9 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
     const bool is_next =
         write->weight.is_charged
             ? !holds && net_backlog_has_room (window->backlog, window->in_log_bytes)
-            : !holds || (*s_held_of (window, write->client) == 0 && !window->is_strict);
-    if (is_next && s_has_room (window, write->weight.us)) {
+            : !holds || *s_held_of (window, write->client) == 0;
+    // A write that overtakes held ones must leave room for them.
+    if (is_next && s_has_room (window, write->weight.us + s_next_us (window))) {
         s_enter (window, write->weight, write->request->body.bytes);
         return NET_WINDOW_PASSED;
     }
@@ -213,17 +225,6 @@ void net_windows_answered (net_windows_t *self, net_window_key_t key, const net_
         least_us = least_us > ESTIMATE_US_MIN ? least_us : ESTIMATE_US_MIN;
         window->estimate_us = load->longest_us > least_us ? load->longest_us : least_us;
     }
-}
-
-// The work of the batch that is released next. Only a strict window needs to know it.
-static uint64_t s_next_us (const net_window_t *window)
-{
-    const net_requests_t *next = (const net_requests_t *) window->first;
-    uint64_t us = next ? 0 : window->filling_us;
-    for (uint32_t i = 0; next && window->is_strict && i < next->count; i++) {
-        us += next->items[i].weight.us;
-    }
-    return us;
 }
 
 net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
