@@ -40,11 +40,12 @@ void raft_lag_settle (raft_core_t *self)
         const bool votes = raft_config_is_voter (raft_core_config_now (self), peer->id);
         if (s_judge (self, &peer->lag, votes ? peer->match : self->commit) &&
             raft_peer_is_active (self, peer)) {
-            raft_trace (self, DT_LOG_WARN,
-                        "node %u is far behind, and counts as failed until it catches up; %s",
-                        peer->id,
-                        self->now_ns < peer->express.full_until_ns ? "the link to it is full"
-                                                                   : "check its disk and its link");
+            raft_trace (
+                self, DT_LOG_WARN,
+                "node %u is far behind, and counts as failed until it catches up; %s", peer->id,
+                peer->is_stalled                             ? "its disk stalls"
+                : self->now_ns < peer->express.full_until_ns ? "the link to it is full"
+                                                             : "check its disk and its link");
         }
     }
 }

@@ -114,7 +114,7 @@ static void s_note_express (const raft_core_t *self, raft_express_t *express,
         return;
     }
     express->round = 0;
-    if (reply->is_express && reply->last < express->sent) {
+    if (reply->is_express && !reply->stalled && reply->last < express->sent) {
         express->full_until_ns = self->now_ns + raft_core_promise_ns (self);
     }
 }

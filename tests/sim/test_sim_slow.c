@@ -215,7 +215,7 @@ START_TEST (a_burst_crosses_thin_links_once_and_its_trace_names_them)
     }
     if (_i != 2) {
         ck_assert (s.stages.is_link_full);
-        ck_assert_uint_lt (s.stages.durable_us, 200000);
+        ck_assert_uint_lt (s.stages.durable_us - s.stages.taken_us, 200000); // The stage `disk`.
     }
     ck_assert_str_eq (s_progress (bytes, bytes * 1200 / rate),
                       _i == 2 ? "a leader was lost" : "ok");
