@@ -34,6 +34,8 @@ void dtctl_progress_show (dtctl_progress_t *self, uint64_t keys, uint64_t bytes)
     fprintf (stderr, "%sdtctl: %s ", self->terminal ? "\r\033[K" : "", self->verb);
     if (keys == 0 && bytes > 0) { // A backup does not count keys.
         fprintf (stderr, "%.*s", (int) size.bytes, (char *) size.data);
+    } else if (bytes == 0) { // A restore of keys does not count bytes.
+        fprintf (stderr, "%" PRIu64 " keys", keys);
     } else {
         fprintf (stderr, "%" PRIu64 " keys, %.*s, %" PRIu64 " keys/s", keys, (int) size.bytes,
                  (char *) size.data, keys * 1000 / (elapsed_ms ? elapsed_ms : 1));

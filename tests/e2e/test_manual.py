@@ -343,10 +343,10 @@ def test_quotas(workspace):
     with Page(workspace, "operate/QUOTAS.md") as page:
         node_with_rules(page)
         page.shell("dtctl key new shop.key --cluster cluster.key")
+        page.before("admin.sock", "dtctl limit set admin connections 10")
         if manual.IN_ZONES:
             page.before("usage shop", "dtctl usage shop | grep 'node 3'")
             page.leave_to("e2e/test_manual.py", "usage shop")  # The page shows a single node.
-        page.before("admin.sock", "dtctl limit set admin connections 10")
 
 
 def test_security(workspace):

@@ -35,7 +35,7 @@ const dtctl_command_t dtctl_command_import_etcd = {
     "\n"
     "dtctl reports its lag and when it has caught up, and resumes after either side was unreachable.\n"
     "Stop the writers, press Ctrl-C, and wait for exit code 0 before you switch the writers over.\n"
-    "dtctl first copies the changes that the source has made until then.\n"
+    "The import first copies the changes that the source has made until then.\n"
     "Keys that programs have changed at the destination may still differ; the last line counts them.\n"
     "FROM and ENDPOINT have the form [http[s]://][USER:PASSWORD@]HOST:PORT. Separate several\n"
     "addresses with commas.\n"
