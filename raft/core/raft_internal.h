@@ -92,7 +92,8 @@ typedef struct {
     int64_t next_ns;       // None is sent before then.
     uint64_t round;        // Of the first that is not answered; 0 if all are.
     raft_index_t sent;     // The last entry that was sent before that one.
-    int64_t full_until_ns; // One has overtaken entries, so the link counts as full until then.
+    int64_t again_ns;      // One has overtaken entries. If another does so before this time,
+    int64_t full_until_ns; // the link counts as full until then.
 } raft_express_t;
 
 // A leader that waits for disks (raft_stall.c).

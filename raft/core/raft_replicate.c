@@ -114,9 +114,13 @@ static void s_note_express (const raft_core_t *self, raft_express_t *express,
         return;
     }
     express->round = 0;
-    if (reply->is_express && !reply->stalled && reply->last < express->sent) {
-        express->full_until_ns = self->now_ns + raft_core_promise_ns (self);
+    // Once proves nothing, because a node that has paused reads its connections in any order.
+    const bool has_overtaken = reply->is_express && !reply->stalled && reply->last < express->sent;
+    const int64_t until_ns = self->now_ns + raft_core_promise_ns (self);
+    if (has_overtaken && self->now_ns < express->again_ns) {
+        express->full_until_ns = until_ns;
     }
+    express->again_ns = has_overtaken ? until_ns : express->again_ns;
 }
 
 void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
