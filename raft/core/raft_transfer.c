@@ -287,7 +287,9 @@ int64_t raft_transfer_deadline_ns (const raft_core_t *self)
         return RAFT_NEVER_NS;
     }
     int64_t deadline_ns = transfer->deadline_ns;
-    if (transfer->to != 0 && transfer->sent && transfer->resend_ns < deadline_ns) {
+    // An overdue resend waits for the node to catch up again, and not for a time.
+    if (transfer->to != 0 && transfer->sent && transfer->resend_ns > self->now_ns &&
+        transfer->resend_ns < deadline_ns) {
         deadline_ns = transfer->resend_ns;
     }
     if (transfer->to != 0 && transfer->anybody && transfer->next_ns < deadline_ns) {
