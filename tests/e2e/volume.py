@@ -59,7 +59,7 @@ class Volume(Disk):
     LOOP_FLAGS = ("--direct-io=on",)  # Otherwise, the device has one operation in flight.
 
     def shape(self, latency_s: float = 0, iops: float = 0, rate: float = 0) -> None:
-        """`rate` is in bytes per second. 0 is no limit."""
+        """`rate` is in bytes per second. 0 means unlimited."""
         self._tell(f"shape {latency_s} {iops} {rate}")
 
     def pause(self, seconds: float) -> None:

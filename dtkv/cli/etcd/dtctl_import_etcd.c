@@ -319,7 +319,8 @@ static int s_run (s_import_t *self)
                       "warning: the source is still being written to; its changes after "
                       "revision %" PRId64 " were not copied",
                       mirror->seen);
-    } else if (!self->equal) {
+    }
+    if (!self->equal) {
         dtctl_complain (
             "import-etcd: stopped before every change of the source was copied; to continue, run "
             "the "

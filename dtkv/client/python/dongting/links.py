@@ -42,7 +42,7 @@ CLIENT_ID, STRICT = 1, 4  # in the frame header; STRICT: refuse what is not unde
 LABEL = 12  # an option of these operations:
 LABELLED = frozenset((SESSION_OPEN, SESSION_OPEN_AS, SESSION_KEEPALIVE))
 TWIN = " (second connection)"  # follows the address of such a link
-LATE = Reply.own(0)  # stands in for a reply when it is time to check on it
+LATE = Reply.own(0)  # wakes a request whose reply is overdue
 
 
 class Network(Protocol):
