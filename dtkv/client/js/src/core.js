@@ -74,6 +74,7 @@ export class Call {
     this.sentAt = 0; // of the earliest attempt that an answer may be about
     this.leftAt = 0; // of the last attempt
     this.silences = 0; // how often its patience has doubled
+    this.cutOffAt = Infinity; // when it first lost a connection that had fallen silent
     this.hasPushed = false;
     this.due = Infinity;
     this.routedAt = 0; // when its group was chosen

@@ -6,7 +6,7 @@ import { refusal } from './core.js';
 import { codes } from './errors.js';
 import * as protocol from './protocol.js';
 import { CONNECTION_LIMIT, KEY_REFUSED, UNKNOWN_HOST, UNREACHABLE } from './reasons.js';
-import { LOOK_MS, SILENCE_MAX_MS, Silence } from './silence.js';
+import { LOOK_MS, Silence } from './silence.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
@@ -166,7 +166,7 @@ export class Nodes {
       const isUnsure = link.pinged && late > BLOCKED_MS;
       if (isUnsure && (late > LOOK_MS || (ping && link.outbox.has(ping)))) link.pinged = now;
       if (link.pinged && !link.silence?.isCrossing() && now - link.pinged > link.patience) {
-        link.patience = Math.min(2 * link.patience, SILENCE_MAX_MS);
+        link.silence?.giveUp();
         this.disconnected(link, 'the node has stopped answering');
         return;
       }

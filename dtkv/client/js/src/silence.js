@@ -7,7 +7,7 @@ import { encode } from './wire.js';
 /** @import { Link } from './nodes.js' */
 
 export const LOOK_MS = 500; // between looks at a connection that owes answers
-export const SILENCE_MAX_MS = 60000;
+const SILENCE_MAX_MS = 60000;
 const LATE_MS = 1000; // a call that has made no progress for so long is looked into
 const LOST_MS = 10000; // and is then sent again, although its node answers pings
 const BYTES_PER_S_MIN = 16384; // no link or disk is assumed to be slower
@@ -59,11 +59,14 @@ export class Silence {
 
   /**
    * May a large message explain why nothing has arrived since the link's ping? Node.js cannot see a reply that has
-   * partly arrived, so a second connection shows whether the node runs.
+   * partly arrived, so a second connection shows whether the node runs. A connection that a proxy has swallowed looks
+   * the same, so only a call that has been cut off before waits, and only on a link that has worked since.
    */
   isCrossing() {
     const [link, { now }] = [this.#link, this.#core.alarms];
-    const mayReceive = [...link.flight.values()].some(
+    const calls = [...link.flight.values()];
+    const isRepeating = calls.some(({ cutOffAt }) => cutOffAt <= link.heard);
+    const mayReceive = calls.some(
       ({ request, leftAt, due }) =>
         leftAt <= link.pinged &&
         !SHORT_REPLIES.includes(request.operation) &&
@@ -71,8 +74,24 @@ export class Silence {
     );
     const twin = mayReceive ? this.#core.nodes.twinOf(link) : undefined;
     twin?.silence?.ping();
-    if (twin && now - twin.heard <= link.patience) return true;
+    if (isRepeating && twin && now - twin.heard <= link.patience) return true;
     return this.#deposed < link.pinged && now - link.pinged < this.#loadMs();
+  }
+
+  /** The link is about to be closed for its silence. */
+  giveUp() {
+    const [link, { alarms, nodes }] = [this.#link, this.#core];
+    const calls = [...link.flight.values()];
+    // A call that was cut off elsewhere, and found this link silent as well, says nothing about the link's speed.
+    const mayBeSlow = calls.some(
+      ({ request, cutOffAt }) =>
+        request.operation !== protocol.PING && (cutOffAt === Infinity || cutOffAt <= link.heard),
+    );
+    if (mayBeSlow) link.patience = Math.min(2 * link.patience, SILENCE_MAX_MS);
+    for (const call of calls) call.cutOffAt = Math.min(call.cutOffAt, alarms.now);
+    if (!link.twin?.up) return;
+    // The node runs, so other links may have been swallowed too. These pings travel ahead of the repeated calls.
+    for (const other of nodes.ups()) if (other !== link) other.silence?.ping();
   }
 
   /** Look into the calls that are late. */

@@ -75,6 +75,7 @@ export class Stream {
   /** @type {any[]} */ #held = []; // more of their entry is to come
   #mute = 0; // beats since the last push
   /** @type {Call | undefined} */ #stream = undefined;
+  #cutOffAt = Infinity; // of the last stream, which the next one repeats
   #id = 0; // of the stream
   #isAdded = false; // the node has accepted the watch on this stream
   #seq = 0;
@@ -171,6 +172,7 @@ export class Stream {
       push: (reply) => this.#pushed(stream, link, reply),
       done: (error, reply) => {
         if (this.#over || (this.#stream && this.#stream !== stream)) return;
+        this.#cutOffAt = this.#stream?.cutOffAt ?? this.#cutOffAt;
         if (reply?.code === codes.UNKNOWN_GROUP) this.#referred(reply);
         if (reply?.code === codes.DENIED) this.#fail(refusal(reply));
         else if (reply?.code === codes.TOO_MANY_WATCHES) this.#overLimit(reply);
@@ -178,6 +180,7 @@ export class Stream {
       },
     });
     this.#stream = stream;
+    stream.cutOffAt = this.#cutOffAt;
     const check = () => {
       if (this.#id) return;
       if (!stream.over && stream.link?.silence?.isBackedUp) this.core.alarms.after(OPEN_MS, check);
@@ -377,8 +380,14 @@ export class Stream {
       if (this.#stream !== stream || this.#over) return;
       if (!this.#isBehind()) this.#acked = this.#seq; // pushes without events count against the window too
       const free = this.#acked === this.#seq;
-      this.#ask(protocol.WATCH_ACK, [this.#id, this.#acked], link, (error, reply) => {
+      this.#ask(protocol.WATCH_ACK, [this.#id, this.#acked], link, (error, reply, sentAt) => {
         if (this.#stream !== stream) return;
+        const isPrompt = reply && this.core.alarms.now - sentAt < BEAT_MS / 2;
+        if (isPrompt && !this.#state && !this.#held.length) {
+          // Nothing large is crossing any more.
+          stream.cutOffAt = Infinity;
+          this.core.nodes.served(link);
+        }
         // If the connection had no room for the last pushes, no later one shows the gap: the window is full.
         const mute = free && reply?.code === 0 && ++this.#mute > MUTE_BEATS;
         if (mute || reply?.code === codes.WATCH_UNKNOWN) this.#leave(stream);

@@ -50,7 +50,11 @@ export class World {
 
   /** What left for a node since the last time, in frames. @param {string} address @returns {Asked[][]} */
   frames(address) {
-    const link = this.link(address);
+    return this.framesOn(this.link(address));
+  }
+
+  /** @param {Link} link @returns {Asked[][]} */
+  framesOn(link) {
     const frames = [];
     for (let frame; (frame = link.up && this.core.frame(link));) {
       const objects = [...decodeMulti(frame, { useBigInt64: true, mapKeyConverter: String })];
