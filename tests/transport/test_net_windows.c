@@ -215,6 +215,46 @@ START_TEST (a_full_backlog_lets_other_owners_and_small_writes_of_other_connectio
 }
 END_TEST
 
+static net_window_verdict_t s_offer_value_on (uint8_t connection, size_t bytes)
+{
+    const net_client_t client = {.route = {.bytes = 1, .data = {connection}}, .owner = 1};
+    const protocol_request_t request = {.body = {s_body, bytes}};
+    const net_window_write_t write = {{NET_WRITE, 1, NULL}, &client,   &request, s_value, 1,
+                                      s_is_strict,          &s_backlog};
+    return net_windows_offer (&s_windows, s_alice, &write);
+}
+
+START_TEST (modest_writes_of_other_connections_pass_a_bulk_load_but_do_not_starve_it)
+{
+    enum { MODEST_BYTES = 64 * 1024 };
+    s_is_strict = _i;
+    for (int i = 0; i < VALUES; i++) {
+        s_offer_value_on (1, MODEST_BYTES);
+    }
+    ck_assert_uint_lt (s_backlog.bytes, NET_BACKLOG_BYTES_FIRST + MODEST_BYTES);
+    ck_assert_int_eq (s_offer_value_on (2, VALUE_BYTES), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer_value_on (2, MODEST_BYTES), NET_WINDOW_HELD);
+
+    // For each write that is answered, a new connection offers another.
+    const net_refund_t refund = {.use.bytes = MODEST_BYTES + NET_CHARGED_BYTES_MORE,
+                                 .load.us = s_value.us};
+    uint32_t passed = 0;
+    uint32_t released = 0;
+    for (uint8_t connection = 3; connection < 203; connection++) {
+        passed += s_offer_value_on (connection, MODEST_BYTES) == NET_WINDOW_PASSED;
+        ck_assert_uint_gt (passed, 0);
+        ck_assert_uint_lt (s_backlog.bytes, 2ULL * NET_BACKLOG_BYTES_FIRST);
+        net_windows_answered (&s_windows, s_alice, &refund, 0);
+        for (net_requests_t *next; (next = net_windows_release (&s_windows, s_alice));) {
+            released += next->count;
+            net_requests_free (next);
+        }
+    }
+    ck_assert_uint_ge (passed, 100);
+    ck_assert_uint_ge (released, 60);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_windows");
@@ -229,6 +269,8 @@ int main (void)
     tcase_add_test (facts, a_long_fat_link_is_full_after_two_round_trips);
     tcase_add_loop_test (
         facts, a_full_backlog_lets_other_owners_and_small_writes_of_other_connections_pass, 0, 2);
+    tcase_add_loop_test (
+        facts, modest_writes_of_other_connections_pass_a_bulk_load_but_do_not_starve_it, 0, 2);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

@@ -29,6 +29,7 @@ struct net_window {
     uint32_t filling_us;                // The work in `filling`.
     size_t held_bytes;                  // The memory of all these.
     uint32_t held_of[CONNECTION_SLOTS]; // Their number, by the hash of their connection.
+    uint64_t overtaking_bytes;          // Charged writes that have passed since the last release.
 };
 
 static net_window_t **s_find (net_windows_t *self, net_window_key_t key)
@@ -87,12 +88,14 @@ static bool s_has_room (const net_window_t *window, uint64_t next_us)
            dt_planted (DT_PLANTED_WINDOW_UNBOUNDED);
 }
 
-static void s_enter (net_window_t *window, net_weight_t weight, size_t body_bytes)
+// Returns the bytes that the write is charged.
+static uint64_t s_enter (net_window_t *window, net_weight_t weight, size_t body_bytes)
 {
     const uint64_t bytes = weight.is_charged ? body_bytes + NET_CHARGED_BYTES_MORE : 0;
     net_load_add (&window->in_log, weight);
     window->in_log_bytes += bytes;
     window->backlog->bytes += bytes;
+    return bytes;
 }
 
 static size_t s_request_bytes (const net_request_t *request)
@@ -172,6 +175,18 @@ static uint64_t s_next_us (const net_window_t *window)
     return us;
 }
 
+// Only a release renews the allowance for charged writes, so they cannot keep the backlog full.
+static bool s_may_overtake (net_window_t *window, const net_window_write_t *write)
+{
+    const net_backlog_t *backlog = window->backlog;
+    if (*s_held_of (window, write->client) > 0) {
+        return false;
+    }
+    return !write->weight.is_charged ||
+           (write->request->body.bytes <= NET_WINDOW_MODEST_BYTES &&
+            window->overtaking_bytes * backlog->owners < net_backlog_limit (backlog) / 2);
+}
+
 net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t key,
                                         const net_window_write_t *write)
 {
@@ -188,13 +203,13 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
         window->backlog->owners++;
     }
     window->is_strict = write->is_strict;
-    const bool is_next =
-        write->weight.is_charged
-            ? !holds && net_backlog_has_room (window->backlog, window->in_log_bytes)
-            : !holds || *s_held_of (window, write->client) == 0;
+    const bool fits =
+        !write->weight.is_charged || net_backlog_has_room (window->backlog, window->in_log_bytes);
+    const bool is_next = holds ? s_may_overtake (window, write) : fits;
     // A write that overtakes held ones must leave room for them.
     if (is_next && s_has_room (window, write->weight.us + s_next_us (window))) {
-        s_enter (window, write->weight, write->request->body.bytes);
+        const uint64_t bytes = s_enter (window, write->weight, write->request->body.bytes);
+        window->overtaking_bytes += holds ? bytes : 0;
         return NET_WINDOW_PASSED;
     }
     if (holds && write->client->terms.of_class <= NET_CLASS_WORK &&
@@ -251,6 +266,7 @@ net_requests_t *net_windows_release (net_windows_t *self, net_window_key_t key)
         bytes += s_request_bytes (&requests->items[i]);
         --*s_held_of (window, &requests->clients[requests->items[i].client]);
     }
+    window->overtaking_bytes = 0;
     window->held_bytes -= bytes;
     self->held_bytes -= bytes;
     return requests;

@@ -6,7 +6,8 @@
 // single keys weigh nothing unless they are held back.
 //
 // A write that is charged for its bytes must also fit into its group's backlog (net_backlog.h). While
-// only that holds an owner back, the small writes of its other connections pass.
+// only that holds an owner back, the small writes of its other connections pass. So do modest charged
+// ones, up to half of the owner's share of the backlog for each batch of held writes that is released.
 //
 // The work of an open-ended write depends on the data. It is assumed to be a whole window at first, and
 // then follows the time that the owner's open-ended writes have really taken.
@@ -24,7 +25,8 @@
 
 enum {
     NET_WINDOW_US = 16000,
-    NET_WINDOW_OPEN_ENDED_MAX = 64, // In one window, however cheap they have been.
+    NET_WINDOW_OPEN_ENDED_MAX = 64,      // In one window, however cheap they have been.
+    NET_WINDOW_MODEST_BYTES = 68 * 1024, // A value of 64 KiB with its path.
     NET_WINDOW_HELD_BYTES_MAX = 64 * 1024 * 1024,
     NET_WINDOWS_HELD_BYTES_MAX = 256 * 1024 * 1024,
     NET_WINDOWS_BUCKETS = 512,
