@@ -1,11 +1,14 @@
 """dtctl import-etcd with a backlog, a distant destination, and programs that have switched early."""
 
 import base64
+import concurrent.futures
 import contextlib
 import re
 import signal
+import subprocess
+import threading
 
-from etcd_lib import Etcd, serve
+from etcd_lib import Etcd, line_of, serve
 import lib
 from lib import check, check_equal, until
 from helpers.distance import Distance
@@ -119,6 +122,38 @@ def test_the_lag_is_shown_and_the_end_waits_for_it(workspace):
         check(re.search(r"behind by \d+ revisions, a lag of", errors), errors)
         check(content(copy) == content(source), "all is copied")
         check(way.carried("client", "server")[0] < 3_000_000, "nothing is sent twice")
+
+
+@contextlib.contextmanager
+def busy(server):
+    def keep_writing():
+        while not stop.wait(0.005):
+            write(server, {"hot": "v"})
+
+    stop = threading.Event()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(keep_writing)
+        try:
+            yield
+        finally:
+            stop.set()
+        writer.result()
+
+
+def test_a_busy_source_is_equal_at_a_revision_but_the_end_fails(workspace):
+    source, copy = Etcd(workspace, "old").start(), serve(workspace)
+    with contextlib.closing(Distance(copy.port, 0.2)) as way, busy(source):
+        command = [workspace.program("dtctl"), "import-etcd", source.address, "--to", way.url]
+        importer = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        workspace.processes.append(importer)
+        said = line_of(importer)
+        check(said.startswith("equal at revision"), said)
+        write(source, {"last": "v"})
+        importer.send_signal(signal.SIGINT)
+        output, errors = importer.communicate(timeout=lib.HANG_S)
+    check_equal(copy.lines("get", "last"), ["last", "v"])
+    check_equal((importer.returncode, output), (1, b""), errors)
+    check(b"still being written to" in errors, errors)
 
 
 if __name__ == "__main__":

@@ -44,24 +44,28 @@ typedef struct {
 
 #define S_NOT_COUNTED UINT64_MAX
 
-// Say that the destination has every change of the source. `differing` counts the keys that others
-// have changed there. Scripts rely on the field `state`, which therefore always says "equal".
+// Say that the destination has every change of the source up to a revision. `differing` counts the keys
+// that others have changed there. Scripts rely on the field `state`, which therefore always says "equal".
 static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
 {
     const mirror_t *mirror = &self->mirror;
     dtctl_output_t *out = self->caller.dtctl->out;
+    const uint64_t behind = self->equal ? 0 : (uint64_t) (self->revision - mirror->seen);
     dt_buffer_t size = {0};
     dtctl_progress_clear (&self->progress);
     dtctl_text_size (&size, mirror->bytes);
     dtctl_output_simple (
         out,
         "%s%s at revision %" PRId64 ": copied %" PRIu64 " keys, %.*s; followed %" PRIu64 " changes",
-        has_ended ? "ended, " : "", differing == 0 && self->equal ? "equal" : "caught up",
-        mirror->seen, mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
+        has_ended ? "ended, " : "", differing == 0 ? "equal" : "caught up", mirror->seen,
+        mirror->keys, (int) size.bytes, (char *) size.data, mirror->changes);
     if (differing == S_NOT_COUNTED) {
         dtctl_output_simple (out, "; changes at the destination were not counted");
     } else if (differing > 0) {
         dtctl_output_simple (out, "; %" PRIu64 " keys differ at the destination", differing);
+    }
+    if (behind > 0) {
+        dtctl_output_simple (out, "; behind the busy source by %" PRIu64 " revisions", behind);
     }
     dtctl_output_simple (out, "\n");
     dtctl_output_begin (out);
@@ -75,8 +79,7 @@ static void s_report (s_import_t *self, bool has_ended, uint64_t differing)
     } else {
         dtctl_output_number (out, "differing", differing);
     }
-    dtctl_output_number (out, "behind",
-                         self->equal ? 0 : (uint64_t) (self->revision - mirror->seen));
+    dtctl_output_number (out, "behind", behind);
     dtctl_output_end (out);
     dtctl_output_flush (out);
     dt_buffer_deinit (&size);
@@ -161,6 +164,7 @@ static int s_compare (s_import_t *self)
     const bool is_ending = dtctl_interrupted ();
     const bool is_idle = self->changes == self->mirror.changes;
     const bool thorough = is_idle && (!self->told || self->remind_ms != 0 || is_ending);
+    const int64_t revision_before = self->revision;
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
     if (code == 0 && self->waiting) {
@@ -177,8 +181,9 @@ static int s_compare (s_import_t *self)
         self->is_drained = self->equal || self->mirror.seen >= self->goal;
         return 0;
     }
-    // A busy source is always a little ahead. The line then says "caught up".
-    const bool keeps_up = self->remind_ms != 0 && self->mirror.seen != 0 &&
+    // A busy source is always a little ahead. One that has become quiet is copied to its end first.
+    const bool is_busy = self->revision > revision_before;
+    const bool keeps_up = is_busy && self->remind_ms != 0 && self->mirror.seen != 0 &&
                           dtctl_now_ms () < self->current_ms + S_KEEPS_UP_MS;
     if (code == 0 && (self->equal || keeps_up) && !self->told) {
         s_report (self, false, self->mirror.kept + self->mirror.withheld.count);
