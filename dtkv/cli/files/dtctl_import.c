@@ -561,6 +561,9 @@ const dtctl_command_t dtctl_command_import = {
     "It is safe to run import again, for example after an interruption. It does not remove keys\n"
     "whose files no longer exist.\n"
     "\n"
+    "--timeout does not limit the whole import. A write's timeout restarts whenever an earlier write\n"
+    "is answered, so the import fails only if it makes no progress for that long.\n"
+    "\n"
     "  dtctl import /etc --to etc\n"
     "  dtctl import conf --to app.conf --links follow --max-file-size 64KiB\n",
     s_import_flags, 1, 1, dtctl_import};
