@@ -5,11 +5,11 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_piece.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/migration/dtkv_export.h"
 #include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/crossing/migrator_internal.h"
+#include "dtkv/crossing/migrator_pace.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -24,17 +24,8 @@
 // so find their keys in the target without a delay.
 #define QUIET_NS CLUSTER_MS (3000)
 
-// A page that took long has waited for a group or a node, and has not kept clients waiting.
-#define SCAN_PAUSE_MAX_NS CLUSTER_MS (1000)
-
-#define DISTANT_NS CLUSTER_MS (10) // A shorter latency of the target is ignored.
-
 enum {
-    PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
-    PAGE_BYTES_MAX = 1024 * 1024,
-    SCAN_PAUSES = 5,    // In the first pass, clients get this many times as long as a page took.
-    DISTANT_PAUSES = 2, // The same for a distant target: most of that time was the link's.
-    PAGE_SHRINK = 8,    // The divisor, when a page is too large.
+    PAGE_SHRINK = 8, // The divisor, when a page is too large.
     NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX,
     REPOINT_HOPS_MAX = 16,
 };
@@ -51,16 +42,14 @@ typedef struct {
     bool has_frozen;       // This job has asked for a freeze, and not for its end.
     group_route_t target;
 
-    dt_buffer_t page; // The latest one,
-    size_t page_bytes;
+    dt_buffer_t page;                // The latest one,
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
     dt_buffer_t enclaves;    // Those that the target is told of (dtkv_subtree_list_enclaves).
     bool has_other_enclaves; // When it was last looked at, the subtree did not have exactly those.
     bool has_messages;       // The job's reply has those that the export has asked for.
     size_t page_bytes_limit; // It is lowered if the target's log has small files.
-    dt_piece_t piece;        // What the way to the target carries in good time.
-    int64_t latency_ns;      // Of a small step in the target.
+    migrator_pace_t pace;
 
     int64_t waiting_ns; // Since when the move has made no progress; 0 if it has.
     int64_t pause_ns;
@@ -435,20 +424,18 @@ static void s_visit_begin (void *argument, dtkv_store_t *store)
 // then repeated.
 static bool s_open_target (s_move_t *self)
 {
-    self->latency_ns = INT64_MAX;
-    for (int answers = 0; answers < 2 && self->latency_ns > 0;) {
+    self->pace = migrator_pace ();
+    for (int answers = 0; answers < 2 && self->pace.latency_ns > 0;) {
         dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
         open.data = (msgpack_slice_t){self->enclaves.data, self->enclaves.bytes};
         const int64_t start_ns = fiber_now_ns ();
         const int refusal = migrator_step (self->job, &self->target, &open);
-        const int64_t took_ns = fiber_now_ns () - start_ns;
-        if (refusal != 0 && !s_may_retry (self, &self->target, refusal)) {
+        if (refusal == 0) {
+            migrator_pace_note_step (&self->pace, fiber_now_ns () - start_ns);
+            answers++;
+        } else if (!s_may_retry (self, &self->target, refusal)) {
             return false;
         }
-        if (refusal == 0 && took_ns < self->latency_ns) {
-            self->latency_ns = took_ns < DISTANT_NS ? 0 : took_ns;
-        }
-        answers += refusal == 0;
     }
     return true;
 }
@@ -486,7 +473,7 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
     s_move_t *self = argument;
     const dt_env_t *env = self->job->migrator->service.env;
     const size_t bytes =
-        dtkv_least (dtkv_least (self->page_bytes, self->page_bytes_limit), self->piece.bytes);
+        dtkv_least (migrator_pace_page_bytes (&self->pace), self->page_bytes_limit);
     if (self->has_messages) {
         const dt_buffer_t *reply = &self->job->reply.body;
         dtkv_export_add_messages (dtkv_store_mover (store), self->attempt,
@@ -507,7 +494,7 @@ static void s_shrink_pages (s_move_t *self)
     const size_t limit = self->page_bytes_limit;
     self->page_bytes_limit = (self->page.bytes < limit ? self->page.bytes : limit) / PAGE_SHRINK;
     if (self->page_bytes_limit == 0) {
-        self->page_bytes_limit = PAGE_BYTES_MAX; // In case the failure is not recorded.
+        self->page_bytes_limit = MIGRATOR_PAGE_BYTES_MAX; // In case the failure is not recorded.
         s_fail (self,
                 "a value or a message is too large for the log of group %" PRIu32
                 "; raise segment-size on its nodes",
@@ -576,9 +563,7 @@ static bool s_send_page (s_move_t *self)
             return false;
         }
     }
-    const int64_t took_ns = fiber_now_ns () - start_ns;
-    self->latency_ns = took_ns < self->latency_ns ? took_ns : self->latency_ns;
-    dt_piece_note (&self->piece, self->page.bytes, took_ns - self->latency_ns);
+    migrator_pace_note_page (&self->pace, self->page.bytes, fiber_now_ns () - start_ns);
     s_note_progress (self);
     return true;
 }
@@ -616,7 +601,7 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
 {
     bool goes_on = s_freeze (self);
     const int64_t start_ns = fiber_now_ns ();
-    self->page_bytes = PAGE_BYTES_MAX;
+    self->pace.is_hurried = true;
     while (goes_on && s_send_page (self)) {
         const uint64_t frozen_index = self->progress.frozen_index;
         int code = DTKV_NOT_FOUND; // The switch needs another page.
@@ -662,31 +647,17 @@ static void s_skip_quiet (s_move_t *self)
     }
 }
 
-// Give clients their turn after a page. They have had the latency already. If that was more than their
-// share, the pages grow.
-static void s_rest (s_move_t *self, int64_t took_ns)
-{
-    const int64_t pauses = self->latency_ns > 0 ? DISTANT_PAUSES : SCAN_PAUSES;
-    const int64_t pause_ns = pauses * (took_ns - self->latency_ns) - self->latency_ns;
-    if (pause_ns < 0) {
-        self->page_bytes = PAGE_BYTES_MAX;
-    } else {
-        migrator_pause (self->job, pause_ns < SCAN_PAUSE_MAX_NS ? pause_ns : SCAN_PAUSE_MAX_NS);
-    }
-}
-
 static void s_copy (s_move_t *self)
 {
     int64_t quiet_ns = fiber_now_ns () + QUIET_NS;
-    self->page_bytes = PAGE_BYTES_MIN;
-    self->piece = dt_piece (PAGE_BYTES_MAX);
     do {
         const int64_t start_ns = fiber_now_ns ();
         if (!s_send_page (self)) {
             return;
         }
         if (self->progress.is_scanning) {
-            s_rest (self, fiber_now_ns () - start_ns);
+            const int64_t took_ns = fiber_now_ns () - start_ns;
+            migrator_pause (self->job, migrator_pace_rest (&self->pace, took_ns));
         }
     } while (self->progress.is_scanning);
 
@@ -701,7 +672,7 @@ static void s_copy (s_move_t *self)
         }
         if (left->is_behind &&
             (left->is_gaining || left->unknown > 0 || fiber_now_ns () < stall_ns)) {
-            self->page_bytes = PAGE_BYTES_MAX;
+            self->pace.is_hurried = true;
             if (!s_send_page (self)) {
                 return;
             }
@@ -734,7 +705,7 @@ static void s_copy (s_move_t *self)
             stall_ns = fiber_now_ns () + STALL_NS;
         }
         // Other writes wait behind a page, so pages are large only while small ones fall behind.
-        self->page_bytes = left->changed > fewest + fewest / 16 ? PAGE_BYTES_MAX : PAGE_BYTES_MIN;
+        self->pace.is_hurried = left->changed > fewest + fewest / 16;
         if (!s_send_page (self)) {
             return;
         }
@@ -824,7 +795,8 @@ static void s_complete (s_move_t *self)
 
 void migrator_send_subtree (migrator_job_t *job)
 {
-    s_move_t self = {.job = job, .page_bytes_limit = PAGE_BYTES_MAX, .pause_ns = PAUSE_MIN_NS};
+    s_move_t self = {
+        .job = job, .page_bytes_limit = MIGRATOR_PAGE_BYTES_MAX, .pause_ns = PAUSE_MIN_NS};
     for (bool goes_on = s_look (&self); goes_on;) {
         if (dt_planted (DT_PLANTED_SUBTREE_NOT_RESUMED) && self.attempt == 0 &&
             self.seen.attempt != 0) {

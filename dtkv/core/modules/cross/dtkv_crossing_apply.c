@@ -115,8 +115,8 @@ static void s_touch (dtkv_crossing_t *self)
         return;
     }
     hold->quiet_rounds = 0;
-    msgpack_write_bool (&self->list,
-                        true); // Unlike older nodes, this one needs no further touches.
+    // Unlike older nodes, this one needs no further touches.
+    msgpack_write_bool (&self->list, true);
     const bool waits = hold->state == DTKV_HOLD_WAITING &&
                        !dtkv_holds_is_turn (self->holds, hold->claims, hold->ticket) &&
                        !dtkv_holds_against_any (self->holds, hold->claims, DTKV_HOLD_DOUBTFUL);
