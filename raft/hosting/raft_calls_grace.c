@@ -51,7 +51,11 @@ bool raft_calls_grace_look (raft_calls_t *self, raft_calls_grace_t *grace, uint6
         now_ns - grace->answered_ns > DEAF_NS) {
         return now_ns < call->deadline_ns;
     }
-    s_probe (self, call, id);
+    // Probes add to the load of a receiver that is only slow, so they go only before a decision is due.
+    if (++grace->looks % LOOKS == LOOKS - 1 || grace->silent_looks == LOOKS / 2 ||
+        grace->period_ns * LOOKS >= DEAF_NS / 2) {
+        s_probe (self, call, id);
+    }
     return now_ns < call->deadline_ns + call->grace_ns;
 }
 

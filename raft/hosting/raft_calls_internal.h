@@ -79,6 +79,7 @@ typedef struct {
     int64_t period_ns;     // Between two looks.
     int64_t answered_ns;   // When a probe was last answered.
     uint32_t frames;       // peers_frames_from at the last look.
+    uint32_t looks;        // So far.
     uint32_t silent_looks; // In a row.
     uint64_t missed;       // The channels on which the receiver has said that it lacks the call.
 } raft_calls_grace_t;
