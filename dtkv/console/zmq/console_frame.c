@@ -1,5 +1,6 @@
 #include "dtkv/console/zmq/console_frame.h"
 
+#include <inttypes.h>
 #include <strings.h>
 
 #include "base/dt_text.h"
@@ -169,7 +170,8 @@ static bool s_read_header (const char *name, json_t *value, http_reader_t *reade
                            service_problem_t *problem)
 {
     if (strcasecmp (name, "If-Match") != 0 && strcasecmp (name, "If-None-Match") != 0 &&
-        strcasecmp (name, "User-Agent") != 0) {
+        strcasecmp (name, "User-Agent") != 0 && strcasecmp (name, "Dongting-Once") != 0 &&
+        strcasecmp (name, "Dongting-Sequence") != 0) {
         return service_json_fail (problem,
                                   "unknown header '%.60s'; a request takes If-Match, "
                                   "If-None-Match and User-Agent, and its token in the field token",
@@ -217,11 +219,30 @@ static bool s_read_token (const json_t *head, http_reader_t *reader, service_pro
     return true;
 }
 
+static bool s_read_once (const json_t *head, http_reader_t *reader, service_problem_t *problem)
+{
+    json_t *once = json_object_get (head, "once");
+    if (s_is_given (once)) {
+        dt_buffer_printf (&reader->headers, "Dongting-Once%c", 0);
+        if (!s_encode (&reader->headers, once, true)) {
+            return service_json_fail (problem, "once must be a path such as \"app/clients/web1\"");
+        }
+    }
+    uint64_t sequence = 0;
+    if (s_is_given (json_object_get (head, "sequence"))) {
+        if (!service_json_number (head, "sequence", 0, UINT64_MAX, &sequence, problem)) {
+            return false;
+        }
+        dt_buffer_printf (&reader->headers, "Dongting-Sequence%c%" PRIu64 "%c", 0, sequence, 0);
+    }
+    return true;
+}
+
 static bool s_read_head (const console_frame_t *self, json_t *head, http_request_t *request,
                          service_problem_t *problem)
 {
-    static const char *const fields[] = {"method", "path", "options", "headers",
-                                         "token",  "body", NULL};
+    static const char *const fields[] = {"method", "path", "options",  "headers", "token",
+                                         "body",   "once", "sequence", NULL};
     http_reader_t *reader = &request->reader;
     // A body that is left has escapes in its name.
     if (!json_is_object (head) || s_is_given (json_object_get (head, "body"))) {
@@ -229,7 +250,8 @@ static bool s_read_head (const console_frame_t *self, json_t *head, http_request
     }
     if (!service_json_allow (head, fields, "a request", 2, problem) ||
         !s_read_line (head, request, problem) || !s_read_map (head, true, reader, problem) ||
-        !s_read_map (head, false, reader, problem) || !s_read_token (head, reader, problem)) {
+        !s_read_map (head, false, reader, problem) || !s_read_token (head, reader, problem) ||
+        !s_read_once (head, reader, problem)) {
         return false;
     }
     reader->left = self->body.bytes;
