@@ -59,6 +59,7 @@ struct node {
     data_dir_t *data_dir;         //
     node_groups_t groups;         // which groups it hosts
     uint64_t cluster_id;          // of the data directory
+    char api_endpoint[80]; // Where the port of zmq-api listens.
     node_ports_t ports;           // where it listens
     curve_key_t key;              // by which other nodes know it; all zero: connections are plain
     node_fork_t *fork;            // What a forked child lets go of.
@@ -604,7 +605,13 @@ const dt_histogram_t *node_durations (const node_t *self, uint32_t operation)
 
 int node_open_api (node_t *self, const port_zmq_listener_t *listener, transport_port_t **port_p)
 {
-    return node_ports_open_api (&self->ports, listener, self->env, node_accounts (self), port_p);
+    const int rc =
+        node_ports_open_api (&self->ports, listener, self->env, node_accounts (self), port_p);
+    if (rc == 0) {
+        (void) snprintf (self->api_endpoint, sizeof self->api_endpoint, "%s", listener->endpoint);
+        raft_node_set_api_endpoint (self->node, self->api_endpoint);
+    }
+    return rc;
 }
 
 client_accounts_t *node_accounts (const node_t *self)

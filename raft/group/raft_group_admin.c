@@ -219,6 +219,12 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
                                   raft_group_low_disk_node (self, now_ns));
         message->count++;
     }
+    const char *api =
+        self->options.measures ? atomic_load (&self->options.measures->api_endpoint) : NULL;
+    if (api) {
+        protocol_status_add_text (pairs, "zmq_api", api);
+        message->count++;
+    }
     if (plain) {
         protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
         protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));

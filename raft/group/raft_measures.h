@@ -38,8 +38,9 @@ typedef struct {
     raft_wall_watch_t *wall;     // Borrowed from the node.
     // The static names of the node's settings that it cannot follow at present. Other places are NULL.
     _Atomic (const char *) setting_alarms[RAFT_SETTING_ALARMS_MAX];
-    const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
-} raft_measures_t;               // all zero: empty
+    _Atomic (const char *) api_endpoint; // Borrowed; NULL until the port of zmq-api is open.
+    const plain_access_t *plain;         // Borrowed; NULL unless the node started with allow-plain.
+} raft_measures_t;                       // all zero: empty
 
 void raft_measures_deinit (raft_measures_t *self);
 

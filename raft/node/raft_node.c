@@ -287,6 +287,11 @@ void raft_node_set_setting_alarm (raft_node_t *self, size_t place, const char *n
     atomic_store (&self->measures.setting_alarms[place], name);
 }
 
+void raft_node_set_api_endpoint (raft_node_t *self, const char *endpoint)
+{
+    atomic_store (&self->measures.api_endpoint, endpoint);
+}
+
 const raft_measures_t *raft_node_measures (const raft_node_t *self)
 {
     return &self->measures;

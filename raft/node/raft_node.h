@@ -234,6 +234,9 @@ const raft_measures_t *raft_node_measures (const raft_node_t *self);
 // Put a static name, or NULL, into a place of `setting_alarms` there. Any thread.
 void raft_node_set_setting_alarm (raft_node_t *self, size_t place, const char *name);
 
+// Set `api_endpoint` there, to a text that outlives the node. Any thread.
+void raft_node_set_api_endpoint (raft_node_t *self, const char *endpoint);
+
 // Where the node's process finds out that a report is wanted, and leaves it. Any thread; it lives as
 // long as the node.
 net_report_t *raft_node_reports (raft_node_t *self);

@@ -82,9 +82,10 @@ static json_t *s_show_node (const dt_group_node_t *node, const admin_probes_t *p
 {
     const admin_node_t status = admin_probes_status (probes, node, 0);
     const char *version = status.answers ? admin_probes_at (probes, node)->node.version : "";
-    return json_pack ("{s:I, s:s, s:s, s:b, s:o, s:b}", "id", (json_int_t) node->id, "service",
-                      node->service, "peer", node->peer, "answers", status.answers, "version",
-                      *version ? json_string (version) : json_null (), "insecure", status.insecure);
+    return json_pack ("{s:I, s:s, s:s, s:b, s:o, s:b, s:s?}", "id", (json_int_t) node->id,
+                      "service", node->service, "peer", node->peer, "answers", status.answers,
+                      "version", *version ? json_string (version) : json_null (), "insecure",
+                      status.insecure, "zmq_api", *status.zmq_api ? status.zmq_api : NULL);
 }
 
 // The caller's name, or null if it has none.

@@ -200,7 +200,7 @@ function details(cluster) {
 function draw(overview, cluster, graphs) {
   /** @type {any[]} */
   const nodes = cluster.nodes ?? [];
-  const insecure = new Set(nodes.filter((node) => node.insecure).map((node) => node.id));
+  const statuses = new Map(nodes.map((node) => [node.id, node]));
   return [
     h('h1', {}, `Cluster ${overview?.cluster_id ?? cluster.cluster_id ?? ''}`),
     !overview &&
@@ -210,7 +210,7 @@ function draw(overview, cluster, graphs) {
       : overview && [
           verdict(overview),
           graphs,
-          nodeTable(overview, insecure),
+          nodeTable(overview, statuses),
           planTable(overview),
           groupTable(overview),
         ],

@@ -1905,6 +1905,7 @@ components:
         answers: {type: boolean}
         version: {type: string, nullable: true}
         insecure: {type: boolean}
+        zmq_api: {type: string, nullable: true, description: Where the simple ZeroMQ interface listens.}
     ClusterGroup:
       type: object
       required: [group, leader, term, tolerates, spare, changing, members]

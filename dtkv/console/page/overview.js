@@ -101,8 +101,8 @@ export function verdict({ health, catalog }) {
 const lamp = (node) =>
   h(`span.lamp${node.up ? '.good' : '.bad'}`, {}, node.up ? 'up' : 'unreachable');
 
-/** @param {any} overview @param {Set<number>} insecure the nodes that do not encrypt */
-export function nodeTable({ nodes }, insecure) {
+/** @param {any} overview @param {Map<number, any>} statuses what the nodes say of themselves */
+export function nodeTable({ nodes }, statuses) {
   const heads = [
     'Node',
     'Status',
@@ -114,6 +114,7 @@ export function nodeTable({ nodes }, insecure) {
     'Version',
     'Client endpoint',
     'Peer endpoint',
+    'ZeroMQ API',
   ];
   const present = nodes.filter((/** @type {any} */ node) => node.state !== 'removed');
   return [
@@ -131,7 +132,8 @@ export function nodeTable({ nodes }, insecure) {
       size(node.bytes),
       told(node.version),
       told(node.service),
-      [told(node.peer), insecure.has(node.id) && ' (not encrypted)'],
+      [told(node.peer), !!statuses.get(node.id)?.insecure && ' (not encrypted)'],
+      told(statuses.get(node.id)?.zmq_api ?? null),
     ]),
   ];
 }

@@ -93,6 +93,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"writes", self->sickness, sizeof self->sickness},
         {"voters_behind", self->voters_behind, sizeof self->voters_behind},
         {"setting_alarms", self->setting_alarms, sizeof self->setting_alarms},
+        {"zmq_api", self->zmq_api, sizeof self->zmq_api},
         {"downgrade_obstacle", self->downgrade_obstacle, sizeof self->downgrade_obstacle},
         {"snapshot_alarm_groups", self->alarm_groups, sizeof self->alarm_groups},
     };

@@ -83,6 +83,7 @@ typedef struct {
     uint64_t holds_in_doubt;  // Transactions across groups whose home does not answer.
     uint64_t broken_promises; // Parts of committed ones that have failed.
     char setting_alarms[96];  // The names of the settings that it cannot follow.
+    char zmq_api[80];         // Where its simple ZeroMQ interface listens, or empty.
     admin_state_t compared;   // what its state was lately
 } admin_node_t;
 
