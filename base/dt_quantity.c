@@ -157,3 +157,8 @@ void dt_quantity_write_size (dt_buffer_t *out, uint64_t bytes)
     }
     dt_buffer_printf (out, "%.1f %s", size, units[unit]);
 }
+
+bool dt_quantity_is_whole (double number)
+{
+    return number > -0x1p53 && number < 0x1p53 && number == (double) (int64_t) number;
+}

@@ -25,4 +25,7 @@ void dt_quantity_write_size (struct dt_buffer *out, uint64_t bytes);
 // Read digits, at most max, and move *text behind them.
 int dt_quantity_digits (const char **text, uint64_t max, uint64_t *number);
 
+// Whether a float is a whole number between -2^53 and 2^53. From there on, it may be a rounded one.
+bool dt_quantity_is_whole (double number);
+
 #endif // DT_QUANTITY_H

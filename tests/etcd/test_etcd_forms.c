@@ -126,6 +126,11 @@ START_TEST (json_is_read_as_clients_write_it)
         {&etcdserverpb__range_request__descriptor,
          "{\"limit\":1,\"\\u0000\":\"\\u0000\",\"limit\":2}", "{\"limit\":\"2\"}"},
         {&etcdserverpb__status_request__descriptor, "{}", "{}"},
+        {&etcdserverpb__lease_grant_request__descriptor, "{\"TTL\":-5.0,\"ID\":1.5e+3}",
+         "{\"TTL\":\"-5\",\"ID\":\"1500\"}"},
+        {&etcdserverpb__txn_request__descriptor,
+         "{\"compare\":{ },\"success\":[{\"request_range\":[]}]}",
+         "{\"success\":[{\"request_range\":{}}]}"},
     };
     dt_buffer_t out = {0};
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -147,13 +152,15 @@ START_TEST (json_that_is_wrong_is_refused_with_a_reason)
         {"{\"key\":\"Zg=\"}", "illegal base64 data in key"},
         {"{\"key\":\"Zm 9v\"}", "illegal base64 data in key"},
         {"{\"key\":\"Zg==\\nZg==\"}", "illegal base64 data in key"},
+        {"{\"limit\":9007199254740993.0}", "cannot read '9007199254740993.0' as an integer"},
+        {"{\"limit\":0x1e}", "cannot read '0x1e' as an integer"},
         {"{\"limit\":1.5}", "cannot read '1.5' as an integer"},
         {"{\"limit\":9223372036854775808}", "cannot read '9223372036854775808' as an integer"},
         {"{\"limit\":\"\"}", "invalid character '}' looking for beginning of value"},
         {"{\"serializable\":1}", "cannot read a value as a boolean"},
         {"{\"sort_order\":\"UP\"}",
          "unknown value \"UP\" for enum etcdserverpb.RangeRequest.SortOrder"},
-        {"[]", "invalid character '[' looking for beginning of an object"},
+        {"[1]", "invalid character '[' looking for beginning of an object"},
         {"{\"key\":nil}", "invalid character '}' looking for beginning of value"},
         {"{\"key\" \"\"}", "invalid character '\"' looking for ':' after a name"},
         {"", "unexpected EOF"},

@@ -1,8 +1,10 @@
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_base64.h"
+#include "base/dt_quantity.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 
 enum { LENGTH_BYTES = 4 }; // of a message within a message
@@ -209,6 +211,18 @@ static bool s_read_comma (s_reader_t *self, char end, bool *ends)
     return *ends || s_skip (self, ',', end == '}' ? "',' or '}'" : "',' or ']'");
 }
 
+// Pass over "{}" or "[]" if it comes next. Lua and PHP write each of them for the other.
+static bool s_skip_empty (s_reader_t *self, const char *pair)
+{
+    if (s_peek (self) != pair[0]) {
+        return false;
+    }
+    const char *start = self->json->at++;
+    const bool is_empty = s_peek (self) == pair[1];
+    self->json->at = is_empty ? self->json->at + 1 : start;
+    return is_empty;
+}
+
 static bool s_deepen (s_reader_t *self)
 {
     return ++self->level <= ETCD_JSON_LEVELS_MAX || s_fail (self, "exceeded max depth");
@@ -256,6 +270,23 @@ static void s_write_tag (dt_buffer_t *out, const ProtobufCFieldDescriptor *field
     s_write_varint (out, (uint64_t) field->id << 3 | kind);
 }
 
+// If `text` is a float that is exactly an integer, such as 5.0 or 1e3, replace it with the digits.
+static void s_respell_float (dt_buffer_t *text)
+{
+    dt_buffer_append (text, "", 1);
+    text->bytes--;
+    const char *start = (const char *) text->data;
+    if (strspn (start, "-0123456789") == 0 || !strpbrk (start, ".eE") || strpbrk (start, "xX")) {
+        return;
+    }
+    char *end;
+    const double number = strtod (start, &end);
+    if (end == start + text->bytes && dt_quantity_is_whole (number)) {
+        dt_buffer_clear (text);
+        dt_buffer_printf (text, "%.0f", number);
+    }
+}
+
 // An integer within bounds, in quotes or not; negative ones as protobuf has them.
 static bool s_read_integer (s_reader_t *self, int64_t least, uint64_t most, uint64_t *number)
 {
@@ -266,6 +297,7 @@ static bool s_read_integer (s_reader_t *self, int64_t least, uint64_t most, uint
     } else {
         s_read_word (self);
     }
+    s_respell_float (&self->text);
     const char *text = (const char *) self->text.data;
     size_t bytes = self->text.bytes;
     if (bytes == 0) {
@@ -427,6 +459,9 @@ static bool s_read_value (s_reader_t *self, const ProtobufCFieldDescriptor *fiel
 
 static bool s_read_list (s_reader_t *self, const ProtobufCFieldDescriptor *field, dt_buffer_t *out)
 {
+    if (s_skip_empty (self, "{}")) {
+        return true;
+    }
     if (!s_skip (self, '[', "beginning of a list") || !s_deepen (self)) {
         return false;
     }
@@ -488,6 +523,9 @@ static bool s_read_member (s_reader_t *self, const ProtobufCMessageDescriptor *t
 static bool s_read_object (s_reader_t *self, const ProtobufCMessageDescriptor *type,
                            dt_buffer_t *out)
 {
+    if (s_skip_empty (self, "[]")) {
+        return true;
+    }
     if (!s_skip (self, '{', "beginning of an object") || !s_deepen (self)) {
         return false;
     }
