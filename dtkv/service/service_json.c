@@ -6,6 +6,9 @@
 
 #include "base/dt_base64.h"
 #include "base/dt_quantity.h"
+#include "transport/protocol/protocol_name.h"
+
+const char *const service_json_encodings[] = {"text", "base64", "hex", NULL};
 
 bool service_json_fail (service_problem_t *problem, const char *format, ...)
 {
@@ -61,6 +64,31 @@ const void *service_json_action (const json_t *object, const void *table, size_t
     return row;
 }
 
+void service_json_drop_nulls (json_t *object, const char *const *names, const char *const *kept)
+{
+    for (void *at = json_object_iter (object), *next; at; at = next) {
+        const char *name = json_object_iter_key (at);
+        next = json_object_iter_next (object, at);
+        if (json_is_null (json_object_iter_value (at)) && s_find (names, sizeof *names, name) &&
+            !(kept && s_find (kept, sizeof *kept, name))) {
+            (void) json_object_del (object, name);
+        }
+    }
+}
+
+bool service_json_is_empty (const json_t *value)
+{
+    return (json_is_object (value) && json_object_size (value) == 0) ||
+           (json_is_array (value) && json_array_size (value) == 0);
+}
+
+bool service_json_integer (const json_t *value, json_int_t *number)
+{
+    const bool is_whole = json_is_real (value) && dt_quantity_is_whole (json_real_value (value));
+    *number = is_whole ? (json_int_t) json_real_value (value) : json_integer_value (value);
+    return is_whole || json_is_integer (value);
+}
+
 bool service_json_allow (json_t *object, const char *const *names, const char *action,
                          unsigned required, service_problem_t *problem)
 {
@@ -77,15 +105,19 @@ bool service_json_allow (json_t *object, const char *const *names, const char *a
             return service_json_fail (problem, "%s needs the field %s", action, names[i]);
         }
     }
-    return json_is_object (object) || service_json_fail (problem, "the body must be a JSON object");
+    service_json_drop_nulls (object, names + required, NULL);
+    return json_is_object (object) || service_json_is_empty (object) ||
+           service_json_fail (problem, "the body must be a JSON object");
 }
 
 static bool s_read_number (const json_t *value, uint64_t *number)
 {
     const char *text = s_text (value);
-    *number = (uint64_t) json_integer_value (value);
+    json_int_t integer;
+    const bool is_integer = service_json_integer (value, &integer);
+    *number = (uint64_t) integer;
     return text ? dt_quantity_digits (&text, UINT64_MAX, number) == 0 && !*text
-                : json_is_integer (value) && json_integer_value (value) >= 0;
+                : is_integer && integer >= 0;
 }
 
 bool service_json_number (const json_t *object, const char *name, uint64_t min, uint64_t max,
@@ -109,15 +141,18 @@ bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
 bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
                         service_problem_t *problem)
 {
-    const char *text = s_text (json_object_get (object, name));
+    const json_t *value = json_object_get (object, name);
+    const char *text = s_text (value);
     bool is_directory;
     dt_buffer_clear (path);
-    if (text && service_path_read (path, text, &is_directory) && !is_directory) {
+    if (text ? service_path_read (path, text, &is_directory) && !is_directory
+             : service_json_names (path, value)) {
         return true;
     }
-    (void) service_json_fail (
-        problem, "%s must be a percent-encoded path such as \"app/db\", without a slash at the end",
-        name);
+    (void) service_json_fail (problem,
+                              "%s must be a percent-encoded path such as \"app/db\", without a "
+                              "slash at the end, or a list of names",
+                              name);
     problem->code = DT_INVALID_KEY;
     return false;
 }
@@ -180,6 +215,7 @@ bool service_json_decode (dt_buffer_t *out, const char *encoding, const json_t *
 
 bool service_json_bytes (dt_buffer_t *out, json_t *value)
 {
+    service_json_drop_nulls (value, service_json_encodings, NULL);
     const size_t start = out->bytes;
     void *at = json_object_iter (value);
     bool is_valid = service_json_decode (out, at ? json_object_iter_key (at) : "text",
@@ -192,6 +228,25 @@ bool service_json_bytes (dt_buffer_t *out, json_t *value)
             (end == start || memcmp (out->data + start, out->data + end, end - start) == 0);
         out->bytes = end;
     }
+    return is_valid;
+}
+
+bool service_json_names (dt_buffer_t *path, const json_t *list)
+{
+    dt_buffer_t name = {0};
+    bool is_valid = json_array_size (list) > 0;
+    for (size_t i = 0; is_valid && i < json_array_size (list); i++) {
+        json_int_t number;
+        dt_buffer_clear (&name);
+        if (service_json_integer (json_array_get (list, i), &number)) {
+            dt_buffer_printf (&name, "%" JSON_INTEGER_FORMAT, number);
+        } else {
+            is_valid = service_json_bytes (&name, json_array_get (list, i));
+        }
+        dt_buffer_append (path, ".", i > 0);
+        protocol_name_escape (path, name.data, name.bytes);
+    }
+    dt_buffer_deinit (&name);
     return is_valid;
 }
 

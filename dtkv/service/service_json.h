@@ -25,8 +25,17 @@ bool service_json_fail (service_problem_t *problem, const char *format, ...)
 const void *service_json_action (const json_t *object, const void *table, size_t row_bytes,
                                  service_problem_t *problem);
 
+// Remove the fields among `names` that are null, except those among `kept`, which may be NULL.
+void service_json_drop_nulls (json_t *object, const char *const *names, const char *const *kept);
+
+// Whether it is {} or []. Lua and PHP cannot tell them apart, so each stands for the other.
+bool service_json_is_empty (const json_t *value);
+
+// Whether it is an integer, or a float that is exactly one. If not, *number is 0.
+bool service_json_integer (const json_t *value, json_int_t *number);
+
 // It is an object, and has no field outside `names`, which end with NULL. It has the first `required`
-// of them, or the problem says that `action` needs them.
+// of them, or the problem says that `action` needs them. The others are removed if they are null.
 bool service_json_allow (json_t *object, const char *const *names, const char *action,
                          unsigned required, service_problem_t *problem);
 
@@ -38,8 +47,8 @@ bool service_json_number (const json_t *object, const char *name, uint64_t min, 
 bool service_json_flag (const json_t *object, const char *name, uint64_t *flag,
                         service_problem_t *problem);
 
-// A path as service_path_read takes it, without a slash at its end. This field must be present. It
-// replaces *path.
+// A path as service_path_read takes it, without a slash at its end, or a list of names. This field
+// must be present. It replaces *path.
 bool service_json_path (const json_t *object, const char *name, dt_buffer_t *path,
                         service_problem_t *problem);
 
@@ -51,12 +60,17 @@ size_t service_json_cost (const void *text, size_t bytes);
 
 // The functions below have no problem to report. After false, a part may have been appended.
 
+extern const char *const service_json_encodings[]; // They end with NULL.
+
 // Append the bytes of a JSON string in the encoding "text", "base64" or "hex".
 bool service_json_decode (dt_buffer_t *out, const char *encoding, const json_t *string);
 
 // Append the bytes of a string, or of an object with one or more of those encodings. They must
 // agree, or a script's edit of "text" alone would be lost.
 bool service_json_bytes (dt_buffer_t *out, json_t *value);
+
+// Append the path for a list of one or more names, each of which is bytes or a whole number.
+bool service_json_names (dt_buffer_t *path, const json_t *list);
 
 // Append what a percent-encoded text stands for. False: a percent sign lacks its two digits.
 bool service_path_decode (dt_buffer_t *out, const char *text);

@@ -118,7 +118,7 @@ START_TEST (wrong_json_is_refused)
 {
     s_refuse ("{\"then\":[\n{", "", 2, 1);
     s_refuse ("{\"do\":[]}", "there is no `do`", 0, 0);
-    s_refuse ("{\"if\":{}}", "`if` must be a list", 0, 0);
+    s_refuse ("{\"if\":{\"a\":1}}", "`if` must be a list", 0, 0);
     s_refuse ("{\"then\":[7]}", "then, item 1: an item must be an object", 0, 0);
     s_refuse ("{\"then\":[{\"verb\":\"exists\",\"path\":\"a\"}]}", "no operation `exists`", 0, 0);
     s_refuse ("{\"then\":[{\"verb\":\"get\"}]}", "`path` is missing", 0, 0);

@@ -107,7 +107,7 @@ def test_every_line_of_a_condition_counts(workspace: lib.Workspace) -> None:
         check_equal(http_.ask_lines(method, key, 'If-Match: "0"', 'If-Match: "99999"'), 412, method)
         check_equal(
             http_.ask_lines(method, key, "If-None-Match: " + tag.strip('"')),
-            400,
+            412,
             "a tag without quotes",
         )
         for line in (

@@ -118,10 +118,10 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
         expect(commit(api, 400, good, bad), operation=1)
     for bad in {}, {"exist": True}, {"exists": 0}, {"exists": False, "end": 0}, {"position": 0}:
         expect(commit(api, 400, good, when=[{"path": "t", **bad}]), condition=0)
-    for bad in [good], {"then": []}, {"then": [good], "if": {}}, {"then": [good], "else": {}}:
+    for bad in [good], {"then": []}, {"then": [good], "if": good}, {"then": [good], "else": good}:
         api(400, "POST transaction", bad)
     api(400, "POST transaction", {"then": [good]}, If_Match='"1"')
-    for bad in {"at_ms": 1}, {"delay_ms": -1}, {"delay_ms": 2**62}, {"messages": None}, {"at": 1}:
+    for bad in {"at_ms": 1}, {"delay_ms": -1}, {"delay_ms": 2**62}, {"messages": {}}, {"at": 1}:
         api(400, "PUT timers/t/a", LATER | bad)
     api(400, "PUT timers/t/a", {"messages": ONE})
     api(400, "PUT timers/t/a", LATER, If_Match="*")

@@ -108,7 +108,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     queue.do("reject", token=token, offset=1)
     before = queue.figures("settings", "next", "held", "dead", "queue_id")
     job = {"token": token, "offset": 0}
-    numbers = [0, -1, 1001, 1.5, None, True, "", "1x", "1\0", "9" * 30]
+    numbers = [0, -1, 1001, 1.5, True, "", "1x", "1\0", "9" * 30]
     wrong: dict[str, list[Any]] = {
         "take": [{"wait_ms": 60001}, {"lease_ms": 99}, {"queue_id": 0}, {"wait": 1}],
         "ack": [{"token": token}, {**job, "reason": ""}, *({**job, "count": n} for n in numbers)],
@@ -123,7 +123,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     for action, bodies in wrong.items():
         for body in bodies:
             queue.do(action, 400, **body)
-    for body in [], {"lease": 1}, {"max_open": 0}, {"max_open": None}, {"paused": "false"}:
+    for body in [1], {"lease": 1}, {"max_open": 0}, {"lease": None}, {"paused": "false"}:
         api(400, "PUT queues/t/q", body)
         api(400, "POST jobs/t/q", body)
     api(400, "PUT queues/t/q", {"from": 0}, If_Match="*")

@@ -115,7 +115,7 @@ def test_bad_input_changes_nothing(workspace: Workspace) -> None:
     headers = [{"n": "v"}, [{"name": "n"}], [{**header, "name": None}], [header] * 129]
     bodies: dict[str, list[Any]] = {
         "PUT topics/t": [
-            [],
+            [1],
             {"keep": 5000},
             {"keep_ms": 999},
             {"keep_ms": "7d"},

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-// One element of a list like `"17", W/"18", *`.
+// One element of a list like `"17", W/"18", 19, *`.
 typedef struct {
-    const char *text; // The tag with its quotes, or the star.
+    const char *text; // The tag with its quotes if it has any, or the star.
     size_t bytes;
     bool weak;
 } s_element_t;
@@ -15,6 +15,12 @@ typedef struct {
 static bool s_next (const char **list, s_element_t *element)
 {
     *list += strspn (*list, " \t,");
+    const size_t digits = strspn (*list, "0123456789");
+    if (digits > 0 && digits == strcspn (*list, " \t,")) {
+        *element = (s_element_t){.text = *list, .bytes = digits};
+        *list += digits;
+        return true;
+    }
     element->weak = strncmp (*list, "W/", 2) == 0;
     element->text = *list + (element->weak ? 2 : 0);
     const char *last = **list == '*'           ? *list
@@ -33,8 +39,10 @@ static bool s_names (const char *list, const char *tag, bool weak)
 {
     s_element_t element;
     while (s_next (&list, &element)) {
-        if (*element.text == '*' || ((weak || !element.weak) && element.bytes == strlen (tag) &&
-                                     memcmp (element.text, tag, element.bytes) == 0)) {
+        const size_t quote = *element.text == '"';
+        if (*element.text == '*' ||
+            (*tag && (weak || !element.weak) && element.bytes == strlen (tag) + 2 * quote &&
+             memcmp (element.text + quote, tag, strlen (tag)) == 0)) {
             return true;
         }
     }
@@ -60,7 +68,7 @@ console_verdict_t console_condition_judge (const console_condition_t *self, uint
                                            bool reads)
 {
     char tag[32];
-    snprintf (tag, sizeof tag, "\"%" PRIu64 "\"", index);
+    snprintf (tag, sizeof tag, "%" PRIu64, index);
     if (self->match && (index == 0 || !s_names (self->match, tag, false))) {
         return CONSOLE_FAILS;
     }

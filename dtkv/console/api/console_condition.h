@@ -1,6 +1,6 @@
 // console_condition - what If-Match and If-None-Match ask of a key [RFC 9110 13.1]. Pure.
 //
-// A key's entity tag is the index of its last change, in quotes.
+// A key's entity tag is the index of its last change, in quotes. A request may leave the quotes out.
 
 #ifndef CONSOLE_CONDITION_H
 #define CONSOLE_CONDITION_H

@@ -9,6 +9,10 @@ void console_fields_run (console_call_t *call, const console_action_t *actions)
     service_problem_t problem;
     const console_action_t *action =
         service_json_action (call->body, actions, sizeof *actions, &problem);
+    // A program may have one type for all actions, and write null for the fields of the others.
+    for (const console_action_t *other = actions; action && other->name; other++) {
+        service_json_drop_nulls (call->body, other->fields, action->fields);
+    }
     if (action &&
         service_json_allow (call->body, action->fields, action->name, action->required, &problem)) {
         call->variant = action->variant;

@@ -46,6 +46,27 @@ static void s_answer (console_call_t *call, bool done, json_t *before, json_t *a
                                     after, "note", note ? json_string (note) : json_null ()));
 }
 
+// Read the body, in the one spelling that json_unpack takes.
+static bool s_read_body (console_call_t *call, json_t **body)
+{
+    if (!console_call_json (call, 0, body)) {
+        return false;
+    }
+    if (service_json_is_empty (*body)) {
+        json_decref (*body);
+        *body = json_object ();
+    }
+    service_json_drop_nulls (
+        *body, CONSOLE_NAMES ("group", "node", "by", "peer", "service", "dry_run", "force"), NULL);
+    for (void *at = json_object_iter (*body); at; at = json_object_iter_next (*body, at)) {
+        json_int_t number;
+        if (service_json_integer (json_object_iter_value (at), &number)) {
+            json_object_iter_set_new (*body, at, json_integer (number));
+        }
+    }
+    return true;
+}
+
 // --- the leader ----------------------------------------------------------------------------------
 
 static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dry_run)
@@ -78,7 +99,7 @@ void console_lead (console_call_t *call)
     json_int_t group = 0;
     json_int_t node = 0;
     int dry_run = 0;
-    if (!console_call_allows (call, parameters) || !console_call_json (call, 0, &body)) {
+    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
         return;
     }
     if (json_unpack_ex (body, &error, 0, "{s?I, s?I, s?b !}", "group", &group, "node", &node,
@@ -193,7 +214,7 @@ void console_members (console_call_t *call)
     const char *what = "", *peer = NULL, *service = NULL, *why = NULL;
     char peer_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
     char service_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
-    if (!console_call_allows (call, parameters) || !console_call_json (call, 0, &body)) {
+    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
         return;
     }
     s_request_t request = {0};

@@ -60,8 +60,7 @@ static void s_publish (console_call_t *call)
         console_fields_number (call, "epoch", 1, UINT64_MAX, &numbered.epoch) &&
         console_fields_number (call, "sequence", 0, INT64_MAX - call->batch.count,
                                &numbered.sequence) &&
-        (json_is_null (json_object_get (call->body, "checkpoint")) ||
-         console_fields_bytes (call, "checkpoint", &numbered.checkpoint))) {
+        console_fields_bytes (call, "checkpoint", &numbered.checkpoint)) {
         numbered.messages = call->batch.messages;
         numbered.count = call->batch.count;
         numbered.next_sequence = numbered.sequence + call->batch.count;

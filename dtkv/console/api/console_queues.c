@@ -96,14 +96,22 @@ static bool s_read_settings (console_call_t *call, s_settings_t *settings)
                                                        &flow->rate_period_ms,
                                                        &flow->rate_per_key,
                                                        &flow->rate_per_key_period_ms};
-    bool is_valid = console_fields_read (call, 0, names);
+    if (!console_call_json (call, 0, &call->body)) {
+        return false;
+    }
+    static const unsigned limits[] = {PROTOCOL_QUEUE_ATTEMPTS_MAX, PROTOCOL_QUEUE_RATE,
+                                      PROTOCOL_QUEUE_KEY_RATE};
+    for (size_t i = 0; i < sizeof limits / sizeof *limits; i++) {
+        if (json_is_null (json_object_get (call->body, names[limits[i]]))) {
+            *places[limits[i]] = 0;
+        }
+    }
+    service_problem_t problem;
+    bool is_valid = service_json_allow (call->body, names, NULL, 0, &problem) ||
+                    console_refuse_input (call, &problem);
     for (unsigned i = 0; is_valid && i < PROTOCOL_QUEUE_SETTINGS; i++) {
         const protocol_queue_range_t range = protocol_queue_range ((protocol_queue_setting_t) i);
-        const bool is_limit = i == PROTOCOL_QUEUE_ATTEMPTS_MAX || i == PROTOCOL_QUEUE_RATE ||
-                              i == PROTOCOL_QUEUE_KEY_RATE;
-        if (is_limit && json_is_null (json_object_get (call->body, names[i]))) {
-            *places[i] = 0;
-        } else if (range.max == 1) {
+        if (range.max == 1) {
             is_valid = console_fields_flag (call, names[i], places[i]);
         } else {
             is_valid = console_fields_number (call, names[i], range.min, range.max, places[i]);

@@ -307,7 +307,7 @@ static const http_kind_t *s_kind_of_action (console_call_t *call)
     const http_kind_t *kind = s_finishes (body) ? &s_finishing : &s_writing;
     if (call->run.route->run == console_transaction) {
         kind = s_kind_of_transaction (call, body);
-    } else if (json_integer_value (json_object_get (body, "wait_ms")) > 0) {
+    } else if (json_number_value (json_object_get (body, "wait_ms")) > 0) {
         kind = call->run.route->run == console_hold ? &s_queueing : &console_waiting;
     }
     call->persists = kind == &s_finishing;

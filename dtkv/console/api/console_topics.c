@@ -75,8 +75,8 @@ void console_topic_children (console_call_t *call, console_page_fn *ask,
 static bool s_read_limit (console_call_t *call, const char *name, const json_t *value,
                           uint64_t least, uint64_t *limit)
 {
-    const json_int_t number = json_integer_value (value); // 0 for null.
-    if ((!json_is_integer (value) && !json_is_null (value)) ||
+    json_int_t number; // 0 for null.
+    if ((!service_json_integer (value, &number) && !json_is_null (value)) ||
         (number != 0 && number < (json_int_t) least)) {
         return console_invalid (
             call, "%s must be a whole number of at least %" PRIu64 ", or null for no limit", name,
@@ -107,6 +107,9 @@ static bool s_read_setting (console_call_t *call, const char *name, const json_t
         if (rows[i].least > 0) {
             return s_read_limit (call, name, value, rows[i].least, rows[i].place);
         }
+        if (json_is_null (value)) {
+            return true;
+        }
         if (!json_is_boolean (value)) {
             return console_invalid (call, "%s must be true or false", name);
         }
@@ -126,7 +129,7 @@ bool console_topic_settings (console_call_t *call, dt_topic_settings_t *settings
         return true;
     }
     bool is_valid = console_call_json (call, 0, &call->body) &&
-                    (json_is_object (call->body) ||
+                    (json_is_object (call->body) || service_json_is_empty (call->body) ||
                      console_invalid (call, "the settings must be a JSON object"));
     for (void *at = json_object_iter (call->body); at && is_valid;
          at = json_object_iter_next (call->body, at)) {
@@ -208,7 +211,8 @@ void console_positions_put (console_call_t *call)
     if (!s_read_position (call, &position) || !console_call_json (call, 0, &call->body)) {
         return;
     }
-    if (json_unpack (call->body, "{s:I !}", "offset", &offset) != 0 || offset < 0) {
+    if (json_object_size (call->body) != 1 ||
+        !service_json_integer (json_object_get (call->body, "offset"), &offset) || offset < 0) {
         console_invalid (
             call, "the body must be {\"offset\": N}, with the offset of the next message to read");
         return;

@@ -6,6 +6,7 @@
 #include "base/dt_text.h"
 #include "dtkv/console/api/console_guard.h"
 #include "dtkv/console/api/console_json.h"
+#include "dtkv/console/api/console_path.h"
 #include "dtkv/console/zmq/console_msgpack.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_reply.h"
@@ -108,9 +109,39 @@ static const char *s_text (const json_t *value)
     return text && strlen (text) == json_string_length (value) ? text : NULL;
 }
 
+// Any string can be a name, so an empty list at the end stands for the slash of a directory.
+static bool s_encode_names (dt_buffer_t *out, json_t *list)
+{
+    const size_t last = json_array_size (list) - 1;
+    const bool is_directory = service_json_is_empty (json_array_get (list, last));
+    if (is_directory) {
+        (void) json_array_remove (list, last);
+    }
+    dt_buffer_t path = {0};
+    const bool is_valid = service_json_names (&path, list);
+    console_path_write (out, path.data, path.bytes);
+    dt_buffer_printf (out, "%s%c", is_directory ? "/" : "", 0);
+    dt_buffer_deinit (&path);
+    return is_valid;
+}
+
+// Append a whole number and a NUL. False: it is something else.
+static bool s_encode_number (dt_buffer_t *out, const json_t *value)
+{
+    json_int_t number;
+    const bool is_whole = service_json_integer (value, &number);
+    if (is_whole) {
+        dt_buffer_printf (out, "%" JSON_INTEGER_FORMAT "%c", number, 0);
+    }
+    return is_whole;
+}
+
 // Append bytes as a URL has them, and a NUL. A path is percent-encoded already.
 static bool s_encode (dt_buffer_t *out, json_t *value, bool is_path)
 {
+    if (is_path && json_array_size (value) > 0) {
+        return s_encode_names (out, value);
+    }
     dt_buffer_t bytes = {0};
     const bool is_valid = service_json_bytes (&bytes, value);
     for (size_t i = 0; i < bytes.bytes; i++) {
@@ -136,33 +167,46 @@ static bool s_read_line (const json_t *head, http_request_t *request, service_pr
         return service_json_fail (problem, "method must be GET, PUT, POST or DELETE");
     }
     dt_buffer_t given = {0};
-    const bool is_string = s_encode (&given, json_object_get (head, "path"), true);
+    const bool is_valid = s_encode (&given, json_object_get (head, "path"), true);
     const char *path = (const char *) given.data + (given.data[0] == '/');
     dt_buffer_printf (&request->reader.line, "%s%s%c", strncmp (path, "v1/", 3) == 0 ? "/" : "/v1/",
                       path, 0);
     dt_buffer_deinit (&given);
     request->target = (const char *) request->reader.line.data;
-    if (!is_string) {
-        return service_json_fail (problem, "path must be a string such as \"keys/app/db\"");
+    if (!is_valid) {
+        return service_json_fail (
+            problem, "path must be a string such as \"keys/app/db\", or a list of names");
     }
     return !strchr (request->target, '?') ||
            service_json_fail (problem, "give parameters in the field options, such as "
                                        "{\"limit\": 10}; in a name, write a question mark as %%3F");
 }
 
-static bool s_read_option (const char *name, json_t *value, http_reader_t *reader,
+static bool s_destroys (const char *method, const char *flag)
+{
+    return strcmp (flag, "prune") == 0 || strcmp (flag, "allow_empty") == 0 ||
+           (strcmp (flag, "recursive") == 0 && strcmp (method, "DELETE") == 0);
+}
+
+static bool s_read_option (const char *name, json_t *value, http_request_t *request,
                            service_problem_t *problem)
 {
-    dt_buffer_t *out = &reader->parameters;
+    dt_buffer_t *out = &request->reader.parameters;
     dt_buffer_append (out, name, strlen (name) + 1);
-    if (json_is_integer (value) || json_is_boolean (value)) {
-        console_json_append (out, json_incref (value));
-        dt_buffer_append (out, "", 1);
-        return true;
+    const size_t start = out->bytes;
+    if (json_is_boolean (value)) {
+        dt_buffer_printf (out, "%s%c", json_is_true (value) ? "true" : "false", 0);
+    } else if (!s_encode_number (out, value) &&
+               !s_encode (out, value, strcmp (name, "after") == 0 || strcmp (name, "path") == 0)) {
+        return service_json_fail (
+            problem, "the option %.60s must be a string, a whole number or a boolean", name);
     }
-    return s_encode (out, value, strcmp (name, "after") == 0 || strcmp (name, "path") == 0) ||
-           service_json_fail (
-               problem, "the option %.60s must be a string, a whole number or a boolean", name);
+    // An empty text is true in a URL, but false in Perl.
+    return out->data[start] != 0 || !s_destroys (request->method, name) ||
+           service_json_fail (problem,
+                              "the option %s removes data, so it must not be an empty string; send "
+                              "true, false, 1 or 0",
+                              name);
 }
 
 // HTTP ignores an unknown header, but here it can only be a misspelt condition.
@@ -177,15 +221,20 @@ static bool s_read_header (const char *name, json_t *value, http_reader_t *reade
                                   "If-None-Match and User-Agent, and its token in the field token",
                                   name);
     }
-    if (!s_text (value)) {
-        return service_json_fail (problem, "the header %s must be a string", name);
+    dt_buffer_append (&reader->headers, name, strlen (name) + 1);
+    if (s_encode_number (&reader->headers, value)) {
+        return true;
     }
-    dt_buffer_printf (&reader->headers, "%s%c%s%c", name, 0, s_text (value), 0);
+    if (!s_text (value)) {
+        return service_json_fail (problem, "the header %s must be a string or a whole number",
+                                  name);
+    }
+    dt_buffer_printf (&reader->headers, "%s%c", s_text (value), 0);
     return true;
 }
 
-// PHP and Lua write an empty map as an array. An option may be null, but a condition must not vanish.
-static bool s_read_map (const json_t *head, bool is_options, http_reader_t *reader,
+// An option may be null, but a condition must not vanish.
+static bool s_read_map (const json_t *head, bool is_options, http_request_t *request,
                         service_problem_t *problem)
 {
     const char *field = is_options ? "options" : "headers";
@@ -193,13 +242,12 @@ static bool s_read_map (const json_t *head, bool is_options, http_reader_t *read
     for (void *at = json_object_iter (map); at; at = json_object_iter_next (map, at)) {
         const char *name = json_object_iter_key (at);
         json_t *value = json_object_iter_value (at);
-        if (is_options ? s_is_given (value) && !s_read_option (name, value, reader, problem)
-                       : !s_read_header (name, value, reader, problem)) {
+        if (is_options ? s_is_given (value) && !s_read_option (name, value, request, problem)
+                       : !s_read_header (name, value, &request->reader, problem)) {
             return false;
         }
     }
-    return !s_is_given (map) || json_is_object (map) ||
-           (json_is_array (map) && json_array_size (map) == 0) ||
+    return !map || json_is_object (map) || service_json_is_empty (map) ||
            service_json_fail (problem, "%s must be a map from names to values", field);
 }
 
@@ -207,7 +255,7 @@ static bool s_read_map (const json_t *head, bool is_options, http_reader_t *read
 static bool s_read_token (const json_t *head, http_reader_t *reader, service_problem_t *problem)
 {
     const json_t *token = json_object_get (head, "token");
-    const char *text = s_is_given (token) ? s_text (token) : "";
+    const char *text = token ? s_text (token) : "";
     if (!text) {
         return service_json_fail (problem, "token must be a string");
     }
@@ -222,14 +270,14 @@ static bool s_read_token (const json_t *head, http_reader_t *reader, service_pro
 static bool s_read_once (const json_t *head, http_reader_t *reader, service_problem_t *problem)
 {
     json_t *once = json_object_get (head, "once");
-    if (s_is_given (once)) {
+    if (once) {
         dt_buffer_printf (&reader->headers, "Dongting-Once%c", 0);
         if (!s_encode (&reader->headers, once, true)) {
             return service_json_fail (problem, "once must be a path such as \"app/clients/web1\"");
         }
     }
     uint64_t sequence = 0;
-    if (s_is_given (json_object_get (head, "sequence"))) {
+    if (json_object_get (head, "sequence")) {
         if (!service_json_number (head, "sequence", 0, UINT64_MAX, &sequence, problem)) {
             return false;
         }
@@ -249,8 +297,8 @@ static bool s_read_head (const console_frame_t *self, json_t *head, http_request
         return service_json_fail (problem, FORM);
     }
     if (!service_json_allow (head, fields, "a request", 2, problem) ||
-        !s_read_line (head, request, problem) || !s_read_map (head, true, reader, problem) ||
-        !s_read_map (head, false, reader, problem) || !s_read_token (head, reader, problem) ||
+        !s_read_line (head, request, problem) || !s_read_map (head, true, request, problem) ||
+        !s_read_map (head, false, request, problem) || !s_read_token (head, reader, problem) ||
         !s_read_once (head, reader, problem)) {
         return false;
     }

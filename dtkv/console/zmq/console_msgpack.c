@@ -55,6 +55,7 @@ static const char *s_unpack_bytes (s_unpacking_t *self, bool is_name)
 }
 
 // A document keeps a number's spelling, so it gets the fewest digits that give the same number.
+// Elsewhere a float of 32 bits needs all its digits, or 2^32 would become 4294967300.
 static const char *s_unpack_float (s_unpacking_t *self)
 {
     const msgpack_slice_t object = msgpack_cursor_object (&self->cursor, 0);
@@ -71,14 +72,15 @@ static const char *s_unpack_float (s_unpacking_t *self)
     if (!isfinite (number)) {
         return "a number must not be infinite or NaN";
     }
+    const bool stays_short = is_short && self->is_document;
     char text[40];
-    for (int digits = is_short ? 6 : 15; digits <= 17; digits++) {
+    for (int digits = stays_short ? 6 : 15; digits <= 17; digits++) {
         (void) snprintf (text, sizeof text, "%.*g", digits, number);
-        if (is_short ? strtof (text, NULL) == narrow : strtod (text, NULL) == number) {
+        if (stays_short ? strtof (text, NULL) == narrow : strtod (text, NULL) == number) {
             break;
         }
     }
-    if (is_short) { // Both widths begin to use an exponent at the same size.
+    if (stays_short) { // Both widths begin to use an exponent at the same size.
         (void) snprintf (text, sizeof text, "%.15g", strtod (text, NULL));
     }
     dt_buffer_printf (self->out, "%s%s", text, strpbrk (text, ".e") ? "" : ".0");

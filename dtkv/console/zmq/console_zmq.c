@@ -296,7 +296,9 @@ static void s_receive (void *argument)
         if (rc != 0 && rc != DT_ERR_MALFORMED) {
             return;
         }
-        if (message.route.bytes > 0) {
+        if (rc == 0 && message.bytes == 0 && !message.delimiter) {
+            transport_message_release (&message); // ZMQ_PROBE_ROUTER, perhaps through a proxy.
+        } else if (message.route.bytes > 0) {
             s_begin (self, &message);
         }
         if (message.bytes > HTTP_FREE_BYTES && http_loop_is_late (self->loop)) {

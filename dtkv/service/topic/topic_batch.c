@@ -21,6 +21,7 @@ static bool s_decode (json_t *string)
 static bool s_read_bytes (json_t *json, dt_bytes_t *bytes)
 {
     json_t *string = json;
+    service_json_drop_nulls (json, service_json_encodings, NULL);
     if (json_object_size (json) == 1) {
         string = json_object_get (json, "base64");
         string = s_decode (string) ? string : json_object_get (json, "text");
@@ -57,7 +58,7 @@ static const char *s_read_headers (json_t *list, dt_message_t *message)
 
 static const char *s_read_message (json_t *json, dt_message_t *message)
 {
-    json_t *value, *key = json_null (), *headers = NULL;
+    json_t *value, *key = json_null (), *headers = json_null ();
     if (json_unpack (json, "{s:o, s?o, s?o !}", "value", &value, "key", &key, "headers",
                      &headers) != 0) {
         return "a message must be an object with the field value; its only other fields are key "
@@ -70,7 +71,9 @@ static const char *s_read_message (json_t *json, dt_message_t *message)
         return "key must be null, " FORMS;
     }
     message->is_nil = json_is_null (value);
-    return headers ? s_read_headers (headers, message) : NULL;
+    return json_is_null (headers) || service_json_is_empty (headers)
+               ? NULL
+               : s_read_headers (headers, message);
 }
 
 bool topic_batch_read (topic_batch_t *self, json_t *json, service_problem_t *problem)

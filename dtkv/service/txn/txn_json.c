@@ -61,6 +61,8 @@ static bool s_read_once (txn_reader_t *self, json_t *root)
 
 bool txn_json_read (txn_reader_t *self, json_t *root)
 {
+    static const char *const optional[] = {"if", "then", "else", "once", "once_ttl_ms", NULL};
+    service_json_drop_nulls (root, optional, NULL);
     if (self->takes_once && json_object_get (root, "once") && !s_read_once (self, root)) {
         return false;
     }

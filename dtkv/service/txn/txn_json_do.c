@@ -109,9 +109,10 @@ static bool s_read_operation (txn_reader_t *self, json_t *object, const s_action
         return service_json_fail (&self->problem, TXN_TTL_CONFLICT);
     }
     if (by) {
-        txn_set (item, TXN_DELTA, (uint64_t) json_integer_value (by));
-        return json_is_integer (by) ||
-               service_json_fail (&self->problem, "by must be a whole number");
+        json_int_t delta;
+        const bool is_whole = service_json_integer (by, &delta);
+        txn_set (item, TXN_DELTA, (uint64_t) delta);
+        return is_whole || service_json_fail (&self->problem, "by must be a whole number");
     }
     if (item->verb == TXN_TIMER_SET || strcmp (action->name, "publish_later") == 0) {
         dt_due_t due = {0};
@@ -158,6 +159,9 @@ bool txn_json_do_item (txn_reader_t *self, json_t *object, txn_statement_t *item
     }
     const s_action_t *action =
         is_condition ? NULL : service_json_action (object, s_actions, sizeof *s_actions, problem);
+    for (const s_action_t *other = s_actions; action && other->name; other++) {
+        service_json_drop_nulls (object, other->fields, action->fields);
+    }
     dt_buffer_t path = {0};
     const bool is_valid =
         (action
@@ -180,7 +184,7 @@ bool txn_json_do_outline (txn_reader_t *self, json_t *root)
     size_t count = 0;
     for (txn_section_t section = TXN_IF; section < TXN_SECTIONS; section++) {
         const json_t *list = json_object_get (root, names[section]);
-        if (list && !json_is_array (list)) {
+        if (list && !json_is_array (list) && !service_json_is_empty (list)) {
             self->section = section;
             return service_json_fail (&self->problem, "\"%s\" must be an array", names[section]);
         }

@@ -1,6 +1,5 @@
 // The `verb` spelling of transactions: an item has the fields of its verb's row, by their names.
 
-#include <inttypes.h>
 #include <math.h>
 
 #include "dtkv/service/topic/topic_rules.h"
@@ -43,6 +42,7 @@ static bool s_bytes (txn_reader_t *self, json_t *value, txn_statement_t *item, t
 {
     dt_buffer_t *words = &self->txn->words;
     const char *name = s_fields[field].name;
+    service_json_drop_nulls (value, service_json_encodings, NULL);
     const bool is_base64 = json_is_string (json_object_get (value, "base64"));
     const bool is_text = !is_base64 && !json_object_get (value, "hex");
     const char *encoding = is_text ? "text" : is_base64 ? "base64" : "hex";
@@ -73,14 +73,15 @@ static bool s_bytes (txn_reader_t *self, json_t *value, txn_statement_t *item, t
 // A string, as -o json gives large numbers. Only whole numbers without a unit may also be numbers.
 static bool s_number (const json_t *value, txn_statement_t *item, txn_field_t field)
 {
-    // Some programs write all numbers with a point. Beyond 2^53 they are not exact any more.
-    const double real = json_real_value (value);
-    const bool is_whole = json_is_real (value) && field <= TXN_DELTA && fabs (real) <= 0x1p53 &&
-                          real == (double) (int64_t) real;
-    if (is_whole || (json_is_integer (value) && field < TXN_TTL)) {
+    json_int_t number;
+    bool is_whole = service_json_integer (value, &number);
+    if (field <= TXN_DELTA && fabs (json_real_value (value)) == 0x1p53) { // It was released so.
+        number = (json_int_t) json_real_value (value);
+        is_whole = true;
+    }
+    if (is_whole && field < TXN_TTL) {
         char digits[24];
-        (void) snprintf (digits, sizeof digits, "%" PRId64,
-                         is_whole ? (int64_t) real : (int64_t) json_integer_value (value));
+        (void) snprintf (digits, sizeof digits, "%" JSON_INTEGER_FORMAT, number);
         return txn_set_text (item, field, dt_text (digits));
     }
     const char *text = json_string_value (value);
@@ -88,7 +89,7 @@ static bool s_number (const json_t *value, txn_statement_t *item, txn_field_t fi
            txn_set_text (item, field, dt_bytes (text, json_string_length (value)));
 }
 
-// A path_param of the HTTP API that has escapes. Anything else is left to s_bytes.
+// A list of names, or a path_param of the HTTP API that has escapes. Anything else is left to s_bytes.
 static bool s_encoded_path (txn_t *txn, const json_t *value, txn_statement_t *item,
                             txn_field_t field)
 {
@@ -96,9 +97,10 @@ static bool s_encoded_path (txn_t *txn, const json_t *value, txn_statement_t *it
     dt_buffer_t path = {0};
     bool is_directory;
     const bool is_encoded =
-        text && strlen (text) == json_string_length (value) &&
-        strncmp (text, SERVICE_PATH_ENCODED, strlen (SERVICE_PATH_ENCODED)) == 0 &&
-        service_path_read (&path, text, &is_directory) && !is_directory;
+        !text ? service_json_names (&path, value)
+              : strlen (text) == json_string_length (value) &&
+                    strncmp (text, SERVICE_PATH_ENCODED, strlen (SERVICE_PATH_ENCODED)) == 0 &&
+                    service_path_read (&path, text, &is_directory) && !is_directory;
     if (is_encoded) {
         txn_set_bytes (txn, item, field, dt_bytes (path.data, path.bytes));
     }
@@ -116,7 +118,7 @@ static bool s_field (txn_reader_t *self, json_t *value, txn_statement_t *item, t
         return true;
     }
     if (field < TXN_NUMBER) {
-        return (field == TXN_KEY && json_is_null (value)) || s_bytes (self, value, item, field);
+        return s_bytes (self, value, item, field);
     }
     if (field < TXN_PARENTS) {
         return s_number (value, item, field) ||
@@ -145,6 +147,9 @@ static bool s_refuse_field (txn_reader_t *self, const txn_statement_t *item, con
 // Whatever an item's verb does not take must not be there: it would be lost silently.
 static bool s_read_fields (txn_reader_t *self, json_t *object, txn_statement_t *item)
 {
+    for (txn_field_t field = TXN_PATH; field < TXN_FIELDS; field++) {
+        service_json_drop_nulls (object, (const char *[]){s_fields[field].name, NULL}, NULL);
+    }
     for (void *at = json_object_iter (object); at; at = json_object_iter_next (object, at)) {
         const char *name = json_object_iter_key (at);
         txn_field_t field = TXN_PATH;
@@ -198,7 +203,8 @@ bool txn_json_verb_outline (txn_reader_t *self, json_t *root)
                 &self->problem,
                 "there is no `%.40s` field; a transaction has `if`, `then` and `else`", name);
         }
-        if (!json_is_array (json_object_iter_value (at))) {
+        const json_t *list = json_object_iter_value (at);
+        if (!json_is_array (list) && !service_json_is_empty (list)) {
             return service_json_fail (&self->problem, "`%s` must be a list", name);
         }
     }
