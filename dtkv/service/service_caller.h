@@ -73,8 +73,9 @@ struct service_caller {
     uint32_t timeout_ms;            // Of one request, and of each step that has to wait.
     const char *action;             // What messages begin with. NULL: the name of the whole work.
     const service_room_t *room;
-    bool reveals;                  // The user has asked to see secret values.
-    bool (*is_interrupted) (void); // Whether the user wants to stop waiting. May be NULL.
+    const struct txn_marker *marker; // Guards a move, a copy or a new type. May be NULL.
+    bool reveals;                    // The user has asked to see secret values.
+    bool (*is_interrupted) (void);   // Whether the user wants to stop waiting. May be NULL.
     // The options for the next read, and for the next write.
     dt_call_options_t (*options) (service_caller_t *self, uint32_t flags);
     dt_call_options_t (*write_options) (service_caller_t *self);

@@ -79,6 +79,20 @@ def tour_key_actions(call: Client, _node: lib.Node) -> None:
         call("changeKey", 200, action, path="cache.a", **IF_EXISTS, **IF_CHANGED)
 
 
+def tour_numbered(call: Client, _node: lib.Node) -> None:
+    call("putTopic", 201, topic="numbered.t")
+    requests = (
+        ("putKey", 201, b"v", {"path": "numbered.k"}),
+        ("deleteKey", 204, None, {"path": "numbered.k"}),
+        ("commitTransaction", 200, {"then": [{"do": "increment", "path": "numbered/n"}]}, {}),
+        ("publish", 201, MESSAGES, {"topic": "numbered.t"}),
+        ("work", 200, {"do": "take"}, {"topic": "numbered.t", "name": "q"}),
+        ("useLock", 200, {"do": "acquire", "lease_ms": HOUR_MS}, {"path": "numbered.l"}),
+    )
+    for number, (*request, place) in enumerate(requests, 1):
+        call(*request, **place, once="numbered.once", sequence=number, once_ttl_ms=HOUR_MS)
+
+
 def tour_documents(call: Client, node: lib.Node) -> None:
     call("applyDocument", 200, {"db": {"port": 1}, "old": True}, path="config", **IF_NEW)
     node.ctl("versions", "config", "--count", "9")

@@ -61,19 +61,39 @@ void http_request_parameter_values (const http_request_t *self, const char *name
     s_collect (&self->reader.parameters, name, 0, values);
 }
 
+static bool s_is_among (const char *name, const char *const *names)
+{
+    while (*names && strcmp (*names, name) != 0) {
+        names++;
+    }
+    return *names;
+}
+
 const char *http_request_foreign (const http_request_t *self, const char *const *names)
 {
     const dt_buffer_t *list = &self->reader.parameters;
     for (size_t at = 0; at < list->bytes; (void) s_next (list, &at, NULL)) {
-        const char *name = (const char *) list->data + at, *const *known = names;
-        while (*known && strcmp (*known, name) != 0) {
-            known++;
-        }
-        if (!*known) {
+        const char *name = (const char *) list->data + at;
+        if (!s_is_among (name, names)) {
             return name;
         }
     }
     return NULL;
+}
+
+bool http_request_drop (http_request_t *self, const char *const *names)
+{
+    dt_buffer_t *list = &self->reader.parameters;
+    size_t kept = 0, end = 0;
+    for (size_t at = 0; at < list->bytes; at = end) {
+        (void) s_next (list, &end, NULL);
+        if (!s_is_among ((const char *) list->data + at, names)) {
+            memmove (list->data + kept, list->data + at, end - at);
+            kept += end - at;
+        }
+    }
+    list->bytes = kept;
+    return kept < end;
 }
 
 void http_answer_header (http_answer_t *self, const char *name, const char *value)

@@ -69,6 +69,10 @@ void http_request_parameter_values (const http_request_t *self, const char *name
 // The first parameter that is not among these names, which end with NULL; NULL: there is none.
 const char *http_request_foreign (const http_request_t *self, const char *const *names);
 
+// Remove the parameters that have these names. False: there were none. No other thread may use the
+// request meanwhile.
+bool http_request_drop (http_request_t *self, const char *const *names);
+
 typedef struct {
     int status;          // 200 ...
     const char *type;    // Of the body; NULL: there is none.

@@ -261,6 +261,8 @@ static bool s_fail (console_call_t *self, int status, int code, int reason, dt_o
     } else if (status == 401) {
         http_answer_header (self->answer, "WWW-Authenticate", "Bearer");
     }
+    self->code = code;
+    self->reason = protocol_code (reason)->refines ? reason : 0;
     json_t *error = console_json_error (code, reason, outcome, detail);
     json_object_update (error, self->error_fields);
     console_answer_json (self, status, error);
@@ -293,7 +295,8 @@ bool console_fail (console_call_t *self, int code, const dt_result_t *result)
         s_hint_quorum (self);
     }
     // Such a program asks again after an outage, but would give up after a 409.
-    code = self->persists && client_result_is_switching (result) ? DT_TIMEOUT : code;
+    const bool persists = self->persists || self->once.stage != CONSOLE_ONCE_NONE;
+    code = persists && client_result_is_switching (result) ? DT_TIMEOUT : code;
     // Only the routes of the cluster and of sessions name a group. Elsewhere the client was sent in circles to
     // the nodes of a path's group, and 404 would pass for "there is no such key".
     const char *target = self->request->target;

@@ -14,6 +14,7 @@
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_view.h"
 #include "dtkv/service/topic/topic_batch.h"
+#include "dtkv/service/txn/txn_marker.h"
 #include "transport/http/http_server.h"
 #include "transport/http/http_threads.h"
 
@@ -61,6 +62,19 @@ typedef struct {
     bool is_streaming;            // The head of its answer has been sent.
 } console_run_t;
 
+// The state of console_once.c.
+typedef struct {
+    enum {
+        CONSOLE_ONCE_NONE,     // The request is not numbered.
+        CONSOLE_ONCE_OPEN,     // Another copy of it may still take effect.
+        CONSOLE_ONCE_CLAIMED,  // This copy has written TXN_MARK_BEGUN.
+        CONSOLE_ONCE_SEALED,   // A refusal holds for all copies,
+        CONSOLE_ONCE_UNSEALED, // or only for this one.
+    } stage;
+    txn_marker_t marker;
+    txn_mark_t mark; // What the marker is known to say of this request, or all zero.
+} console_once_t;
+
 // One thread at a time works on it: the loop's, or one of the pool.
 struct console_call {
     const dt_env_t *env;
@@ -71,6 +85,8 @@ struct console_call {
     http_request_t *request;
     http_answer_t *answer;
     console_run_t run;
+    console_once_t once;
+    int code, reason;              // Of the error that it has been answered with.
     void *state;                   // Of a handler that waits. It is freed with the call.
     dt_client_t *client;           // of who asks
     dt_buffer_t path;              // of the key, behind the route's part of the address

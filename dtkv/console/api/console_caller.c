@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "dtkv/console/api/console_once.h"
 #include "transport/protocol/protocol_code.h"
 
 enum { ANSWERED = 1, PATIENCE_MS = 5000 };
@@ -95,6 +96,7 @@ void console_caller_init_for_lookups (console_caller_t *self, console_call_t *ca
 {
     *self = (console_caller_t){.base = {.client = call->client,
                                         .room = &s_room,
+                                        .marker = console_once_marker (call),
                                         .options = s_options,
                                         .write_options = s_write_options,
                                         .fail = s_fail,

@@ -4,6 +4,7 @@
 
 #include "dtkv/console/api/console_changes_json.h"
 #include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_apply.h"
 #include "dtkv/service/tree/document_types.h"
@@ -277,7 +278,8 @@ static void s_apply (s_put_t *self, console_call_t *call)
         return;
     }
     uint64_t index = 0;
-    if (!self->is_dry_run && document_apply_send (apply, self->message, &index) != 0) {
+    if (!self->is_dry_run && (!console_once_claim (self->caller.call) ||
+                              document_apply_send (apply, self->message, &index) != 0)) {
         return;
     }
     document_apply_say_order (apply);

@@ -3,9 +3,13 @@
 // Each acquisition opens a session of its own with a random id, which the caller gets together with
 // the fencing token. The store accepts a renewal or release only with both, so the console keeps no
 // state, and two callers with the same client key are different holders.
+//
+// All copies of a numbered acquisition (console_once.h) have the same session, so they get the same
+// grant. One of them may close that session only after the marker says that all are refused.
 
 #include <stdio.h>
 
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/calls/client_lease.h"
 #include "dtkv/client/calls/client_sync.h"
@@ -13,6 +17,7 @@
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/client/wire/client_code.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/service_retry.h"
@@ -80,10 +85,13 @@ static void s_close (const s_hold_t *self, uint32_t group)
 }
 
 // After a subtree has moved, its new group recognizes a contender by the writer's id. The id of the
-// console's client would be the same for all callers.
+// console's client would be the same for all callers. DT_CONVERT lets a repetition take over the grant
+// of a copy, whose token it does not know.
 static dt_call_options_t s_options (const s_hold_t *self, s_step_t step)
 {
-    return (dt_call_options_t){.flags = step == S_ACQUIRE ? DT_PARENTS : 0U,
+    const uint32_t flags =
+        DT_PARENTS | (self->call->once.stage != CONSOLE_ONCE_NONE ? DT_CONVERT : 0U);
+    return (dt_call_options_t){.flags = step == S_ACQUIRE ? flags : 0U,
                                .session = self->session,
                                .principal = self->session};
 }
@@ -116,15 +124,20 @@ static int s_send (s_hold_t *self, s_step_t step)
 static int s_open_and_send (s_hold_t *self, s_step_t step)
 {
     const service_retry_t retry = service_retry (SWITCH_MS, SWITCH_RETRY_MS, NULL);
+    const bool is_shared = console_once_marker (self->call); // With other copies of the request.
     for (int i = 0; i < GROUPS_MAX || (step != S_ACQUIRE && service_retry_wait (&retry)); i++) {
         const uint32_t group = self->group;
         int code = s_open (self);
+        // The look comes second, so a release or refusal that it misses closes this session.
+        if (is_shared && (code == DT_SUCCESS || code == DT_SESSION_EXISTS)) {
+            code = console_once_look (self->call);
+        }
         if (code != DT_SUCCESS) {
             return code;
         }
         code = s_send (self, step);
         const bool holds_nothing = step != S_ACQUIRE && code != DT_SUCCESS && code < DT_MALFORMED;
-        if (self->group != group || holds_nothing || code == DT_DENIED) {
+        if (!is_shared && (self->group != group || holds_nothing || code == DT_DENIED)) {
             s_close (self, group);
         }
         if (code != DT_SESSION_UNKNOWN) {
@@ -169,6 +182,36 @@ static bool s_conclude (s_hold_t *self)
                                              : s_answer_grant (self);
 }
 
+// The same for a numbered one, on a thread. An unlock without a token leaves the queue, but keeps a grant.
+static void s_conclude_numbered (s_hold_t *self)
+{
+    console_call_t *call = self->call;
+    const bool is_granted = s_conclude (self);
+    if (console_wait_is_over (call)) {
+        console_fail (call, DT_STOPPING, NULL);
+        if (!console_clients_are_stopping (
+                call->clients)) { // Otherwise a repetition keeps the place.
+            (void) s_send (self, S_RELEASE);
+        }
+        return;
+    }
+    console_once_seal (call, TXN_MARK_DONE);
+    if (call->once.mark.kind == TXN_MARK_REFUSED) {
+        s_close (self, self->group);
+    } else if (!is_granted && call->answer->status == 200) {
+        // Another copy has got the lock, either just now, or so long ago that its lease has ended.
+        (void) s_send (self, S_RELEASE);
+        self->request.wait_ms = 0;
+        self->code = s_send (self, S_ACQUIRE);
+        (void) s_conclude (self);
+    }
+}
+
+static void s_conclude_later (console_call_t *call)
+{
+    s_conclude_numbered (call->state);
+}
+
 // --- waiting, on the loop ------------------------------------------------------------------------
 //
 //     decide -> pause <-> look      The waiter reads its place when that has changed,
@@ -191,6 +234,10 @@ static void s_leave (s_hold_t *self)
     console_call_t *call = self->call;
     dt_watch_destroy (&self->watch);
     dt_buffer_deinit (&self->place);
+    if (console_once_marker (call)) {
+        console_wait_work (call, s_conclude_later);
+        return;
+    }
     if (s_conclude (self)) {
         console_run_end (call);
         return;
@@ -352,18 +399,31 @@ static int s_locate (s_hold_t *self)
     return DT_SUCCESS;
 }
 
+// Nodes of all versions must compute the same id.
+static uint64_t s_session_of (const txn_marker_t *marker)
+{
+    return dt_hash64 (marker->path.data, marker->path.bytes,
+                      dt_hash64 (marker->digest, TXN_DIGEST_DIGITS, marker->sequence));
+}
+
 static void s_contend (s_hold_t *self, uint64_t wait_ms)
 {
     console_call_t *call = self->call;
     self->deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
     self->request.wait_ms = wait_ms ? PLACE_MS : 0;
-    self->session = DT_SESSION_WISHED | call->env->entropy (call->env);
+    const txn_marker_t *marker = console_once_marker (call);
+    self->session =
+        DT_SESSION_WISHED | (marker ? s_session_of (marker) : call->env->entropy (call->env));
     self->code = s_open_and_send (self, S_ACQUIRE);
     call->persists = wait_ms > 0;
     const bool waits = (self->code == DT_LOCK_BY_OTHER && wait_ms > 0) ||
                        console_wait_is_for_move (call, call->result, self->deadline_ms);
     if (waits && console_wait_begin (call, s_decide)) {
         call->state = dt_memdup (self, sizeof *self);
+    } else if (marker && waits) {
+        (void) s_send (self, S_RELEASE);
+    } else if (marker) {
+        s_conclude_numbered (self);
     } else if (waits || !s_conclude (self)) {
         s_close (self, self->group);
     }
@@ -401,7 +461,14 @@ static void s_continue (console_call_t *call)
         !console_fields_number (call, "token", 1, UINT64_MAX, &self.token)) {
         return;
     }
-    const int code = s_ask (&self, (s_step_t) call->variant);
+    bool is_again = false;
+    if (call->variant == S_RENEW) {
+        console_once_exempt (call);
+    } else if (!console_once_claim_or_resume (call, &is_again)) {
+        return;
+    }
+    int code = s_ask (&self, (s_step_t) call->variant);
+    code = is_again && (code == DT_FENCED || code == DT_NOT_FOUND) ? DT_SUCCESS : code;
     if (code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS) {
         console_refuse (call, 409, DT_FENCED,
                         "this session and token do not hold the lock: it was released, its lease "

@@ -1,6 +1,7 @@
 // console_jobs - lists a queue's jobs, shows their messages, and extends and settles them.
 
 #include "dtkv/console/api/console_masks.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
@@ -108,6 +109,16 @@ void console_jobs_get (console_call_t *call)
     }
 }
 
+static int s_send (console_call_t *call, const dt_settle_t *settle)
+{
+    if (!console_once_marker (call)) {
+        return dt_client_settle (call->client, &call->queue, settle, NULL, console_reply (call));
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_settle (txn, &call->queue, settle);
+    return console_once_write (call, txn);
+}
+
 static void s_settle (console_call_t *call)
 {
     dt_settle_t settle = {.action = (dt_settle_action_t) call->variant,
@@ -119,15 +130,14 @@ static void s_settle (console_call_t *call)
         console_fields_number (call, "delay_ms", 0, PROTOCOL_QUEUE_MS_MAX, &settle.delay_ms) &&
         console_fields_text (call, "reason", &settle.reason)) {
         settle.count = (uint32_t) count;
-        const int code =
-            dt_client_settle (call->client, &call->queue, &settle, NULL, console_reply (call));
-        console_finish_number (call, code, "dead", dt_result_count);
+        console_finish_number (call, s_send (call, &settle), "dead", dt_result_count);
     }
 }
 
 static void s_extend (console_call_t *call)
 {
     uint64_t token = 0, lease_ms = 0;
+    console_once_exempt (call);
     if (console_fields_number (call, "token", 1, UINT64_MAX, &token) &&
         console_fields_number (call, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
                                &lease_ms)) {
@@ -140,7 +150,7 @@ static void s_extend (console_call_t *call)
 static void s_end (console_call_t *call)
 {
     uint64_t token = 0;
-    if (console_fields_number (call, "token", 1, UINT64_MAX, &token)) {
+    if (console_fields_number (call, "token", 1, UINT64_MAX, &token) && console_once_claim (call)) {
         const int code =
             dt_client_take_end (call->client, &call->queue, token, NULL, console_reply (call));
         console_finish_number (call, code, "count", dt_result_count);

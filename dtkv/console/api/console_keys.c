@@ -5,8 +5,10 @@
 
 #include "dtkv/client/dt_client_lock.h"
 #include "dtkv/client/dt_client_past.h"
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_masks.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_rewrite.h"
 #include "dtkv/console/api/console_routes.h"
@@ -171,10 +173,29 @@ typedef struct {
     service_caller_t *caller; // Of a put.
 } s_write_t;
 
-static int s_write (console_call_t *self, const s_write_t *write, dt_result_t **result)
+static void s_add (dt_txn_t *txn, dt_bytes_t path, const s_write_t *write)
+{
+    if (write->ttl_ms > 0) {
+        dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
+    } else if (write->what == S_PUT) {
+        dt_txn_put (txn, path, write->value, write->flags);
+    } else if (write->what == S_MKDIR) {
+        dt_txn_mkdir (txn, path, write->flags);
+    } else {
+        dt_txn_remove (txn, path, write->flags);
+    }
+}
+
+static int s_write (console_call_t *self, const s_write_t *write)
 {
     const dt_call_options_t options = {.flags = write->flags};
     dt_bytes_t path = console_call_path (self);
+    if (console_once_marker (self)) {
+        dt_txn_t *txn = dt_txn_new ();
+        s_add (txn, path, write);
+        return console_once_write (self, txn);
+    }
+    dt_result_t **result = console_reply (self);
     if (write->ttl_ms > 0) {
         return dt_client_put_temp (self->client, path, write->value, write->ttl_ms, &options,
                                    result);
@@ -192,22 +213,32 @@ static bool s_plan (console_call_t *self, const dt_node_t *node, const void *wan
         write->what == S_REMOVE) {
         return console_fail (self, DT_PARENT_NOT_DIR, NULL);
     }
-    if (write->ttl_ms > 0) {
-        dt_txn_put_temp (txn, path, write->value, write->ttl_ms, write->flags);
-    } else if (write->what == S_PUT) {
-        dt_txn_put (txn, path, write->value, write->flags);
-    } else if (write->what == S_MKDIR) {
-        dt_txn_mkdir (txn, path, write->flags);
-    } else {
-        dt_txn_remove (txn, path, write->flags);
-    }
+    s_add (txn, path, write);
     return document_choice_plan (&write->choice, write->caller, path, txn) == 0;
+}
+
+// Give the answer the key's ETag, if the key still has the value that was put.
+static void s_find_tag (console_call_t *self, dt_bytes_t value)
+{
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    if (dt_client_get (self->client, console_call_path (self),
+                       &(dt_call_options_t){.flags = DT_META}, &result) == DT_SUCCESS &&
+        dt_result_node (result, &node) && node.value.bytes == value.bytes &&
+        (value.bytes == 0 || memcmp (node.value.data, value.data, value.bytes) == 0)) {
+        console_answer_tag (self, node.meta.modify_index);
+    }
+    dt_result_free (&result);
 }
 
 static void s_answer_written (console_call_t *self, const s_write_t *write,
                               const dt_result_t *result)
 {
-    if (write->what == S_PUT) {
+    // With a marker in another group, the reply may have the index of that group.
+    if (write->what == S_PUT && console_once_marker (self) &&
+        result->group != client_open_group_of (self->client, console_call_path (self))) {
+        s_find_tag (self, write->value);
+    } else if (write->what == S_PUT) {
         console_answer_tag (self, result->index);
     }
     const bool created = write->what != S_REMOVE && result->code == DT_SUCCESS;
@@ -230,8 +261,11 @@ static void s_carry_out (console_call_t *self, const s_write_t *write)
         }
         return;
     }
-    const int code = s_write (self, write, console_reply (self));
-    if (dt_code_is_success (code) || (write->what == S_MKDIR && code == DT_DIR_EXISTS)) {
+    const int code = s_write (self, write);
+    const bool existed =
+        write->what == S_MKDIR && code == DT_DIR_EXISTS &&
+        !dt_result_txn (self->result, NULL, &(dt_iterator_t){0}); // Not the marker.
+    if (dt_code_is_success (code) || existed) {
         s_answer_written (self, write, self->result);
     } else {
         console_fail_reply (self, code);
@@ -261,6 +295,10 @@ static void s_put_value (console_call_t *self, s_write_t write)
         document_choice_value (&write.choice, write.caller, console_call_path (self), &write.value,
                                &buffer) == 0) {
         s_carry_out (self, &write);
+        console_once_end (self);
+        if (self->once.mark.kind == TXN_MARK_DONE) { // It is a repetition.
+            s_find_tag (self, write.value);
+        }
         console_caller_warn (&caller);
     }
     dt_buffer_deinit (&buffer);

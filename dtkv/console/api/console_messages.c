@@ -3,6 +3,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/wire/client_code.h"
 #include "dtkv/console/api/console_masks.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_path.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
@@ -232,19 +233,29 @@ void console_messages_get (console_call_t *call)
     }
 }
 
+static int s_publish (console_call_t *call, uint64_t *offset)
+{
+    const topic_batch_t *batch = &call->batch;
+    if (!console_once_marker (call)) {
+        return dt_client_publish_many (call->client, console_call_path (call), batch->messages,
+                                       batch->count, NULL, offset, console_reply (call));
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_publish (txn, console_call_path (call), batch->messages, batch->count);
+    const int code = console_once_write (call, txn);
+    return code || dt_result_offset (call->result, offset) ? code : DT_OUTCOME_UNKNOWN;
+}
+
 void console_messages_post (console_call_t *call)
 {
     if (!console_call_json (call, JSON_ALLOW_NUL, &call->body) ||
         !console_fields_messages (call, call->body)) {
         return;
     }
-    const topic_batch_t *batch = &call->batch;
     uint64_t offset;
-    const int code =
-        dt_client_publish_many (call->client, console_call_path (call), batch->messages,
-                                batch->count, NULL, &offset, console_reply (call));
+    const int code = s_publish (call, &offset);
     console_finish_json (call, code, 201,
                          code ? NULL
                               : json_pack ("{s:o, s:I}", "offset", console_json_number (offset),
-                                           "count", (json_int_t) batch->count));
+                                           "count", (json_int_t) call->batch.count));
 }

@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/topic/topic_layout.h"
 
@@ -103,6 +104,57 @@ static void s_answer (console_call_t *call, const dt_published_t *published, siz
                     "a partition has failed; items has the result of each message");
 }
 
+// A marker has one outcome, so all partitions take part in one transaction.
+static dt_txn_t *s_plan_together (console_call_t *call, const dt_partitioned_t *topic,
+                                  dt_published_t *published, uint32_t sizes[DT_PARTITIONS_MAX])
+{
+    const topic_batch_t *batch = &call->batch;
+    const uint32_t count = dt_partitioned_count (topic);
+    const uint32_t keyless = (uint32_t) (call->env->entropy (call->env) % count);
+    dt_buffer_t lists[DT_PARTITIONS_MAX] = {0};
+    for (size_t i = 0; i < batch->count; i++) {
+        const dt_message_t *message = &batch->messages[i];
+        const uint32_t at = message->key.data ? dt_partition_of (message->key, count) : keyless;
+        published[i] = (dt_published_t){.partition = at, .offset = sizes[at]++};
+        dt_buffer_append (&lists[at], message, sizeof *message);
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    for (uint32_t at = 0; at < count; at++) {
+        if (sizes[at] > 0) {
+            dt_txn_publish (txn, dt_partitioned_path (topic, at),
+                            (const dt_message_t *) lists[at].data, sizes[at]);
+        }
+        dt_buffer_deinit (&lists[at]);
+    }
+    txn_marker_guard (console_once_marker (call), TXN_MARK_DONE, txn);
+    return txn;
+}
+
+static void s_publish_together (console_call_t *call, const dt_partitioned_t *topic,
+                                dt_published_t *published)
+{
+    uint32_t sizes[DT_PARTITIONS_MAX] = {0};
+    uint64_t firsts[DT_PARTITIONS_MAX] = {0};
+    dt_txn_t *txn = s_plan_together (call, topic, published, sizes);
+    const int code = dt_client_transaction (call->client, txn, NULL, console_reply (call));
+    dt_txn_destroy (&txn);
+    dt_iterator_t results;
+    dt_result_t each;
+    bool is_done = code == DT_SUCCESS && dt_result_txn (call->result, NULL, &results);
+    for (uint32_t at = 0; is_done && at < DT_PARTITIONS_MAX; at++) {
+        is_done = sizes[at] == 0 ||
+                  (dt_txn_result_next (&results, &each) && dt_result_offset (&each, &firsts[at]));
+    }
+    if (!is_done) {
+        console_fail_reply (call, code);
+        return;
+    }
+    for (size_t i = 0; i < call->batch.count; i++) {
+        published[i].offset += firsts[published[i].partition];
+    }
+    s_answer (call, published, call->batch.count, code);
+}
+
 void console_partitions_post (console_call_t *call)
 {
     enum { ITEM_BYTES = 512, FREE_MESSAGES = 1000 }; // The answer has an item for each message.
@@ -117,9 +169,13 @@ void console_partitions_post (console_call_t *call)
     const size_t count = call->batch.count;
     dt_assert (count > 0);
     dt_published_t *published = dt_zalloc (count, sizeof *published);
-    const int code = dt_partitioned_publish (topic, call->batch.messages, count, NULL, published,
-                                             console_reply (call));
-    s_answer (call, published, count, code);
+    if (console_once_marker (call)) {
+        s_publish_together (call, topic, published);
+    } else {
+        const int code = dt_partitioned_publish (topic, call->batch.messages, count, NULL,
+                                                 published, console_reply (call));
+        s_answer (call, published, count, code);
+    }
     free (published);
     dt_partitioned_close (&topic);
 }

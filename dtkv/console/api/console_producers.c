@@ -3,6 +3,7 @@
 // The HTTP client keeps the epoch and the sequence, so it can continue at any node's console.
 
 #include "dtkv/client/calls/client_sync.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
@@ -27,6 +28,9 @@ static int s_request_publish (console_call_t *call, const dt_producer_batch_t *b
 
 static void s_open (console_call_t *call)
 {
+    if (!console_once_exempt_if_awaited (call)) {
+        return;
+    }
     dt_producer_info_t producer;
     const int code = s_request_open (call, console_reply (call));
     const bool is_open = dt_code_is_success (code) && dt_result_producer (call->result, &producer);
@@ -67,7 +71,7 @@ static void s_publish (console_call_t *call)
         if (numbered.checkpoint.bytes > DT_CHECKPOINT_BYTES_MAX) {
             console_invalid (call, "a checkpoint may have at most %d bytes",
                              DT_CHECKPOINT_BYTES_MAX);
-        } else {
+        } else if (console_once_claim (call)) {
             s_send (call, &numbered);
         }
     }

@@ -2,6 +2,7 @@
 
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_changes_json.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/tree/document_revert.h"
 
@@ -18,6 +19,7 @@ static void s_carry_out (console_caller_t *caller, document_revert_t *revert, bo
     uint64_t index;
     if (document_revert_plan (revert) != 0 ||
         (is_dry_run && document_revert_check_directories (revert) != 0) ||
+        (!is_dry_run && !console_once_claim (caller->call)) ||
         document_revert_send (revert, is_dry_run, &index) != 0) {
         return;
     }

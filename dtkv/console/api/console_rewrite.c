@@ -1,5 +1,7 @@
 #include "dtkv/console/api/console_rewrite.h"
 
+#include "dtkv/console/api/console_once.h"
+
 enum { TRIES_MAX = 16 };
 
 bool console_find (console_call_t *call, dt_bytes_t path, dt_node_t *node)
@@ -56,6 +58,7 @@ bool console_rewrite (console_call_t *call, console_plan_fn *plan, const void *w
         if (!txn) {
             return false;
         }
+        txn_marker_guard (console_once_marker (call), TXN_MARK_DONE, txn);
         const int code = dt_client_transaction (call->client, txn, NULL, console_reply (call));
         dt_txn_destroy (&txn);
         dt_result_t inner;
@@ -67,6 +70,7 @@ bool console_rewrite (console_call_t *call, console_plan_fn *plan, const void *w
         if (holds) {
             *first =
                 (dt_result_t){.code = dt_txn_result_next (&results, &inner) ? inner.code : code,
+                              .group = call->result->group,
                               .index = call->result->index};
             return true;
         }

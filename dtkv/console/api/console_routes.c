@@ -1,5 +1,7 @@
 #include "dtkv/console/api/console_routes.h"
 
+#include "dtkv/console/api/console_once.h"
+
 #pragma GCC diagnostic error "-Wmissing-field-initializers"
 
 #define NONE  CONSOLE_NAMES (NULL)
@@ -77,12 +79,37 @@ const console_route_t console_routes[] = {
     {0},
 };
 
+// These handlers choose how to protect a numbered request (console_once.h). Other writes are claimed.
+static bool s_protects (const console_route_t *route)
+{
+    static console_handler_fn *const handlers[] = {
+        console_keys_put,       console_keys_post,      console_keys_delete, console_hold,
+        console_transaction,    console_documents_put,  console_log_post,    console_messages_post,
+        console_positions_put,  console_jobs_post,      console_timers_put,  console_timers_post,
+        console_producers_post, console_partitions_post};
+    bool is_among = false;
+    for (size_t i = 0; i < sizeof handlers / sizeof *handlers; i++) {
+        is_among |= handlers[i] == route->run;
+    }
+    return is_among;
+}
+
 void console_route_run (const console_route_t *route, console_call_t *call)
 {
+    if (!console_once_begin (call)) {
+        return;
+    }
+    if (strcmp (route->method, "GET") == 0 || route->run == console_check) {
+        console_once_exempt (call);
+    }
     if (route->form == CONSOLE_REMOVAL && call->request->body.bytes > 0) {
         console_invalid (call, "this request takes its parameters in the URL, and no body");
     } else if ((!route->parameters || console_call_allows (call, route->parameters)) &&
-               (route->form == CONSOLE_ANY || console_call_is_unconditional (call))) {
+               (route->form == CONSOLE_ANY || console_call_is_unconditional (call)) &&
+               (s_protects (route) || console_once_claim (call))) {
         route->run (call);
+    }
+    if (!call->run.next) {
+        console_once_end (call);
     }
 }

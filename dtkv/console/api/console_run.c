@@ -8,6 +8,7 @@
 #include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_body.h"
 #include "dtkv/console/api/console_file.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_wait.h"
 #include "dtkv/service/service_json.h"
 
@@ -75,6 +76,7 @@ void console_run_end (console_call_t *call)
         console_refuse (call, 401, DT_REASON_KEY_REFUSED, "%s", ended);
     }
     console_wait_end (call);
+    console_once_deinit (call);
     if (call->client) {
         console_clients_give_back (call->clients, call->client);
     }

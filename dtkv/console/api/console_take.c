@@ -4,6 +4,7 @@
 // exactly the jobs in the answer, and is not waiting.
 
 #include "base/dt_memory.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "dtkv/console/api/console_wait.h"
@@ -271,7 +272,8 @@ void console_take (console_call_t *call)
         !console_fields_number (call, "wait_ms", 0, PROTOCOL_TOPIC_WAIT_MS_MAX, &wait_ms) ||
         !console_fields_number (call, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
                                 &lease_ms) ||
-        !console_fields_number (call, "queue_id", 1, UINT64_MAX, &self.take.queue_id)) {
+        !console_fields_number (call, "queue_id", 1, UINT64_MAX, &self.take.queue_id) ||
+        !console_once_exempt_if_awaited (call)) {
         return;
     }
     self.take.count = (uint32_t) count;

@@ -1,6 +1,7 @@
 // console_timers - lists, shows, sets, moves and cancels the timers of a topic.
 
 #include "dtkv/client/wire/client_timer_body.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_topic.h"
@@ -74,6 +75,32 @@ static bool s_read (console_call_t *call, dt_timer_set_t *timer, dt_schedule_t *
     return true;
 }
 
+static int s_send (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t *timer,
+                   const dt_schedule_t *schedule)
+{
+    dt_client_t *client = call->client;
+    dt_result_t **reply = console_reply (call);
+    return schedule->cron.data
+               ? dt_client_schedule_set (client, topic, timer, schedule, NULL, reply)
+           : timer->count > 0
+               ? dt_client_timer_set (client, topic, timer, NULL, reply)
+               : dt_client_timer_move (client, topic, timer->name, timer->due, NULL, reply);
+}
+
+static int s_send_guarded (console_call_t *call, dt_bytes_t topic, const dt_timer_set_t *timer,
+                           const dt_schedule_t *schedule)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    if (schedule->cron.data) {
+        dt_txn_schedule_set (txn, topic, timer, schedule);
+    } else if (timer->count > 0) {
+        dt_txn_timer_set (txn, topic, timer);
+    } else {
+        dt_txn_timer_move (txn, topic, timer->name, timer->due);
+    }
+    return console_once_write (call, txn);
+}
+
 static void s_set (console_call_t *call, dt_bytes_t topic, dt_timer_set_t timer)
 {
     dt_schedule_t schedule = {0};
@@ -87,13 +114,12 @@ static void s_set (console_call_t *call, dt_bytes_t topic, dt_timer_set_t timer)
         console_invalid (call, "a schedule needs a name; use PUT /v1/timers/TOPIC/NAME");
         return;
     }
-    dt_client_t *client = call->client;
-    dt_result_t **reply = console_reply (call);
-    const int code = schedule.cron.data
-                         ? dt_client_schedule_set (client, topic, &timer, &schedule, NULL, reply)
-                     : timer.count > 0
-                         ? dt_client_timer_set (client, topic, &timer, NULL, reply)
-                         : dt_client_timer_move (client, topic, timer.name, timer.due, NULL, reply);
+    // A transaction would count as done even if the timer existed.
+    if (timer.keep_existing && !console_once_claim (call)) {
+        return;
+    }
+    const int code =
+        (console_once_marker (call) ? s_send_guarded : s_send) (call, topic, &timer, &schedule);
     dt_bytes_t name;
     if (code == DT_SUCCESS) {
         console_finish_json (call, code, 201,

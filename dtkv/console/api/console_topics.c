@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "dtkv/client/wire/client_topic_body.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/console/api/console_topic_json.h"
 #include "transport/protocol/protocol_revoked.h"
@@ -204,6 +205,16 @@ static bool s_read_position (console_call_t *call, dt_position_t *position)
     return is_valid;
 }
 
+static int s_set_position (console_call_t *call, const dt_position_t *position)
+{
+    if (!console_once_marker (call)) {
+        return dt_client_position_set (call->client, position, NULL, console_reply (call));
+    }
+    dt_txn_t *txn = dt_txn_new ();
+    dt_txn_position_set (txn, position);
+    return console_once_write (call, txn);
+}
+
 void console_positions_put (console_call_t *call)
 {
     dt_position_t position = {0};
@@ -218,8 +229,7 @@ void console_positions_put (console_call_t *call)
         return;
     }
     position.offset = (uint64_t) offset;
-    const int code = dt_client_position_set (call->client, &position, NULL, console_reply (call));
-    console_finish (call, code, 204);
+    console_finish (call, s_set_position (call, &position), 204);
 }
 
 void console_positions_delete (console_call_t *call)

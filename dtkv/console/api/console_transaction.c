@@ -1,6 +1,7 @@
 // console_transaction - reads and writes keys, acknowledges jobs and publishes, all or nothing.
 
 #include "dtkv/console/api/console_caller.h"
+#include "dtkv/console/api/console_once.h"
 #include "dtkv/console/api/console_routes.h"
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_stored.h"
@@ -118,11 +119,8 @@ static void s_answer_marked (console_call_t *call, const txn_t *txn, const dt_no
                         "give each transaction a new path, and repeat it unchanged");
         return;
     }
-    console_answer_json (call, 200,
-                         json_pack ("{s:o, s:o*, s:b, s:n}", "index",
-                                    console_json_number (marker->meta.modify_index), "succeeded",
-                                    txn->has_else ? json_true () : NULL, "repeated", true,
-                                    "results"));
+    console_once_answer_repeated (call, txn_mark_of (txn, TXN_THEN), marker->meta.modify_index);
+    console_once_seal (call, txn_mark_of (txn, TXN_THEN));
 }
 
 // A repetition can be refused before its marker is looked at, as in a group that has become read-only.
@@ -175,7 +173,11 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
         }
         console_fail (call, code, result);
     } else if (results.holds || txn->has_else) {
+        const txn_section_t branch = results.holds ? TXN_THEN : TXN_ELSE;
         s_answer (call, &results);
+        if (!txn_writes_in (txn, branch)) { // No other copy may take the branch that writes.
+            console_once_seal (call, txn_mark_of (txn, branch));
+        }
     } else {
         console_refuse (call, 412, DT_CAS_MISMATCH, "a condition of the transaction is false");
     }
@@ -217,6 +219,10 @@ void console_transaction (console_call_t *call)
     json_decref (body);
     console_caller_t caller = {0};
     if (is_valid && console_caller_init_without_turn (&caller, call)) {
+        if (!txn_writes (&txn)) {
+            console_once_exempt (call);
+        }
+        txn.marker = console_once_marker (call);
         txn_read_types (&txn, &caller.base);
         s_commit (call, &caller, &txn);
     }

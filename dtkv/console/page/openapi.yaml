@@ -19,6 +19,9 @@ info:
     **ZeroMQ.** The port `zmq-api` serves the same operations (docs/reference/ZEROMQ.md). A request is a map with `method`,
     `path`, the query parameters in `options`, `headers`, `token` and `body`. A reply has `status`, `headers` and `body`.
 
+    **Numbered requests.** Every operation takes `once`, `sequence` and `once_ttl_ms`, although only the common writes list
+    them. If an earlier copy has taken effect, the response is 200 with `{"repeated": true}` instead of the listed one.
+
     **Compatibility.** Newer versions may add fields and values to responses; ignore those that you do not know. Unknown
     parameters and unknown fields in a request are rejected with 400. A number of 2^53 or more is sent as a string of
     digits.
@@ -98,6 +101,9 @@ paths:
         - {name: secret, in: query, description: Mark the key as secret., schema: {type: boolean}}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       requestBody: {required: true, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
       responses:
         '201': {description: The key is new., headers: {ETag: {$ref: '#/components/headers/ETag'}}}
@@ -111,6 +117,9 @@ paths:
         - {$ref: '#/components/parameters/recursive'}
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       responses:
         '204': {$ref: '#/components/responses/Done'}
         default: {$ref: '#/components/responses/Error'}
@@ -241,6 +250,10 @@ paths:
       description: >-
         If a condition is false and there is no `else`, the status is 412. The body may
         also be the JSON of `dtctl txn`, whose items have a `verb`; the schema does not describe that spelling.
+      parameters:
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Transaction'}}}}
       responses:
         '200':
@@ -371,6 +384,10 @@ paths:
       operationId: useLock
       tags: [locks]
       summary: Acquire, renew or release a lock
+      parameters:
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/LockAction'}}}}
       responses:
         '200':
@@ -541,6 +558,10 @@ paths:
       summary: Publish messages together or not at all
       description: >-
         Repeating the request publishes the messages again. A single message may also be sent without the array.
+      parameters:
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       requestBody:
         required: true
         content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/NewMessage'}}}}
@@ -862,6 +883,10 @@ paths:
       operationId: work
       tags: [queues]
       summary: Take, extend or settle jobs
+      parameters:
+        - {$ref: '#/components/parameters/once'}
+        - {$ref: '#/components/parameters/sequence'}
+        - {$ref: '#/components/parameters/once_ttl_ms'}
       requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/JobAction'}}}}
       responses:
         '200':
@@ -1012,6 +1037,21 @@ components:
       schema: {type: integer, format: int64}
 
   parameters:
+    once:
+      name: once
+      in: query
+      description: The path of your client's marker. With `sequence`, it makes the request safe to repeat.
+      schema: {type: string}
+    sequence:
+      name: sequence
+      in: query
+      description: A number that is higher for each new request with this marker.
+      schema: {type: integer, format: int64, minimum: 1}
+    once_ttl_ms:
+      name: once_ttl_ms
+      in: query
+      description: The marker's time to live. The default is a day.
+      schema: {type: integer, format: int64, minimum: 1000}
     path:
       name: path
       in: path

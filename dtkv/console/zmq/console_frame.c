@@ -1,6 +1,5 @@
 #include "dtkv/console/zmq/console_frame.h"
 
-#include <inttypes.h>
 #include <strings.h>
 
 #include "base/dt_text.h"
@@ -194,10 +193,11 @@ static bool s_read_option (const char *name, json_t *value, http_request_t *requ
     dt_buffer_t *out = &request->reader.parameters;
     dt_buffer_append (out, name, strlen (name) + 1);
     const size_t start = out->bytes;
+    const bool is_path =
+        strcmp (name, "after") == 0 || strcmp (name, "path") == 0 || strcmp (name, "once") == 0;
     if (json_is_boolean (value)) {
         dt_buffer_printf (out, "%s%c", json_is_true (value) ? "true" : "false", 0);
-    } else if (!s_encode_number (out, value) &&
-               !s_encode (out, value, strcmp (name, "after") == 0 || strcmp (name, "path") == 0)) {
+    } else if (!s_encode_number (out, value) && !s_encode (out, value, is_path)) {
         return service_json_fail (
             problem, "the option %.60s must be a string, a whole number or a boolean", name);
     }
@@ -214,8 +214,7 @@ static bool s_read_header (const char *name, json_t *value, http_reader_t *reade
                            service_problem_t *problem)
 {
     if (strcasecmp (name, "If-Match") != 0 && strcasecmp (name, "If-None-Match") != 0 &&
-        strcasecmp (name, "User-Agent") != 0 && strcasecmp (name, "Dongting-Once") != 0 &&
-        strcasecmp (name, "Dongting-Sequence") != 0) {
+        strcasecmp (name, "User-Agent") != 0) {
         return service_json_fail (problem,
                                   "unknown header '%.60s'; a request takes If-Match, "
                                   "If-None-Match and User-Agent, and its token in the field token",
@@ -267,23 +266,12 @@ static bool s_read_token (const json_t *head, http_reader_t *reader, service_pro
     return true;
 }
 
-static bool s_read_once (const json_t *head, http_reader_t *reader, service_problem_t *problem)
+// A field that stands for the option of the same name.
+static bool s_read_as_option (const json_t *head, const char *name, http_request_t *request,
+                              service_problem_t *problem)
 {
-    json_t *once = json_object_get (head, "once");
-    if (once) {
-        dt_buffer_printf (&reader->headers, "Dongting-Once%c", 0);
-        if (!s_encode (&reader->headers, once, true)) {
-            return service_json_fail (problem, "once must be a path such as \"app/clients/web1\"");
-        }
-    }
-    uint64_t sequence = 0;
-    if (json_object_get (head, "sequence")) {
-        if (!service_json_number (head, "sequence", 0, UINT64_MAX, &sequence, problem)) {
-            return false;
-        }
-        dt_buffer_printf (&reader->headers, "Dongting-Sequence%c%" PRIu64 "%c", 0, sequence, 0);
-    }
-    return true;
+    json_t *value = json_object_get (head, name);
+    return !value || s_read_option (name, value, request, problem);
 }
 
 static bool s_read_head (const console_frame_t *self, json_t *head, http_request_t *request,
@@ -299,7 +287,8 @@ static bool s_read_head (const console_frame_t *self, json_t *head, http_request
     if (!service_json_allow (head, fields, "a request", 2, problem) ||
         !s_read_line (head, request, problem) || !s_read_map (head, true, request, problem) ||
         !s_read_map (head, false, request, problem) || !s_read_token (head, reader, problem) ||
-        !s_read_once (head, reader, problem)) {
+        !s_read_as_option (head, "once", request, problem) ||
+        !s_read_as_option (head, "sequence", request, problem)) {
         return false;
     }
     reader->left = self->body.bytes;

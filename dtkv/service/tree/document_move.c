@@ -8,6 +8,7 @@
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_stored.h"
+#include "dtkv/service/txn/txn_marker.h"
 
 enum {
     TRIES_MAX = 16,
@@ -310,6 +311,7 @@ static int s_try (s_attempt_t *self, bool *is_overtaken)
     }
     dt_iterator_t results;
     bool holds = true;
+    txn_marker_guard (caller->marker, TXN_MARK_DONE, self->txn);
     code = dt_client_transaction (caller->client, self->txn, &options, &move->result);
     if (dt_code_is_success (code) && !dt_result_txn (move->result, &holds, &results)) {
         return DT_MALFORMED;

@@ -5,6 +5,7 @@
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_repeats.h"
 #include "dtkv/service/tree/document_marks.h"
+#include "dtkv/service/txn/txn_marker.h"
 #include "transport/protocol/protocol_scalar.h"
 
 enum { TRIES_MAX = 16 };
@@ -289,6 +290,7 @@ int document_choice_commit (document_choice_t *self, service_caller_t *caller, d
             const dt_call_options_t options = caller->write_options (caller);
             dt_iterator_t results;
             dt_result_free (result_p);
+            txn_marker_guard (caller->marker, TXN_MARK_DONE, txn);
             const int code = dt_client_transaction (caller->client, txn, &options, result_p);
             rc = !dt_code_is_success (code) ? caller->fail (caller, path, code, *result_p)
                  : dt_result_txn (*result_p, &holds, &results)

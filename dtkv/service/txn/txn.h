@@ -9,6 +9,7 @@
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/service/service_caller.h"
 #include "dtkv/service/topic/topic_batch.h"
+#include "dtkv/service/txn/txn_marker.h"
 
 typedef enum { TXN_IF, TXN_THEN, TXN_ELSE, TXN_SECTIONS } txn_section_t;
 
@@ -105,7 +106,7 @@ typedef struct {
 typedef struct {
     dt_buffer_t path; // Owned. Empty: the transaction has no marker.
     uint64_t ttl_ms;
-    char value[33]; // A digest of the transaction, which shows if another one has used the marker.
+    char value[TXN_DIGEST_DIGITS + 1]; // It shows if another transaction has used the marker.
 } txn_once_t;
 
 // Start with all zero.
@@ -122,6 +123,7 @@ typedef struct {
     const txn_statement_t *lookup; // which was for this statement.
     json_t *secrets[TXN_SECTIONS]; // Owned: the paths to which a branch moves secret values.
     txn_once_t once;
+    const txn_marker_t *marker; // Borrowed, or NULL. It guards each branch that writes.
 } txn_t;
 
 void txn_deinit (txn_t *self);
@@ -176,6 +178,12 @@ void txn_add (txn_t *self, const txn_statement_t *item);
 // Sending ----------------------------------------------------------------------------------------
 
 bool txn_writes (const txn_t *self);
+
+// The same for one branch. A marker that `once` names counts as a write.
+bool txn_writes_in (const txn_t *self, txn_section_t section);
+
+// What a numbered marker says after this branch.
+txn_mark_kind_t txn_mark_of (const txn_t *self, txn_section_t section);
 
 // The path that the node gets, in which the root has no bytes.
 dt_bytes_t txn_sent_path (const txn_t *self, const txn_statement_t *item);

@@ -6,13 +6,23 @@
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/txn/txn.h"
 
-bool txn_writes (const txn_t *self)
+bool txn_writes_in (const txn_t *self, txn_section_t section)
 {
-    bool writes = false;
+    bool writes = section == TXN_THEN && self->once.path.bytes > 0;
     for (size_t i = 0; i < self->count; i++) {
-        writes |= self->items[i].verb >= TXN_PUT;
+        writes |= self->items[i].section == section && self->items[i].verb >= TXN_PUT;
     }
     return writes;
+}
+
+bool txn_writes (const txn_t *self)
+{
+    return txn_writes_in (self, TXN_THEN) || txn_writes_in (self, TXN_ELSE);
+}
+
+txn_mark_kind_t txn_mark_of (const txn_t *self, txn_section_t section)
+{
+    return !self->has_else ? TXN_MARK_DONE : section == TXN_THEN ? TXN_MARK_THEN : TXN_MARK_ELSE;
 }
 
 dt_bytes_t txn_sent_path (const txn_t *self, const txn_statement_t *item)
@@ -143,6 +153,9 @@ static void s_add_section (dt_txn_t *txn, const txn_t *self, txn_section_t secti
         } else {
             s_add_for_topic (txn, self, item);
         }
+    }
+    if (txn_writes_in (self, section)) {
+        txn_marker_guard (self->marker, txn_mark_of (self, section), txn);
     }
 }
 
