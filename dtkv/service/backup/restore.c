@@ -51,4 +51,5 @@ void restore_deinit (restore_t *self)
     free (self->parts);
     free (self->items);
     dt_buffer_deinit (&self->path);
+    dt_buffer_deinit (&self->marker);
 }

@@ -39,6 +39,7 @@ static int s_compare (restore_t *self, restore_part_t *part)
         while (!(rc = restore_interruption (self)) &&
                (code = dt_list_next (list, &item)) == DT_SUCCESS) {
             restore_plan_take (&part->plan, item.name, &item.node);
+            restore_markers_see (self, to, &item);
         }
         rc =
             rc || dt_list_done (list) ? rc : caller->fail (caller, to, code, dt_list_result (list));
