@@ -10,20 +10,20 @@ from client import Refused, call
 def main(path: str, address: str) -> None:
     publisher = zmq.Context.instance().socket(zmq.PUB)
     publisher.bind(address)
-    cursor = None
+    cursor: dict[str, str] = {}
     while True:
         try:
-            page = call("GET", f"watch/{path}", initial=True, after=cursor, wait_ms=2000)
+            page = call("GET", f"watch/{path}", initial=True, wait_ms=2000, **cursor)
         except Refused as refusal:
             if refusal.status != 410:
                 raise
-            cursor = None
+            cursor = {}
             continue
-        if cursor is None:  # Subscribers must discard what they know. The whole state follows.
+        if not cursor:  # Subscribers must discard what they know. The whole state follows.
             publisher.send_multipart([b"/reset", b"{}"])
         for item in page["items"]:
             publisher.send_multipart([item["path"].encode(), json.dumps(item).encode()])
-        cursor = page["next"]
+        cursor = {"after": page["next"], "cluster": page["cluster"]}
 
 
 if __name__ == "__main__":

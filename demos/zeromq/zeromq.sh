@@ -26,6 +26,7 @@ while read -r line; do
     "shop/totals/shipped = 5")
         say "The client's node $old, which is the leader, is killed"
         crash "$old" 2> /dev/null
+        kill -0 "${pids[0]}" || fail "the client had finished before the kill"
         ;;
     shop/totals/*) ;;
     *) echo "   $line" ;;
@@ -33,7 +34,6 @@ while read -r line; do
 done < "$place/output"
 wait "${pids[0]}" || fail "the client has failed; demos/zeromq/README.md lists the packages that it needs"
 unset 'pids[0]'
-grep -qF "$(simple "$old"): no reply" "$place/client.log" || fail "the client had finished before the kill"
 
 say "What the other nodes have"
 for total in ordered billed shipped; do

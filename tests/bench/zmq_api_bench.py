@@ -6,6 +6,8 @@ usage: zmq_api_bench.py BUILD [--rounds 7] [--seconds 1]
 Each caller is a bare socket with one request in flight, so that no client library is measured. The
 interfaces take turns, every reply is checked, and the medians are printed. The data is in TMPDIR, which
 should be on a disk. Native requests go to the leader; the others go there or to a follower.
+
+It also compares the nodes' processor time for a numbered put with that for a plain one.
 """
 
 from __future__ import annotations
@@ -15,6 +17,7 @@ import socket
 import statistics
 import sys
 import time
+import uuid
 from pathlib import Path
 
 import msgpack
@@ -25,6 +28,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
 import lib  # noqa: E402
 from helpers.zmq_api import PORT, endpoint  # noqa: E402
 from https import console_url  # noqa: E402
+from report_usage import processor_us  # noqa: E402
 
 VALUE = b"v" * 256
 GET, PUT, PARENTS = 5, 6, 1
@@ -58,6 +62,18 @@ class Simple(Native):
 
     def is_right(self, reply):
         return reply["status"] in (201, 204) if self.writes else reply["body"] == VALUE
+
+
+class Numbered(Simple):
+    def plan(self, node, key):
+        address, request = super().plan(node, key)
+        self.fields = {**request, "once": f"once/{uuid.uuid4()}", "sequence": 1}
+        return address, self.fields
+
+    def receive(self):
+        super().receive()
+        self.fields["sequence"] += 1
+        self.request = msgpack.packb(self.fields)
 
 
 class Http:
@@ -122,6 +138,26 @@ def compare(leader, node, writes, count, arguments):
             caller.socket.close()
 
 
+def compare_numbered(cluster, leader, count, arguments):
+    pids = [node.process.pid for node in cluster.nodes.values()]
+
+    def cost_us(callers):
+        before, start = processor_us(pids), time.monotonic()
+        puts = rate(callers, arguments.seconds) * (time.monotonic() - start)
+        return (processor_us(pids) - before) / puts
+
+    kinds = [
+        [kind(leader, f"bench.k{i}", True) for i in range(count)] for kind in (Simple, Numbered)
+    ]
+    rounds = [list(map(cost_us, kinds)) for _ in range(arguments.rounds + 1)][1:]
+    plain, numbered = map(statistics.median, zip(*rounds))
+    ratio = statistics.median(second / first for first, second in rounds)
+    print(
+        f"processor time of a put, {count} at once: plain {plain:.0f} us,",
+        f"numbered {numbered:.0f} us, {ratio:.2f} times",
+    )
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("build")
@@ -136,6 +172,8 @@ def main():
         compare(leader, follower, True, 1, arguments)
         for writes, count in (True, 1), (True, 64), (False, 64):
             compare(leader, leader, writes, count, arguments)
+        for count in 1, 64:
+            compare_numbered(cluster, leader, count, arguments)
 
     sys.argv[1:] = [arguments.build]
     lib.main({"test_speed": test_speed})

@@ -34,7 +34,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               recovery
               spread
               cross cross_operator tree_reads room health
-              wall_clock schedules zmq_api zmq_api_cluster
+              wall_clock schedules zmq_api zmq_api_cluster zmq_repeats
               turns topics queues versions
               wire topics_faults topics_large backup_publishing
               restore_topics backup_time

@@ -41,6 +41,7 @@ def test_bench_zmq_api(workspace):
     script = os.path.join(lib.ROOT, "tests/bench/zmq_api_bench.py")
     text = lib.run([script, workspace.build, "--rounds", "1", "--seconds", "0.1"]).text
     check_lines(text, r"^  simple +[1-9]\d* a second", 4)
+    check_lines(text, r"^processor time of a put, .* numbered [1-9]\d* us", 2)
 
 
 def test_bench_busy_groups(workspace):

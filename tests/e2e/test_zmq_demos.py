@@ -10,7 +10,6 @@ import signal
 import subprocess
 import sys
 import textwrap
-from pathlib import Path
 
 import lib
 import msgpack
@@ -18,6 +17,7 @@ import zmq
 from helpers.access import Guarded
 from helpers.console import new_token
 from helpers.zmq_api import PORT, Simple, endpoint
+from helpers.zmq_guide import BLOCKS
 from lib import check, check_equal, until
 
 DEMO = f"{lib.ROOT}/demos/zeromq"
@@ -91,13 +91,18 @@ def disturb_one_order(relay, node, direct):
     relay.lose_reply("publish")
 
     held = relay.lose_reply("acquire")
-    relay.serve("acquire", 409)
-    release(held)
-    release(relay.serve("acquire", 200))  # As if its lease had ended.
+    check_equal(relay.serve("acquire", 200), held)
+    release(held)  # As if its lease had ended.
+    other = direct(200, "POST locks/shop/till", {"do": "acquire", "lease_ms": 600000})
+    relay.ask(relay.hold("transaction"))
+    relay.refuse(504, "TIMEOUT")
     relay.serve("transaction", 412)
+    relay.serve("release", 409)
+    relay.serve("acquire", 409)
+    release(other)
     relay.lose_reply("transaction")
     relay.lose_reply("release")
-    relay.serve("release", 409)
+    relay.serve("release", 200)
 
     taken = relay.lose_reply("take")
     check_equal(relay.serve("take", 200)["items"], [])
@@ -141,10 +146,10 @@ def check_client(workspace, command, sign, codec=json):
         check_end(client, False, "DENIED")
 
     client = run()
-    for _ in range(10):
+    for refusal in 5 * [(503, "BUSY"), (403, "DENIED")]:  # Neither rules out the first copy.
         relay.hold("sign")
-        relay.refuse(503, "BUSY")
-    check_end(client, False, "BUSY", "no node has served PUT keys/shop/sign")
+        relay.refuse(*refusal)
+    check_end(client, False, "BUSY", "DENIED", "no node has served PUT keys/shop/sign")
 
 
 def test_python(workspace):
@@ -206,8 +211,7 @@ def test_the_pub_bridge_survives_its_node_and_reports_missed_changes(workspace):
 
 def page():
     """The guide's program, and its two changes for an encrypted cluster."""
-    text = Path(lib.ROOT, "docs/use/ZEROMQ.md").read_text("utf-8")
-    *blocks, curve, send = re.findall(r"```python\n(.*?)```", text, re.S)
+    *blocks, curve, send = BLOCKS
     return "".join(blocks), curve, send
 
 

@@ -1,4 +1,4 @@
-"""The faults of a storm: those of the nemesis, and two that involve the clients."""
+"""The faults of a storm: those of the nemesis, and three that involve the clients."""
 
 import signal
 import time
@@ -8,7 +8,7 @@ from cluster import ProxiedCluster
 from load import Load
 from nemesis import Nemesis
 
-ALWAYS = ["kill", "pause", "isolate", "outage", "rush"]
+ALWAYS = ["kill", "pause", "isolate", "outage", "rush", "freeze"]
 SOMETIMES = ["kill", "stop", "one_way_out", "one_way_in", "flap", "lossy", "half_open"]
 ROUND = len(ALWAYS) + 2
 
@@ -30,6 +30,10 @@ class Faults(Nemesis):
         kind, victim = next(self.kinds), self.chance.choice(list(self.cluster.nodes))
         getattr(self, "_" + kind)(victim, self.chance.uniform(0.5, 2.5))
         self.done.append(kind)
+
+    def _freeze(self, victim: int, _last_s: float) -> None:
+        """The ZeroMQ guide's client gives the node up, and writes again, before the node continues."""
+        self._pause(victim, 9)
 
     def _rush(self, _victim: int, _last_s: float) -> None:
         self.load.rush()

@@ -19,7 +19,7 @@ LOCK = "locks.leader"
 FEED = "feed"
 JOBS, QUEUE = "jobs", "workers"
 RESULTS = "results"  # It has a counter for each job.
-MARKERS = "markers"  # Of transactions with `once`.
+MARKERS = "markers"  # Of the ZeroMQ clients.
 COUNTER = "locks.counter"  # Only `once` keeps its increments from happening twice.
 
 State = dict[str, str]
