@@ -45,6 +45,12 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 endforeach ()
 
+set (polls /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_polls.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_polls COMMAND ${polls} --except test_waits_end_in_time_without_a_quorum)
+add_test (NAME e2e_polls_outage COMMAND ${polls} test_waits_end_in_time_without_a_quorum)
+set_tests_properties (e2e_polls e2e_polls_outage PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
+dt_schedule ("^e2e_polls_outage$" LABEL zones ALONE)
+
 set (zmq_demos /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_zmq_demos.py ${CMAKE_BINARY_DIR})
 set (zmq_languages test_ruby test_php test_java)
 add_test (NAME e2e_zmq_demos COMMAND ${zmq_demos} --except ${zmq_languages})

@@ -44,6 +44,12 @@ def test_bench_zmq_api(workspace):
     check_lines(text, r"^processor time of a put, .* numbered [1-9]\d* us", 2)
 
 
+def test_bench_polls(workspace):
+    script = os.path.join(lib.ROOT, "tests/bench/poll_bench.py")
+    text = lib.run([script, workspace.build, "--rounds=1", "--pollers=20", "--polls=40"]).text
+    check_lines(text, r" at once +[\d.]+ us$", 6)
+
+
 def test_bench_busy_groups(workspace):
     short = ("--groups", "26", "--pending", "100", "--runs", "1", "--seconds", "1", "--warmup", "0")
     text = output_of(workspace, "bench-busy-groups", *short)

@@ -132,7 +132,9 @@ def tour_watches(call: Client, _node: lib.Node) -> None:
         call("putKey", 204, b"1", path="watched")
         call.events(name, "change", **place, after=start, previous=True)
         call.events(name, "change", **place, **{"Last-Event-ID": start})
-        check(call(name, 200, **place, after=start, wait_ms=0)["items"], "a long poll")
+        page = call(name, 200, **place, after=start, wait_ms=0)
+        check(page["items"], "a long poll")
+        call(name, 200, **place, after=page["next"], cluster=page["cluster"], wait_ms=0)
 
 
 def tour_locks(call: Client, _node: lib.Node) -> None:

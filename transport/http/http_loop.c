@@ -9,7 +9,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 
-enum { TURN_MS_MAX = 60000, POSTPONED_MS = 3 };
+enum { TURN_MS_MAX = 60000, POSTPONED_MS = 3, DEFERRED_MS = 1, BURST_TASKS = 32 };
 
 struct http_loop {
     tcp_source_t bell; // An eventfd. It comes first, so that its handler finds the loop.
@@ -17,7 +17,7 @@ struct http_loop {
     tcp_loop_t *events;
     pthread_t thread;
     bool quits;
-    http_task_t *postponed, *last_postponed;
+    http_backlog_t postponed;
     pthread_mutex_t lock; // For the list of tasks.
     http_task_t *first, **end;
 };
@@ -139,33 +139,45 @@ bool http_loop_is_late (const http_loop_t *self)
     return s_now_ms (self) > tcp_loop_now_ms (self->events) + 1;
 }
 
-static void s_run_postponed (void *argument)
+static void s_run_backlog (void *argument)
 {
-    http_loop_t *self = argument;
-    const int64_t end_ms = s_now_ms (self) + POSTPONED_MS;
+    http_backlog_t *backlog = argument;
+    http_loop_t *self = backlog->loop;
+    const int deferred_ms = backlog->added < BURST_TASKS ? DEFERRED_MS : 0;
+    const int64_t end_ms =
+        s_now_ms (self) + (backlog == &self->postponed ? POSTPONED_MS : deferred_ms);
+    backlog->added = 0;
     for (bool has_more = true; has_more;) {
-        const http_task_t task = *self->postponed;
-        self->postponed = task.next;
+        const http_task_t task = *backlog->first;
+        backlog->first = task.next;
         has_more = task.next != NULL;
         task.run (task.argument);
         if (has_more && s_now_ms (self) >= end_ms) {
-            tcp_loop_finish (self->events, s_run_postponed, self);
+            tcp_loop_finish (self->events, s_run_backlog, backlog);
             return;
         }
     }
 }
 
+void http_loop_defer (http_loop_t *self, http_backlog_t *backlog, http_task_t *task,
+                      tcp_loop_function_t run, void *argument)
+{
+    *task = (http_task_t){.run = run, .argument = argument};
+    if (backlog->first) {
+        backlog->last->next = task;
+    } else {
+        backlog->loop = self;
+        backlog->first = task;
+        tcp_loop_finish (self->events, s_run_backlog, backlog);
+    }
+    backlog->last = task;
+    backlog->added++;
+}
+
 void http_loop_postpone (http_loop_t *self, http_task_t *task, tcp_loop_function_t run,
                          void *argument)
 {
-    *task = (http_task_t){.run = run, .argument = argument};
-    if (self->postponed) {
-        self->last_postponed->next = task;
-    } else {
-        self->postponed = task;
-        tcp_loop_finish (self->events, s_run_postponed, self);
-    }
-    self->last_postponed = task;
+    http_loop_defer (self, &self->postponed, task, run, argument);
 }
 
 void http_loop_quit (http_loop_t *self)

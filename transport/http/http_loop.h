@@ -45,4 +45,16 @@ void http_loop_quit (http_loop_t *self);
 // Wait until the thread has quit, and run the tasks that are left.
 void http_loop_join (http_loop_t *self);
 
+// Tasks that come by the thousand, and that other tasks should not wait for. A zeroed backlog is empty.
+typedef struct {
+    http_loop_t *loop;
+    http_task_t *first, *last; // `first` is NULL if it is empty.
+    unsigned added;            // Since its last turn.
+} http_backlog_t;
+
+// Like http_loop_postpone, but the task waits in `backlog`, which gets a millisecond of each turn. While a
+// burst arrives, it runs only one task a turn, so that the requests behind the burst are read soon.
+void http_loop_defer (http_loop_t *self, http_backlog_t *backlog, http_task_t *task,
+                      tcp_loop_function_t run, void *argument);
+
 #endif // HTTP_LOOP_H

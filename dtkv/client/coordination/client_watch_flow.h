@@ -26,6 +26,10 @@ void client_watch_write_cursor (dt_watch_t *self, dt_buffer_t *out);
 uint64_t client_watch_confirm (dt_watch_t *self);
 uint64_t client_watch_confirmed (dt_watch_t *self);
 
+// Like client_watch_confirm, but without a request: it confirms only the changes from before each group began
+// to serve the watch, and may take a second. Call it from the callback.
+uint64_t client_watch_confirm_start (dt_watch_t *self);
+
 // As client_watch_confirmed, but it counts for a watch in one group too.
 uint64_t client_watch_answered (dt_watch_t *self);
 

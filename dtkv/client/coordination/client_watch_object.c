@@ -228,6 +228,14 @@ uint64_t client_watch_confirm (dt_watch_t *self)
     return number;
 }
 
+uint64_t client_watch_confirm_start (dt_watch_t *self)
+{
+    pthread_mutex_lock (&self->mutex);
+    const uint64_t number = ++self->events.asked;
+    pthread_mutex_unlock (&self->mutex);
+    return number;
+}
+
 uint64_t client_watch_confirmed (dt_watch_t *self)
 {
     pthread_mutex_lock (&self->mutex);

@@ -423,7 +423,7 @@ uint32_t console_default_group (console_call_t *self)
     pthread_mutex_lock (&port->lock);
     uint32_t group = now_ms - port->default_group_ms < FRESH_MS ? port->default_group : 0;
     pthread_mutex_unlock (&port->lock);
-    if (group == 0) {
+    if (group == 0 && !self->run.is_on_loop) {
         group = s_default_group (self->client);
         pthread_mutex_lock (&port->lock);
         port->default_group = group;

@@ -33,6 +33,9 @@ typedef struct {
     http_threads_t *threads;
     http_line_t work;                        // For console_call_charge.
     LIST_HEAD (, console_laggards) laggards; // For console_stream.
+    http_backlog_t new_polls;                // They begin without a thread,
+    const client_account_t *poller;          // and all belong to this principal.
+    http_backlog_t due_polls;                // For console_poll.
     console_seen_t seen;                     // For /v1/cluster.
     console_seen_t overview;                 // For /v1/cluster/overview.
     pthread_mutex_t lock;                    // For counting waits, and for the fields below.
@@ -49,13 +52,16 @@ typedef void (console_handler_fn) (console_call_t *call);
 typedef struct {
     const struct console_route *route;
     http_job_t job;
+    http_task_t task;            // In place of the job.
     console_handler_fn *step;    // What the job, or `timer`, runs.
     console_handler_fn *next;    // What follows the job on the loop; NULL: the answer is sent.
     console_handler_fn *on_news; // See console_wait_listen.
     tcp_timer_t timer, tick;
+    int64_t due_ms;               // When a long poll must be answered; 0: it is another request.
     http_claim_t claim;           // Of console_call_charge.
     uint64_t charged;             // Without the turn.
     _Atomic (const char *) ended; // Why the caller may not wait any longer, or NULL. It is static.
+    bool is_on_loop;              // The handler must not block; see console_run_again.
     bool is_admitted;             // Its connection counts for its principal.
     bool is_waiting;              // It counts among the waits.
     bool has_waiting_client;      // From console_clients_take_to_wait.
@@ -215,7 +221,8 @@ bool console_refuse_input (console_call_t *self, const service_problem_t *proble
 // The group where a path lives; 0: nobody knows.
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);
 
-// The group of the paths that are below no mount point, as of the last few seconds.
+// The group of the paths that are below no mount point, as of the last few seconds. On the loop, it
+// is 0 if a node would have to be asked.
 uint32_t console_default_group (console_call_t *self);
 
 // Answers. JSON belongs to the answer from then on.

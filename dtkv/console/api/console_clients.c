@@ -319,6 +319,11 @@ static bool s_reserve (console_clients_t *self, http_owner_t owner, char error[C
     return full == PROTOCOL_POOLS;
 }
 
+static uint32_t s_timeout_ms (const s_name_t *name)
+{
+    return name->rank ? FURTHER_ATTEMPT_MS + ANSWER_MS : ANSWER_MS;
+}
+
 static int s_connect (console_clients_t *self, const s_name_t *name, const dt_buffer_t *key,
                       dt_client_t **client, char error[CONSOLE_ERROR_BYTES])
 {
@@ -330,7 +335,7 @@ static int s_connect (console_clients_t *self, const s_name_t *name, const dt_bu
     options.connect_timeout_ms = *name->endpoint ? CONNECT_TO_NODE_MS : CONNECT_MS;
     options.in_flight_max = name->rank ? FURTHER_CALLS : FIRST_CALLS;
     options.attempt_timeout_ms = name->rank ? FURTHER_ATTEMPT_MS : options.attempt_timeout_ms;
-    options.timeout_ms = name->rank ? FURTHER_ATTEMPT_MS + ANSWER_MS : ANSWER_MS;
+    options.timeout_ms = s_timeout_ms (name);
     if (key->bytes == 0) {
         return dt_client_open_polled (client, &options, NULL, error, CONSOLE_ERROR_BYTES);
     }
@@ -587,6 +592,11 @@ int console_clients_open (console_clients_t *self, const char *authorization,
 uint64_t console_clients_number (console_clients_t *self, const dt_client_t *client)
 {
     return s_place_of (self, client)->number;
+}
+
+uint32_t console_clients_timeout_ms (console_clients_t *self, const dt_client_t *client)
+{
+    return s_timeout_ms (&s_place_of (self, client)->name);
 }
 
 uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *client)

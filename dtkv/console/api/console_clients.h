@@ -73,4 +73,7 @@ uint64_t console_clients_expiry (console_clients_t *self, const dt_client_t *cli
 const char *console_clients_why_ended (console_clients_t *self, const dt_client_t *client,
                                        const client_account_t *account);
 
+// The default timeout of a borrowed client's calls.
+uint32_t console_clients_timeout_ms (console_clients_t *self, const dt_client_t *client);
+
 #endif // CONSOLE_CLIENTS_H

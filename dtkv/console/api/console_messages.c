@@ -52,8 +52,9 @@ static bool s_find_position (console_call_t *call, dt_bytes_t name, dt_topic_rea
                                "the name of a consumer cannot begin with @");
     }
     dt_topic_t topic;
-    const int code =
-        dt_client_topic_get (call->client, console_call_path (call), NULL, console_reply (call));
+    const dt_call_options_t options = console_wait_options (call);
+    const int code = dt_client_topic_get (call->client, console_call_path (call), &options,
+                                          console_reply (call));
     if (code != DT_SUCCESS || !dt_result_topic (call->result, &topic)) {
         return console_fail_reply (call, code);
     }
@@ -115,8 +116,9 @@ static bool s_is_empty (s_reading_t *self, int code, const dt_result_t *result)
 
 static bool s_fetch_is_empty (console_call_t *call, s_reading_t *self)
 {
+    const dt_call_options_t options = console_wait_options (call);
     const int code = dt_client_topic_read (call->client, console_call_path (call), &self->read,
-                                           NULL, console_reply (call));
+                                           &options, console_reply (call));
     return s_is_empty (self, code, call->result);
 }
 
@@ -199,9 +201,10 @@ static void s_wait (console_call_t *call)
 {
     s_reading_t *self = call->state;
     self->read.wait_ms = console_wait_left_ms (call, self->deadline_ms);
+    const dt_call_options_t options = console_wait_options (call);
     console_wait_asked (call, s_on_page,
                         dt_client_topic_read_async (call->client, console_call_path (call),
-                                                    &self->read, NULL, s_on_page, call));
+                                                    &self->read, &options, s_on_page, call));
 }
 
 void console_messages_get (console_call_t *call)
@@ -227,7 +230,7 @@ void console_messages_get (console_call_t *call)
     if (!is_early || wait_ms == 0) {
         s_answer (call, &self);
     } else if (console_wait_begin (call, s_wait)) {
-        self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
+        self.deadline_ms = call->run.due_ms - CONSOLE_OVERTIME_MS;
         call->state = dt_memdup (&self, sizeof self);
         dt_result_free (&call->result);
     }

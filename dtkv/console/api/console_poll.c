@@ -1,7 +1,7 @@
 // console_poll - a watch as a long poll: the changes after a cursor, and the cursor after them.
 //
-// The node keeps nothing between polls. Each opens a watch, and asks all its groups to confirm that it has
-// caught up. So an empty answer means that nothing has changed, and a quick group cannot hide a slow one.
+// The node keeps nothing between polls. Each opens a watch, and waits until it has caught up with all its
+// groups. So an empty answer means that nothing has changed, and a quick group cannot hide a slow one.
 // An answer ends where the watch has a cursor, which is never within a write or a state.
 
 #include "base/dt_assert.h"
@@ -25,13 +25,15 @@ typedef struct {
     size_t whole_bytes;
     bool has_news;         // Changes, or the first cursor.
     uint64_t confirmation; // That it waits for; 0 until a node serves the watch.
+    bool has_asked;        // It has sent a request for that confirmation.
+    bool has_retried;      // With a completed cursor.
     int away;              // Why no node serves the watch, or 0.
     int failure;           // Why the poll must end now, or 0.
     int64_t start_ms;
     tcp_timer_t timer;
     bool is_due;      // s_decide will run at the end of this turn.
     http_task_t task; // For that.
-    bool is_encoding; // A thread works on `changes` and the answer.
+    bool is_encoding; // A thread or a task works on `changes` and the answer.
     dt_iterator_t changes;
     uint64_t answer_bytes, backlog; // What they count as, among the caller's answers.
 } s_poll_t;
@@ -74,6 +76,13 @@ static void s_refuse (s_poll_t *self, int code)
     }
 }
 
+static void s_close_watch (s_poll_t *self)
+{
+    tcp_timer_stop (&self->timer);
+    console_wait_listen (self->call, NULL);
+    dt_watch_destroy (&self->watch);
+}
+
 // What was complete before a failure is still reported. The next poll then gets the failure.
 static void s_end (s_poll_t *self, bool is_current)
 {
@@ -84,14 +93,13 @@ static void s_end (s_poll_t *self, bool is_current)
         out->bytes = self->whole_bytes;
         dt_buffer_printf (out, "], \"next\": ");
         console_json_append_text (out, (const char *) cursor->data, cursor->bytes - 1);
-        dt_buffer_printf (out, "}\n");
+        dt_buffer_printf (out, ", \"cluster\": \"%s\"}\n", self->watching.cluster);
         call->answer->status = 200;
         call->answer->type = "application/json";
     } else {
         s_refuse (self, self->failure ? self->failure : self->away);
     }
-    tcp_timer_stop (&self->timer);
-    dt_watch_destroy (&self->watch);
+    s_close_watch (self);
     dt_buffer_deinit (cursor);
     http_share_set (call->request->owner, s_pool, &self->answer_bytes, 0);
     http_share_set (call->request->owner, s_pool, &self->backlog, 0);
@@ -104,6 +112,24 @@ static bool s_is_full (const s_poll_t *self)
 }
 
 static void s_make_due (void *argument);
+static void s_start (console_call_t *call);
+
+// On a thread. Nodes refuse a cursor that lacks mounted subtrees, so no other poll pays for this.
+static void s_retry (console_call_t *call)
+{
+    s_poll_t *self = call->state;
+    self->has_retried = true;
+    self->failure = console_watch_complete_cursor (call, &self->watching) ? 0 : DT_COMPACTED;
+    console_wait_then (call, s_start);
+}
+
+// Until when a poll without news waits for its confirmation. One that is served may have only just asked.
+static int64_t s_patience_ms (const s_poll_t *self)
+{
+    const int64_t due_ms = self->call->run.due_ms, limit_ms = self->start_ms + PATIENCE_MS;
+    const bool is_served = self->confirmation > 0 && !self->away;
+    return is_served || due_ms < limit_ms ? due_ms : limit_ms;
+}
 
 static void s_decide (void *argument)
 {
@@ -113,19 +139,28 @@ static void s_decide (void *argument)
     if (self->is_encoding) {
         return;
     }
+    if (self->failure == DT_COMPACTED && self->confirmation == 0 && !self->has_retried) {
+        s_close_watch (self);
+        console_wait_work (call, s_retry);
+        return;
+    }
     const bool is_current = !self->failure && !self->away && self->watching.cursor.bytes > 0 &&
                             self->confirmation > 0 &&
                             client_watch_answered (self->watch) >= self->confirmation;
-    const int64_t wanted_ms = self->has_news ? 0 : (int64_t) self->watching.wait_ms;
-    const int64_t least_ms = is_current ? 0 : self->has_news ? GATHER_MS : PATIENCE_MS;
+    const uint32_t wanted_ms =
+        self->has_news ? 0 : console_wait_left_ms (call, call->run.due_ms - CONSOLE_OVERTIME_MS);
+    const int64_t limit_ms = self->has_news ? self->start_ms + GATHER_MS : s_patience_ms (self);
     const uint32_t left_ms =
-        console_wait_left_ms (call, self->start_ms + (wanted_ms > least_ms ? wanted_ms : least_ms));
+        wanted_ms > 0 || is_current ? wanted_ms : console_wait_left_ms (call, limit_ms);
     if (left_ms == 0 || s_is_full (self)) {
         s_end (self, is_current);
-    } else {
-        tcp_timer_start (http_loop_events (call->port->loop), &self->timer, left_ms, s_make_due,
-                         self);
+        return;
     }
+    if (wanted_ms == 0 && self->confirmation > 0 && !self->has_asked) {
+        self->has_asked = true;
+        self->confirmation = client_watch_confirm (self->watch);
+    }
+    tcp_timer_start (http_loop_events (call->port->loop), &self->timer, left_ms, s_make_due, self);
 }
 
 // Events that have arrived together go into one answer.
@@ -135,7 +170,8 @@ static void s_make_due (void *argument)
     client_watch_pause (self->watch, self->is_encoding || s_is_full (self));
     if (!self->is_due) {
         self->is_due = true;
-        http_loop_postpone (self->call->port->loop, &self->task, s_decide, self);
+        console_port_t *port = self->call->port;
+        http_loop_defer (port->loop, &port->due_polls, &self->task, s_decide, self);
     }
 }
 
@@ -143,11 +179,15 @@ static void s_make_due (void *argument)
 static void s_advance (s_poll_t *self)
 {
     dt_buffer_t *cursor = &self->watching.cursor;
-    if (!self->failure && dt_watch_cursor (self->watch, &(char){0}, 1) > 0) {
-        self->whole_bytes = self->call->answer->body.bytes;
-        self->has_news |= cursor->bytes == 0 || self->whole_bytes > strlen (OPENING);
-        dt_buffer_clear (cursor);
+    const size_t old_bytes = cursor->bytes;
+    if (!self->failure) {
         client_watch_write_cursor (self->watch, cursor);
+    }
+    if (cursor->bytes > old_bytes) {
+        self->whole_bytes = self->call->answer->body.bytes;
+        self->has_news |= old_bytes == 0 || self->whole_bytes > strlen (OPENING);
+        cursor->bytes -= old_bytes;
+        memmove (cursor->data, cursor->data + old_bytes, cursor->bytes);
         dt_buffer_append (cursor, "", 1);
     }
 }
@@ -187,6 +227,13 @@ static void s_encode_on_thread (console_call_t *call)
     console_wait_then (call, s_on_encoded);
 }
 
+static void s_encode_on_loop (void *argument)
+{
+    console_call_t *call = argument;
+    s_encode (call->state);
+    s_on_encoded (call);
+}
+
 static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     s_poll_t *self = argument;
@@ -194,7 +241,10 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     self->changes = event->changes;
     if (event->kind == DT_WATCH_READY) {
         self->away = 0;
-        self->confirmation = client_watch_confirm (watch);
+        // A cursor without a group may have another group's index, which proves nothing here.
+        self->has_asked = self->watching.group == 0 && self->watching.index > 0;
+        self->confirmation =
+            (self->has_asked ? client_watch_confirm : client_watch_confirm_start) (watch);
     } else if (event->kind == DT_WATCH_STATE_BEGIN) { // It begins again at another node.
         call->answer->body.bytes = self->whole_bytes;
         self->failure = self->watching.cursor.bytes > 0 ? DT_COMPACTED : 0;
@@ -205,10 +255,13 @@ static void s_on_event (void *argument, dt_watch_t *watch, const dt_watch_event_
     } else if (event->kind == DT_WATCH_AWAY) {
         self->away = event->code ? event->code : DT_TIMEOUT;
     }
-    self->is_encoding = event->count > 0 && (http_loop_is_late (call->port->loop) ||
-                                             !console_watch_are_short (event->changes));
-    if (self->is_encoding) {
+    const bool is_long = event->count > 0 && !console_watch_are_short (event->changes);
+    self->is_encoding = is_long || (event->count > 0 && http_loop_is_late (call->port->loop));
+    if (is_long) {
         console_run_job (call, &console_encoding, s_encode_on_thread);
+    } else if (self->is_encoding) {
+        http_loop_defer (call->port->loop, &call->port->due_polls, &call->run.task,
+                         s_encode_on_loop, call);
     } else {
         s_encode (self);
         s_advance (self);
@@ -237,8 +290,10 @@ static void s_on_news (console_call_t *call)
 static void s_start (console_call_t *call)
 {
     s_poll_t *self = call->state;
-    self->failure = dt_watch_resume (&self->watch, call->client, &self->watching.options,
-                                     (const char *) self->watching.cursor.data);
+    if (!self->failure) {
+        self->failure = dt_watch_resume (&self->watch, call->client, &self->watching.options,
+                                         (const char *) self->watching.cursor.data);
+    }
     if (!self->failure) {
         client_watch_weigh (self->watch, s_weigh);
         console_wait_listen (call, s_on_news);

@@ -9,7 +9,8 @@
 #include "dtkv/console/api/console_body.h"
 #include "dtkv/console/api/console_file.h"
 #include "dtkv/console/api/console_once.h"
-#include "dtkv/console/api/console_wait.h"
+#include "dtkv/console/api/console_path.h"
+#include "dtkv/console/api/console_watch.h"
 #include "dtkv/service/service_json.h"
 
 enum {
@@ -27,6 +28,7 @@ static const http_kind_t s_about_cluster = {4, false};
 static const http_kind_t s_stale = {4, false};
 static const http_kind_t s_large = {8, true};   // Reads and long bodies, whose values take memory.
 static const http_kind_t s_parsing = {8, true}; // Long bodies other than plain values.
+static const http_kind_t s_polling = {8, true}; // Long polls, as they begin.
 static const http_kind_t s_writing = {64, true};
 static const http_kind_t s_queueing = {24, true};  // For a lock, which takes three requests.
 static const http_kind_t s_finishing = {32, true}; // Acknowledgements, renewals and releases.
@@ -236,13 +238,18 @@ void console_run_job (console_call_t *call, const http_kind_t *kind, console_han
 static void s_on_late (void *argument)
 {
     console_call_t *call = argument;
-    if (http_threads_cancel (call->port->threads, &call->run.job)) {
+    if (!http_threads_cancel (call->port->threads, &call->run.job)) {
+        return;
+    }
+    if (call->run.due_ms && console_call_now_ms (call) >= call->run.due_ms) {
+        console_fail (call, DT_TIMEOUT, NULL);
+    } else {
         console_refuse (call, 503, DT_BUSY,
                         "the console runs at most %u such requests at a time, and this request has "
                         "waited for %d seconds; try again",
                         call->run.job.kind->width, CONSOLE_TURN_WAIT_MS / 1000);
-        console_run_end (call);
     }
+    console_run_end (call);
 }
 
 // For the jobs that come before the handler has done anything, and so can be given up.
@@ -253,8 +260,12 @@ static void s_queue (console_call_t *call, const http_kind_t *kind, console_hand
         console_run_end (call);
         return;
     }
-    tcp_timer_start (http_loop_events (call->port->loop), &call->run.timer, CONSOLE_TURN_WAIT_MS,
-                     s_on_late, call);
+    tcp_loop_t *loop = http_loop_events (call->port->loop);
+    const int64_t left_ms =
+        call->run.due_ms ? call->run.due_ms - tcp_loop_now_ms (loop) : INT64_MAX;
+    tcp_timer_start (loop, &call->run.timer,
+                     left_ms < CONSOLE_TURN_WAIT_MS ? left_ms : CONSOLE_TURN_WAIT_MS, s_on_late,
+                     call);
     console_run_job (call, kind, step);
 }
 
@@ -317,6 +328,18 @@ static const http_kind_t *s_kind_of_action (console_call_t *call)
     return kind;
 }
 
+// The time that a long poll waits for a thread counts too. The handler refuses an invalid wait_ms.
+static const http_kind_t *s_kind_of_poll (console_call_t *call)
+{
+    const char *text;
+    console_word_t word;
+    const uint32_t wait_ms = http_request_parameter (call->request, "wait_ms", &text)
+                                 ? (uint32_t) strtoul (console_path_word (&word, text), NULL, 10)
+                                 : 0;
+    call->run.due_ms = console_call_now_ms (call) + wait_ms + CONSOLE_OVERTIME_MS;
+    return &s_polling;
+}
+
 // Also sets the group of the job, as far as the caller's client knows it.
 static const http_kind_t *s_kind (console_call_t *call)
 {
@@ -325,6 +348,10 @@ static const http_kind_t *s_kind (console_call_t *call)
     const bool has_path = route->address[strlen (route->address) - 1] == '/';
     call->run.job.group =
         has_path ? client_open_group_of (call->client, console_call_path (call)) : UINT32_MAX;
+    if ((route->run == console_watch && console_watch_is_poll (call)) ||
+        (route->run == console_messages_get && console_call_has (call, "wait_ms"))) {
+        return s_kind_of_poll (call);
+    }
     if (strcmp (route->method, "GET") == 0) {
         const bool is_stale =
             console_call_has (call, "stale") || console_call_has (call, "max_age_ms");
@@ -384,6 +411,41 @@ static void s_handle (console_call_t *call)
     }
 }
 
+static void s_queue_poll (console_call_t *call)
+{
+    s_queue (call, &s_polling, s_handle);
+}
+
+void console_run_again (console_call_t *call)
+{
+    call->run.next = s_queue_poll;
+}
+
+static void s_handle_on_loop (void *argument)
+{
+    console_call_t *call = argument;
+    call->run.next = NULL;
+    call->run.is_on_loop = true;
+    console_route_run (call->run.route, call);
+    call->run.is_on_loop = false;
+    (call->run.next ? call->run.next : console_run_end) (call);
+}
+
+// A token is checked on a thread. Threads also let a principal pass another principal's backlog.
+static void s_dispatch (console_call_t *call, const http_kind_t *kind)
+{
+    console_port_t *port = call->port;
+    const client_account_t *account = call->request->owner.account;
+    if (kind != &s_polling || call->run.route->run != console_watch ||
+        (port->new_polls.first && port->poller != account) ||
+        console_clients_expiry (call->clients, call->client) != 0) {
+        s_queue (call, kind, s_handle);
+        return;
+    }
+    port->poller = account;
+    http_loop_defer (port->loop, &port->new_polls, &call->run.task, s_handle_on_loop, call);
+}
+
 static void s_on_body (console_call_t *call)
 {
     if (!console_run_check_body (call)) {
@@ -392,7 +454,7 @@ static void s_on_body (console_call_t *call)
     }
     const http_kind_t *kind = s_kind (call);
     if (call->run.is_admitted || http_request_admit (call->request, kind == &s_finishing)) {
-        s_queue (call, kind, s_handle);
+        s_dispatch (call, kind);
     } else {
         s_refuse_connection (call);
     }

@@ -4,7 +4,7 @@
 //                                                                           v               ^
 //                                                                    console_wait.h --------+
 //
-// Handlers run on the pool of threads. Everything here runs on the loop.
+// Handlers run on the pool of threads, except that of most polls. Everything here runs on the loop.
 
 #ifndef CONSOLE_RUN_H
 #define CONSOLE_RUN_H
@@ -15,6 +15,8 @@ enum {
     CONSOLE_BODY_BYTES_MAX = 4 * 1024 * 1024,
     CONSOLE_SHORT_BODY_BYTES = 16 * 1024,
     CONSOLE_TURN_WAIT_MS = 20000, // For a thread, and for memory.
+    CONSOLE_OVERTIME_MS =
+        5500, // A long poll gives up so long after its wait_ms. Clients allow 7 s.
 };
 
 // The call lives until console_run_end. All arguments are borrowed.
@@ -29,6 +31,9 @@ void console_run_begin (console_call_t *call, const console_route_t *route);
 
 // Run `step` on a thread. Afterwards the call ends, unless the step has used console_wait_then.
 void console_run_job (console_call_t *call, const http_kind_t *kind, console_handler_fn *step);
+
+// For a handler that runs on the loop and would have to block: run it again on a thread, after it has returned.
+void console_run_again (console_call_t *call);
 
 // Send the answer, or end the stream, and free the call.
 void console_run_end (console_call_t *call);

@@ -518,6 +518,7 @@ static void s_start (console_call_t *call)
 
 void console_stream (console_call_t *call, console_watching_t *watching)
 {
+    (void) console_watch_complete_cursor (call, watching);
     if (!console_wait_begin (call, s_start)) {
         return;
     }

@@ -52,6 +52,18 @@ static int s_note_page (s_jobs_t *jobs, int code, const dt_result_t *result)
     return jobs->page.messages.left > 0 ? DT_SUCCESS : DT_NO_MESSAGE;
 }
 
+static void s_ignore (void *argument, const dt_result_t *result)
+{
+    (void) argument;
+    (void) result;
+}
+
+static void s_end_in_background (const s_poll_t *self)
+{
+    (void) dt_client_take_end_async (self->call->client, self->queue, self->taken.token, NULL,
+                                     s_ignore, NULL);
+}
+
 static void s_note_end (s_poll_t *self, int code)
 {
     if (code != DT_SUCCESS && code != DT_NOT_HELD && code != DT_NOT_FOUND) {
@@ -59,6 +71,7 @@ static void s_note_end (s_poll_t *self, int code)
             self->call->env, "http",
             "cannot end a worker's take (%s); any jobs that it has return after their lease",
             dt_code_name (code));
+        s_end_in_background (self); // The attempt may have been short, because the answer was due.
     }
     self->taken.token = 0;
 }
@@ -152,8 +165,9 @@ static void s_answer (s_poll_t *self, int code)
         s_answer_none (self, code, call->result);
     }
     if (code != DT_SUCCESS && self->taken.token != 0) {
-        s_note_end (self,
-                    dt_client_take_end (call->client, self->queue, self->taken.token, NULL, NULL));
+        const dt_call_options_t options = console_wait_options (call);
+        s_note_end (self, dt_client_take_end (call->client, self->queue, self->taken.token,
+                                              &options, NULL));
     }
 }
 
@@ -184,9 +198,10 @@ static void s_on_end (void *argument, const dt_result_t *result)
 static void s_end (s_poll_t *self)
 {
     console_call_t *call = self->call;
+    const dt_call_options_t options = console_wait_options (call);
     console_wait_asked (call, s_on_end,
                         dt_client_take_end_async (call->client, self->queue, self->taken.token,
-                                                  NULL, s_on_end, call));
+                                                  &options, s_on_end, call));
 }
 
 static void s_on_page (void *argument, const dt_result_t *result)
@@ -216,16 +231,11 @@ static void s_listen (s_poll_t *self)
     console_call_t *call = self->call;
     const dt_take_read_t read = {.token = self->taken.token,
                                  .wait_ms = console_wait_left_ms (call, self->deadline_ms)};
+    const dt_call_options_t options = console_wait_options (call);
     self->is_reading = true;
     console_wait_asked (
         call, s_on_page,
-        dt_client_take_read_async (call->client, self->queue, &read, NULL, s_on_page, call));
-}
-
-static void s_ignore (void *argument, const dt_result_t *result)
-{
-    (void) argument;
-    (void) result;
+        dt_client_take_read_async (call->client, self->queue, &read, &options, s_on_page, call));
 }
 
 // A read cannot be cancelled, so the take is ended beside it. If that fails, s_end does it afterwards.
@@ -234,8 +244,7 @@ static void s_on_news (console_call_t *call)
     s_poll_t *self = call->state;
     if (self->is_reading && console_wait_is_over (call)) {
         self->is_reading = false;
-        (void) dt_client_take_end_async (call->client, self->queue, self->taken.token, NULL,
-                                         s_ignore, NULL);
+        s_end_in_background (self);
     }
 }
 
@@ -258,10 +267,12 @@ static void s_register (console_call_t *call)
     s_poll_t *self = call->state;
     const uint32_t left_ms = console_wait_left_ms (call, self->deadline_ms);
     self->take.wait_ms = left_ms < REGISTER_MS ? left_ms : REGISTER_MS;
+    dt_call_options_t options = console_wait_options (call);
+    options.no_session = true;
     console_wait_listen (call, s_on_news);
-    console_wait_asked (call, s_on_take,
-                        dt_client_take_async (call->client, self->queue, &self->take,
-                                              &s_without_session, s_on_take, call));
+    console_wait_asked (
+        call, s_on_take,
+        dt_client_take_async (call->client, self->queue, &self->take, &options, s_on_take, call));
 }
 
 void console_take (console_call_t *call)
@@ -279,6 +290,7 @@ void console_take (console_call_t *call)
     self.take.count = (uint32_t) count;
     self.take.lease_ms = (uint32_t) lease_ms;
     self.deadline_ms = console_call_now_ms (call) + (int64_t) wait_ms;
+    call->run.due_ms = self.deadline_ms + CONSOLE_OVERTIME_MS;
     call->persists = wait_ms > 0;
     if (wait_ms == 0) {
         int code = dt_client_take (call->client, self.queue, &self.take, &s_without_session,

@@ -4,7 +4,10 @@
 #include "dtkv/client/calls/client_sync.h"
 #include "dtkv/client/wire/client_code.h"
 
-enum { TICK_MS = 1000 }; // A revocation ends a wait after at most this long.
+enum {
+    TICK_MS = 1000, // A revocation ends a wait after at most this long.
+    TIMEOUT_MS_MIN = 250,
+};
 
 const http_kind_t console_waiting = {8, true};
 
@@ -119,6 +122,16 @@ uint32_t console_wait_left_ms (const console_call_t *call, int64_t deadline_ms)
 {
     const int64_t left_ms = deadline_ms - console_call_now_ms (call);
     return left_ms > 0 && !console_wait_is_over (call) ? (uint32_t) left_ms : 0;
+}
+
+dt_call_options_t console_wait_options (const console_call_t *call)
+{
+    const int64_t left_ms = call->run.due_ms - console_call_now_ms (call);
+    dt_call_options_t options = {0};
+    if (call->run.due_ms && left_ms < console_clients_timeout_ms (call->clients, call->client)) {
+        options.timeout_ms = left_ms > TIMEOUT_MS_MIN ? (uint32_t) left_ms : TIMEOUT_MS_MIN;
+    }
+    return options;
 }
 
 bool console_wait_is_for_move (const console_call_t *call, const dt_result_t *result,

@@ -29,6 +29,9 @@ bool console_wait_is_over (const console_call_t *call);
 // The time until a deadline; 0 if the wait is over.
 uint32_t console_wait_left_ms (const console_call_t *call, int64_t deadline_ms);
 
+// The options for a request to the node, with a timeout that ends when the answer is due.
+dt_call_options_t console_wait_options (const console_call_t *call);
+
 // Whether to ask again, because a move has frozen or is switching the subtree, and time is left.
 // `result` may be NULL.
 bool console_wait_is_for_move (const console_call_t *call, const dt_result_t *result,

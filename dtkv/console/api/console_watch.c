@@ -1,9 +1,12 @@
 #include "dtkv/console/api/console_watch.h"
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "dtkv/client/coordination/client_watch_cursor.h"
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/console/api/console_caller.h"
 #include "dtkv/console/api/console_path.h"
-#include "dtkv/service/cluster/admin_mounts.h"
 #include "dtkv/service/service_json.h"
 #include "dtkv/service/tree/document_diff.h"
 
@@ -127,31 +130,84 @@ static bool s_read_id (console_call_t *call, dt_buffer_t *id, client_part_t *top
     return true;
 }
 
-// Whether an id names a group that neither holds the path nor has passed it on. A group does not know
-// where it is mounted, so it would serve a path of the same name in its own tree.
-static bool s_is_elsewhere (console_call_t *call, uint32_t group)
+// Find out whether the cursor comes from another cluster. Returns false after answering.
+static bool s_check_cluster (console_call_t *call, console_watching_t *watching)
 {
-    const dt_bytes_t path = console_call_path (call);
-    const uint32_t mounted = admin_mounts_group_of (call->client, path, NULL);
-    const uint32_t home = mounted ? mounted : console_default_group (call);
-    return group != 0 && home != 0 && group != home && group != console_default_group (call) &&
-           dt_client_get (call->client, path, &(dt_call_options_t){.group = group}, NULL) !=
-               DT_MOVED;
+    dt_limits_t limits;
+    const int code = dt_client_limits (call->client, &limits);
+    if (code != DT_SUCCESS) {
+        return console_fail (call, code, NULL);
+    }
+    // The letter keeps a loosely typed client from rounding it as a number.
+    (void) snprintf (watching->cluster, sizeof watching->cluster, "c%" PRIx64, limits.cluster_id);
+    const char *named;
+    if (!console_call_parameter (call, "cluster", &named)) {
+        return false;
+    }
+    if (named && !*named) {
+        return console_invalid (
+            call, "cluster is empty; take it from the reply to a poll, or leave it out");
+    }
+    console_word_t word;
+    watching->is_lost = named && strcmp (console_path_word (&word, named), watching->cluster) != 0;
+    return !watching->is_lost || !console_watch_is_poll (call) ||
+           console_refuse (call, 410, DT_COMPACTED,
+                           "the poll names another cluster, so this one may have been rebuilt or "
+                           "restored; poll again with initial and without after and cluster, to "
+                           "get the current state");
 }
 
-// An id of 0.3.0 leaves out the mounted subtrees. Returns false after answering.
-static bool s_complete_id (console_call_t *call, const dt_watch_options_t *options, dt_buffer_t *id)
+static bool s_is_outage (int code)
 {
-    if (id->bytes == 0 || options->depth == DT_WATCH_NODE) {
+    return console_status (code, DT_OUTCOME_NOT_DONE) >= 503;
+}
+
+// Find out whether the cursor names a group that neither holds the path nor has passed it on. A group does
+// not know where it is mounted, so it would serve a path of the same name in its own tree. Returns false
+// if the handler must return.
+static bool s_check_group (console_call_t *call, console_watching_t *watching)
+{
+    const dt_bytes_t path = console_call_path (call);
+    const uint32_t group = watching->group;
+    if (watching->is_lost || group == 0 || group == client_open_group_of (call->client, path) ||
+        group == console_default_group (call)) {
         return true;
     }
-    console_caller_t caller;
-    const bool is_ready = console_caller_init_without_turn (&caller, call);
-    if (is_ready) {
-        (void) document_diff_complete_cursor (&caller.base, options->path, id);
+    if (call->run.is_on_loop) {
+        console_run_again (call);
+        return false;
     }
+    dt_call_options_t options = console_wait_options (call);
+    int code = dt_client_get (call->client, path, &options, console_reply (call));
+    const bool is_home = call->result && call->result->group == group;
+    const bool is_poll = console_watch_is_poll (call);
+    if (!is_home && !(is_poll && s_is_outage (code))) {
+        options = console_wait_options (call);
+        options.group = group;
+        code = dt_client_get (call->client, path, &options, NULL);
+        watching->is_lost = code != DT_MOVED;
+    }
+    dt_result_free (&call->result);
+    return !(is_poll && s_is_outage (code)) || console_fail (call, code, NULL);
+}
+
+bool console_watch_complete_cursor (console_call_t *call, console_watching_t *watching)
+{
+    if (watching->cursor.bytes == 0 || watching->options.depth == DT_WATCH_NODE) {
+        return false;
+    }
+    call->reading = console_wait_options (call);
+    console_caller_t caller;
+    const bool is_completed =
+        console_caller_init_without_turn (&caller, call) &&
+        document_diff_complete_cursor (&caller.base, watching->options.path, &watching->cursor);
     console_caller_deinit (&caller);
-    return is_ready;
+    return is_completed;
+}
+
+bool console_watch_is_poll (const console_call_t *call)
+{
+    return console_call_has (call, "wait_ms") || !call->request->carrier->has_streams;
 }
 
 void console_watch (console_call_t *call)
@@ -163,20 +219,20 @@ void console_watch (console_call_t *call)
     dt_buffer_t *id = &watching.cursor;
     client_part_t top = {0};
     bool names, initial, previous;
-    if (console_call_allows (
-            call, CONSOLE_NAMES ("after", "initial", "depth", "names", "previous", "wait_ms")) &&
+    if (console_call_allows (call, CONSOLE_NAMES ("after", "cluster", "initial", "depth", "names",
+                                                  "previous", "wait_ms")) &&
         console_call_flag (call, "names", &names) &&
         console_call_flag (call, "initial", &initial) &&
         console_call_flag (call, "previous", &previous) && s_read_depth (call, &options->depth) &&
-        console_call_number (call, "wait_ms", WAIT_MS_MAX, &watching.wait_ms) &&
-        s_read_id (call, id, &top) && s_complete_id (call, options, id)) {
+        console_call_number (call, "wait_ms", WAIT_MS_MAX, &(uint64_t){0}) &&
+        s_read_id (call, id, &top) && s_check_cluster (call, &watching)) {
         watching.index = top.index;
-        watching.is_lost = id->bytes > 0 && s_is_elsewhere (call, top.group);
+        watching.group = top.group;
         options->initial = initial && id->bytes == 0;
         options->filters = (names ? DT_WATCH_KEYS_ONLY : 0) | (previous ? DT_WATCH_PREVIOUS : 0U);
-        const bool polls =
-            console_call_has (call, "wait_ms") || !call->request->carrier->has_streams;
-        (polls ? console_poll : console_stream) (call, &watching);
+        if (s_check_group (call, &watching)) {
+            (console_watch_is_poll (call) ? console_poll : console_stream) (call, &watching);
+        }
     }
     dt_buffer_deinit (id);
 }

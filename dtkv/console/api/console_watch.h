@@ -13,10 +13,17 @@ extern const http_kind_t console_encoding;
 typedef struct {
     dt_watch_options_t options; // Without a callback.
     dt_buffer_t cursor;         // Where to resume, with a terminating zero; or empty.
-    uint64_t index;             // Of the watched path in that cursor.
-    bool is_lost;               // The cursor is that of another group.
-    uint64_t wait_ms;           // Of a long poll.
+    uint64_t index;             // Of the watched path in that cursor,
+    uint32_t group;             // and its group, or 0.
+    bool is_lost;               // The cursor is that of another group or cluster.
+    char cluster[18];           // This cluster's name in replies.
 } console_watching_t;
+
+// Whether a request for a watch is a long poll.
+bool console_watch_is_poll (const console_call_t *call);
+
+// A cursor of 0.3.0 leaves out the mounted subtrees. Add them, on a thread, and return whether there are any.
+bool console_watch_complete_cursor (console_call_t *call, console_watching_t *watching);
 
 // Continue the handler in either form. They take the cursor unless they answer at once.
 void console_stream (console_call_t *call, console_watching_t *watching);

@@ -221,6 +221,7 @@ paths:
         - {$ref: '#/components/parameters/previous'}
         - {$ref: '#/components/parameters/LastEventId'}
         - {$ref: '#/components/parameters/watchWait'}
+        - {$ref: '#/components/parameters/watchCluster'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
         default: {$ref: '#/components/responses/Error'}
@@ -238,6 +239,7 @@ paths:
         - {$ref: '#/components/parameters/previous'}
         - {$ref: '#/components/parameters/LastEventId'}
         - {$ref: '#/components/parameters/watchWait'}
+        - {$ref: '#/components/parameters/watchCluster'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
         default: {$ref: '#/components/responses/Error'}
@@ -1144,6 +1146,11 @@ components:
     types: {name: types, in: query, description: Return only `types`., schema: {type: boolean}}
     near: {name: near, in: query, description: Leave out the quotas whose state is `ok`., schema: {type: boolean}}
     watchAfter: {name: after, in: query, description: Resume after the event with this id., schema: {type: string}}
+    watchCluster:
+      name: cluster
+      in: query
+      description: From the last poll. In another cluster, a poll gets 410, and a stream begins with `missed`.
+      schema: {type: string}
     watchWait:
       name: wait_ms
       in: query
@@ -1217,6 +1224,7 @@ components:
             properties:
               items: {type: array, items: {$ref: '#/components/schemas/Item'}}
               next: {type: string, description: Pass it as `after`.}
+              cluster: {type: string, description: Pass it as `cluster`.}
     Locks:
       description: One page of locks.
       content: {application/json: {schema: {$ref: '#/components/schemas/LockPage'}}}
