@@ -318,8 +318,7 @@ static int s_check_group (reconciler_plans_t *plans, reconciler_run_t *run,
     self->plans = plans;
     self->run = run;
     msgpack_write_array (&self->body, 4);
-    msgpack_write_bin (&self->body, subtree->path,
-                       subtree->holder ? (uint32_t) (dot - subtree->path) : subtree->path_bytes);
+    msgpack_write_bin (&self->body, subtree->path, (uint32_t) (dot - subtree->path));
     msgpack_write_uint (&self->body, group);
     msgpack_write_uint (&self->body,
                         group); // No group can be its own target, so this costs nothing.
