@@ -20,7 +20,7 @@ public class Client {
     static final ZMQ.Context CONTEXT = ZMQ.context(1);
     static final Gson GSON = new Gson();
     static final Object NONE = JsonNull.INSTANCE;
-    static final String MARKER = "shop/once/" + UUID.randomUUID();
+    static final String MARKER = "once/shop/" + UUID.randomUUID();
     static final Map<String, ZMQ.Socket> SOCKETS = new HashMap<>();
     static long sequence;
 

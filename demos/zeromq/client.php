@@ -4,7 +4,7 @@
 declare(strict_types=1);
 
 $nodes = explode(',', getenv('NODES') ?: 'tcp://127.0.0.1:9335');
-$marker = 'shop/once/' . bin2hex(random_bytes(16));
+$marker = 'once/shop/' . bin2hex(random_bytes(16));
 $sockets = [];
 
 class Refused extends RuntimeException

@@ -11,7 +11,7 @@ from typing import Any
 import zmq
 
 NODES = os.environ.get("NODES", "tcp://127.0.0.1:9335").split(",")
-MARKER = f"shop/once/{uuid.uuid4()}"
+MARKER = f"once/shop/{uuid.uuid4()}"
 numbers = itertools.count(1)
 sockets: dict[str, Any] = {}
 

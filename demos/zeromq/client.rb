@@ -6,7 +6,7 @@ require 'securerandom'
 
 NODES = ENV.fetch('NODES', 'tcp://127.0.0.1:9335').split(',')
 CONTEXT = ZMQ::Context.new
-MARKER = "shop/once/#{SecureRandom.uuid}".freeze
+MARKER = "once/shop/#{SecureRandom.uuid}".freeze
 $sequence = 0
 $sockets = {}
 at_exit { $sockets.each_value(&:close) }

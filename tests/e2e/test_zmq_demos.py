@@ -228,6 +228,14 @@ def test_the_guide_works_when_its_first_node_is_down(workspace):
     check_page(page()[0], node.ctl, NODES=nodes)
 
 
+def test_the_guides_client_works_on_both_sides_of_a_fork(workspace):
+    node = workspace.node(zmq_api=PORT)
+    count = 'call("POST", "transaction", {"then": [{"do": "increment", "path": "n"}]})'
+    program = "\n".join([BLOCKS[0], count, "os.fork() and os.wait()", count])
+    lib.run([*PYTHON, "-c", program], env={**os.environ, "NODES": endpoint(node)})
+    check_equal(node.ctl("get", "n").lines, ["3"])
+
+
 def test_the_guide_works_with_curve_and_a_token(workspace):
     guarded = Guarded(workspace, zmq_api=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}")
     guarded.add("shop", "all app", "all mail", "create mail", "read once", "write once")

@@ -144,6 +144,9 @@ def test_what_was_refused_never_happens(workspace):
         (404, "POST keys/app/gate", {"do": "move", "to": "app/n"}, None),
         (404, "POST messages/app/t", {"value": "m"}, None),
         (404, "DELETE topics/app/t", None, None),
+        (404, "POST jobs/app/t/q", {"do": "take"}, None),
+        (404, "POST jobs/app/t/q", {"do": "take", "wait_ms": 100}, None),
+        (404, "POST producers/app/t/p", {"do": "open"}, None),
     ):
         refusal = plain(status, line, body, headers=headers)
         check_equal(client(status, line, body, headers=headers)["error"], refusal["error"])
@@ -257,23 +260,45 @@ def test_an_acquisition_can_be_repeated(workspace):
     check_equal((client.again(409)["error"], client.is_sealed), ("LOCK_BY_OTHER", True))
 
 
-def test_an_interrupted_request_is_not_run_again_unless_that_is_safe(workspace):
+def test_copies_of_a_renewal_or_release_that_race_all_succeed(workspace):
+    node, client, _ = start(workspace)
+    copies = [Simple(endpoint(node), json).socket for _ in range(3)]
+    grants = [client(200, f"POST locks/app/{number}", ACQUIRE) for number in range(30)]
+    for number, held in enumerate(grants):
+        if number == 15:
+            node.ctl("move-subtree", "app", "--to", "new")
+        for action in ("renew", "release")[number % 2 :]:
+            frame = client.encode(f"POST locks/app/{number}", {**release_of(held), "do": action})
+            for socket in copies:
+                socket.send(frame)
+            replies = [socket.recv_json() for socket in copies]
+            check(all(reply["status"] < 300 for reply in replies), f"{action}: {replies}")
+    check_equal(client(200, "GET locks/app/")["items"], [])
+
+
+def test_an_interrupted_claim_has_an_unknown_outcome(workspace):
     _, client, plain = start(workspace)
-
-    def forget_outcome():
-        """As if the node had died before its last write."""
-        value = plain(200, f"GET keys/{client.marker}")
-        plain(204, f"PUT keys/{client.marker}", value.replace(" d ", " b "), keep_ttl=True)
-
     plain(201, "PUT topics/t")
     client(204, "DELETE topics/t")
-    forget_outcome()
+    value = plain(200, f"GET keys/{client.marker}")
+    # As if the node had died before its last write.
+    plain(204, f"PUT keys/{client.marker}", value.replace(" d ", " b "), keep_ttl=True)
     plain(201, "PUT topics/t")
     check_equal(client.again(504)["outcome"], "unknown")
     plain(200, "GET topics/t")
-    client(204, "POST locks/l", release_of(client(200, "POST locks/l", ACQUIRE)))
-    forget_outcome()
-    client.again(204)
+
+
+def test_a_new_client_can_free_a_full_memory(workspace):
+    node = workspace.node(zmq_api=PORT, memory_max="32MiB")
+    client, plain = Numbered(node), Simple(endpoint(node))
+    plain(201, "PUT topics/t")
+    for number in range(1000):
+        plain.send(f"PUT keys/k{number}", bytes(100_000))
+        if plain.codec.loads(plain.socket.recv())["status"] == 507:
+            break
+    check_equal(client(507, "PUT keys/more", "1")["error"], "NO_MEMORY")
+    client(204, "DELETE topics/t")
+    client(204, "DELETE keys/k0")
 
 
 def test_http_has_the_same_and_the_stored_forms_are_fixed(workspace):
@@ -306,7 +331,7 @@ def test_http_has_the_same_and_the_stored_forms_are_fixed(workspace):
 
 def test_a_team_at_its_quota_can_go_on_and_is_told_of_a_forbidden_marker(workspace):
     guarded = Guarded(workspace, zmq_api=PORT)
-    guarded.add("shop", "all app")
+    guarded.add("shop", "all app", "create app", "all free")
     shown = guarded.run("key", "show", guarded.cluster_key, "-o", "json").record()
     who = {"key": bytes.fromhex(shown["public_key"]), "token": new_token(guarded, "shop")["token"]}
     stranger = Numbered(guarded.cluster.nodes[1], **who)
@@ -320,6 +345,10 @@ def test_a_team_at_its_quota_can_go_on_and_is_told_of_a_forbidden_marker(workspa
     client(507, "PUT keys/app/more", "1")
     check(client.is_sealed, "the marker does not grow")
     client(204, "DELETE keys/app/k")
+    client(507, "PUT partitions/app/p", count=2)
+    check(not client.is_sealed, "some partitions might have been added")
+    Numbered(guarded.cluster.nodes[1], "app/once", **who)(507, "POST locks/free/l", ACQUIRE)
+    client(200, "POST locks/free/l", ACQUIRE)
 
 
 def test_a_restore_warns_of_markers_and_lowers_no_number(workspace):

@@ -23,6 +23,15 @@ NEW_FIELDS = (
     "openapi.strict = lambda schema: {name: value for name, value in _strict(schema).items() "
     'if name != "additionalProperties" or name in schema}',
 )
+# Requests that were refused, and are now understood.
+LENIENT = (
+    ("console", '400,\n            "a tag without quotes"', '412, "a tag without quotes"'),
+    (
+        "http_keys",
+        'api(400, "POST keys/far/k", {"do": "renew", "ttl_ms": None})',
+        'api(200, "POST keys/far/k", {"do": "renew", "ttl_ms": None})',
+    ),
+)
 # Where a release was wrong: by release and by today's program that is right, (file, what its test expects, what is right).
 CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     "0.1.0": {
@@ -93,6 +102,7 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 'run(node, "topic add g --source far.x"); run(node, "topic rm -y g")',
             ),
             NEW_FIELDS,
+            *LENIENT,
             # Documents, copies and moves cross mount points.
             (
                 "http_documents",

@@ -14,7 +14,7 @@
 #include "dtkv/console/api/console_json.h"
 #include "dtkv/console/api/console_view.h"
 #include "dtkv/service/topic/topic_batch.h"
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 #include "transport/http/http_server.h"
 #include "transport/http/http_threads.h"
 
@@ -76,6 +76,7 @@ typedef struct {
         CONSOLE_ONCE_CLAIMED,  // This copy has written TXN_MARK_BEGUN.
         CONSOLE_ONCE_SEALED,   // A refusal holds for all copies,
         CONSOLE_ONCE_UNSEALED, // or only for this one.
+        CONSOLE_ONCE_UNUSABLE, // Likewise, because no copy can write the marker.
     } stage;
     txn_marker_t marker;
     txn_mark_t mark; // What the marker is known to say of this request, or all zero.

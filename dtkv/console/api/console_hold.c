@@ -5,7 +5,7 @@
 // state, and two callers with the same client key are different holders.
 //
 // All copies of a numbered acquisition (console_once.h) have the same session, so they get the same
-// grant. One of them may close that session only after the marker says that all are refused.
+// grant. One of them may close that session only if the marker refuses them all.
 
 #include <stdio.h>
 
@@ -124,24 +124,30 @@ static int s_send (s_hold_t *self, s_step_t step)
 static int s_open_and_send (s_hold_t *self, s_step_t step)
 {
     const service_retry_t retry = service_retry (SWITCH_MS, SWITCH_RETRY_MS, NULL);
-    const bool is_shared = console_once_marker (self->call); // With other copies of the request.
+    const bool is_shared = step == S_ACQUIRE && console_once_marker (self->call);
     for (int i = 0; i < GROUPS_MAX || (step != S_ACQUIRE && service_retry_wait (&retry)); i++) {
         const uint32_t group = self->group;
         int code = s_open (self);
-        // The look comes second, so a release or refusal that it misses closes this session.
-        if (is_shared && (code == DT_SUCCESS || code == DT_SESSION_EXISTS)) {
-            code = console_once_look (self->call);
+        // A copy of the request may have opened it.
+        const bool existed = code == DT_SESSION_EXISTS && (is_shared || step != S_ACQUIRE);
+        if (code == DT_SUCCESS || existed) {
+            // The look comes second, so a release or refusal that it misses closes this session.
+            code = is_shared ? console_once_look (self->call) : DT_SUCCESS;
         }
         if (code != DT_SUCCESS) {
             return code;
         }
         code = s_send (self, step);
         const bool holds_nothing = step != S_ACQUIRE && code != DT_SUCCESS && code < DT_MALFORMED;
-        if (!is_shared && (self->group != group || holds_nothing || code == DT_DENIED)) {
+        if (!is_shared && !existed &&
+            (self->group != group || holds_nothing || code == DT_DENIED)) {
             s_close (self, group);
         }
         if (code != DT_SESSION_UNKNOWN) {
             return code;
+        }
+        if (existed && !is_shared && self->group == group) { // It is another principal's.
+            return DT_SESSION_EXISTS;
         }
     }
     // Each group has referred the request to one that lacks the session.
@@ -196,7 +202,9 @@ static void s_conclude_numbered (s_hold_t *self)
         return;
     }
     console_once_seal (call, TXN_MARK_DONE);
-    if (call->once.mark.kind == TXN_MARK_REFUSED) {
+    const bool contends = is_granted || self->code == DT_LOCK_BY_OTHER;
+    if (call->once.mark.kind == TXN_MARK_REFUSED ||
+        (contends && call->once.stage == CONSOLE_ONCE_UNUSABLE)) {
         s_close (self, self->group);
     } else if (!is_granted && call->answer->status == 200) {
         // Another copy has got the lock, either just now, or so long ago that its lease has ended.
@@ -454,6 +462,25 @@ static void s_acquire (console_call_t *call)
     }
 }
 
+static bool s_is_fenced (int code)
+{
+    return code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS;
+}
+
+// A numbered release proves that it holds the lock, and is marked as done, before it lets go. So no copy
+// takes another one's release for a lost lease. A marker that cannot be written does not keep the lock.
+static int s_release_numbered (s_hold_t *self)
+{
+    console_call_t *call = self->call;
+    int code = s_ask (self, S_RENEW);
+    code = code ? code : console_once_mark_ahead (call);
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    code = s_ask (self, S_RELEASE);
+    return s_is_fenced (code) ? DT_SUCCESS : code;
+}
+
 static void s_continue (console_call_t *call)
 {
     s_hold_t self = {.call = call};
@@ -461,15 +488,12 @@ static void s_continue (console_call_t *call)
         !console_fields_number (call, "token", 1, UINT64_MAX, &self.token)) {
         return;
     }
-    bool is_again = false;
     if (call->variant == S_RENEW) {
         console_once_exempt (call);
-    } else if (!console_once_claim_or_resume (call, &is_again)) {
-        return;
     }
-    int code = s_ask (&self, (s_step_t) call->variant);
-    code = is_again && (code == DT_FENCED || code == DT_NOT_FOUND) ? DT_SUCCESS : code;
-    if (code == DT_FENCED || code == DT_NOT_FOUND || code == DT_SESSION_EXISTS) {
+    const int code = console_once_marker (call) ? s_release_numbered (&self)
+                                                : s_ask (&self, (s_step_t) call->variant);
+    if (s_is_fenced (code)) {
         console_refuse (call, 409, DT_FENCED,
                         "this session and token do not hold the lock: it was released, its lease "
                         "has ended, or another principal acquired it");

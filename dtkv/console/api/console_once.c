@@ -150,13 +150,16 @@ static void s_answer_found (console_call_t *call, s_found_t found)
     call->once.stage = found.number == TXN_NUMBER_OWN ? CONSOLE_ONCE_SEALED : CONSOLE_ONCE_UNSEALED;
     if (found.code != DT_SUCCESS) {
         if (!s_may_pass (call, found.code)) {
+            call->once.stage = CONSOLE_ONCE_UNUSABLE;
             s_blame_marker (call);
         }
         console_fail_reply (call, found.code);
     } else if (found.number == TXN_NOT_A_MARKER) {
+        call->once.stage = CONSOLE_ONCE_UNUSABLE;
         console_refuse (call, 409, DT_CAS_MISMATCH,
                         "the key that once names is not a numbered marker; choose a new path");
     } else if (found.number == TXN_NUMBER_TAKEN) {
+        console_error_field (call, "text", json_string ("the sequence number is not new"));
         console_error_field (call, "outcome", json_string ("unknown"));
         console_refuse (call, 409, DT_OUT_OF_SEQUENCE,
                         "another request has used this sequence number or a later one; give each "
@@ -216,29 +219,18 @@ int console_once_write (console_call_t *call, dt_txn_t *txn)
     return first.code;
 }
 
-bool console_once_claim_or_resume (console_call_t *call, bool *is_again)
+bool console_once_claim (console_call_t *call)
 {
     if (!console_once_marker (call)) {
         return true;
     }
     const s_found_t found = s_write_mark (call, (txn_mark_t){.kind = TXN_MARK_BEGUN});
-    if (found.code == DT_SUCCESS && found.number == TXN_NUMBER_FREE) {
-        call->once.stage = CONSOLE_ONCE_CLAIMED;
-    } else if (is_again && call->once.mark.kind == TXN_MARK_BEGUN) {
-        *is_again = true;
-        call->once.stage = CONSOLE_ONCE_CLAIMED;
-    } else if (is_again && found.code != DT_SUCCESS && !s_may_pass (call, found.code)) {
-        call->once.stage = CONSOLE_ONCE_UNSEALED;
-    } else {
+    if (found.code != DT_SUCCESS || found.number != TXN_NUMBER_FREE) {
         s_answer_found (call, found);
         return false;
     }
+    call->once.stage = CONSOLE_ONCE_CLAIMED;
     return true;
-}
-
-bool console_once_claim (console_call_t *call)
-{
-    return console_once_claim_or_resume (call, NULL);
 }
 
 void console_once_exempt (console_call_t *call)
@@ -248,26 +240,35 @@ void console_once_exempt (console_call_t *call)
     }
 }
 
-int console_once_look (console_call_t *call)
+static int s_code_of (const console_call_t *call, s_found_t found)
 {
-    if (!console_once_marker (call)) {
-        return DT_SUCCESS;
-    }
-    const s_found_t found = s_read (call, console_reply (call));
     const bool is_awaited =
         found.number == TXN_NUMBER_FREE ||
         (found.number == TXN_NUMBER_OWN && call->once.mark.kind != TXN_MARK_REFUSED);
     return is_awaited ? found.code : DT_OUT_OF_SEQUENCE;
 }
 
-bool console_once_exempt_if_awaited (console_call_t *call)
+int console_once_mark_ahead (console_call_t *call)
+{
+    const s_found_t found = s_write_mark (call, (txn_mark_t){.kind = TXN_MARK_DONE});
+    const bool is_unusable = found.code != DT_SUCCESS && !s_may_pass (call, found.code);
+    const int code = is_unusable ? DT_SUCCESS : s_code_of (call, found);
+    if (code == DT_SUCCESS) {
+        call->once.stage = CONSOLE_ONCE_UNSEALED;
+    }
+    return code;
+}
+
+int console_once_look (console_call_t *call)
+{
+    return console_once_marker (call) ? s_code_of (call, s_read (call, console_reply (call)))
+                                      : DT_SUCCESS;
+}
+
+bool console_once_is_awaited (console_call_t *call)
 {
     const int code = console_once_look (call);
-    if (code != DT_SUCCESS) {
-        return console_fail_reply (call, code);
-    }
-    console_once_exempt (call);
-    return true;
+    return code == DT_SUCCESS || console_fail_reply (call, code);
 }
 
 // No other copy of a claimed request can run, so its answer is final even if this write fails.
@@ -281,11 +282,17 @@ static void s_end_claim (console_call_t *call)
     call->once.stage = CONSOLE_ONCE_SEALED;
 }
 
+bool console_once_needs_seal (const console_call_t *call)
+{
+    return console_once_marker (call) && call->answer->status >= 300 &&
+           !s_asks_again (call->answer->status);
+}
+
 void console_once_end (console_call_t *call)
 {
     if (call->once.stage == CONSOLE_ONCE_CLAIMED) {
         s_end_claim (call);
-    } else if (call->answer->status >= 300) {
+    } else if (console_once_needs_seal (call)) {
         console_once_seal (call, TXN_MARK_DONE);
     }
 }

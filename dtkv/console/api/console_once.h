@@ -21,6 +21,9 @@ bool console_once_begin (console_call_t *call);
 // Call this when the handler has answered.
 void console_once_end (console_call_t *call);
 
+// Whether a request that has waited on the loop still needs that.
+bool console_once_needs_seal (const console_call_t *call);
+
 // For txn_marker_guard. NULL unless the request is numbered, and still has to be protected.
 static inline const txn_marker_t *console_once_marker (const console_call_t *call)
 {
@@ -34,9 +37,9 @@ int console_once_write (console_call_t *call, dt_txn_t *txn);
 // False, after answering: the request must not run.
 bool console_once_claim (console_call_t *call);
 
-// The same for a request that may run again after an interruption, or without its marker.
-// *is_again says that a copy of it has begun.
-bool console_once_claim_or_resume (console_call_t *call, bool *is_again);
+// Mark a request as done that each of its copies goes on to finish. Returns DT_SUCCESS also if the marker
+// is unusable, and DT_OUT_OF_SEQUENCE as console_once_look does.
+int console_once_mark_ahead (console_call_t *call);
 
 // The handler's answer is final, and the marker stays as it is.
 void console_once_exempt (console_call_t *call);
@@ -44,8 +47,8 @@ void console_once_exempt (console_call_t *call);
 // Read the marker. Returns DT_OUT_OF_SEQUENCE if the request was refused, or its client has gone on.
 int console_once_look (console_call_t *call);
 
-// Exempt a request, unless console_once_look fails. False, after answering: it must not run.
-bool console_once_exempt_if_awaited (console_call_t *call);
+// The same for a request that may run again. False, after answering: it must not.
+bool console_once_is_awaited (console_call_t *call);
 
 // Write the present answer to the marker, unless that answer asks for a repetition. `success` is the
 // mark for a status below 300. Afterwards, call->once.mark is the marker's, or all zero if unknown.

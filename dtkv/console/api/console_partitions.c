@@ -63,6 +63,10 @@ void console_partitions_put (console_call_t *call)
         console_refuse (call, 409, code, "the number of partitions is %u, and cannot change",
                         layout.existing);
     } else {
+        if (!dt_code_is_success (
+                code)) { // Some partitions may exist, so the refusal is not sealed.
+            call->once.stage = CONSOLE_ONCE_UNSEALED;
+        }
         console_finish (call, code, 201);
     }
     dt_buffer_deinit (&layout.partition);

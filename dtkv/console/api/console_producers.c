@@ -28,7 +28,7 @@ static int s_request_publish (console_call_t *call, const dt_producer_batch_t *b
 
 static void s_open (console_call_t *call)
 {
-    if (!console_once_exempt_if_awaited (call)) {
+    if (!console_once_is_awaited (call)) {
         return;
     }
     dt_producer_info_t producer;

@@ -69,6 +69,11 @@ void console_run_end (console_call_t *call)
     s_whole_t *whole = (s_whole_t *) call;
     const char *ended = atomic_load (&call->run.ended);
     tcp_timer_stop (&call->run.timer);
+    if (console_once_needs_seal (call)) {
+        console_wait_listen (call, NULL);
+        console_wait_work (call, console_once_end);
+        return;
+    }
     if (call->run.is_waiting && call->answer->status == 403 && call->run.step != s_only_check) {
         console_wait_listen (call, NULL);
         console_wait_work (call, s_only_check);

@@ -284,7 +284,7 @@ void console_take (console_call_t *call)
         !console_fields_number (call, "lease_ms", PROTOCOL_LEASE_MS_MIN, PROTOCOL_QUEUE_MS_MAX,
                                 &lease_ms) ||
         !console_fields_number (call, "queue_id", 1, UINT64_MAX, &self.take.queue_id) ||
-        !console_once_exempt_if_awaited (call)) {
+        !console_once_is_awaited (call)) {
         return;
     }
     self.take.count = (uint32_t) count;

@@ -6,10 +6,23 @@
 #include "dtkv/core/ops/dtkv_definition.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 
+// A transaction that frees space must be able to write the marker of `once` too.
+static bool s_may_be_marker (uint16_t operation, msgpack_slice_t body)
+{
+    enum { MARKER_BYTES_MAX = 80 };
+    dtkv_request_t request;
+    return operation == PROTOCOL_PUT_TEMP &&
+           dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) ==
+               0 &&
+           request.value.bytes <= MARKER_BYTES_MAX;
+}
+
 static void s_add_operation (void *context, uint16_t operation, msgpack_slice_t body)
 {
     raft_room_t *most = context;
-    raft_room_t needed = dtkv_room_needed (operation, body.data, body.bytes);
+    raft_room_t needed = s_may_be_marker (operation, body)
+                             ? RAFT_ROOM_SMALL
+                             : dtkv_room_needed (operation, body.data, body.bytes);
     *most = needed < *most ? needed : *most;
 }
 

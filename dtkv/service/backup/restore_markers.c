@@ -3,7 +3,7 @@
 
 #include "dtkv/client/calls/client_list.h"
 #include "dtkv/service/backup/restore_internal.h"
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 
 void restore_markers_see (restore_t *self, dt_bytes_t directory, const dt_list_item_t *item)
 {

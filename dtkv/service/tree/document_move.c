@@ -8,7 +8,7 @@
 #include "dtkv/service/service_retry.h"
 #include "dtkv/service/tree/document_marks.h"
 #include "dtkv/service/tree/document_stored.h"
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 
 enum {
     TRIES_MAX = 16,

@@ -5,7 +5,7 @@
 #include "dtkv/config/config_format.h"
 #include "dtkv/config/config_repeats.h"
 #include "dtkv/service/tree/document_marks.h"
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 #include "transport/protocol/protocol_scalar.h"
 
 enum { TRIES_MAX = 16 };

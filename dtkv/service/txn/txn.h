@@ -9,7 +9,7 @@
 #include "dtkv/client/dt_client_txn.h"
 #include "dtkv/service/service_caller.h"
 #include "dtkv/service/topic/topic_batch.h"
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 
 typedef enum { TXN_IF, TXN_THEN, TXN_ELSE, TXN_SECTIONS } txn_section_t;
 

@@ -1,4 +1,4 @@
-#include "dtkv/service/txn/txn_marker.h"
+#include "dtkv/service/txn_marker.h"
 
 #include <inttypes.h>
 #include <stdio.h>
