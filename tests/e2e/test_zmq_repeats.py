@@ -4,8 +4,12 @@ from __future__ import annotations
 
 import json
 import random
+import re
+import shlex
+import subprocess
 import threading
 import uuid
+from pathlib import Path
 
 import lib
 import zmq
@@ -327,6 +331,19 @@ def test_http_has_the_same_and_the_stored_forms_are_fixed(workspace):
     check_equal(
         plain(200, "POST locks/l", ACQUIRE, once="c", sequence=1)["session"], "15425661065711764538"
     )
+
+
+def test_the_manuals_curl_writes_once_although_a_pause_outlasts_its_patience(workspace):
+    node, _, plain = start(workspace)
+    manual = Path(lib.ROOT, "docs/reference/HTTP.md").read_text("utf-8")
+    example = re.search(r"curl --retry .*", manual)[0].replace("127.0.0.1:9334", Http(node).address)
+    node.pause()
+    with subprocess.Popen(shlex.split(example), stderr=subprocess.PIPE, text=True) as curl:
+        has_retried = any("Will retry" in line for line in curl.stderr)
+        node.resume()
+        curl.communicate()
+    check_equal((has_retried, curl.returncode), (True, 0))
+    check_equal(plain(200, "GET keys/app/release", meta=True)["version"], 1)
 
 
 def test_a_team_at_its_quota_can_go_on_and_is_told_of_a_forbidden_marker(workspace):
