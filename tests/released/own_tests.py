@@ -129,6 +129,7 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
         ),
         "dtd": (("types", r'b" 0x10\n"', r'b"16\n"'), NEW_FIELDS),
     },
+    "0.5.0": {"dtd": (NEW_FIELDS,)},
 }
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
 REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
