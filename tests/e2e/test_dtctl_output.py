@@ -73,7 +73,8 @@ def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace)
     check(len(promised) > 10, f"the table is read: {promised}")
     key = os.path.join(workspace.path, "cluster.key")
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
-    node = workspace.node(cluster_key=key, allow_plain="all")  # It also counts plain connections.
+    # It also counts plain connections.
+    node = workspace.node(cluster_key=key, allow_plain="all", zmq_api="tcp://127.0.0.1:*")
     told = node.ctl("status", "-o", "json").record()
     node.ctl("mkdir", "app")
     node.ctl("--timeout", "30s", "move-subtree", "app", "--to", "new")  # for index_offset

@@ -533,7 +533,6 @@ static void s_live (sim_all_t *self, dt_buffer_t *dump)
 static void s_restore (sim_all_t *self, sim_cluster_t *cluster, const sim_node_options_t *old,
                        const dt_buffer_t *dump)
 {
-    cluster->nodes_count = sim_all_below (self, 4) == 0 ? 3 : 1;
     sim_cluster_draw_options (cluster, cluster->nodes_count, &self->random);
     cluster->options.store = old->store;
     cluster->options.segment_bytes = old->segment_bytes;
@@ -619,6 +618,8 @@ void sim_all_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals
         self->deadlines_count = self->deadlines_wanted = 0;
         sim_cluster_t *cluster =
             sim_cluster_new (seed, verbose, events, &self->totals->plans.cluster);
+        // Only three nodes are revived. Chance alone can leave a whole sample without that.
+        cluster->nodes_count = sim_all_below (self, 4) == 0 || seed % 8 == 0 ? 3 : 1;
         s_restore (self, cluster, &options, &dump);
         if (sim_is_fine (self) && cluster->nodes_count == 3) {
             s_revive (self);
