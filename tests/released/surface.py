@@ -138,14 +138,14 @@ ASKED_0_4_0 = (
     "put --type number conf.size 1",
     "secret conf.size",
     'apply - --to ordered --format json --keep-order|{"z": 1, "a": 2}',
-    "txn -|then put a.across 1\nput across 1",
-    "transactions",
     "watch . -i --cursor -w 1s",
     "queue set q.t w --fair yes --rate 100/s --jitter 50%",
     "queue cancel q.t w 2",
     "timer set q.t yearly v --cron @yearly --zone Asia/Tokyo",
     "timer show q.t yearly",
 )
+# The second command lists the first one's transaction only until the coordinator's next tick.
+ASKED_ACROSS = ("txn -|then put a.across 1\nput across 1", "transactions")
 # What 0.5.0 added.
 ASKED_0_5_0 = (
     "set guessed 1",
@@ -411,6 +411,12 @@ def _all_have_reported(build: str, endpoints: str) -> bool:
     return [(node["state"], node["load"] is not None) for node in nodes] == [("active", True)] * 3
 
 
+def _across(workspace: Workspace, build: str, endpoints: str) -> list[str]:
+    """Empty if the transaction was already forgotten."""
+    lines = list(_commands(workspace, build, endpoints, ASKED_ACROSS))
+    return lines if any(line.startswith("json transactions:") for line in lines) else []
+
+
 def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
     """Fields of JSON output, exit codes, HTTP routes, pages for monitoring and metrics."""
     console = {"console": "tcp://127.0.0.1:*"} if release.since("0.2.0") else {}
@@ -436,6 +442,7 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
             )
             yield from _commands(workspace, build, endpoints, ASKED_0_3_0)
         if release.since("0.4.0"):
+            yield from until(lambda: _across(workspace, build, endpoints), "a listed transaction")
             yield from _commands(workspace, build, endpoints, ASKED_0_4_0)
         if release.since("0.5.0"):
             yield from _commands(workspace, build, endpoints, ASKED_0_5_0)
