@@ -368,6 +368,16 @@ def test_a_team_at_its_quota_can_go_on_and_is_told_of_a_forbidden_marker(workspa
     client(200, "POST locks/free/l", ACQUIRE)
 
 
+def test_a_marker_survives_a_snapshot_and_a_restart(workspace):
+    node = workspace.node(zmq_api=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}")
+    client = Numbered(node)
+    client(200, "POST transaction", {"then": [COUNT]})
+    node.ctl("snapshot", "take")
+    node.restart()
+    check(Numbered(node).again(200, client.last)["repeated"], "the repetition is recognized")
+    check_equal(node.ctl("get", "app.n").lines, ["1"])
+
+
 def test_a_restore_warns_of_markers_and_lowers_no_number(workspace):
     node, _, plain = start(workspace)
     for number, markers in enumerate(["app/data/clients", "app/once", "once"]):

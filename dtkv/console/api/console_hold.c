@@ -195,8 +195,8 @@ static void s_conclude_numbered (s_hold_t *self)
     const bool is_granted = s_conclude (self);
     if (console_wait_is_over (call)) {
         console_fail (call, DT_STOPPING, NULL);
-        if (!console_clients_are_stopping (
-                call->clients)) { // Otherwise a repetition keeps the place.
+        // If the node stops, a repetition keeps the place.
+        if (!console_clients_are_stopping (call->clients)) {
             (void) s_send (self, S_RELEASE);
         }
         return;
