@@ -318,7 +318,11 @@
        "the home keeps no record of a commit")                                                     \
     X (CROSS_ANY_TICKET, "cross-any-ticket", "a part that was prepared late is committed again")   \
     X (CROSS_HOLDS_UNSAVED, "cross-holds-unsaved", "a loaded snapshot loses the holds")            \
-    X (CROSS_SWITCH_IGNORES, "cross-switch-ignores", "a subtree moves away while it is held")
+    X (CROSS_SWITCH_IGNORES, "cross-switch-ignores", "a subtree moves away while it is held")      \
+    X (MACHINE_MARKED_EARLY, "machine-marked-early",                                               \
+       "a machine's files count before their names are durable")                                   \
+    X (TOKEN_WITHOUT_CONFIG, "token-without-config",                                               \
+       "a machine on disk resumes without the last change of members")
 
 #ifdef DT_PLANTED_BUGS
 

@@ -49,6 +49,12 @@ endif ()
 add_subdirectory (queue)
 demo_test (queue queue/queue.sh)
 
+pkg_check_modules (SQLITE QUIET IMPORTED_TARGET GLOBAL sqlite3>=3.37)
+if (SQLITE_FOUND)
+    add_subdirectory (sqlite)
+    demo_test (sqlite sqlite/sqlite.sh)
+endif ()
+
 demo_program (embedded demo_embedded embedded.c dongting_node)
 if (DT_TESTS)
     add_test (NAME demo_embedded COMMAND demo_embedded)

@@ -15,6 +15,7 @@ dt_library (dt_raft
             group/raft_group_addresses.c
             group/raft_group_backup.c
             machine/raft_machine_calls.c machine/raft_machine_held.c machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
+            machine/raft_machine_disk.c machine/raft_machine_report.c snapshot/raft_snapshot_resume.c
             node/raft_node_inspect.c
             ttl/raft_ttl_actor.c ttl/raft_times.c group/raft_group_time.c group/raft_wall_watch.c
             group/raft_clocks.c group/raft_group_wall.c
@@ -33,4 +34,4 @@ dt_library (dt_raft
     LINK dt_raft_wire dt_raft_core dt_storage_actor dt_transport_actor dt_storage dt_security dt_protocol dt_actors)
 
 # For tests of machines: the checker, and what it puts between the program and the C library.
-dt_library (dt_machine_check SOURCES machine/dt_machine_check.c machine/dt_machine_place.c machine/dt_machine_world.c LINK dt_raft ${CMAKE_DL_LIBS})
+dt_library (dt_machine_check SOURCES machine/dt_machine_check.c machine/dt_machine_place.c machine/dt_machine_scratch.c machine/dt_machine_world.c LINK dt_raft ${CMAKE_DL_LIBS})

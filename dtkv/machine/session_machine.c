@@ -113,32 +113,40 @@ static int s_check (const dt_machine_t *machine, uint32_t operation, const uint8
 }
 
 // Its time has come for something; whatever it appends to the reply is for nobody.
-static void s_tick (session_machine_t *self, const dt_entry_t *entry, dt_buffer_t *body)
+static int s_tick (session_machine_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
     const dt_machine_ops_t *ops = self->inner->ops;
+    int number = 0;
     if (ops->due_ms && ops->due_ms (self->inner) <= entry->cluster_time_ms) {
         size_t before = body->bytes;
         dt_entry_t inner = *entry;
         inner.index = dtkv_store_applied_index (self->sessions); // as for commands
-        ops->apply (self->inner, &inner, body);
+        number = ops->apply (self->inner, &inner, body);
         body->bytes = before;
     }
+    return number;
 }
 
 static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t *body)
 {
     session_machine_t *self = s_of (machine);
+    if (self->is_unusable) {
+        return DT_MACHINE_STOP;
+    }
     dtkv_outcome_t outcome;
     int code = dtkv_store_apply (self->sessions, entry, body, &outcome);
     self->reply_index = outcome.index;
     rules_reader_note (&self->rules, self->sessions, entry);
     dtkv_agreed_t agreed;
     if (entry->type == DT_ENTRY_CONFIG && dtkv_config_read (entry, &agreed)) {
-        dtkv_store_tell_level (self->sessions, agreed.has_level_11 ? DT_LEVEL_CORRECTIONS : 0);
+        session_machine_tell_level (machine, agreed.has_level_11 ? DT_LEVEL_CORRECTIONS : 0);
     }
-    if (entry->type == DT_ENTRY_CLOCK) {
-        s_tick (self, entry, body);
+    if (entry->type == DT_ENTRY_CLOCK && s_tick (self, entry, body) == DT_MACHINE_STOP) {
+        code = DT_MACHINE_STOP;
     }
+    self->term = entry->term;
+    self->config_index = entry->type == DT_ENTRY_CONFIG ? entry->index : self->config_index;
+    self->is_unusable = code == DT_MACHINE_STOP;
     return code;
 }
 
@@ -157,7 +165,8 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
         msgpack_write_nil (reply);
         return DTKV_CLIENT_REQ_ERROR;
     }
-    int refusal = dtkv_store_may_query (self->sessions, self->who);
+    int refusal =
+        self->is_unusable ? DT_ERR_NOT_READY : dtkv_store_may_query (self->sessions, self->who);
     if (refusal) {
         msgpack_write_nil (reply);
         return refusal;
@@ -180,10 +189,17 @@ static uint64_t s_applied (const dt_machine_t *machine)
     return dtkv_store_log_index (s_of_const (machine)->sessions);
 }
 
+// A machine on disk is asked nothing while it is unusable.
+static const dt_machine_ops_t *s_optional_ops (const session_machine_t *self)
+{
+    static const dt_machine_ops_t none;
+    return self->disk && self->is_unusable ? &none : self->inner->ops;
+}
+
 static uint64_t s_digest (const dt_machine_t *machine)
 {
     const session_machine_t *self = s_of_const (machine);
-    const dt_machine_ops_t *ops = self->inner->ops;
+    const dt_machine_ops_t *ops = s_optional_ops (self);
     return dtkv_store_digest (self->sessions) +
            dt_hash_mix (ops->digest ? ops->digest (self->inner) : 0);
 }
@@ -191,7 +207,7 @@ static uint64_t s_digest (const dt_machine_t *machine)
 static uint64_t s_due_ms (const dt_machine_t *machine)
 {
     const session_machine_t *self = s_of_const (machine);
-    const dt_machine_ops_t *ops = self->inner->ops;
+    const dt_machine_ops_t *ops = s_optional_ops (self);
     uint64_t sessions_ms = dtkv_store_due_ms (self->sessions);
     uint64_t inner_ms = ops->due_ms ? ops->due_ms (self->inner) : UINT64_MAX;
     return sessions_ms < inner_ms ? sessions_ms : inner_ms;
@@ -200,7 +216,7 @@ static uint64_t s_due_ms (const dt_machine_t *machine)
 static uint32_t s_status (const dt_machine_t *machine, dt_buffer_t *map)
 {
     const session_machine_t *self = s_of_const (machine);
-    const dt_machine_ops_t *ops = self->inner->ops;
+    const dt_machine_ops_t *ops = s_optional_ops (self);
     protocol_status_add_text (map, "machine", self->name);
     protocol_status_add_uint (map, "sessions", dtkv_store_sessions (self->sessions));
     protocol_status_add_uint (map, "digest", s_digest (machine));
@@ -212,6 +228,7 @@ static void s_destroy (dt_machine_t *machine)
     session_machine_t *self = s_of (machine);
     session_restore_deinit (&self->restore);
     rules_reader_deinit (&self->rules);
+    session_disk_destroy (self);
     self->inner->ops->destroy (self->inner);
     dtkv_store_destroy (&self->sessions);
     free (self);
@@ -235,6 +252,15 @@ static const dt_machine_ops_t s_ops = {
     .restore_finish = session_machine_restore_finish,
     .destroy = s_destroy,
 };
+
+void session_machine_adopt (session_machine_t *self, dtkv_store_t *store)
+{
+    dtkv_store_destroy (&self->sessions);
+    self->sessions = store;
+    self->term = 0;
+    self->config_index = dtkv_store_log_index (store);
+    rules_reader_note (&self->rules, store, NULL);
+}
 
 bool session_machine_is (const dt_machine_t *machine)
 {
@@ -280,6 +306,7 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who)
 void session_machine_tell_level (dt_machine_t *machine, uint32_t level)
 {
     if (machine->ops == &s_ops) {
+        s_of (machine)->level = level;
         dtkv_store_tell_level (s_of (machine)->sessions, level);
     }
 }

@@ -7,10 +7,14 @@
 #ifndef SESSION_MACHINE_H
 #define SESSION_MACHINE_H
 
+#include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/machine/rules_board.h"
-#include "raft/machine/dt_machine.h"
+#include "raft/machine/dt_machine_disk.h"
+#include "raft/machine/raft_disk.h"
 #include "storage/snapshot/snapshot_check.h"
+#include "storage/storage_identity.h"
+#include "storage/vfs/vfs.h"
 
 enum { SESSION_MACHINE_NAME_BYTES_MAX = 63 };
 
@@ -18,6 +22,20 @@ enum { SESSION_MACHINE_NAME_BYTES_MAX = 63 };
 // does not restore them. Of the options, those of sessions matter.
 dt_machine_t *session_machine_new (dt_machine_t *inner, const char *name,
                                    const dtkv_store_options_t *options);
+
+// Where a machine on disk has its directory, and whose it is.
+typedef struct {
+    vfs_t *vfs;          // Borrowed. It is used on the machine's thread.
+    const char *root;    // The absolute path of the vfs. Copied.
+    const char *parent;  // The directory is made in this one, relative to the root. Copied.
+    const dt_env_t *env; // Borrowed.
+    storage_identity_t identity;
+} session_location_t;
+
+// The wrapped machine is on disk. It must then be located, and opened by session_machine_disk_ops.
+void session_machine_use_disk (dt_machine_t *machine, const dt_machine_disk_t *hooks);
+void session_machine_locate (dt_machine_t *machine, const session_location_t *location);
+extern const raft_disk_ops_t session_machine_disk_ops;
 
 // Whether a machine was made by session_machine_new.
 bool session_machine_is (const dt_machine_t *machine);

@@ -1,5 +1,4 @@
-// session_machine_private - the session machine's insides, for session_machine.c and
-// session_machine_snapshot.c.
+// session_machine_private - the session machine's insides, for session_machine*.c.
 
 #ifndef SESSION_MACHINE_PRIVATE_H
 #define SESSION_MACHINE_PRIVATE_H
@@ -16,6 +15,8 @@ typedef struct {
     uint64_t left;            // bytes of it still to come
 } session_restore_t;
 
+typedef struct session_disk session_disk_t;
+
 typedef struct {
     dt_machine_t machine;         // first: what raft sees
     dt_machine_t *inner;          // owned
@@ -26,8 +27,19 @@ typedef struct {
     uint64_t who;                 // asks the next query
     rules_reader_t rules;         // of the node
     session_restore_t restore;    //
+    session_disk_t *disk;         // Owned. NULL unless `inner` is on disk.
+    uint64_t term, config_index;  // As in raft_resume_t.
+    uint32_t level;               // What the sessions were told last.
+    bool is_unusable; // `inner` has stopped; or it is on disk, and is closed or half restored.
     char name[SESSION_MACHINE_NAME_BYTES_MAX + 1];
 } session_machine_t;
+
+// Replace the sessions. This takes the store over.
+void session_machine_adopt (session_machine_t *self, dtkv_store_t *store);
+
+// Give a machine on disk an empty directory. Errors are logged.
+int session_disk_clear (session_machine_t *self);
+void session_disk_destroy (session_machine_t *self);
 
 void session_restore_deinit (session_restore_t *self);
 

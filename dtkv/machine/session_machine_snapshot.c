@@ -34,7 +34,8 @@ enum {
 
 typedef struct {
     session_machine_t *machine;
-    dtkv_snapshot_t *sessions;    // owned
+    dtkv_snapshot_t *sessions;    // owned; NULL once they are written
+    bool has_begun;               // The inner machine's snapshot_end is due.
     dt_machine_snapshot_t *inner; // owned
     s_frame_t kind;               // to be written next
     dt_buffer_t held;             // of its stream: read, and not written yet
@@ -46,6 +47,11 @@ dt_machine_snapshot_t *session_machine_snapshot_begin (dt_machine_t *machine)
     s_snapshot_t *snapshot = dt_zalloc (1, sizeof *snapshot);
     snapshot->machine = self;
     snapshot->kind = FRAME_NAME;
+    if (self->disk && session_machine_disk_ops.commit (machine) != 0) {
+        dt_machine_fail ("its commit has failed");
+        return (dt_machine_snapshot_t *) snapshot;
+    }
+    snapshot->has_begun = true;
     snapshot->sessions = dtkv_snapshot_new (self->sessions);
     snapshot->inner = self->inner->ops->snapshot_begin (self->inner);
     dt_assert (snapshot->sessions);
@@ -68,6 +74,11 @@ static bool s_read (s_snapshot_t *snapshot, size_t bytes_max)
         dt_buffer_append (&snapshot->held, name, strlen (name));
     } else if (snapshot->kind == FRAME_SESSIONS) {
         dtkv_snapshot_next (snapshot->sessions, bytes_max, &snapshot->held, &end);
+        if (end) {
+            dtkv_snapshot_destroy (&snapshot->sessions); // Commits read them too.
+        }
+    } else if (snapshot->machine->disk && snapshot->machine->is_unusable) {
+        dt_machine_fail ("it has stopped");
     } else {
         snapshot->machine->inner->ops->snapshot_next (snapshot->inner, bytes_max, &snapshot->held,
                                                       &end);
@@ -82,7 +93,17 @@ void session_machine_snapshot_next (dt_machine_snapshot_t *base, size_t bytes_ma
     dt_buffer_t *held = &snapshot->held;
     bool end = false;
     while (!end && held->bytes < FRAME_BYTES) {
+        const size_t before = held->bytes;
         end = s_read (snapshot, bytes_max);
+        const char *why = dt_machine_failure ();
+        if (why) {
+            dt_machine_fail (why); // The caller asks for it.
+            return;
+        }
+        if (!end && held->bytes == before) {
+            *done = false;
+            return;
+        }
     }
     size_t at = 0;
     for (; held->bytes - at >= FRAME_BYTES; at += FRAME_BYTES) {
@@ -106,7 +127,9 @@ void session_machine_snapshot_end (dt_machine_snapshot_t **snapshot_p)
     s_snapshot_t *snapshot = (s_snapshot_t *) *snapshot_p;
     *snapshot_p = NULL;
     dtkv_snapshot_destroy (&snapshot->sessions);
-    snapshot->machine->inner->ops->snapshot_end (&snapshot->inner);
+    if (snapshot->has_begun) {
+        snapshot->machine->inner->ops->snapshot_end (&snapshot->inner);
+    }
     dt_buffer_deinit (&snapshot->held);
     free (snapshot);
 }
@@ -128,7 +151,9 @@ int session_machine_restore_begin (dt_machine_t *machine)
     restore->sessions = dtkv_restore_new (&self->options);
     restore->kind = 0;
     restore->left = 0;
-    return self->inner->ops->restore_begin (self->inner);
+    const int rc = self->disk ? session_disk_clear (self) : 0;
+    self->is_unusable = self->disk != NULL;
+    return rc ? rc : self->inner->ops->restore_begin (self->inner);
 }
 
 // Gather `wanted` bytes in head; false: not all of them are there yet.
@@ -233,9 +258,8 @@ int session_machine_restore_finish (dt_machine_t *machine)
     }
     dtkv_restore_destroy (&restore->sessions);
     if (rc == 0) {
-        dtkv_store_destroy (&self->sessions);
-        self->sessions = store;
-        rules_reader_note (&self->rules, store, NULL);
+        session_machine_adopt (self, store);
+        self->is_unusable = false;
     }
     return rc < 0 ? rc : rc > 0 ? DT_ERR_CORRUPT : 0;
 }

@@ -7,6 +7,7 @@ include (library.cmake)
 # The checker of state machines is static, because it replaces functions of the C library in the program itself.
 add_library (dt_checker_objects OBJECT ${PROJECT_SOURCE_DIR}/raft/machine/dt_machine_check.c
                                        ${PROJECT_SOURCE_DIR}/raft/machine/dt_machine_place.c
+                                       ${PROJECT_SOURCE_DIR}/raft/machine/dt_machine_scratch.c
                                        ${PROJECT_SOURCE_DIR}/raft/machine/dt_machine_world.c)
 set_target_properties (dt_checker_objects PROPERTIES INTERPROCEDURAL_OPTIMIZATION OFF C_VISIBILITY_PRESET default)
 

@@ -37,6 +37,7 @@ function (dt_node_library name check description)
     install (TARGETS ${library} ${checker} EXPORT dongting-${name}-targets COMPONENT ${name})
     file (GLOB headers CONFIGURE_DEPENDS dt_*.h)
     install (FILES ${headers} ${machine}/dt_machine.h ${machine}/dt_machine_check.h ${machine}/dt_machine_simple.h
+                   ${machine}/dt_machine_disk.h
              COMPONENT ${name} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dongting)
     install (FILES ${made}-${name}.pc ${made}-${check}.pc COMPONENT ${name} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
     install (EXPORT dongting-${name}-targets NAMESPACE dongting:: COMPONENT ${name} DESTINATION ${cmake_dir})

@@ -232,7 +232,14 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
         .watches = self->watches,
         .store = self->store,
     };
-    return node_machine_new (self->config, group_id, settings, self->env, &shares);
+    dt_machine_t *machine = node_machine_new (self->config, group_id, settings, self->env, &shares);
+    char parent[DATA_DIR_PATH_BYTES];
+    data_dir_group_path (parent, group_id);
+    const storage_identity_t identity = {self->cluster_id, group_id, self->config->node_id};
+    const session_location_t location = {vfs_posix_vfs (self->vfs), vfs_posix_root (self->vfs),
+                                         parent, self->env, identity};
+    (void) node_machine_locate (machine, location);
+    return machine;
 }
 
 // Any thread.

@@ -1,5 +1,6 @@
 #include "dtkv/node/node_machine.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
@@ -137,10 +138,10 @@ static void s_log_missing (const node_config_t *config, uint32_t group_id, uint6
 }
 
 static dt_machine_t *s_create (const dt_server_machine_t *custom, uint32_t group_id,
-                               const dt_env_t *env)
+                               const dt_env_t *env, dt_machine_disk_t *disk)
 {
-    dt_machine_t *machine = raft_machine_create (custom->create, custom->argument);
-    const char *lack = raft_machine_lack (machine);
+    dt_machine_t *machine = raft_machine_create (custom->create, custom->argument, group_id, disk);
+    const char *lack = raft_machine_lack (machine, disk);
     if (!lack) {
         return machine;
     }
@@ -167,11 +168,15 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     s_log_missing (config, group_id, wanted, env);
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted);
     if (custom) {
-        dt_machine_t *inner = s_create (custom, group_id, env);
+        dt_machine_disk_t disk = {.size = sizeof disk};
+        dt_machine_t *inner = s_create (custom, group_id, env, &disk);
         if (!inner || inner->ops->speaks_protocol) {
             return inner;
         }
         dt_machine_t *machine = session_machine_new (inner, custom->name, &store);
+        if (disk.size > 0) {
+            session_machine_use_disk (machine, &disk);
+        }
         if (shares) {
             session_machine_heed (machine, shares->rules);
         }
@@ -179,6 +184,18 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     }
     dt_assert (node_store.new_tree);
     return node_store.new_tree (config, &store, env, shares);
+}
+
+bool node_machine_locate (dt_machine_t *machine, session_location_t location)
+{
+    if (!machine || !session_machine_disk_ops.is_on_disk (machine)) {
+        return false;
+    }
+    char *root = realpath (location.root, NULL);
+    location.root = root ? root : location.root;
+    session_machine_locate (machine, &location);
+    free (root);
+    return true;
 }
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)

@@ -6,6 +6,7 @@
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
 #include "dtkv/machine/rules_board.h"
+#include "dtkv/machine/session_machine.h"
 #include "dtkv/node/node_config.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -29,6 +30,9 @@ int node_machines_check (const dt_server_machine_t *machines, size_t count, node
 dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
                                 const group_settings_t *settings, const dt_env_t *env,
                                 const node_machine_shares_t *shares);
+
+// Tell a new machine where its files are; the root may be relative. False if it is NULL or not on disk.
+bool node_machine_locate (dt_machine_t *machine, session_location_t location);
 
 // What raft has to say to machines made here. One of the application's that speaks the protocol
 // itself has no use for it.

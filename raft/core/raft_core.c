@@ -148,6 +148,12 @@ raft_core_t *raft_core_new (const raft_core_options_t *options)
     self->handed = found->snapshot_index;
     self->handed_cluster_ms = found->snapshot_cluster_time_ms;
     self->applied = found->snapshot_index;
+    if (found->applied > found->snapshot_index) { // As if the log had been replayed that far.
+        self->commit = found->applied > self->commit ? found->applied : self->commit;
+        self->handed = found->applied;
+        self->handed_cluster_ms = found->log_last_cluster_time_ms;
+        self->applied = found->applied;
+    }
     self->snapshot.index = found->snapshot_index;
     self->snapshot.term = found->snapshot_term;
     self->snapshot.bytes = found->snapshot_bytes;

@@ -48,6 +48,7 @@ typedef struct {
     size_t configs_count;
     const raft_term_run_t *terms; // of the log's entries, ascending; borrowed for the call
     size_t terms_count;
+    raft_index_t applied;      // The machine has the entries up to here in its own files; or 0.
     raft_index_t noted;        // of the last NOTE effect that is on disk; 0: none
     raft_index_t repair_until; // not 0: the disk lost entries up to here that it may have
                                // acknowledged (UINT64_MAX: nobody knows how far); no vote and no

@@ -312,6 +312,7 @@ typedef struct {
     int64_t retry_at_ns; // not tried by policy before, after a failure
     uint32_t rejections; // Snapshots that the machine has rejected since the last good one.
     raft_index_t bad_index; // The file of this snapshot cannot be used any more; or 0.
+    raft_index_t unreadable; // The log cannot be read at this applied entry; or 0.
 } raft_snapshot_t;
 
 // See raft_revival.c.

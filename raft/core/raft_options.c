@@ -12,6 +12,11 @@ static int s_fail (const char **reason, int rc, const char *text)
 
 static int s_check_log (const raft_recovered_t *found, const char **reason)
 {
+    if (found->applied > found->snapshot_index && found->applied > found->log_last) {
+        return s_fail (reason, DT_ERR_GAP,
+                       "the log ends before the state in the state machine's files; restart the "
+                       "group to have that state rebuilt");
+    }
     if (found->log_first == 0) {
         bool empty = found->log_last == 0 && found->configs_count == 0;
         return empty ? 0

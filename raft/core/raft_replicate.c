@@ -318,6 +318,11 @@ static void s_send_piece (raft_core_t *self, raft_peer_t *peer, const raft_log_p
 static void s_fetch (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effects)
 {
     int64_t from_ns = raft_catch_up_from_ns (self, peer);
+    const raft_index_t unreadable = self->snapshot.unreadable;
+    if (unreadable > self->snapshot.index && peer->next <= unreadable) {
+        raft_snapshot_want (self, effects); // Only a machine on disk still has these entries.
+        from_ns = self->now_ns + s_heartbeat_ns (self);
+    }
     if (self->now_ns < from_ns) {
         peer->fetch_ns = from_ns;
         return;
@@ -388,6 +393,8 @@ static void s_drop_damaged (raft_core_t *self, raft_index_t index, raft_effects_
     if (index >= raft_log_first (self->log) && index <= self->snapshot.index) {
         raft_log_compact (self->log, self->snapshot.index);
         raft_effects_add (effects, RAFT_EFFECT_COMPACT)->compact.index = self->snapshot.index;
+    } else if (index > self->snapshot.index && index <= self->options.recovered.applied) {
+        self->snapshot.unreadable = index;
     }
 }
 

@@ -290,6 +290,12 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     if (self->install_index > 0 || !self->core) {
         return; // of the state that is being replaced, or that the core is still to be told of
     }
+    if (applied->stopped && applied->is_on_disk) {
+        raft_group_fail (self, DT_ERR_IO,
+                         "the group's state machine has stopped; remove the cause that it has "
+                         "logged, and restart the group");
+        return;
+    }
     if (applied->stopped) {
         raft_group_fail (self, DT_ERR_FOREIGN,
                          "the group's state machine cannot apply a log entry; check that this node "

@@ -101,7 +101,10 @@ static bool s_does_without (const raft_group_t *self, const snapshot_loaded_t *l
 void raft_group_on_loaded (raft_group_t *self, snapshot_loaded_t *loaded)
 {
     if (loaded->rc != 0 && !s_does_without (self, loaded)) {
-        raft_group_fail (self, loaded->rc, "the group's snapshots cannot be used");
+        raft_group_fail (self, loaded->rc,
+                         loaded->is_on_disk
+                             ? "the state machine's files or the group's snapshots cannot be used"
+                             : "the group's snapshots cannot be used");
         return;
     }
     self->loaded = loaded;
@@ -111,6 +114,7 @@ void raft_group_on_loaded (raft_group_t *self, snapshot_loaded_t *loaded)
     open->may_repair = s_may_repair (self, loaded);
     open->snapshot_index = loaded->found ? loaded->meta.index : 0;
     open->snapshot_term = loaded->found ? loaded->meta.term : 0;
+    open->applied = (log_applied_t){loaded->resumed.index, loaded->resumed.config_index};
     actor_answer (self->actor, self->log_writer, &open->message);
 }
 
@@ -150,6 +154,9 @@ static void s_fill_recovered (raft_recovered_t *recovered, const snapshot_loaded
     recovered->log_last_term = opened->last_term;
     recovered->log_last_cluster_time_ms = opened->last_cluster_time_ms;
     recovered->damaged_index = loaded->damaged_index;
+    recovered->applied = loaded->resumed.index;
+    // A large state can see many restarts between two snapshots, so this log must count too.
+    recovered->log_bytes = loaded->is_on_disk ? opened->bytes_after_snapshot : 0;
     if (loaded->found) {
         recovered->snapshot_index = loaded->meta.index;
         recovered->snapshot_term = loaded->meta.term;
@@ -248,7 +255,8 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
     options.recovered.configs = configs;
     options.recovered.terms = terms;
     options.recovered.terms_count = opened->terms_count;
-    self->applied = options.recovered.snapshot_index;
+    self->applied =
+        options.recovered.applied ? options.recovered.applied : options.recovered.snapshot_index;
     if (rc == 0) {
         rc = raft_core_options_check (&options, &reason);
     }

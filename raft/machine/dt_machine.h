@@ -23,9 +23,10 @@
 // answered and snapshots begun and read. A restore may also come later, when the node has fallen
 // far behind.
 //
-// The functions of one machine are called one at a time, and none may wait, for a disk, a lock or
-// another machine: groups share threads. `check` alone may be called from another thread at the
-// same time as any of them; it looks at its arguments and at what never changes.
+// The functions of one machine are called one at a time. They may wait for a disk, which delays the
+// other machines on their thread, but never for another machine or the node. `check` alone may be
+// called from another thread at the same time as any of them. It looks only at its arguments and at
+// what never changes, and does not wait. For a state in files, see dt_machine_disk.h.
 //
 // They have a stack as large as a thread's, and the setting machine-stack changes that for all but
 // `create`, `check` and `destroy`. A node refuses a machine that lacks a required function.
@@ -147,8 +148,8 @@ typedef struct {
     // Begin a snapshot of the state as it is now, in little time: entries go on being applied while
     // it is read, and must not show in it. At most one at a time. Never NULL.
     dt_machine_snapshot_t *(*snapshot_begin) (dt_machine_t *self);
-    // Append about bytes_max of it, in as short a time; it may be nothing, but must come nearer to
-    // the end. *done: that was the end.
+    // Append about bytes_max of it, in as short a time. If you append nothing, you are asked again
+    // soon. *done: that was the end. This and snapshot_begin report errors with dt_machine_fail.
     void (*snapshot_next) (dt_machine_snapshot_t *snapshot, size_t bytes_max, dt_buffer_t *out,
                            bool *done);
     // End it, read to the end or not, and null the pointer.
@@ -225,6 +226,18 @@ typedef struct {
 struct dt_machine {
     const dt_machine_ops_t *ops;
 };
+
+// During `create`: the id of the group that the machine is for. At other times 0.
+DT_PUBLIC uint32_t dt_machine_group (void);
+
+// Say why the running function of a machine fails. The text is copied, and the node logs it.
+// In snapshot_begin, snapshot_next or `save`, this makes the snapshot fail: the node calls
+// snapshot_end, keeps its log and its older snapshots, and tries again later. Any other function
+// must also return its error, which for `apply` is DT_MACHINE_STOP.
+DT_PUBLIC void dt_machine_fail (const char *why);
+
+// For tests of a machine: return and forget what this thread has given to dt_machine_fail; or NULL.
+DT_PUBLIC const char *dt_machine_failure (void);
 
 // Append bytes.
 DT_PUBLIC void dt_buffer_write (dt_buffer_t *self, const void *data, size_t bytes);

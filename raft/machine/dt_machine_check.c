@@ -3,11 +3,13 @@
 
 #include "raft/machine/dt_machine_check.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "raft/machine/dt_machine_scratch.h"
 #include "raft/machine/dt_machine_world.h"
 #include "raft/machine/raft_machine_lack.h"
 
@@ -21,6 +23,8 @@ enum {
     IDLE_MAX = 100000,
     REPLAY_MAX = 500,      // entries replayed without a snapshot, at most
     PIECE_BYTES_MAX = 200, // of a snapshot, where pieces are small
+    FILE_PIECE_BYTES_MAX = 20000, // The same for a machine on disk.
+    TOKEN_BYTES_MAX = 10000,
 };
 
 // A request, and what it came to.
@@ -33,6 +37,14 @@ typedef struct {
     uint64_t digest;  //
 } s_step_t;
 
+// The files of a replica on disk.
+typedef struct {
+    char *directory;    // Owned; or NULL.
+    bool is_open;       // The machine's `close` is due.
+    dt_buffer_t *token; // Owned: that of the last commit.
+    uint32_t steps;     // How many steps that commit has.
+} s_files_t;
+
 typedef struct {
     const dt_machine_check_t *options;
     uint64_t chance;
@@ -41,6 +53,8 @@ typedef struct {
     uint32_t at;     // the step being taken
     dt_machine_t *replicas[REPLICAS];
     dt_buffer_t *replies[REPLICAS];
+    dt_machine_disk_t disk; // Its size is 0 unless the machine is on disk.
+    s_files_t files[REPLICAS];
     dt_buffer_t *snapshot;          // the last one that was read to its end
     uint32_t snapshot_at;           // steps it contains; 0: there is none
     dt_machine_snapshot_t *reading; // of BUSY; NULL: none
@@ -98,7 +112,9 @@ static void s_enter (s_check_t *self, unsigned replica)
 static dt_machine_t *s_create (s_check_t *self, unsigned replica)
 {
     s_enter (self, replica);
-    dt_machine_t *machine = self->options->create (self->options->argument);
+    self->disk.size = sizeof self->disk;
+    dt_machine_t *machine =
+        dt_machine_create (self->options->create, self->options->argument, 1, &self->disk);
     machine_world_leave ();
     return machine;
 }
@@ -164,6 +180,82 @@ static bool s_compare (s_check_t *self, const char *what, const dt_buffer_t *lef
         return false;
     }
     return true;
+}
+
+// --- machines on disk ----------------------------------------------------------------------------
+
+static void s_expect_success (s_check_t *self, const char *function, int rc)
+{
+    const char *why = dt_machine_failure ();
+    if (rc != 0 || why) {
+        s_fail (self, "%s has failed: %s", function, why ? why : "it has given no reason");
+    }
+}
+
+static void s_close (s_check_t *self, unsigned replica)
+{
+    if (self->files[replica].is_open) {
+        self->files[replica].is_open = false;
+        s_enter (self, replica);
+        self->disk.close (self->replicas[replica]);
+        machine_world_leave ();
+    }
+}
+
+// This takes the directory over. It is NULL if it could not be made.
+static void s_open (s_check_t *self, unsigned replica, char *directory)
+{
+    s_files_t *files = &self->files[replica];
+    if (!directory) {
+        s_fail (self, "cannot prepare a directory below TMPDIR: %s", strerror (errno));
+        return;
+    }
+    if (directory != files->directory) {
+        machine_scratch_destroy (&files->directory);
+        files->directory = directory;
+    }
+    dt_buffer_t *token = dt_buffer_new ();
+    files->is_open = true;
+    s_enter (self, replica);
+    const int rc = self->disk.open (self->replicas[replica], directory, token);
+    machine_world_leave ();
+    s_expect_success (self, "open", rc);
+    s_compare (self, "the token of the last commit and the one from `open`", files->token, token);
+    dt_buffer_destroy (&token);
+}
+
+static void s_open_empty (s_check_t *self, unsigned replica)
+{
+    if (self->disk.size > 0 && !self->failed) {
+        s_close (self, replica);
+        dt_buffer_empty (self->files[replica].token);
+        self->files[replica].steps = 0;
+        s_open (self, replica, machine_scratch_new ());
+    }
+}
+
+static void s_commit (s_check_t *self, unsigned replica, uint32_t steps)
+{
+    s_files_t *files = &self->files[replica];
+    if (self->disk.size == 0 || self->failed) {
+        return;
+    }
+    dt_buffer_empty (files->token);
+    for (uint64_t left = 1 + s_random (self, TOKEN_BYTES_MAX); left > 0; left--) {
+        dt_buffer_write (files->token, &(uint8_t){(uint8_t) s_random (self, 256)}, 1);
+    }
+    files->steps = steps;
+    size_t bytes;
+    const uint8_t *token = dt_buffer_bytes (files->token, &bytes);
+    s_enter (self, replica);
+    const int rc = self->disk.commit (self->replicas[replica], token, bytes);
+    machine_world_leave ();
+    s_expect_success (self, "commit", rc);
+}
+
+static size_t s_piece_bytes_max (const s_check_t *self)
+{
+    return self->disk.size > 0 ? FILE_PIECE_BYTES_MAX : PIECE_BYTES_MAX;
 }
 
 // --- the log -------------------------------------------------------------------------------------
@@ -269,6 +361,7 @@ static void s_read_snapshot (s_check_t *self, unsigned replica, dt_machine_snaps
     s_enter (self, replica);
     self->replicas[replica]->ops->snapshot_next (snapshot, bytes_max, out, done);
     machine_world_leave ();
+    s_expect_success (self, "snapshot_next", 0);
     dt_buffer_bytes (out, &after);
     self->idle = after == before ? self->idle + 1 : 0;
     if (self->idle > IDLE_MAX) {
@@ -282,6 +375,7 @@ static dt_machine_snapshot_t *s_begin_snapshot (s_check_t *self, unsigned replic
     dt_machine_snapshot_t *snapshot =
         self->replicas[replica]->ops->snapshot_begin (self->replicas[replica]);
     machine_world_leave ();
+    s_expect_success (self, "snapshot_begin", 0);
     return snapshot;
 }
 
@@ -299,6 +393,12 @@ static void s_begin_snapshots (s_check_t *self)
     dt_buffer_empty (self->expected);
     dt_buffer_empty (self->read);
     self->reading_at = self->at + 1;
+    (void) dt_machine_failure ();
+    if (self->disk.size > 0) {
+        s_commit (self, BUSY, self->reading_at);
+        self->reading = self->failed ? NULL : s_begin_snapshot (self, BUSY);
+        return;
+    }
     dt_machine_snapshot_t *snapshot = s_begin_snapshot (self, LEADER);
     while (!done && !self->failed) {
         s_read_snapshot (self, LEADER, snapshot, 65536, self->expected, &done);
@@ -310,13 +410,14 @@ static void s_begin_snapshots (s_check_t *self)
 static void s_go_on_snapshot (s_check_t *self)
 {
     bool done = false;
-    s_read_snapshot (self, BUSY, self->reading, 1 + s_random (self, PIECE_BYTES_MAX), self->read,
-                     &done);
+    s_read_snapshot (self, BUSY, self->reading, 1 + s_random (self, s_piece_bytes_max (self)),
+                     self->read, &done);
     if (!done) {
         return;
     }
     s_end_snapshot (self, BUSY, &self->reading);
-    if (s_compare (self,
+    if (self->disk.size > 0 ||
+        s_compare (self,
                    "two snapshots of the same state (the second was read in pieces while further "
                    "entries were being applied)",
                    self->expected, self->read)) {
@@ -327,13 +428,19 @@ static void s_go_on_snapshot (s_check_t *self)
     }
 }
 
-static void s_restore (s_check_t *self, dt_machine_t *machine)
+// A restore that `is_cut` ends somewhere before restore_finish.
+static void s_restore (s_check_t *self, dt_machine_t *machine, bool is_cut)
 {
+    s_open_empty (self, RESTARTED);
+    if (self->failed) {
+        return;
+    }
     size_t bytes;
     const uint8_t *data = dt_buffer_bytes (self->snapshot, &bytes);
+    bytes = is_cut ? s_random (self, bytes + 1) : bytes;
     int rc = machine->ops->restore_begin (machine);
     while (rc == 0 && bytes > 0) {
-        size_t piece = 1 + s_random (self, 2 * PIECE_BYTES_MAX);
+        size_t piece = 1 + s_random (self, 2 * s_piece_bytes_max (self));
         piece = piece < bytes ? piece : bytes;
         uint8_t *copy = malloc (piece);
         memcpy (copy, data, piece);
@@ -345,7 +452,7 @@ static void s_restore (s_check_t *self, dt_machine_t *machine)
         bytes -= piece;
     }
     s_enter (self, RESTARTED);
-    rc = rc == 0 ? machine->ops->restore_finish (machine) : rc;
+    rc = rc == 0 && !is_cut ? machine->ops->restore_finish (machine) : rc;
     machine_world_leave ();
     if (rc != 0) {
         s_fail (self, "the state machine rejected its own snapshot with error %d", rc);
@@ -372,6 +479,32 @@ static void s_replay (s_check_t *self, uint32_t from, const char *after)
     }
 }
 
+static void s_renew (s_check_t *self)
+{
+    dt_machine_t *old = self->replicas[RESTARTED];
+    s_close (self, RESTARTED);
+    old->ops->destroy (old);
+    self->replicas[RESTARTED] = s_create (self, RESTARTED);
+}
+
+// A machine on disk is closed or killed, and a new one goes on from its last commit.
+static void s_resume (s_check_t *self)
+{
+    const s_files_t *files = &self->files[RESTARTED];
+    const bool is_killed = s_random (self, 2) == 0;
+    char *directory = is_killed ? machine_scratch_copy (files->directory) : files->directory;
+    s_renew (self);
+    s_open (self, RESTARTED, directory);
+    char after[80];
+    snprintf (after, sizeof after, "from the files of a %s machine's commit before step %u",
+              is_killed ? "killed" : "closed", files->steps);
+    if (!self->failed && s_digest (self, RESTARTED, self->replicas[RESTARTED]) !=
+                             self->steps[files->steps - 1].digest) {
+        s_fail (self, "after a restart %s, the digest differs from that of the commit", after);
+    }
+    s_replay (self, files->steps, after);
+}
+
 // A new machine, or the old one thrown back to the snapshot, as a node that has fallen behind does.
 static void s_restart (s_check_t *self)
 {
@@ -381,12 +514,15 @@ static void s_restart (s_check_t *self)
         return;
     }
     if (anew || whole) {
-        dt_machine_t *old = self->replicas[RESTARTED];
-        old->ops->destroy (old);
-        self->replicas[RESTARTED] = s_create (self, RESTARTED);
+        s_renew (self);
+        s_open_empty (self, RESTARTED);
+    }
+    if (!whole && self->disk.size > 0 && s_random (self, 4) == 0) {
+        s_restore (self, self->replicas[RESTARTED], true);
     }
     if (!whole) {
-        s_restore (self, self->replicas[RESTARTED]);
+        s_restore (self, self->replicas[RESTARTED], false);
+        s_commit (self, RESTARTED, self->snapshot_at);
     }
     char after[60] = "without a snapshot";
     if (!whole) {
@@ -397,6 +533,11 @@ static void s_restart (s_check_t *self)
 
 static void s_run (s_check_t *self)
 {
+    self->at = 0;
+    (void) dt_machine_failure ();
+    for (unsigned i = 0; i < REPLICAS; i++) {
+        s_open_empty (self, i);
+    }
     for (self->at = 0; self->at < self->count && !self->failed; self->at++) {
         machine_world_forget ();
         s_make_clock (self, &self->steps[self->at]);
@@ -411,6 +552,12 @@ static void s_run (s_check_t *self)
         }
         if (!self->failed && s_random (self, 30) == 0) {
             s_restart (self);
+        }
+        if (self->disk.size > 0 && s_random (self, 4) == 0) {
+            s_commit (self, (unsigned) s_random (self, REPLICAS), self->at + 1);
+        }
+        if (!self->failed && self->files[RESTARTED].steps > 0 && s_random (self, 20) == 0) {
+            s_resume (self);
         }
     }
 }
@@ -435,9 +582,10 @@ int dt_machine_check (const dt_machine_check_t *check, char *error, size_t error
     s_make_log (&self);
     for (unsigned i = 0; i < REPLICAS; i++) {
         self.replies[i] = dt_buffer_new ();
+        self.files[i].token = dt_buffer_new ();
         self.replicas[i] = s_create (&self, i);
     }
-    const char *lack = raft_machine_lack (self.replicas[0]);
+    const char *lack = raft_machine_lack (self.replicas[0], &self.disk);
     if (lack) {
         snprintf (error, error ? error_bytes : 0, "a node would refuse the machine: %s", lack);
         self.failed = true;
@@ -448,6 +596,9 @@ int dt_machine_check (const dt_machine_check_t *check, char *error, size_t error
         s_end_snapshot (&self, BUSY, &self.reading);
     }
     for (unsigned i = 0; i < REPLICAS; i++) {
+        s_close (&self, i);
+        machine_scratch_destroy (&self.files[i].directory);
+        dt_buffer_destroy (&self.files[i].token);
         if (raft_machine_can_destroy (self.replicas[i])) {
             self.replicas[i]->ops->destroy (self.replicas[i]);
         }

@@ -8,6 +8,11 @@
 // thread, on a different host, with different environment variables. Replies, digests, due times
 // and snapshots must be equal, byte for byte.
 //
+// Replicas of a machine on disk (dt_machine_disk.h) get directories below TMPDIR, and commit at
+// different moments. One is also closed, or killed, between commits and in the middle of restores. It
+// must come back with the state and the token of its last commit. Snapshots are restored, and not
+// compared. A kill keeps all that was written to files, so a missing fsync is not found.
+//
 //     static bool make (void *argument, uint64_t chance, uint16_t *operation, dt_buffer_t *payload)
 //     {
 //         uint8_t amount = chance >> 8;

@@ -3,7 +3,7 @@
 // Give a dt_server_machine_t the function dt_machine_simple_new as `create`, and a dt_machine_simple_t
 // as `argument`. docs/use/EMBED.md has a whole program.
 //
-// All rules of dt_machine.h apply. `save` and `load` hold up the node's thread, and need memory for a
+// All rules of dt_machine.h apply. `save` and `load` hold up the machines' thread, and need memory for a
 // copy of the state. If they take more than a few milliseconds, implement dt_machine_ops_t instead.
 // A snapshot has exactly the bytes from `save`, so you can change over later.
 
@@ -25,7 +25,7 @@ typedef struct {
     int (*query) (const void *state, uint16_t operation, const uint8_t *payload, size_t bytes,
                   dt_buffer_t *reply);
 
-    // Append the whole state.
+    // Append the whole state. If that fails, call dt_machine_fail.
     void (*save) (const void *state, dt_buffer_t *out);
     // Fill a new state from what `save` has appended. Return 0, or -1 if the bytes are not valid.
     int (*load) (void *state, const uint8_t *data, size_t bytes);

@@ -26,15 +26,10 @@ enum {
     ROUNDS_OWED_MAX = 8,        // Enough for a request to pass through all actors of a thread.
 };
 
-static uint64_t s_index_offset (const raft_machine_host_t *self)
-{
-    return self->talk.index_offset ? self->talk.index_offset (self->machine) : 0;
-}
-
 // The index that the reply to a read has.
 static uint64_t s_read_index (const raft_machine_host_t *self)
 {
-    return self->machine->ops->applied (self->machine) + s_index_offset (self);
+    return self->machine->ops->applied (self->machine) + raft_machine_index_offset (self);
 }
 
 // --- replies -------------------------------------------------------------------------------------
@@ -100,65 +95,16 @@ static void s_tell_slow (raft_machine_host_t *self, const net_requests_t *reques
 // Replicas are compared by what their state was after one entry (raft/core/raft_divergence.c). So that
 // all take it after the same ones, the entries' own time decides, and the end of a burst.
 
-static void s_take_mark (raft_machine_host_t *self, uint64_t index)
-{
-    if (index > self->mark_index) {
-        self->mark_index = index;
-        self->mark_digest = self->machine->ops->digest (self->machine);
-        self->mark_told = false;
-    }
-}
-
 // Before an entry is applied.
 static void s_pass_time (raft_machine_host_t *self, const log_entry_t *entry)
 {
     uint64_t span = entry->cluster_time_ms / MARK_MS + 1;
     if (span != self->mark_span) {
         if (self->mark_span != 0) {
-            s_take_mark (self, entry->index - 1);
+            raft_machine_take_mark (self, entry->index - 1);
         }
         self->mark_span = span;
     }
-}
-
-static void s_rest (raft_machine_host_t *self)
-{
-    if (self->rest_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->rest_ns) {
-        self->rest_ns = FIBER_FOREVER;
-        raft_machine_end_loading (self);
-        if (!self->stopped) {
-            s_take_mark (self, self->applied);
-        }
-    }
-}
-
-static uint64_t s_wall_due_ms (const raft_machine_host_t *self)
-{
-    return self->talk.wall_due_ms ? self->talk.wall_due_ms (self->machine) : UINT64_MAX;
-}
-
-static void s_tell_applied (raft_machine_host_t *self, bool stopped)
-{
-    if (self->applied == self->applied_told && self->mark_told && !stopped) {
-        return;
-    }
-    if (self->applied != self->applied_told) {
-        raft_machine_begin_rest (self);
-    }
-    self->applied_told = self->applied;
-    machine_applied_t *applied = raft_machine_message_new (MACHINE_APPLIED);
-    applied->index = self->applied;
-    applied->due_ms = self->machine->ops->due_ms (self->machine);
-    applied->wall_due_ms = s_wall_due_ms (self);
-    applied->index_offset = s_index_offset (self);
-    applied->is_sharded = self->talk.is_sharded && self->talk.is_sharded (self->machine);
-    applied->stopped = stopped;
-    applied->may_want_copies =
-        self->outbox ? self->talk.may_want_copies (self->machine) : RAFT_COPIES_NONE;
-    applied->mark_index = self->mark_index;
-    applied->mark_digest = self->mark_digest;
-    self->mark_told = true;
-    actor_answer (self->actor, self->group, &applied->message);
 }
 
 // Replies can be far larger than requests: hand over what there is before it is more than a few
@@ -237,6 +183,8 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
     const int64_t takes_ns = raft_machine_takes_due_ns (self);
     wake_at_ns = takes_ns < wake_at_ns ? takes_ns : wake_at_ns;
     wake_at_ns = self->held_due_ns < wake_at_ns ? self->held_due_ns : wake_at_ns;
+    wake_at_ns = self->chunk_due_ns < wake_at_ns ? self->chunk_due_ns : wake_at_ns;
+    wake_at_ns = self->commit_ns < wake_at_ns ? self->commit_ns : wake_at_ns;
     for (size_t i = 0; i < self->waiting_count; i++) {
         if (self->waiting[i]->deadline_ns < wake_at_ns) {
             wake_at_ns = self->waiting[i]->deadline_ns;
@@ -256,7 +204,7 @@ static void s_settle (raft_machine_host_t *self)
         raft_machine_retry_held (self);
     }
     raft_machine_send_replies (self);
-    s_tell_applied (self, false);
+    raft_machine_tell_applied (self, false);
     raft_machine_settle_topics (self);
     raft_machine_review_takes (self);
     s_ask_waiting (self);
@@ -265,6 +213,12 @@ static void s_settle (raft_machine_host_t *self)
         raft_machine_end_streams (self);
     }
     raft_machine_push (self);
+    if (self->chunk_due_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->chunk_due_ns) {
+        raft_machine_snapshot_next (self);
+    }
+    if (self->disk) {
+        raft_machine_commit_if_due (self);
+    }
 }
 
 // A request needs a round of the dispatcher for each actor that it passes. If a long request ran in
@@ -351,10 +305,12 @@ static void s_stop (raft_machine_host_t *self, const machine_apply_t *apply, uin
     if (!self->stopped) {
         self->stopped = true;
         self->applied = from - 1;
+        const char *why = dt_machine_failure ();
         dt_log_error (self->env, actor_name (self->actor),
-                      "the state machine cannot apply entry %llu (operation %u) and has stopped",
-                      (unsigned long long) from, log_batch_entry (apply->batch, from)->operation);
-        s_tell_applied (self, true);
+                      "the state machine cannot apply entry %llu (operation %u) and has stopped%s%s",
+                      (unsigned long long) from, log_batch_entry (apply->batch, from)->operation,
+                      why ? ": " : "", why ? why : "");
+        raft_machine_tell_applied (self, true);
     }
 }
 
@@ -672,6 +628,9 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
     case MACHINE_RESTORE:
         raft_machine_restore (self, (machine_restore_t *) message);
         break;
+    case MACHINE_OPEN:
+        raft_machine_open (self, (machine_open_t *) message);
+        return;
     case WATCH_QUERY:
     case WATCH_IDLE:
         raft_watch_sender_handle (self->to_watch, message);
@@ -722,7 +681,7 @@ static void s_run (void *argument)
             self->rounds_owed = 1;
         }
         s_end_slice (self);
-        s_rest (self);
+        raft_machine_rest (self);
         s_settle (self);
     }
     raft_machine_end_topic_waits (self);
@@ -730,6 +689,9 @@ static void s_run (void *argument)
     raft_machine_refuse_held (self, DT_ERR_STOPPING);
     raft_machine_send_replies (self);
     raft_machine_close_streams (self);
+    if (self->disk) {
+        raft_machine_close (self);
+    }
 }
 
 raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
@@ -741,6 +703,9 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->talk = options->talk;
     self->relay = options->relay;
     self->held_due_ns = FIBER_FOREVER;
+    self->chunk_due_ns = FIBER_FOREVER;
+    self->commit_ns = FIBER_FOREVER;
+    self->disk = raft_machine_is_on_disk (&self->talk, self->machine) ? self->talk.disk : NULL;
     self->watch = options->watch;
     self->topic_gate = options->topic_gate;
     self->outbox = self->topic_gate ? self->talk.outbox (self->machine) : NULL;

@@ -37,6 +37,7 @@ enum {
     MACHINE_RESTORE,             // machine_restore_t: answered by MACHINE_RESTORED
     MACHINE_HISTORY_NEXT,        // machine_history_next_t: answered by MACHINE_SNAPSHOT_CHUNK
     MACHINE_HISTORY_LOAD,        // machine_restore_t: answered by MACHINE_RESTORED
+    MACHINE_OPEN,                // machine_open_t: comes back as MACHINE_OPENED
     // Machine to group.
     MACHINE_APPLIED = 350, // machine_applied_t
     MACHINE_PROPOSE,       // machine_copy_t: an entry that needs no messages; only a leader heeds it
@@ -44,6 +45,7 @@ enum {
     MACHINE_SNAPSHOT_BEGUN = 360, // machine_snapshot_t
     MACHINE_SNAPSHOT_CHUNK,       // machine_chunk_t
     MACHINE_RESTORED,             // machine_restored_t
+    MACHINE_OPENED,               // machine_open_t
 };
 
 // What belongs to a snapshot beside the machine's bytes.
@@ -118,7 +120,16 @@ typedef struct {
     actor_message_t message;
     dt_buffer_t bytes; // owned
     bool done;         // the last one
+    bool has_failed;   // The machine gives the snapshot up, and has logged why.
 } machine_chunk_t;
+
+// The first message to a machine on disk.
+typedef struct {
+    actor_message_t message;
+    bool starts_over;    // It has been opened, but what it found cannot be used.
+    int rc;              // OPENED: 0, or why the group cannot start.
+    raft_resume_t found; // OPENED: the state that the machine has now.
+} machine_open_t;
 
 typedef struct {
     actor_message_t message;
@@ -143,6 +154,7 @@ typedef struct {
     uint64_t wall_due_ms;  // The same; UINT64_MAX if the machine has no such deadline.
     bool is_sharded;       // As raft_machine_talk_t says, after that entry.
     bool stopped;         // the machine cannot carry out the next one
+    bool is_on_disk;      // Then its files are the likely cause.
     uint64_t mark_index;  // what the state was lately: after this entry, 0: not said,
     uint64_t mark_digest; // its digest
     raft_copies_wanted_t may_want_copies; // See raft_machine_talk_t.

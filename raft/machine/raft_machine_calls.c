@@ -5,18 +5,21 @@
 typedef struct {
     dt_machine_t *(*create) (void *argument);
     void *argument;
+    uint32_t group;
+    dt_machine_disk_t *disk;
     dt_machine_t *machine;
 } s_create_t;
 
 static void s_create (void *argument)
 {
     s_create_t *call = argument;
-    call->machine = call->create (call->argument);
+    call->machine = dt_machine_create (call->create, call->argument, call->group, call->disk);
 }
 
-dt_machine_t *raft_machine_create (dt_machine_t *(*create) (void *argument), void *argument)
+dt_machine_t *raft_machine_create (dt_machine_t *(*create) (void *argument), void *argument,
+                                   uint32_t group, dt_machine_disk_t *disk)
 {
-    s_create_t call = {create, argument, NULL};
+    s_create_t call = {create, argument, group, disk, NULL};
     fiber_on_thread_stack (s_create, &call);
     return call.machine;
 }

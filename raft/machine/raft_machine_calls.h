@@ -6,9 +6,10 @@
 #ifndef RAFT_MACHINE_CALLS_H
 #define RAFT_MACHINE_CALLS_H
 
-#include "raft/machine/dt_machine.h"
+#include "raft/machine/dt_machine_disk.h"
 
-dt_machine_t *raft_machine_create (dt_machine_t *(*create) (void *argument), void *argument);
+dt_machine_t *raft_machine_create (dt_machine_t *(*create) (void *argument), void *argument,
+                                   uint32_t group, dt_machine_disk_t *disk);
 void raft_machine_destroy (dt_machine_t *machine);
 int raft_machine_check (const dt_machine_t *machine, uint32_t operation, const uint8_t *payload,
                         size_t bytes, bool *writes, const char **text);

@@ -89,6 +89,13 @@ struct raft_machine_host {
     int64_t slice_begun_ns;         // When that request began or continued.
     int64_t earlier_slices_ns;      // Its work before then.
 
+    bool has_snapshot_failed; // The machine has given up the snapshot that is being read.
+    int64_t chunk_due_ns;     // When it is asked again for a chunk; or FIBER_FOREVER.
+
+    const raft_disk_ops_t *disk; // NULL unless the machine is on disk.
+    uint64_t committed;          // No commit is needed while `applied` equals this.
+    int64_t commit_ns;           // When the next one is due; or FIBER_FOREVER.
+
     raft_relay_t relay; // As in the options.
     dt_buffer_t held; // Owned: net_requests_t pointers, each with a read that waits for a release.
     uint64_t held_releases; // What talk.releases said when the first of them began to wait.
@@ -125,6 +132,27 @@ static inline void raft_machine_begin_rest (raft_machine_host_t *self)
 {
     self->rest_ns = self->env->now_ns (self->env) + RAFT_MACHINE_REST_MS * INT64_C (1000000);
 }
+
+static inline uint64_t raft_machine_index_offset (const raft_machine_host_t *self)
+{
+    return self->talk.index_offset ? self->talk.index_offset (self->machine) : 0;
+}
+
+// Note the digest of the state, which is that after entry `index`; and do so if the machine has rested.
+void raft_machine_take_mark (raft_machine_host_t *self, uint64_t index);
+void raft_machine_rest (raft_machine_host_t *self);
+
+// Tell the group how far the machine has come, if there is news.
+void raft_machine_tell_applied (raft_machine_host_t *self, bool stopped);
+
+// The machine has a new state, from a snapshot or from its files.
+void raft_machine_adopt_state (raft_machine_host_t *self);
+
+// For a machine on disk. The first takes the message. Call the second between entries and at
+// self->commit_ns, and the third as the actor's last action.
+void raft_machine_open (raft_machine_host_t *self, machine_open_t *open);
+void raft_machine_commit_if_due (raft_machine_host_t *self);
+void raft_machine_close (raft_machine_host_t *self);
 
 // The machine is about to load so many bytes of a snapshot or of a replayed log; and it has stopped.
 void raft_machine_note_loaded (raft_machine_host_t *self, uint64_t bytes);

@@ -5,7 +5,7 @@
 #ifndef RAFT_MACHINE_LACK_H
 #define RAFT_MACHINE_LACK_H
 
-#include "raft/machine/dt_machine.h"
+#include "raft/machine/dt_machine_disk.h"
 
 #define RAFT_MACHINE_NEED(name, is_needed)                                                         \
     {                                                                                              \
@@ -13,7 +13,8 @@
     }
 
 // What is wrong, as a static text; or NULL.
-static inline const char *raft_machine_lack (const dt_machine_t *machine)
+static inline const char *raft_machine_lack (const dt_machine_t *machine,
+                                             const dt_machine_disk_t *disk)
 {
     if (!machine || !machine->ops) {
         return machine ? "its `ops` is NULL"
@@ -41,6 +42,9 @@ static inline const char *raft_machine_lack (const dt_machine_t *machine)
         RAFT_MACHINE_NEED (status, ops->speaks_protocol),
         RAFT_MACHINE_NEED (applied, ops->speaks_protocol),
         RAFT_MACHINE_NEED (stream_request, has_streams),
+        {"its dt_machine_disk_t needs `size`, `open`, `commit` and `close`",
+         disk->size > 0 && !(disk->open && disk->commit && disk->close)},
+        {"a machine on disk cannot have `speaks_protocol`", disk->size > 0 && ops->speaks_protocol},
     };
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++) {
         if (needs[i].is_missing) {

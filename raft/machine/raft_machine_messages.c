@@ -38,6 +38,8 @@ static size_t s_message_bytes (uint16_t type)
     case MACHINE_COPY:
     case MACHINE_PROPOSE:
         return sizeof (machine_copy_t);
+    case MACHINE_OPEN:
+        return sizeof (machine_open_t);
     case MACHINE_RESTORED:
         return sizeof (machine_restored_t);
     default:

@@ -13,6 +13,20 @@ enum { HISTORY_CHUNK_BYTES = 256 * 1024 };
 // Once a load is large, the heap is grown ahead of it after each step.
 enum { LARGE_LOAD_BYTES = 32 * 1024 * 1024, HEAP_STEP_BYTES = 4 * 1024 * 1024 };
 
+// An application's machine that has no bytes yet is asked for a short while, and then after a pause.
+enum { EMPTY_CALLS_MAX = 1000, EMPTY_NS = 100 * 1000, EMPTY_PAUSE_NS = 1000 * 1000 };
+
+// Whether the machine has just called dt_machine_fail.
+static bool s_has_failed (const raft_machine_host_t *self, const char *verb)
+{
+    const char *why = dt_machine_failure ();
+    if (why) {
+        dt_log_error (self->env, actor_name (self->actor),
+                      "the state machine cannot %s a snapshot: %s", verb, why);
+    }
+    return why != NULL;
+}
+
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot)
 {
     if (self->stopped) {
@@ -28,7 +42,9 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
     }
     raft_machine_send_outbox (self); // The snapshot names these blocks.
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
+    (void) dt_machine_failure ();
     self->reading = self->machine->ops->snapshot_begin (self->machine);
+    self->has_snapshot_failed = s_has_failed (self, "save");
     if (self->side_effects.mark) {
         self->side_effects_mark = self->side_effects.mark (self->side_effects.context,
                                                            self->group_id, snapshot->meta.index);
@@ -54,12 +70,35 @@ void raft_machine_finish_snapshot (raft_machine_host_t *self)
     }
 }
 
+// False if an application's machine has nothing yet.
+static bool s_fill_chunk (raft_machine_host_t *self, machine_chunk_t *chunk)
+{
+    if (!self->has_snapshot_failed) {
+        (void) dt_machine_failure ();
+        self->machine->ops->snapshot_next (self->reading, SNAPSHOT_CHUNK_BYTES, &chunk->bytes,
+                                           &chunk->done);
+        self->has_snapshot_failed = s_has_failed (self, "save");
+    }
+    chunk->has_failed = self->has_snapshot_failed;
+    return chunk->bytes.bytes > 0 || chunk->done || chunk->has_failed || !self->talk.name ||
+           !self->talk.name (self->machine);
+}
+
 void raft_machine_snapshot_next (raft_machine_host_t *self)
 {
-    dt_assert (self->reading);
+    dt_assert (self->reading || self->has_snapshot_failed);
     machine_chunk_t *chunk = raft_machine_message_new (MACHINE_SNAPSHOT_CHUNK);
-    self->machine->ops->snapshot_next (self->reading, SNAPSHOT_CHUNK_BYTES, &chunk->bytes,
-                                       &chunk->done);
+    const int64_t begun_ns = self->env->now_ns (self->env);
+    self->chunk_due_ns = FIBER_FOREVER;
+    for (int calls = 1; !s_fill_chunk (self, chunk); calls++) {
+        const int64_t now_ns = self->env->now_ns (self->env);
+        if (calls == EMPTY_CALLS_MAX || now_ns - begun_ns >= EMPTY_NS) {
+            self->chunk_due_ns = now_ns + EMPTY_PAUSE_NS;
+            actor_message_t *message = &chunk->message;
+            actor_message_free (&message);
+            return;
+        }
+    }
     if (chunk->done) {
         self->last_chunk = chunk;
         raft_machine_finish_snapshot (self);
@@ -87,6 +126,7 @@ void raft_machine_history_load (raft_machine_host_t *self, const machine_restore
 void raft_machine_snapshot_end (raft_machine_host_t *self)
 {
     self->machine->ops->snapshot_end (&self->reading);
+    self->chunk_due_ns = FIBER_FOREVER;
     if (self->last_chunk) {
         actor_message_t *message = &self->last_chunk->message;
         self->last_chunk = NULL;
@@ -128,7 +168,8 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
     raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
                                "this node is loading a snapshot; try again soon");
     if (restore->first) {
-        restored->rc = ops->restore_begin (self->machine);
+        self->committed = self->applied; // The old state needs no commit any more.
+        restored->rc = self->stopped ? DT_ERR_IO : ops->restore_begin (self->machine);
     }
     if (restored->rc == 0) {
         restored->rc = ops->restore_feed (self->machine, restore->bytes.data, restore->bytes.bytes);
@@ -147,11 +188,13 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
             self->talk.tell_level (self->machine, restore->level);
         }
         restored->digest = ops->digest (self->machine);
-        self->applied = ops->applied (self->machine);
-        self->applied_told = self->applied;
-        self->mark_span = 0;
-        self->mark_index = 0;
-        raft_machine_begin_rest (self);
+        raft_machine_adopt_state (self);
+        if (self->disk && restored->digest == restore->digest) {
+            restored->rc = self->disk->commit (self->machine);
+        }
+    }
+    if (restored->rc != 0) {
+        (void) s_has_failed (self, "load");
     }
     actor_answer (self->actor, self->snapshot, &restored->message);
 }

@@ -8,6 +8,7 @@
 
 #include "raft/core/raft_config.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_disk.h"
 #include "raft/machine/raft_feed.h"
 #include "raft/machine/raft_history.h"
 #include "raft/machine/raft_judge.h"
@@ -80,6 +81,8 @@ typedef struct {
     bool (*is_sharded) (const dt_machine_t *machine);
     // What the reply to a request with this net_request_t.tracked_id says about the present state.
     protocol_changed_t (*changed) (const dt_machine_t *machine, uint64_t tracked_id);
+    // How a machine keeps its state in files of its own.
+    const raft_disk_ops_t *disk;
     // How the machine's history survives a restart.
     const raft_history_ops_t *history;
     // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
@@ -99,5 +102,11 @@ typedef struct {
     uint16_t (*review_takes) (dt_machine_t *machine, raft_take_judge_fn *judge, void *argument,
                               dt_buffer_t *payload);
 } raft_machine_talk_t;
+
+static inline bool raft_machine_is_on_disk (const raft_machine_talk_t *talk,
+                                            const dt_machine_t *machine)
+{
+    return talk->disk && talk->disk->is_on_disk (machine);
+}
 
 #endif // RAFT_MACHINE_TALK_H

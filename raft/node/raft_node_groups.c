@@ -224,6 +224,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
     const raft_node_options_t *options = &node->options;
     const bool aside = options->talk.restores_aside && options->talk.restores_aside (machine);
     const bool has_history = options->talk.history && options->talk.history->can_save (machine);
+    const bool is_on_disk = raft_machine_is_on_disk (&options->talk, machine);
     snapshot_check_new_fn *new_check =
         options->talk.snapshot_check ? options->talk.snapshot_check (machine) : NULL;
     const raft_lane_t *lane = &node->lanes[self->lane];
@@ -262,6 +263,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .restores_aside = aside,
                                                           .new_check = new_check,
                                                           .has_history = has_history,
+                                                          .is_on_disk = is_on_disk,
                                                           .topic_gate = self->topic_gate,
                                                           .held_budget = &node->held_budget,
                                                           .reserve = options->reserve,

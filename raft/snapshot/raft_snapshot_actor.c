@@ -205,6 +205,7 @@ static void s_handle (raft_snapshots_t *self, actor_message_t *message)
     }
     switch (message->type) {
     case SNAPSHOT_LOAD:
+    case MACHINE_OPENED:
     case MACHINE_RESTORED:
     case MACHINE_SNAPSHOT_BEGUN:
     case MACHINE_SNAPSHOT_CHUNK:

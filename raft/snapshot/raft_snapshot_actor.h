@@ -77,6 +77,8 @@ typedef struct {
     uint64_t bytes;            // on disk
     bool log_suffices;         // All snapshots are damaged, but the log still has all their entries.
     uint64_t damaged_index;    // Of the newest snapshot, if the start found it damaged; or 0.
+    bool is_on_disk;           // The machine is.
+    raft_resume_t resumed;     // The state that a machine on disk goes on from; or all zero.
 } snapshot_loaded_t;
 
 typedef struct {
@@ -153,6 +155,7 @@ typedef struct {
     bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
     bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
     snapshot_check_new_fn *new_check; // Must accept each new snapshot. NULL: there is no check.
+    bool is_on_disk;     // The machine is (raft_disk.h).
     bool has_history;    // The machine can save a history (raft_history.h).
     raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
     raft_held_budget_t *held_budget; // Borrowed. NULL: there is no limit.

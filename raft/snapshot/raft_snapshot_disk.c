@@ -32,6 +32,7 @@ struct snapshot_disk {
     bool loading_last;    // the last piece was sent
     uint64_t rejected_index; // Of the newest snapshot that was rejected at the start; or 0.
     uint64_t damaged_index;  // Of the newest snapshot, if the start found it damaged; or 0.
+    raft_resume_t resumed;   // See snapshot_loaded_t.
     topic_manifest_t manifest; // The message files that it names.
     // The history is saved before the snapshot, and loaded after it.
     snapshot_history_t *history; // Owned. NULL if the machine has none, or the store is not open.
@@ -209,6 +210,15 @@ static void s_on_chunk (snapshot_disk_t *self, const machine_chunk_t *chunk)
     }
 }
 
+// It counts as rejected, so that health shows it and the next attempt waits.
+static void s_on_given_up (snapshot_disk_t *self)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    actor_answer (owner->actor, owner->group, raft_snapshots_message_new (SNAPSHOT_REJECTED));
+    self->is_rejected = true;
+    s_end_saving (self, DT_ERR_IO, 0);
+}
+
 // --- loading -------------------------------------------------------------------------------------
 
 static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
@@ -217,6 +227,8 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
     snapshot_loaded_t *loaded = raft_snapshots_message_new (SNAPSHOT_LOADED);
     loaded->rc = rc;
     loaded->found = found;
+    loaded->is_on_disk = owner->options.is_on_disk;
+    loaded->resumed = self->resumed;
     loaded->damaged_index = self->damaged_index;
     loaded->log_suffices = rc == DT_ERR_CORRUPT && !found && raft_snapshots_log_suffices (owner);
     if (rc == 0 && found) {
@@ -381,6 +393,26 @@ static void s_fall_back (snapshot_disk_t *self)
     }
 }
 
+static void s_on_opened (snapshot_disk_t *self, const machine_open_t *opened)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    if (opened->rc != 0) {
+        s_answer_loaded (self, opened->rc, true);
+    } else if (opened->found.index == 0) {
+        s_load_verified (self);
+    } else if (raft_snapshots_can_resume (owner, &opened->found, &self->reader, &self->info)) {
+        dt_log_info (owner->env, actor_name (owner->actor),
+                     "the state machine resumes from its own files at entry %llu",
+                     (unsigned long long) opened->found.index);
+        self->resumed = opened->found;
+        s_answer_loaded (self, 0, self->reader != NULL);
+    } else {
+        machine_open_t *open = raft_machine_message_new (MACHINE_OPEN);
+        open->starts_over = true;
+        actor_answer (owner->actor, owner->machine, &open->message);
+    }
+}
+
 static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
 {
     raft_snapshots_t *owner = self->snapshots;
@@ -396,6 +428,10 @@ static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
     }
     if (owner->options.has_history && !self->history) {
         self->history = raft_snapshot_history_new (owner);
+    }
+    if (owner->options.is_on_disk && !self->installing) {
+        s_ask_machine (self, MACHINE_OPEN);
+        return;
     }
     self->info = (snapshot_info_t){.index = load->index, .term = load->term};
     self->unverified = !self->installing && owner->options.restores_aside &&
@@ -439,6 +475,8 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
             "snapshot %llu is intact, but the group's state machine rejects it: it was written by "
             "a different state machine. Start the program that wrote the snapshot; nothing is lost",
             (unsigned long long) self->info.index);
+    } else if (rc != 0 && rc != DT_ERR_NEWER_FORMAT && owner->options.is_on_disk) {
+        rc = DT_ERR_IO; // Its own disk is the likely cause.
     } else if (rc != 0 && rc != DT_ERR_NEWER_FORMAT) { // its checksums are right
         dt_log_error (
             owner->env, actor_name (owner->actor),
@@ -481,6 +519,9 @@ static void s_handle (snapshot_disk_t *self, actor_message_t *message)
     case SNAPSHOT_LOAD:
         s_on_load (self, (snapshot_load_t *) message);
         break;
+    case MACHINE_OPENED:
+        s_on_opened (self, (machine_open_t *) message);
+        break;
     case MACHINE_RESTORED:
         s_on_restored (self, (machine_restored_t *) message);
         break;
@@ -488,7 +529,9 @@ static void s_handle (snapshot_disk_t *self, actor_message_t *message)
         s_on_begun (self, (machine_snapshot_t *) message);
         return;
     case MACHINE_SNAPSHOT_CHUNK:
-        if (self->image) {
+        if (self->saving && ((machine_chunk_t *) message)->has_failed) {
+            s_on_given_up (self);
+        } else if (self->image) {
             s_hold_chunk (self, (machine_chunk_t *) message);
         } else if (self->saving) { // else it was given up
             s_on_chunk (self, (machine_chunk_t *) message);

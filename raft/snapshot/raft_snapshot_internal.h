@@ -107,6 +107,11 @@ bool raft_snapshots_log_suffices (const raft_snapshots_t *self);
 int raft_snapshots_fall_back (raft_snapshots_t *self, const snapshot_info_t *rejected,
                               uint64_t index_min, snapshot_info_t *older);
 
+// Whether a machine on disk can go on from this state (raft_snapshot_resume.c). If so, *reader_p and
+// *newest are those of the newest snapshot, if there is one. Its content has not been verified.
+bool raft_snapshots_can_resume (raft_snapshots_t *self, const raft_resume_t *state,
+                                snapshot_reader_t **reader_p, snapshot_info_t *newest);
+
 // --- saving and loading --------------------------------------------------------------------------
 
 snapshot_disk_t *raft_snapshot_disk_new (raft_snapshots_t *self);

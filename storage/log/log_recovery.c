@@ -458,8 +458,16 @@ static int s_scan_segment (log_recovery_t *self, size_t i)
     log_segment_t *segment = self->segments[i];
     bool last = i + 1 == self->segment_count;
     const log_segment_header_t *next = last ? NULL : &self->segments[i + 1]->header;
-    bool covered = next && next->first_index - 1 <= self->options->snapshot_index;
+    const uint64_t snapshot_index = self->options->snapshot_index;
+    const log_applied_t *applied = &self->options->applied;
+    bool covered =
+        next && (next->first_index - 1 <= snapshot_index || next->first_index - 1 <= applied->index);
     if (covered && s_use_index (self, segment, next)) {
+        const uint64_t config = applied->config_index;
+        if (config > snapshot_index && config >= segment->header.first_index &&
+            config < next->first_index) {
+            s_numbers_add (&self->configs, config);
+        }
         return 0;
     }
     vfs_file_t *file;

@@ -616,6 +616,15 @@ uint64_t log_store_config_after (const log_store_t *self, uint64_t index)
     return 0;
 }
 
+uint64_t log_store_bytes_after (const log_store_t *self, uint64_t index)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i + 1 < self->segment_count; i++) {
+        bytes += self->segments[i]->header.first_index > index ? self->segments[i]->file_bytes : 0;
+    }
+    return bytes;
+}
+
 uint64_t log_store_bytes (const log_store_t *self)
 {
     uint64_t bytes = 0;

@@ -37,6 +37,13 @@ enum {
 
 typedef struct log_store log_store_t;
 
+// What a state machine has in files of its own. Like those that a snapshot covers, these entries are
+// not verified when the log is opened.
+typedef struct {
+    uint64_t index;        // The last of them; or 0.
+    uint64_t config_index; // The last CONFIG entry among them, unless the snapshot covers it.
+} log_applied_t;
+
 typedef struct {
     vfs_t *vfs;                  // borrowed for the life of the store
     const dt_env_t *env;         // borrowed; log lines and the salt of a new log
@@ -48,6 +55,7 @@ typedef struct {
     uint32_t large_bytes;        // A flush of this size is large (log_bulk.h); 0: 64 KiB.
     uint64_t snapshot_index;     // the log must be contiguous from here (durable snapshot); 0: none
     uint64_t snapshot_term;      // term of the entry at snapshot_index
+    log_applied_t applied;       // All zero unless the state machine is on disk.
     uint64_t durable_hint;       // an index known to have been durable here: the hard state's
                                  // commit; 0: none. Entries missing up to it are damage [DISK-12]
     bool repair;                 // of a CORRUPT log keep what is sound: the rest is to be fetched
@@ -206,13 +214,16 @@ int log_store_term (const log_store_t *self, uint64_t index, uint64_t *term);
 // The last entry of the run of equal terms that entry `index` (in first .. last) belongs to. No I/O.
 uint64_t log_store_term_end (const log_store_t *self, uint64_t index);
 
-// The first CONFIG entry after `index` among those that were verified when the log was opened; 0:
-// there is none. To be asked before the log is changed at its end. No I/O.
+// The first CONFIG entry after `index` among those that were verified when the log was opened, or
+// named in its options; 0: there is none. To be asked before the log is changed at its end. No I/O.
 uint64_t log_store_config_after (const log_store_t *self, uint64_t index);
 
 uint64_t log_store_first (const log_store_t *self);   // last + 1 when the log is empty
 uint64_t log_store_last (const log_store_t *self);    // pending ones included
 uint64_t log_store_durable (const log_store_t *self); // the last entry known to be on the disk
+
+// Bytes of the sealed segments that begin after an entry.
+uint64_t log_store_bytes_after (const log_store_t *self, uint64_t index);
 
 // Bytes of disk the log takes: live segments and spares.
 uint64_t log_store_bytes (const log_store_t *self);

@@ -67,6 +67,7 @@ typedef struct {
     actor_t *owner;          // who gets the answers
     uint64_t snapshot_index; // the log must continue from here without a gap
     uint64_t snapshot_term;  // of that entry
+    log_applied_t applied;   // All zero unless the state machine is on disk.
     bool is_new;             // a missing hard state is no error: create it, unless the group's
                              // mark, log or snapshots show that there was one [DISK-13]
     bool may_repair;         // other voters have what a damaged log lost: keep what is sound of it
@@ -87,6 +88,7 @@ typedef struct {
     uint64_t last_term;            // of the entry at last
     uint64_t last_cluster_time_ms; // of the entry at last
     uint64_t bytes;                // of the log
+    uint64_t bytes_after_snapshot; // See log_store_bytes_after.
     uint32_t payload_bytes_max;    // an entry with a longer payload does not fit into a segment
     log_batch_t *configs;          // owned: its CONFIG entries, not contiguous; NULL: none. Those
                                    // that the snapshot covers may be left out

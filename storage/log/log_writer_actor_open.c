@@ -95,6 +95,7 @@ void log_writer_say_covered_damage (log_writer_t *self)
 // log was opened. Nobody needs such a segment if it turns out to be damaged.
 static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer_opened_t *opened)
 {
+    opened->bytes_after_snapshot = log_store_bytes_after (self->store, open->snapshot_index);
     int rc = s_describe (self->store, opened);
     if (rc != DT_ERR_CORRUPT || log_store_first (self->store) > open->snapshot_index) {
         return rc;
@@ -213,6 +214,7 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
         .spares_max = self->options.spares_max,
         .snapshot_index = open->snapshot_index,
         .snapshot_term = open->snapshot_term,
+        .applied = open->applied,
         .durable_hint = value->commit,
         .sets_aside = value->repair_until > 0,
         .progress = {(int64_t) self->options.stall_ms * 1000000 / 2, log_writer_note_progress, self},

@@ -640,6 +640,11 @@ bool vfs_posix_file_is_direct (const vfs_file_t *file)
 #endif
 }
 
+const char *vfs_posix_root (const vfs_posix_t *self)
+{
+    return (const char *) self->absolute.data;
+}
+
 bool vfs_posix_is_lock (const vfs_posix_t *self, int fd)
 {
     return fd == self->locks[0] || fd == self->locks[1];

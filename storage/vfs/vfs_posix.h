@@ -22,6 +22,9 @@ void vfs_posix_destroy (vfs_posix_t **self_p);
 // The table of functions, valid as long as the object.
 vfs_t *vfs_posix_vfs (vfs_posix_t *self);
 
+// The absolute path of the root, valid as long as the object.
+const char *vfs_posix_root (const vfs_posix_t *self);
+
 // Whether a descriptor holds its lock. It is safe in a forked child.
 bool vfs_posix_is_lock (const vfs_posix_t *self, int fd);
 

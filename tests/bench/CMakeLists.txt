@@ -37,3 +37,8 @@ if (PEER_raft_FOUND)
         target_compile_definitions (counter_bench_libraft PRIVATE DT_RAFT_TRANSPORT_HAS_VERSION)
     endif ()
 endif ()
+
+pkg_check_modules (PEER_dqlite QUIET IMPORTED_TARGET dqlite)
+if (PEER_dqlite_FOUND)
+    dt_program (sqlite_bench SOURCES sqlite_bench.c LINK dongting_client PkgConfig::PEER_dqlite)
+endif ()

@@ -84,6 +84,15 @@ def test_bench_counter(workspace):
     check_lines(text, rf"^\| [^|]*command[^|]*(\| [1-9][^|]*){{3}}\| {NUMBER}; {NUMBER} \|$", 6)
 
 
+def test_bench_sqlite(workspace):
+    if not Path(workspace.build, "dtkv/bench/sqlite_bench").exists():
+        raise lib.Skipped("libdqlite-dev was not installed when the build was configured")
+    short = ("--seconds", "0.5", "--rounds", "1", "--sizes", "5")
+    text = output_of(workspace, "bench-sqlite", "--dir", workspace.path, *short)
+    check_lines(text, rf"^\| \d+ at once (\| [1-9][^|]*){{2}}\| {NUMBER} \|$", 2)
+    check_lines(text, r"^\| restart until the first read, ms \| [1-9]")
+
+
 def test_bench_apply(workspace):
     text = output_of(workspace, "bench-apply", "--keys", "100", "--rounds", "1")
     check_lines(text, rf"^\| 1000? (\| {NUMBER} s ){{5}}\|$", 2)

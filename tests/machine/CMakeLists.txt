@@ -13,3 +13,8 @@ dt_test (test_machine_warnings SOURCES test_machine_warnings.c LINK dt_dtkv dt_k
 dt_test (test_rules_board SOURCES test_rules_board.c LINK dt_dtkv dt_kv_model)
 dt_test (test_rules_transfer SOURCES test_rules_transfer.c LINK dt_dtkv dt_kv_model)
 dt_test (test_machine_rights SOURCES test_machine_rights.c LINK dt_tally dt_dtkv dt_kv_model)
+
+pkg_check_modules (SQLITE QUIET sqlite3>=3.37)
+if (SQLITE_FOUND)
+    dt_test (test_sqlite_demo SOURCES test_sqlite_demo.c LINK demo_sqlite_machine dongting::engine-check)
+endif ()

@@ -371,6 +371,30 @@ START_TEST (reply_over_the_limit_is_left_out_and_said_so)
 }
 END_TEST
 
+static int s_apply_stop (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *reply)
+{
+    (void) self, (void) entry, (void) reply;
+    return DT_MACHINE_STOP;
+}
+
+static uint64_t s_due_at_once (const dt_machine_t *self)
+{
+    (void) self;
+    return 0;
+}
+
+START_TEST (machine_can_stop_at_a_clock_entry)
+{
+    static const dt_machine_ops_t ops = {
+        .apply = s_apply_stop, .due_ms = s_due_at_once, .destroy = s_destroy_nothing};
+    static dt_machine_t stopper = {.ops = &ops};
+    dtkv_store_options_t options = {.limits = DTKV_LIMITS_DEFAULT};
+    s_machine->ops->destroy (s_machine);
+    s_machine = session_machine_new (&stopper, "stopper", &options);
+    ck_assert_int_eq (s_apply ((dt_entry_t){.type = DT_ENTRY_CLOCK}), DT_MACHINE_STOP);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("session_machine");
@@ -379,6 +403,7 @@ int main (void)
     tcase_add_test (tcase, command_sent_twice_in_a_session_is_carried_out_once);
     tcase_add_test (tcase, command_of_an_expired_session_never_reaches_the_machine);
     tcase_add_test (tcase, sessions_around_any_machine_are_listed);
+    tcase_add_test (tcase, machine_can_stop_at_a_clock_entry);
     tcase_add_test (tcase, clock_reaches_the_machine_when_its_time_has_come);
     tcase_add_test (tcase, entries_of_the_group_itself_do_not_reach_the_machine);
     tcase_add_test (tcase, requests_are_refused_with_the_reason);

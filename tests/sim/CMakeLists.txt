@@ -1,6 +1,6 @@
 # The simulator: a whole node in one thread, on a simulated disk, clock and port.
 dt_library (dt_sim
-    SOURCES sim_clock.c sim_fingerprint.c sim_lan.c sim_node.c sim_port.c sim_wire.c
+    SOURCES sim_clock.c sim_database.c sim_fingerprint.c sim_lan.c sim_node.c sim_port.c sim_wire.c
     LINK dt_sim_net dt_node dt_dtkv dt_storage_sim dt_fiber)
 
 # The network between simulated nodes.
@@ -31,6 +31,11 @@ dt_test (test_sim_unloadable
             ${PROJECT_SOURCE_DIR}/storage/snapshot/snapshot_writer.c
     LINK dt_sim_few)
 target_compile_definitions (test_sim_unloadable PRIVATE DT_PLANTED_BUGS)
+dt_test (test_sim_database
+    SOURCES test_sim_database.c sim_planted.c sim_restore.c ${PROJECT_SOURCE_DIR}/dtkv/machine/machine_files.c
+            ${PROJECT_SOURCE_DIR}/dtkv/machine/session_machine_disk.c
+    LINK dt_sim_few)
+target_compile_definitions (test_sim_database PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_calls SOURCES test_sim_calls.c calls_world.c LINK dt_sim dt_base_posix dt_raft)
 dt_test (test_sim_sleep SOURCES test_sim_sleep.c LINK dt_sim dt_raft)
 
@@ -230,6 +235,9 @@ add_test (NAME dtsim_cluster_shrinks
                   config-not-rolled-back 2000 --preset cluster)
 set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
                       "[1-9] of [0-9]+ faults are enough: --only [0-9]")
+
+add_test (NAME dtsim_database_long COMMAND test_sim_database)
+set_tests_properties (dtsim_database_long PROPERTIES ENVIRONMENT DATABASE_SEEDS=500 TIMEOUT 7200)
 
 dt_schedule ("^dtsim_" LABEL simulation)
 dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|regression_.*)$" LABEL planted)

@@ -45,6 +45,7 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     protocol_reply_t reply;
     ck_assert_int_eq (protocol_reply_next (&cursor, &reply), 1);
     few_nodes_t *self = argument;
+    self->index = reply.index;
     snprintf (self->text, sizeof self->text, "%.*s", (int) reply.message.bytes,
               reply.message.data ? (const char *) reply.message.data : "");
     s_take_reply (self, reply.code, reply.body.data, reply.body.bytes);
@@ -120,6 +121,8 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
                                   {.group_id = node->extra_group}},
                        .groups_count = node->extra_group ? 3 : 2,
                        .has_hidden_groups = true,
+                       .cluster_id = self->cluster_id,
+                       .database_group = self->database_group,
                        .who = s_who,
                        .sleep_after_ms = node->sleep_after_ms,
                        .has_cluster_actor = node->has_cluster_actor,
@@ -199,6 +202,9 @@ uint32_t few_nodes_ask (few_nodes_t *self, few_request_t request)
                        &(protocol_request_t){.id = 1,
                                              .operation = request.operation,
                                              .group = request.group,
+.session_id = self->session,
+.session_seq = self->seq,
+.session_ack = self->seq,
                                              .body = {call.body, call.bytes}});
     } else {
         self->nodes[request.node].due = &call;
@@ -206,6 +212,9 @@ uint32_t few_nodes_ask (few_nodes_t *self, few_request_t request)
     for (int ms = 0; !self->is_answered && !vfs_sim_stopped (node->disk); ms += STEP_MS) {
         ck_assert_int_lt (ms, PATIENCE_MS);
         few_nodes_pass (self, STEP_MS);
+        if (self->meanwhile) {
+            self->meanwhile (request.node);
+        }
     }
     self->nodes[request.node].due = NULL;
     dt_buffer_deinit (&request.body);

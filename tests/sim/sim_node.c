@@ -24,6 +24,7 @@
 #include "storage/node/data_dir.h"
 #include "storage/node/hidden_groups.h"
 #include "storage/vfs/vfs_bounded.h"
+#include "tests/sim/sim_database.h"
 #include "tests/sim/sim_fingerprint.h"
 #include "transport/net/net_crowd.h"
 #include "transport/protocol/protocol_catalog.h"
@@ -124,12 +125,32 @@ static bool s_read_zone (void *argument, const char *name, int64_t from_s, int64
     return id % 3 != 0 || strcmp (name, "Some/Where") != 0;
 }
 
+static dt_machine_t *s_new_database (sim_node_t *self, uint32_t group_id)
+{
+    const sim_node_options_t *options = &self->options;
+    sim_database_home_t home = {vfs_sim_vfs (self->mount), options->disk};
+    dt_machine_disk_t hooks = {.size = sizeof hooks};
+    dt_machine_t *machine =
+        session_machine_new (dt_machine_create (sim_database_new, &home, group_id, &hooks), "database",
+                             &(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .group_id = group_id});
+    char parent[DATA_DIR_PATH_BYTES];
+    data_dir_group_path (parent, group_id);
+    const storage_identity_t identity = {options->cluster_id, group_id, options->node_id};
+    session_machine_heed (machine, self->rules);
+    session_machine_use_disk (machine, &hooks);
+    session_machine_locate (machine, &(session_location_t){home.vfs, "", parent, options->env, identity});
+    return machine;
+}
+
 static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
                                     const group_settings_t *settings)
 {
-    (void) settings; // all groups keep trees
+    (void) settings;
     sim_node_t *self = argument;
     size_t place = s_place (self, group_id);
+    if (group_id == self->options.database_group) {
+        return self->outer[place] = s_new_database (self, group_id);
+    }
     dtkv_store_options_t store = self->options.store;
     store.group_id = group_id;
     if (self->migrator) {
@@ -184,8 +205,7 @@ static void s_tell_pacer (dt_machine_t *machine, raft_pacer_t *pacer)
 // Whatever wraps the store's machine passes a restore on to it.
 static bool s_restores_aside (const dt_machine_t *machine)
 {
-    (void) machine;
-    return true;
+    return !raft_machine_is_on_disk (&node_machine_talk, machine);
 }
 
 // A machine that the node does not know wraps the store's machine, and writes its snapshots.

@@ -81,6 +81,7 @@ typedef struct {
     // `wrap` must then return the machine that it was given.
     void (*take_time) (dt_machine_t *machine, uint64_t work_ns);
     struct raft_feed *(*feed) (dt_machine_t *machine);          // of wrapped machines; may be NULL
+    uint32_t database_group; // This group has the machine of sim_database.h; or 0.
     bool has_hidden_groups; // It may host the cluster's catalog.
     // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
     // are not among `groups`. Its default group is 1.

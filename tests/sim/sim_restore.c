@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "storage/node/data_dir.h"
+#include "tests/sim/sim_database.h"
 
 enum { BACKUP_BYTES_MAX = 1024 * 1024, SEGMENT_BYTES = 64 * 1024, SESSIONS_MAX = 1000 };
 
@@ -46,8 +47,8 @@ static int s_copy_snapshot (vfs_t *vfs, uint32_t group_id, int fd)
     return rc;
 }
 
-int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, uint32_t node_id, const dt_env_t *env)
+static int s_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
+                 raft_config_t *members, uint32_t node_id, const dt_env_t *env, bool is_database)
 {
     char path[PATH_MAX];
     const char *temporary = getenv ("TMPDIR");
@@ -60,6 +61,10 @@ int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
     vfs_sim_t *target = vfs_sim_mount (to, "", NULL, NULL);
     char name[] = "sim";
     node_config_t *config = dt_zalloc (1, sizeof *config);
+    sim_database_home_t home = {vfs_sim_vfs (target), to};
+    const dt_server_machine_t database = {.name = "database", .create = sim_database_new, .argument = &home};
+    config->machines = &database;
+    config->machines_count = is_database;
     config->data_dir = name;
     config->members = members;
     config->node_id = node_id;
@@ -75,4 +80,16 @@ int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
     close (fd);
     unlink (path);
     return rc;
+}
+
+int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
+                 raft_config_t *members, uint32_t node_id, const dt_env_t *env)
+{
+    return s_restore (from, group_id, to, members, node_id, env, false);
+}
+
+int sim_restore_database (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
+                 raft_config_t *members, uint32_t node_id, const dt_env_t *env)
+{
+    return s_restore (from, group_id, to, members, node_id, env, true);
 }

@@ -36,6 +36,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_settings = s_tell_settings,
     .tell_who = s_tell_who,
     .name = session_machine_name,
+    .disk = &session_machine_disk_ops,
     .why = session_machine_why,
     .orphans = session_machine_orphans,
     .snapshot_check = s_snapshot_check,

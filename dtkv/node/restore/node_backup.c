@@ -24,6 +24,7 @@
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/topic/topic_check.h"
 #include "storage/vfs/vfs_posix.h"
+#include "storage/vfs/vfs_tree.h"
 
 enum { READ_BYTES = 1024 * 1024 };
 
@@ -50,6 +51,10 @@ static int s_end_feeding (node_backup_t *self, int refused, uint64_t digest, con
     if (refused == 0) {
         refused = ops->restore_finish (self->machine);
         dtkv_machine_tell_level (self->machine, self->level); // The log's entries depend on it.
+    }
+    const char *why = dt_machine_failure ();
+    if (refused != 0 && why) {
+        dt_log_error (env, s_part, "the state machine cannot load a snapshot: %s", why);
     }
     if (refused != 0 && refused != DT_ERR_NEWER_FORMAT && refused != DT_ERR_FOREIGN) {
         dt_log_error (env, s_part,
@@ -112,6 +117,22 @@ static bool s_hosts (const node_config_t *config, uint32_t group_id)
     return false;
 }
 
+static const char s_scratch[] = "scratch";
+
+// These files only serve to write the restored snapshot. The first start loads that.
+static int s_open_files (node_backup_t *self, const node_config_t *config, const dt_env_t *env)
+{
+    const session_location_t location = {
+        self->target, config->data_dir, s_scratch, env, {.group_id = self->group_id}};
+    self->has_scratch = node_machine_locate (self->machine, location);
+    if (!self->has_scratch) {
+        return 0;
+    }
+    int rc = vfs_tree_clear (self->target, s_scratch);
+    rc = rc ? rc : self->target->ops->mkdir (self->target, s_scratch);
+    return rc ? rc : session_machine_disk_ops.open (self->machine, &(raft_resume_t){0});
+}
+
 // A group that the settings name has the state machine of its id. Any other has the one that it was
 // added with.
 static int s_new_machine (node_backup_t *self, const node_config_t *config, const dt_env_t *env)
@@ -127,7 +148,7 @@ static int s_new_machine (node_backup_t *self, const node_config_t *config, cons
     }
     self->machine =
         node_machine_new (config, self->group_id, self->added ? &self->settings : NULL, env, NULL);
-    return self->machine ? 0 : DT_ERR_USAGE;
+    return self->machine ? s_open_files (self, config, env) : DT_ERR_USAGE;
 }
 
 static int s_load_file (node_backup_t *self, const node_config_t *config, const char *path,
@@ -193,11 +214,12 @@ static int s_on_state (void *context, const void *data, size_t bytes)
     return 0;
 }
 
-int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
+int node_backup_load_listed (node_backup_t *self, const node_config_t *config, vfs_t *target,
                              backup_reader_t *reader, const node_backup_group_t *group,
                              const dt_env_t *env)
 {
-    *self = (node_backup_t){.group_id = group->group_id, .added = !group->named, .reader = reader};
+    *self = (node_backup_t){
+        .target = target, .group_id = group->group_id, .added = !group->named, .reader = reader};
     const backup_group_t *listed =
         backup_manifest_group (backup_reader_manifest (reader), group->group_id);
     s_feeding_t feeding = {self, config, env, 0};
@@ -601,10 +623,11 @@ static const char *s_remedy (int rc, bool directory, bool salvage)
     return "use another backup";
 }
 
-int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
-                      const node_backup_group_t *group, bool salvage, const dt_env_t *env)
+int node_backup_load (node_backup_t *self, const node_config_t *config, vfs_t *target,
+                      const char *path, const node_backup_group_t *group, bool salvage,
+                      const dt_env_t *env)
 {
-    *self = (node_backup_t){.added = group && !group->named};
+    *self = (node_backup_t){.target = target, .added = group && !group->named};
     uint32_t group_id = group ? group->group_id : 0;
     if (self->added && group->machine != 0) {
         group_settings_give (&self->settings, GROUP_SETTING_MACHINE, group->machine);
@@ -648,5 +671,9 @@ void node_backup_deinit (node_backup_t *self)
     if (self->machine) {
         self->machine->ops->destroy (self->machine);
         self->machine = NULL;
+    }
+    if (self->has_scratch) {
+        (void) vfs_tree_remove (self->target, s_scratch); // The vfs logs a failure.
+        self->has_scratch = false;
     }
 }

@@ -17,6 +17,8 @@
 // What a backup holds of a group.
 typedef struct {
     dt_machine_t *machine;    // owned: the state
+    vfs_t *target;            // Borrowed: the new data directory. A machine on disk works there.
+    bool has_scratch;         // It has made a directory for that.
     uint64_t cluster_id;      // where it comes from
     uint32_t group_id;        //
     uint64_t index;           // last entry it contains
@@ -48,11 +50,12 @@ bool node_backup_is_directory (const char *path);
 // DT_ERR_NEWER_FORMAT, DT_ERR_IO; DT_ERR_IN_USE: the node of the directory runs; DT_ERR_INVALID:
 // the file's group is none of the settings'. Nothing is modified there. `salvage`: a data directory
 // may be damaged; DT_ERR_CORRUPT then means that nothing of the group is left. deinit in any case.
-int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
-                      const node_backup_group_t *group, bool salvage, const dt_env_t *env);
+int node_backup_load (node_backup_t *self, const node_config_t *config, vfs_t *target,
+                      const char *path, const node_backup_group_t *group, bool salvage,
+                      const dt_env_t *env);
 
 // The same for a group that the manifest of a backup lists (dtctl backup save).
-int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
+int node_backup_load_listed (node_backup_t *self, const node_config_t *config, vfs_t *target,
                              backup_reader_t *reader, const node_backup_group_t *group,
                              const dt_env_t *env);
 

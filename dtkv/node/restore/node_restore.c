@@ -211,14 +211,21 @@ static int s_raise_index (restore_t *self)
 static int s_write_content (restore_t *self, snapshot_writer_t *writer)
 {
     dt_machine_t *machine = self->backup.machine;
+    (void) dt_machine_failure ();
     dt_machine_snapshot_t *snapshot = machine->ops->snapshot_begin (machine);
+    const char *why = dt_machine_failure ();
     dt_buffer_t piece = {0};
     bool done = false;
     int rc = 0;
-    while (rc == 0 && !done) {
+    while (rc == 0 && !done && !why) {
         dt_buffer_clear (&piece);
         machine->ops->snapshot_next (snapshot, PIECE_BYTES, &piece, &done);
+        why = dt_machine_failure ();
         rc = snapshot_writer_add (writer, piece.data, piece.bytes);
+    }
+    if (why) {
+        dt_log_error (self->env, s_part, "the state machine cannot save a snapshot: %s", why);
+        rc = DT_ERR_IO;
     }
     dt_buffer_deinit (&piece);
     machine->ops->snapshot_end (&snapshot);
@@ -516,8 +523,10 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
         return choice;
     }
     int rc = self->reader && group
-                 ? node_backup_load_listed (backup, self->config, self->reader, group, self->env)
-                 : node_backup_load (backup, self->config, path, group, self->salvage, self->env);
+                 ? node_backup_load_listed (backup, self->config, self->vfs, self->reader, group,
+                                            self->env)
+                 : node_backup_load (backup, self->config, self->vfs, path, group, self->salvage,
+                                     self->env);
     if (rc == 0) {
         rc = s_check_cluster (self);
     }
@@ -552,7 +561,8 @@ static int s_restore_directory (restore_t *self, const char *path)
     if (self->reader) {
         node_backup_manifest_list (self->reader, self->config, &self->groups);
     } else {
-        self->survivors = (node_survivors_t){.config = self->config, .env = self->env};
+        self->survivors =
+            (node_survivors_t){.config = self->config, .env = self->env, .target = self->vfs};
         rc = node_survivors_find (&self->survivors, path, &self->groups);
     }
     if (rc == 0) {

@@ -18,11 +18,12 @@ typedef struct {
 typedef struct {
     const node_config_t *config; // Borrowed.
     const dt_env_t *env;         // Borrowed.
+    vfs_t *target;               // Borrowed: the new data directory.
     node_survivor_t *items;      // Owned, ordered by path.
     size_t count;
 } node_survivors_t;
 
-// Set the first two fields before. Fills the empty set `groups`, also with those that the settings
+// Set the first three fields before. Fills the empty set `groups`, also with those that the settings
 // name. Errors are logged. DT_ERR_INVALID: the nodes are of different clusters.
 int node_survivors_find (node_survivors_t *self, const char *path, node_backup_groups_t *groups);
 

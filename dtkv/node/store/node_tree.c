@@ -142,6 +142,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_settings = s_tell_settings,
     .tell_who = s_tell_who,
     .name = session_machine_name,
+    .disk = &session_machine_disk_ops,
     .why = s_why,
     .limits = s_limits,
     .weigh = s_weigh,
