@@ -92,7 +92,7 @@ void raft_machine_warn_slow (raft_machine_host_t *self, const dt_entry_t *entry,
     }
     dt_log_warn (self->env, actor_name (self->actor),
                  "slow apply: the state machine %s of group %u took %lld ms for %s; this blocks "
-                 "its thread and can cause elections, so split long work into several commands",
+                 "all groups on its thread, so split long work into several commands",
                  name, self->group_id, (long long) (took_ns / 1000000), what);
 }
 

@@ -212,8 +212,8 @@ uint32_t few_nodes_ask (few_nodes_t *self, few_request_t request)
     for (int ms = 0; !self->is_answered && !vfs_sim_stopped (node->disk); ms += STEP_MS) {
         ck_assert_int_lt (ms, PATIENCE_MS);
         few_nodes_pass (self, STEP_MS);
-        if (self->meanwhile) {
-            self->meanwhile (request.node);
+        if (self->meanwhile && !self->meanwhile (request.node)) {
+            s_take_reply (self, FEW_DEAD, NULL, 0);
         }
     }
     self->nodes[request.node].due = NULL;

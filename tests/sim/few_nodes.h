@@ -39,7 +39,7 @@ struct few_nodes {
     uint64_t session, seq;           // Of a client's requests; at first 0.
     uint64_t cluster_id;             // For the next starts. See sim_node_options_t.
     uint32_t database_group;         // Likewise.
-    void (*meanwhile) (uint32_t asked); // Called while a node is being asked; or NULL.
+    bool (*meanwhile) (uint32_t asked); // Called while a node is asked. False gives FEW_DEAD.
     uint64_t index;                  // Of the last reply to a client.
     dt_buffer_t log;                 // All lines from the level info up, each after its level.
     bool is_answered;                // The last request has its reply.

@@ -47,7 +47,8 @@ static void s_restart (uint32_t id, void (*end) (sim_node_t **))
     few_nodes_start (&s_world, id);
 }
 
-static void s_restart_the_fallen (uint32_t except)
+// Returns whether the node `except` is well.
+static bool s_restart_the_fallen (uint32_t except)
 {
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
         sim_node_t *node = s_node (id)->node;
@@ -55,6 +56,7 @@ static void s_restart_the_fallen (uint32_t except)
             s_restart (id, s_random (4) ? sim_node_crash : sim_node_kill);
         }
     }
+    return except == 0 || sim_node_failure (s_node (except)->node) == 0;
 }
 
 static uint32_t s_ask (uint32_t id, uint32_t operation, dt_buffer_t body)
@@ -237,7 +239,7 @@ static void s_write_beyond_a_snapshot (void)
     s_write (5);
     ck_assert_uint_eq (s_take_snapshot (1), 0);
     few_nodes_change (&s_world, 1, "1", "23");
-    s_write (95);
+    s_write (80);
     few_nodes_pass (&s_world, 1500);
     ck_assert_uint_gt (s_status (1).config_index, s_status (1).snapshot);
 }
@@ -259,7 +261,7 @@ START_TEST (a_restart_reads_neither_the_snapshot_nor_the_applied_log)
         s_repeat_last ();
         ck_assert_uint_eq (sim_databases.seen[SIM_DATABASE_APPLY], applies);
         ck_assert_uint_eq (sim_databases.seen[SIM_DATABASE_RESTORE], 0);
-        s_write (25); // The log from before the restart counts towards the next snapshot.
+        s_write (40); // The log from before the restart counts towards the next snapshot.
         few_nodes_pass (&s_world, 500);
         ck_assert_uint_gt (s_status (1).snapshot, config_index);
     }
