@@ -38,6 +38,9 @@ if (DT_TESTS)
 endif ()
 if (DT_QUICK_BUILD)
     add_compile_options (-g0)
+elseif (CMAKE_BUILD_TYPE STREQUAL Release)
+    # The linker then drops from libdongting-engine what only the store uses.
+    add_compile_options (-ffunction-sections -fdata-sections)
 endif ()
 if (DT_INLINE_REQUEST_PATH AND CMAKE_C_COMPILER_ID STREQUAL GNU)
     # Without -fno-lto, GCC would repeat that work for every program.
