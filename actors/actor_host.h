@@ -17,7 +17,7 @@
 
 typedef struct fiber_backend_real fiber_backend_real_t;
 
-enum { ACTOR_HOSTS_MAX = 96 }; // of one system
+enum { ACTOR_HOSTS_MAX = 160 }; // of one system
 
 // Create a host with a dispatcher and a real backend of its own; number < ACTOR_HOSTS_MAX is unique
 // in the process' system. Binds its inproc mail socket. Nothing runs yet.

@@ -18,6 +18,7 @@ struct actor_system {
     const dt_env_t *env;
     actor_host_t *hosts[ACTOR_HOSTS_MAX]; // owned
     bool lanes[ACTOR_HOSTS_MAX];          // exchange no mail with each other
+    const actor_host_t *partners[ACTOR_HOSTS_MAX]; // Of the hosts that may block; otherwise NULL.
     bool silent[ACTOR_HOSTS_MAX];         // was reported as not turning
     unsigned count;                       // hosts
     bool local;                           // the hosts run on a borrowed dispatcher
@@ -136,6 +137,13 @@ actor_host_t *actor_system_add_lane (actor_system_t *self, const char *name, boo
     return actor_system_add_host (self, name, use_uring);
 }
 
+actor_host_t *actor_system_add_blocking (actor_system_t *self, const char *name,
+                                         const actor_host_t *partner)
+{
+    self->partners[self->count] = partner;
+    return actor_system_add_lane (self, name, false);
+}
+
 actor_host_t *actor_system_add_local (actor_system_t *self, fiber_dispatcher_t *dispatcher)
 {
     dt_assert (self->count == 0 || self->local);
@@ -151,7 +159,9 @@ void actor_system_start (actor_system_t *self)
     dt_assert (!self->started);
     for (unsigned i = 0; i < self->count; i++) {
         for (unsigned j = 0; j < self->count; j++) {
-            if (i != j && !(self->lanes[i] && self->lanes[j])) {
+            const bool are_partners =
+                self->partners[i] == self->hosts[j] || self->partners[j] == self->hosts[i];
+            if (are_partners || (i != j && !(self->lanes[i] && self->lanes[j]))) {
                 actor_host_connect (self->hosts[i], self->hosts[j]);
             }
         }
@@ -189,8 +199,13 @@ int actor_system_watch (actor_system_t *self)
         int64_t silent_ns = actor_host_silent_ns (host);
         if (silent_ns > SILENT_NS && !self->silent[i]) {
             self->silent[i] = true;
-            dt_log_error (self->env, "watchdog", "thread %s has been stuck for %d ms",
-                          actor_host_name (host), (int) (silent_ns / 1000000));
+            if (self->partners[i]) {
+                dt_log_warn (self->env, "watchdog", "thread %s has been busy for %d ms",
+                             actor_host_name (host), (int) (silent_ns / 1000000));
+            } else {
+                dt_log_error (self->env, "watchdog", "thread %s has been stuck for %d ms",
+                              actor_host_name (host), (int) (silent_ns / 1000000));
+            }
         } else if (silent_ns < SILENT_NS && self->silent[i]) {
             self->silent[i] = false;
             dt_log_warn (self->env, "watchdog", "thread %s is running again",

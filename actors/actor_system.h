@@ -33,6 +33,10 @@ actor_host_t *actor_system_add_host (actor_system_t *self, const char *name, boo
 // the hosts above: a pair that does has a socket for it.
 actor_host_t *actor_system_add_lane (actor_system_t *self, const char *name, bool use_uring);
 
+// Add a lane whose actors may block its thread, and which also exchanges mail with `partner`.
+actor_host_t *actor_system_add_blocking (actor_system_t *self, const char *name,
+                                         const actor_host_t *partner);
+
 // Add a host on a dispatcher of the caller's; all hosts must be on that one.
 actor_host_t *actor_system_add_local (actor_system_t *self, fiber_dispatcher_t *dispatcher);
 

@@ -26,6 +26,7 @@ dt_library (dt_raft
             machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
             group/raft_group_admission.c
             group/raft_group_copies.c
+            group/raft_group_machine.c
             group/raft_group_orphans.c
             group/raft_group_revival.c
             hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c hosting/raft_keeper_veto.c

@@ -242,6 +242,33 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     return machine;
 }
 
+typedef struct {
+    node_t *node;
+    uint32_t group_id;
+    const group_settings_t *settings;
+    dt_machine_t *machine; // The result.
+} s_creation_t;
+
+static void s_create_machine (void *argument)
+{
+    s_creation_t *self = argument;
+    self->machine = s_new_machine (self->node, self->group_id, self->settings);
+}
+
+// In a running node, an application's `create` must not hold up heartbeats either.
+static dt_machine_t *s_add_machine (void *argument, uint32_t group_id,
+                                    const group_settings_t *settings)
+{
+    node_t *self = argument;
+    if (!node_threads_has_apps (self->config) ||
+        node_machine_is_tree (self->config, group_id, settings)) {
+        return s_new_machine (self, group_id, settings);
+    }
+    s_creation_t creation = {self, group_id, settings, NULL};
+    actor_host_call (self->hosts.apps[0], s_create_machine, &creation);
+    return creation.machine;
+}
+
 // Any thread.
 static const char *s_lacks_machine (void *argument, uint32_t group_id,
                                     const group_settings_t *settings)
@@ -357,6 +384,7 @@ static int s_new_node (node_t *self)
         .peers = self->hosts.peers,
         .lanes = self->hosts.lanes,
         .lanes_count = self->hosts.count,
+        .apps = self->hosts.apps[0] ? self->hosts.apps : NULL,
         .peer_port = self->ports.peers,
         .reserve = self->reserve,
         .checks_files = true,
@@ -380,7 +408,7 @@ static int s_new_node (node_t *self)
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
         .level = dtkv_request_level,
-        .new_machine = s_new_machine,
+        .new_machine = s_add_machine,
         .lacks_machine = s_lacks_machine,
         .machine_argument = self,
         .talk = node_machine_talk,

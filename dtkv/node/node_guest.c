@@ -9,11 +9,13 @@
 #include "actors/fiber/fiber_stack.h"
 #include "base/dt_error.h"
 #include "dtkv/node/node_store.h"
+#include "dtkv/node/node_threads.h"
 
 enum {
     STACK_BYTES_LEAST = 64 * 1024, // The node's own code needs a part of it.
     STACKS_IN_LIMIT = 4096,        // Each group has a stack, and so many must fit into `ulimit -v`.
     DESCRIPTORS_LEAST = 36,        // For one group on one thread.
+    DESCRIPTORS_OF_APP = 6,        // For the thread of the state machines.
 };
 
 // The beginnings of the names of settings that only dtd follows, and that only the store does.
@@ -21,6 +23,7 @@ static const char *const s_of_program[] = {"log-file", "log-format", "pid-file",
                                            "metrics",  "console",    "stop-timeout", "backup-",
                                            "zmq-api",  NULL};
 static const char *const s_of_store[] = {"history-", "watches-", "client-watch-", "zone", NULL};
+static const char *const s_of_machines[] = {"machine-stack", "machine-thread", NULL};
 
 static bool s_is_among (const char *name, const char *const *beginnings)
 {
@@ -38,13 +41,13 @@ static const char *s_why_unused (const node_config_t *config, const char *name)
     if (!node_store.new_tree && s_is_among (name, s_of_store)) {
         return "libdongting-engine has no store";
     }
-    return strcmp (name, "machine-stack") == 0 && config->machines_count == 0
+    return s_is_among (name, s_of_machines) && config->machines_count == 0
                ? "the program has no state machine"
                : NULL;
 }
 
 // libzmq aborts if it gets no descriptor for a thread.
-static bool s_has_descriptors (const node_config_t *config)
+static bool s_has_descriptors (const node_config_t *config, int least)
 {
     struct rlimit limit;
     if (getrlimit (RLIMIT_NOFILE, &limit) != 0) {
@@ -52,18 +55,18 @@ static bool s_has_descriptors (const node_config_t *config)
     }
     const rlim_t end = config->adjusts_process ? limit.rlim_max : limit.rlim_cur;
     int unused = 0;
-    for (rlim_t fd = 0; fd < end && unused < DESCRIPTORS_LEAST; fd++) {
+    for (rlim_t fd = 0; fd < end && unused < least; fd++) {
         unused += fcntl ((int) fd, F_GETFD) < 0;
     }
-    return unused == DESCRIPTORS_LEAST;
+    return unused == least;
 }
 
 int node_guest_arrive (const node_config_t *config, const node_texts_t *texts, const dt_env_t *env)
 {
-    if (!s_has_descriptors (config)) {
+    const int least = DESCRIPTORS_LEAST + (node_threads_has_apps (config) ? DESCRIPTORS_OF_APP : 0);
+    if (!s_has_descriptors (config, least)) {
         dt_log_error (env, "node",
-                      "the process can open fewer than %d more files; raise `ulimit -n`",
-                      DESCRIPTORS_LEAST);
+                      "the process can open fewer than %d more files; raise `ulimit -n`", least);
         return DT_ERR_IO;
     }
     // czmq's own state is the process's, so the first node decides.

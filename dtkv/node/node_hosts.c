@@ -64,6 +64,17 @@ static void s_add_hosts (node_hosts_t *self, bool spread)
     s_add_fronts (self);
 }
 
+_Static_assert(2 * RAFT_LANES_MAX + NETS_MAX + 1 <= ACTOR_HOSTS_MAX, "the largest placement fits");
+
+static void s_add_apps (node_hosts_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        char name[32];
+        snprintf (name, sizeof name, self->count > 1 ? "app-%zu" : "app", i + 1);
+        self->apps[i] = actor_system_add_blocking (self->system, name, self->lanes[i].raft);
+    }
+}
+
 // Each lane has its own way to the disk; mostly it is the same.
 static void s_tell_disks (const node_hosts_t *self, const dt_env_t *env)
 {
@@ -87,6 +98,11 @@ int node_hosts_open (node_hosts_t *self, const node_config_t *config, const node
         .count = threads->lanes,
     };
     s_add_hosts (self, threads->spread);
+    if (threads->has_apps) {
+        s_add_apps (self);
+    } else if (threads->spread && config->machines_count > 0) {
+        self->apps[0] = self->lanes[0].machine;
+    }
     if (self->count > 1) {
         dt_log_info (env, s_part, "placement %zu", self->count);
     } else {

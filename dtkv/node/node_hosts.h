@@ -18,6 +18,8 @@ typedef struct {
     actor_host_t *peers;               // of the one that talks with other nodes
     size_t count;                      // of lanes
     raft_lane_t lanes[RAFT_LANES_MAX]; //
+    actor_host_t
+        *apps[RAFT_LANES_MAX]; // Of the application's machines; NULL if raft's thread runs them.
     vfs_uring_t *disks[RAFT_LANES_MAX];
     vfs_bounded_t *few[RAFT_LANES_MAX]; // before the disk: groups that sleep keep no files open
 } node_hosts_t;

@@ -114,11 +114,16 @@ static const dt_server_machine_t *s_choose (const node_config_t *config, uint32_
                                                     : s_find (config, group_id);
 }
 
+bool node_machine_is_tree (const node_config_t *config, uint32_t group_id,
+                           const group_settings_t *settings)
+{
+    return !s_choose (config, group_id, settings ? settings->values[GROUP_SETTING_MACHINE] : 0);
+}
+
 const char *node_machine_lack_tree (const node_config_t *config, uint32_t group_id,
                                     const group_settings_t *settings)
 {
-    uint64_t wanted = settings ? settings->values[GROUP_SETTING_MACHINE] : 0;
-    return node_store.new_tree || s_choose (config, group_id, wanted)
+    return node_store.new_tree || !node_machine_is_tree (config, group_id, settings)
                ? NULL
                : "the program has no state machine for this group, and libdongting-engine has no "
                  "tree; give the group a state machine, or link libdongting-node";

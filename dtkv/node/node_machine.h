@@ -41,6 +41,10 @@ extern const raft_machine_talk_t node_machine_talk;
 // Why there is no machine for such settings (static text); NULL: there is one.
 const char *node_machine_lack (const node_config_t *config, const group_settings_t *settings);
 
+// Whether the group gets none of the application's machines. `settings` may be NULL.
+bool node_machine_is_tree (const node_config_t *config, uint32_t group_id,
+                           const group_settings_t *settings);
+
 // Why a group cannot be hosted, if it needs a tree and the library has none (static text); or NULL.
 // `settings` may be NULL. node_machine_new must not be called for such a group.
 const char *node_machine_lack_tree (const node_config_t *config, uint32_t group_id,

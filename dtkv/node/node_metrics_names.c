@@ -148,6 +148,7 @@ static const struct {
     {"group_disk_ok", "1 if the group's disk is working."},
     {"group_disk_full", "1 if the group's disk is full."},
     {"group_writes_ok", "0 if this replica cannot store all writes; dtctl cluster says why."},
+    {"group_machine_busy", "1 if an application's state machine was too busy to add its figures."},
     {"group_behind", "1 if this replica is a voter that is far behind, and counts as failed."},
     {"group_repairing",
      "1 if this replica has lost log entries and is fetching them from other nodes."},

@@ -208,6 +208,10 @@
     X (uint64_t, machine_stack_bytes, "machine-stack", SIZE, "0", \
        "Stack for the state machines of a program that embeds the node. It takes memory only as far as " \
        "it is used. 0: as much as a new thread gets, which is usually 8MiB.", .high = 64 * MIB) \
+    X (bool, shares_machine_thread, "machine-thread", CHOICE, "own", \
+       "Where the state machines of a program that embeds the node run. own: on a separate thread, one for " \
+       "each thread of groups, so that a slow call delays no heartbeat; shared: where `placement` puts " \
+       "the store, which is faster, but a slow call can cause elections.", .choices = CHOICES ("own", "shared")) \
     X (bool, adjusts_process, "adjust-process", CHOICE, "yes", \
        "Whether the node may raise the limit of open files. With no, an embedded node also leaves " \
        "signal handlers, the environment and czmq's defaults as they are.", .choices = CHOICES ("no", "yes")) \

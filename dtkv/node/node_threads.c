@@ -38,6 +38,11 @@ static node_threads_t s_of_actors (const node_config_t *config, size_t processor
     }
 }
 
+bool node_threads_has_apps (const node_config_t *config)
+{
+    return config->machines_count > 0 && !config->shares_machine_thread;
+}
+
 node_threads_t node_threads (const node_config_t *config, size_t processors, size_t groups)
 {
     node_threads_t threads = s_of_actors (config, processors, groups);
@@ -49,6 +54,7 @@ node_threads_t node_threads (const node_config_t *config, size_t processors, siz
     threads.fronts = threads.fronts < NETS_MAX ? threads.fronts : NETS_MAX;
     // That takes half as much processor time, but all on the threads of the fronts.
     threads.own = config->io_threads == 0 && (threads.clients == 1 || threads.fronts > 1);
+    threads.has_apps = node_threads_has_apps (config);
     return threads;
 }
 
@@ -73,5 +79,5 @@ uint64_t node_threads_descriptors (const node_threads_t *self)
     uint64_t files = self->lanes * node_threads_files (self->lanes);
     uint64_t more = files > DT_OPEN_FILES_MAX ? files - DT_OPEN_FILES_MAX : 0;
     return more * DT_OPEN_FILE_DESCRIPTORS +
-           (self->lanes - 1) * (LANE_DESCRIPTORS + 2 * self->fronts);
+           (self->lanes - 1) * (self->has_apps ? 2 : 1) * (LANE_DESCRIPTORS + 2 * self->fronts);
 }

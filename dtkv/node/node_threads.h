@@ -18,7 +18,11 @@ typedef struct {
     int clients;   // of libzmq, for clients' connections,
     int nodes; // and for those with other nodes: a thousand clients that connect keep theirs busy
                // for seconds, and heartbeats must not wait behind them
+    bool has_apps; // Each lane has one more thread, for the application's state machines.
 } node_threads_t;
+
+// Whether the application's state machines get threads of their own.
+bool node_threads_has_apps (const node_config_t *config);
 
 // groups: that the node begins with.
 node_threads_t node_threads (const node_config_t *config, size_t processors, size_t groups);

@@ -489,6 +489,7 @@ static int64_t s_nearest_ns (const raft_core_t *self)
 static void s_settle (raft_core_t *self, raft_effects_t *effects)
 {
     raft_lease_settle (self, effects);
+    raft_stall_settle_machine (self, effects);
     raft_divergence_settle (self, effects);
     raft_election_settle (self, effects);
     raft_repair_settle (self, effects);

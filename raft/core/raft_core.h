@@ -177,6 +177,10 @@ void raft_core_trace_from (raft_core_t *self, dt_log_level_t level);
 // From now on nodes that are behind are sent the log at this rate: options have it as catch_up_rate.
 void raft_core_catch_up_at (raft_core_t *self, uint64_t rate);
 
+// From the next event on, the state machine counts as hanging, or no longer. While it hangs, the host
+// sends a TICK at least once a second.
+void raft_core_set_machine_stalled (raft_core_t *self, bool is_stalled);
+
 // The group's time in ms as far as this node knows it, to tell people how long something lives.
 uint64_t raft_core_time_ms (const raft_core_t *self);
 

@@ -323,6 +323,9 @@ static const char *s_may_not_lead (const raft_core_t *self)
     if (raft_lease_disk_stalls (self) && !raft_core_is_alone (self)) {
         return "the disk stalls"; // it would have to give up leading at once
     }
+    if (raft_stall_bars_campaign (self)) {
+        return "the state machine stalls";
+    }
     return NULL;
 }
 

@@ -197,6 +197,7 @@ typedef struct {
     int64_t growth_ns;                  // when that was
     raft_lag_t lag;                     // of its own disk
     raft_stall_t stall;                 //
+    raft_stall_t machine_stall;         // Its index is 0 while the state machine works.
 } raft_lead_t;
 
 // A vote that may be told once the hard state that holds it is durable [RAFT-1].
@@ -339,6 +340,8 @@ struct raft_core {
     bool disk_stalled;       // the same
     raft_room_t memory_room; // the same; of this node
     raft_room_t disk_room;   // the same, while not disk_full
+    bool machine_stalled;    // The host said so.
+    int64_t barred_ns;       // When that was last false, or a leader was last known.
 
     raft_role_t role;
     int failed_rc;         // 0, or why role is FAILED
@@ -495,6 +498,10 @@ void raft_lag_settle (raft_core_t *self);
 
 // raft_stall.c: why a leader must step down because of its own disk or those of others; or NULL.
 const char *raft_stall_settle (raft_core_t *self, raft_effects_t *effects);
+
+// A leader whose state machine stalls hands over, and such a follower does not campaign.
+void raft_stall_settle_machine (raft_core_t *self, raft_effects_t *effects);
+bool raft_stall_bars_campaign (const raft_core_t *self);
 
 // raft_divergence.c: replicas whose states differ.
 // Until when a node whose state is wrong takes no part in elections; in the past: it does.
@@ -844,6 +851,7 @@ void raft_transfer_settle (raft_core_t *self, raft_effects_t *effects);
 int64_t raft_transfer_deadline_ns (const raft_core_t *self);
 // Begin to hand over to the fittest voter, if there is one and no transfer is under way.
 void raft_transfer_to_heir (raft_core_t *self, const char *why);
+bool raft_transfer_has_heir (raft_core_t *self);
 // Whether entries could be committed without this leader's disk.
 bool raft_transfer_others_have_room (raft_core_t *self);
 // This leader has to go: have the fittest of the others lead, else the next. False: somebody leads,

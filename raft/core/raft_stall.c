@@ -6,12 +6,18 @@
 // A follower notices a stall only when it has something to write. A leader whose own disk stalls
 // therefore appends an empty entry. If a quorum stores that, the leader hands over, which spares the
 // group an election timeout.
+//
+// A stalled state machine gets the same test, but another voter has to apply the entry. None does during
+// a command that is slow on all replicas. The stalled replica still votes and stores entries.
 
 #include "raft/core/raft_internal.h"
 #include "raft/core/raft_quorum.h"
 
 // A follower needs one election timeout to notice its own stall, and then has to report it.
 enum { VERDICT_TIMEOUTS = 2 };
+
+// For so long without a leader, a voter with a stalled machine leaves the election to the others.
+enum { BARRED_TIMEOUTS = 10 };
 
 // A silent voter counts, because it may be cut off from this node only.
 static bool s_others_may_write (const raft_core_t *self)
@@ -81,4 +87,52 @@ const char *raft_stall_settle (raft_core_t *self, raft_effects_t *effects)
     }
     const bool can_test = !self->stopping && !self->disk_full;
     return !can_test || s_must_leave (self, !must_wait, effects) ? "the disk stalls" : NULL;
+}
+
+void raft_core_set_machine_stalled (raft_core_t *self, bool is_stalled)
+{
+    self->machine_stalled = is_stalled;
+}
+
+// A voter with the longest log may be the only one that can win. It then passes the log on, and hands over.
+bool raft_stall_bars_campaign (const raft_core_t *self)
+{
+    return self->machine_stalled && !raft_core_is_alone (self) &&
+           (self->leader != 0 ||
+            self->now_ns - self->barred_ns < BARRED_TIMEOUTS * raft_core_promise_ns (self));
+}
+
+static void s_test_machines (raft_core_t *self, raft_effects_t *effects)
+{
+    raft_sleep_wake (self, "the state machine stalls");
+    if (!self->stopping && !self->disk_full) {
+        raft_propose_noop (self, effects);
+    }
+    self->lead.machine_stall =
+        (raft_stall_t){.index = raft_log_last (self->log), .since_ns = self->now_ns};
+}
+
+void raft_stall_settle_machine (raft_core_t *self, raft_effects_t *effects)
+{
+    raft_stall_t *stall = &self->lead.machine_stall;
+    if (!self->machine_stalled || self->leader != 0) {
+        self->barred_ns = self->now_ns;
+    }
+    if (!self->machine_stalled || self->role != RAFT_LEADER || raft_core_is_alone (self)) {
+        stall->index = 0;
+        return;
+    }
+    if (self->transfer.to != 0) {
+        return;
+    }
+    if (stall->index == 0 ||
+        stall->is_handing_over) { // A voter that did not take over may stall too.
+        s_test_machines (self, effects);
+    } else if (stall->leave_ns == 0 && raft_transfer_has_heir (self)) {
+        stall->leave_ns = self->now_ns + (self->now_ns - stall->since_ns) +
+                          VERDICT_TIMEOUTS * raft_core_promise_ns (self);
+    } else if (stall->leave_ns != 0 && self->now_ns >= stall->leave_ns) {
+        stall->is_handing_over = true;
+        raft_transfer_to_heir (self, "state machine stalls");
+    }
 }

@@ -29,7 +29,7 @@ static bool s_may_lead (raft_core_t *self, const raft_peer_t *peer)
 {
     return !peer->leaving && !peer->repairing && peer->state == RAFT_PEER_PIPELINE &&
            raft_config_is_voter (raft_core_config_now (self), peer->id) &&
-           raft_peer_is_active (self, peer);
+           raft_peer_is_active (self, peer) && peer->applied >= self->lead.machine_stall.index;
 }
 
 // Room for entries comes first: without it a leader takes no writes.
@@ -53,6 +53,11 @@ static raft_peer_t *s_heir (raft_core_t *self)
         }
     }
     return best;
+}
+
+bool raft_transfer_has_heir (raft_core_t *self)
+{
+    return s_heir (self) != NULL;
 }
 
 // When a node that is asked now is passed over.

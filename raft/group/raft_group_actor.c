@@ -49,6 +49,7 @@ const char *raft_group_sickness (const raft_group_t *self)
     return status.failed_rc != 0                                ? "replica failed"
            : is_log_full || s_disk_room (self) != RAFT_ROOM_ANY ? "disk full"
            : status.disk_stalls                                 ? "disk stalled"
+           : self->watched.is_stalled                           ? "machine stalled"
            : status.astray > 0                                  ? "state differs"
            : s_memory_room (self) != RAFT_ROOM_ANY              ? "memory full"
            : is_low                                             ? "disk nearly full"
@@ -215,6 +216,10 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
                                "the group was revived without this node's replica; ask another node");
     } else if (requests->message.type == NET_WRITE) {
         s_propose (self, requests);
+    } else if (requests->message.type == NET_READ && self->watched.is_stalled &&
+               self->leader != self->options.node_id) {
+        raft_group_refuse_all (self, requests, DT_ERR_NOT_READY,
+                               "this node's state machine is stalled; ask another node");
     } else if (requests->message.type == NET_READ) {
         self->tally.reads += requests->count;
         if (requests->min_index != 0 && self->sharded_index != 0) {
@@ -433,6 +438,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case RAFT_TTL_DUE:
         s_on_due (self);
         break;
+    case MACHINE_STATUS:
+        raft_group_on_machine_status (self, (machine_status_t *) message);
+        break;
     case MACHINE_ORPHANS:
         raft_orphans_close (self, (machine_orphans_t *) message);
         break;
@@ -627,8 +635,11 @@ static void s_run (void *argument)
         deadline_ns = rules_ns < deadline_ns ? rules_ns : deadline_ns;
         const int64_t waiting_ns = raft_group_waiting_due_ns (self);
         deadline_ns = waiting_ns < deadline_ns ? waiting_ns : deadline_ns;
+        const int64_t machine_ns = raft_group_machine_due_ns (self);
+        deadline_ns = machine_ns < deadline_ns ? machine_ns : deadline_ns;
         actor_message_t *message;
         int rc = actor_receive (self->actor, &message, deadline_ns);
+        raft_group_watch_machine (self, rc == 0);
         if (rc != 0) {
             s_on_idle (self, rc);
         }
@@ -643,6 +654,7 @@ static void s_run (void *argument)
         raft_group_tell_time (self, false);
     }
     raft_group_resume_waiting (self, NULL);
+    raft_group_expire_status (self, FIBER_FOREVER);
     raft_group_leave_recovery (self);
     if (self->lost && self->core) {
         s_let_go (self);

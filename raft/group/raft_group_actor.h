@@ -81,6 +81,8 @@ typedef struct {
     raft_needs_fn *needs;          // NULL: every write needs ANY
     raft_judge_fn *judge;          // NULL if the machine refuses nothing in advance.
     const void *judged_machine;    // Borrowed, for `judge`.
+    struct raft_machine_thread *machine_thread; // Borrowed. NULL unless the machine may block there.
+    const char *machine_name;                   // Borrowed, or NULL.
     net_guard_t guard;             // of the node
     raft_admission_t admission;    // of the node
     raft_relay_t relay;            // of the node

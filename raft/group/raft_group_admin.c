@@ -242,7 +242,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         self->options.measures) {
         message->count += s_add_latencies (self->options.measures, pairs);
     }
-    raft_group_to_machine (self, &message->message);
+    raft_group_complete_status (self, message);
 }
 
 // --- members -------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@
 #include "raft/group/raft_clocks.h"
 #include "raft/group/raft_group_actor.h"
 #include "raft/group/raft_group_copies.h"
+#include "raft/group/raft_group_machine.h"
 #include "raft/group/raft_group_orphans.h"
 #include "raft/group/raft_wire.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -124,6 +125,7 @@ struct raft_group {
     uint64_t replay_next, replay_last; // still to be read; next > last: no replay
     uint64_t applied;                  // the machine reported
     uint64_t sharded_index;            // The same as clients see it; 0 unless the machine is sharded.
+    uint64_t replay_behind;            // The last entry before the latest read.
     bool replay_reading;               // a read is on its way
     bool log_failed;                   // it said so, and answers nothing any more
     bool lost;                         // recovery, replay or install can never be finished
@@ -138,6 +140,7 @@ struct raft_group {
     uint64_t time_told_entry_ms; // and the time of the entry that it names.
     raft_group_wall_t wall;
     raft_group_waiting_t waiting;
+    raft_group_machine_t watched;
     raft_copies_t copies;        // of messages, for work queues
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first

@@ -90,6 +90,10 @@ void raft_group_replay_more (raft_group_t *self)
         self->replay_next > self->applied + REPLAY_AHEAD) {
         return;
     }
+    if (self->options.machine_thread && self->applied < self->replay_behind) {
+        return; // The log would pile up in memory in front of a slow machine.
+    }
+    self->replay_behind = self->replay_next - 1;
     self->replay_reading = true;
     log_writer_read_t *read = log_writer_message_new (LOG_WRITER_READ);
     read->first = self->replay_next;

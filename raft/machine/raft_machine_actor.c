@@ -555,6 +555,13 @@ static void s_status (raft_machine_host_t *self, machine_status_t *status)
     s_reply (self, status->requests, 0, 0, status->index);
 }
 
+// The group has kept the request, and answers it (raft_group_machine.h).
+static void s_tell_status (raft_machine_host_t *self, machine_status_t *part)
+{
+    part->count = self->machine->ops->status (self->machine, &part->pairs);
+    actor_answer (self->actor, self->group, &part->message);
+}
+
 static void s_tell_orphans (raft_machine_host_t *self, machine_orphans_t *orphans)
 {
     orphans->count = self->talk.orphans (self->machine, orphans->session_ids, MACHINE_ORPHANS_MAX);
@@ -583,6 +590,10 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         raft_machine_on_reads (self, (net_requests_t *) message);
         return;
     case MACHINE_STATUS:
+        if (!((machine_status_t *) message)->requests) {
+            s_tell_status (self, (machine_status_t *) message);
+            return;
+        }
         s_status (self, (machine_status_t *) message);
         break;
     case MACHINE_LED:

@@ -95,6 +95,7 @@ static void s_take_lanes (raft_node_t *self, const raft_node_options_t *options)
     unsigned part = RAFT_RECOVERIES_MAX / (unsigned) options->lanes_count;
     for (size_t i = 0; i < options->lanes_count; i++) {
         self->recoveries[i].count_max = part < RECOVERIES_MIN ? RECOVERIES_MIN : part;
+        self->apps[i].host = options->apps ? options->apps[i] : NULL;
     }
 }
 

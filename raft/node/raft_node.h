@@ -80,6 +80,9 @@ typedef struct {
     size_t fronts_count;          // 1 .. NETS_MAX
     const raft_lane_t *lanes;     // borrowed for the call; the first has the node's own actors,
     size_t lanes_count;           // too: 1 .. RAFT_LANES_MAX
+    actor_host_t *const *apps;    // Borrowed: for each lane, the host of an application's machines.
+                                  // NULL: they run where the built-in ones do.
+    bool (*is_built_in) (const dt_machine_t *machine); // NULL: no machine is.
     actor_host_t *peers;          // of the actor that talks with other nodes
     peer_port_t *peer_port;       // owned from here on; NULL: there are no other nodes
     bool checks_files;            // A group stops if its files are deleted or replaced.

@@ -174,6 +174,8 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.needs = options->needs;
     wanted.judge = options->talk.judge;
     wanted.judged_machine = group->machine;
+    wanted.machine_thread = self->app;
+    wanted.machine_name = self->app ? options->talk.name (group->machine) : NULL;
     wanted.topic_gate = self->topic_gate;
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;
@@ -277,8 +279,9 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
     const raft_side_effects_t trail =
         self->is_hidden ? (raft_side_effects_t){0} : node->options.trail;
     actor_t *watch = raft_watch_actor (node->watches[self->lane]);
+    actor_host_t *host = self->app ? self->app->host : node->lanes[self->lane].machine;
     self->machine =
-        raft_machine_host_new (node->lanes[self->lane].machine, &(raft_machine_host_options_t){
+        raft_machine_host_new (host, &(raft_machine_host_options_t){
                                                                     .name = name,
                                                                     .machine = machine,
                                                                     .talk = node->options.talk,
@@ -478,6 +481,8 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
     hosted->group_id = group->group_id;
     hosted->is_hidden = group->is_hidden;
     hosted->lane = group->is_hidden ? 0 : s_take_lane (self);
+    const bool is_built_in = self->options.is_built_in && self->options.is_built_in (group->machine);
+    hosted->app = self->options.apps && !is_built_in ? &self->apps[hosted->lane] : NULL;
     hosted->contacts =
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
     atomic_fetch_add (&self->alive, !group->is_hidden);

@@ -38,7 +38,7 @@ static void s_slice (void *argument)
         const raft_hosted_t *hosted = node->groups[walk->next];
         if (hosted->lane == walk->lane && (only == 0 || hosted->group_id == only) &&
             !atomic_load (&hosted->closing)) {
-            if (walk->inspection->part == RAFT_INSPECT_MACHINES &&
+            if (walk->inspection->part == RAFT_INSPECT_MACHINES && !hosted->app &&
                 raft_machine_host_is_interrupted (hosted->machine)) {
                 break; // Its state may show half an entry. The next slice tries again.
             }

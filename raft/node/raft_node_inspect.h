@@ -19,7 +19,8 @@ typedef struct {
     bool has_failed;
     const char *sickness; // See raft_group_sickness.
     uint64_t reads;       // Requests for reads since the replica was opened.
-    dt_machine_t *machine;
+    dt_machine_t
+        *machine; // An application's may be running on another thread: read only its `ops`.
 } raft_inspected_t;
 
 // It must not suspend, keep the pointers, or call the node.

@@ -6,6 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "raft/group/raft_group_machine.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -22,6 +23,7 @@ typedef struct {
     uint32_t group_id;
     bool is_hidden;          // It counts for nothing that is said about the node as a whole.
     size_t lane;             // where they run
+    raft_machine_thread_t *app; // Where the machine runs if it is an application's; or NULL.
     raft_config_t *contacts; // owned; see raft_node_group_t; NULL: none
     raft_group_t *group;
     log_writer_t *log_writer;
@@ -36,6 +38,7 @@ struct raft_node {
     dt_env_t muted;              // The env of the hidden groups.
     raft_node_options_t options; // `groups` and `fronts` are not kept; `lanes` are these:
     raft_lane_t lanes[RAFT_LANES_MAX];
+    raft_machine_thread_t apps[RAFT_LANES_MAX];   // Used if options.apps is set.
     raft_recoveries_t recoveries[RAFT_LANES_MAX]; // of each lane's groups
     uint32_t lane_groups[RAFT_LANES_MAX];         // lock: how many each has
     raft_ttl_t *ttls[RAFT_LANES_MAX];             // Owned: the ttl actor of each lane.

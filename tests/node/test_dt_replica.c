@@ -40,6 +40,7 @@ typedef struct {
 
 static char s_place[64];
 static const char *s_placement = "compact";
+static const char *s_thread = "own";
 static s_node_t s_nodes[NODES_MAX + 1]; // By id.
 static s_node_t *const s_first = &s_nodes[1];
 static atomic_bool s_holds, s_is_held;
@@ -110,17 +111,19 @@ static void s_start (int id, int founders)
         at += snprintf (members + at, sizeof members - (size_t) at, "%s ", s_member (i));
     }
     const dt_server_setting_t settings[] = {
-        {"data-dir", directory},    {"service", service}, {"disk-reserve", "1MiB"},
-        {"placement", s_placement}, {"node-id", number},  {"cluster-id", "7"},
-        {"replicate", peer},        {"members", members}, {"join", id > founders ? "yes" : "no"},
+        {"machine-thread", s_thread}, {"data-dir", directory},
+        {"service", service},         {"disk-reserve", "1MiB"},
+        {"placement", s_placement},   {"node-id", number},
+        {"cluster-id", "7"},          {"replicate", peer},
+        {"members", members},         {"join", id > founders ? "yes" : "no"},
     };
     s_node_t *node = &s_nodes[id];
     dt_replica_close (&node->replica);
     memset (node, 0, sizeof *node);
     node->counter.before_apply = s_before_apply;
     node->machine = (dt_server_machine_t){1, "counter", counter_machine_create, node, 0};
-    const dt_server_options_t options = {settings, founders ? 9 : 4, s_on_log,
-                                         node,     &node->machine,   1};
+    const dt_server_options_t options = {settings, founders ? 10 : 5, s_on_log,
+                                         node,     &node->machine,    1};
     char error[512] = "";
     ck_assert_msg (dt_server_start (&node->server, &options, error, sizeof error) == 0, "%s",
                    error);
@@ -245,6 +248,7 @@ END_TEST
 
 START_TEST (a_timeout_is_an_unknown_outcome_only_if_the_command_was_sent)
 {
+    s_thread = "shared"; // A held machine then keeps the node from sending.
     s_start_all (1);
     s_holds = true;
     ck_assert_int_eq (s_try (1, (dt_replica_request_t){.operation = HOLD, .timeout_ms = 500}),

@@ -8,6 +8,7 @@
 #include "dtkv/crossing/home_guard.h"
 #include "dtkv/crossing/migrator.h"
 #include "dtkv/crossing/quota_sync.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/audit/node_acts.h"
 #include "dtkv/node/store/node_tree.h"
 #include "storage/node/hidden_groups.h"
@@ -76,6 +77,7 @@ static void s_serve (node_store_t *self, const peer_address_t *listening,
 {
     const node_config_t *config = self->config;
     options->new_hidden_machine = node_machine_new_hidden;
+    options->is_built_in = dtkv_machine_is;
     options->witness = (net_witness_t){self->acts, node_acts_take_request};
     if (self->audit) {
         options->trail = node_audit_side_effects (self->audit);
