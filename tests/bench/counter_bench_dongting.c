@@ -1,4 +1,4 @@
-// The counter on Dongting, with its default settings.
+// The counter on Dongting, with its default settings unless the environment chooses others.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -58,8 +58,13 @@ void counter_bench_serve (int id, const char *directory, char *const *addresses)
                         "%d=tcp://%.60s,ipc://@counter-%.60s ", i + 1, addresses[i], addresses[i]);
     }
     const dt_server_setting_t settings[] = {
-        {"data-dir", directory}, {"node-id", number},  {"cluster-id", "1"},
-        {"replicate", peer},     {"service", service}, {"members", members},
+        {"data-dir", directory},
+        {"node-id", number},
+        {"cluster-id", "1"},
+        {"replicate", peer},
+        {"service", service},
+        {"members", members},
+        {"machine-thread", getenv ("COUNTER_BENCH_SHARED") ? "shared" : "own"},
     };
     static counter_machine_t counter;
     static const dt_server_machine_t machine = {1, "counter", counter_machine_create, &counter, 0};

@@ -81,7 +81,7 @@ def test_bench_counter(workspace):
         raise lib.Skipped("libraft-dev was not installed when the build was configured")
     short = ("--seconds", "0.2", "--rounds", "1")
     text = output_of(workspace, "bench-counter", "--dir", workspace.path, *short)
-    check_lines(text, rf"^\| [^|]*command[^|]*(\| [1-9][^|]*){{3}}\| {NUMBER}; {NUMBER} \|$", 6)
+    check_lines(text, rf"^\| [^|]*command[^|]*(\| [1-9][^|]*){{5}}\| ({NUMBER};? ){{4}}\|$", 6)
 
 
 def test_bench_sqlite(workspace):
