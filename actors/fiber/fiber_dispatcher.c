@@ -311,6 +311,11 @@ size_t fiber_dispatcher_stack_peak_bytes (const fiber_dispatcher_t *self)
     return self->stack_peak;
 }
 
+fiber_stacks_t *fiber_stacks_of (fiber_dispatcher_t *dispatcher)
+{
+    return dispatcher->stacks;
+}
+
 size_t fiber_dispatcher_fibers (const fiber_dispatcher_t *self)
 {
     return self->fibers_live;

@@ -103,6 +103,15 @@ void fiber_guard_install (void)
     dt_assert (rc == 0);
 }
 
+void fiber_stack_check_depth (void)
+{
+    const fiber_t *self = fiber_running ();
+    if ((uintptr_t) __builtin_frame_address (0) < (uintptr_t) self->stack->low) {
+        s_report (self, "\" has a frame beyond the end of its stack\n");
+        abort ();
+    }
+}
+
 void fiber_guard_canary_died (const fiber_t *self)
 {
     s_report (self, "\" ran over the end of its unguarded stack\n");

@@ -1,5 +1,6 @@
 #include "actors/fiber/fiber_stack.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -18,6 +19,16 @@
 // Stack tops of one size would all fall into the same few cache sets; each is moved down a little.
 #define COLOUR_BYTES 192u
 #define COLOURS      8u
+
+// One local array can exceed an application's stack of up to this size, so its guard is this large.
+#define WIDE_GUARD_BYTES 65536u
+
+#ifndef MADV_POPULATE_READ
+#define MADV_POPULATE_READ 22
+#endif
+#ifndef MADV_GUARD_INSTALL
+#define MADV_GUARD_INSTALL 102
+#endif
 
 typedef struct slab slab_t;
 
@@ -42,10 +53,13 @@ struct fiber_stacks {
     size_t live;       // acquired
     size_t page_bytes; // what the kernel protects and takes back as a whole: 4 to 64 KiB
     bool paint;
+    bool of_application;
+    long application_guards; // what it has taken from s_application_guards_left
 };
 
 // Guards that may still be made, by all pools of the process.
 static atomic_long s_guards_left;
+static atomic_long s_application_guards_left;
 static pthread_once_t s_once = PTHREAD_ONCE_INIT;
 
 static void s_read_limit (void)
@@ -59,14 +73,15 @@ static void s_read_limit (void)
         fclose (file);
     }
     atomic_store (&s_guards_left, maps / 8);
+    atomic_store (&s_application_guards_left, maps / 8);
 }
 
-static bool s_guards_take (long count)
+static bool s_guards_take (atomic_long *left, long count)
 {
-    if (atomic_fetch_sub (&s_guards_left, count) >= count) {
+    if (atomic_fetch_sub (left, count) >= count) {
         return true;
     }
-    atomic_fetch_add (&s_guards_left, count);
+    atomic_fetch_add (left, count);
     return false;
 }
 
@@ -93,9 +108,22 @@ void fiber_stacks_expect_pages (fiber_stacks_t *self, size_t page_bytes)
     self->page_bytes = page_bytes;
 }
 
-static size_t s_guard_bytes (const fiber_stacks_t *self)
+void fiber_stacks_set_application (fiber_stacks_t *self)
 {
-    return self->page_bytes > FIBER_GUARD_BYTES ? self->page_bytes : FIBER_GUARD_BYTES;
+    dt_assert (!self->slabs);
+    self->of_application = true;
+}
+
+static size_t s_class_bytes (unsigned size_class)
+{
+    return (size_t) FIBER_STACK_BYTES_MIN << size_class;
+}
+
+static size_t s_guard_bytes (const fiber_stacks_t *self, unsigned size_class)
+{
+    bool is_wide = self->of_application && s_class_bytes (size_class) <= WIDE_GUARD_BYTES;
+    size_t bytes = is_wide ? WIDE_GUARD_BYTES : FIBER_GUARD_BYTES;
+    return self->page_bytes > bytes ? self->page_bytes : bytes;
 }
 
 static void s_slab_destroy (slab_t *slab)
@@ -123,13 +151,9 @@ void fiber_stacks_destroy (fiber_stacks_t **self_p)
         self->slabs = slab->next;
         s_slab_destroy (slab);
     }
+    atomic_fetch_add (&s_application_guards_left, self->application_guards);
     free (self);
     *self_p = NULL;
-}
-
-static size_t s_class_bytes (unsigned size_class)
-{
-    return (size_t) FIBER_STACK_BYTES_MIN << size_class;
 }
 
 static slab_t *s_slab_new (fiber_stacks_t *self, unsigned size_class)
@@ -137,10 +161,11 @@ static slab_t *s_slab_new (fiber_stacks_t *self, unsigned size_class)
     size_t stack_bytes = s_class_bytes (size_class);
     unsigned count = (unsigned) (SLAB_BYTES / stack_bytes);
     count = count < 1 ? 1 : count > SLAB_STACKS ? SLAB_STACKS : count;
-    bool guarded = s_guards_take ((long) count);
-    size_t stride = guarded ? stack_bytes + s_guard_bytes (self) : stack_bytes;
+    bool guarded = !self->of_application && s_guards_take (&s_guards_left, (long) count);
+    bool spaced = guarded || self->of_application;
+    size_t stride = spaced ? stack_bytes + s_guard_bytes (self, size_class) : stack_bytes;
     // One guard more at the bottom: of the lowest stack, or the place of its canary.
-    size_t bytes = stride * count + (guarded ? 0 : s_guard_bytes (self));
+    size_t bytes = stride * count + (spaced ? 0 : s_guard_bytes (self, size_class));
 
     void *memory = mmap (NULL, bytes, PROT_READ | PROT_WRITE,
                          MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_STACK, -1, 0);
@@ -165,6 +190,23 @@ static slab_t *s_slab_new (fiber_stacks_t *self, unsigned size_class)
     return slab;
 }
 
+static bool s_guard (fiber_stacks_t *self, const slab_t *slab, void *guard, size_t bytes)
+{
+    if (!self->of_application) {
+        return slab->guarded && mprotect (guard, bytes, PROT_NONE) == 0;
+    }
+    // An emulator may accept advice and ignore it, so the marker is tried out.
+    if (madvise (guard, bytes, MADV_GUARD_INSTALL) == 0 &&
+        madvise (guard, bytes, MADV_POPULATE_READ) != 0 && errno == EFAULT) {
+        return true;
+    }
+    if (!s_guards_take (&s_application_guards_left, 1)) {
+        return false;
+    }
+    self->application_guards++;
+    return mprotect (guard, bytes, PROT_NONE) == 0;
+}
+
 static fiber_stack_t *s_cut (fiber_stacks_t *self, unsigned size_class)
 {
     slab_t *slab = self->open[size_class];
@@ -177,13 +219,12 @@ static fiber_stack_t *s_cut (fiber_stacks_t *self, unsigned size_class)
     }
     unsigned index = slab->used++;
     fiber_stack_t *stack = &slab->stacks[index];
-    stack->guard_bytes = s_guard_bytes (self);
+    stack->guard_bytes = s_guard_bytes (self, size_class);
     stack->low = slab->memory + index * slab->stride + stack->guard_bytes;
     stack->bytes = s_class_bytes (size_class) - CANARY_BYTES - (index % COLOURS) * COLOUR_BYTES;
     stack->size_class = size_class;
     // Where the kernel refuses one more mapping the canary takes over.
-    stack->guarded = slab->guarded &&
-                     mprotect (stack->low - stack->guard_bytes, stack->guard_bytes, PROT_NONE) == 0;
+    stack->guarded = s_guard (self, slab, stack->low - stack->guard_bytes, stack->guard_bytes);
     stack->tool_id = fiber_sanitizer_stack_add (stack->low, stack->bytes);
     return stack;
 }

@@ -10,6 +10,10 @@
 // slabs have none: their stacks adjoin, and the 64 bytes below each (at the top end of its
 // neighbour, in a page that is in use anyway) hold a canary that is checked at every suspension.
 // Such an overflow is found late, after it damaged the neighbour, and is always fatal.
+//
+// The pools of an application take none of those guards. Since Linux 6.13 theirs are markers in the page
+// table, which need no mapping. Without markers they share a second budget of the same size, and beyond
+// that a stack has a canary, with unused space between it and its neighbour.
 
 #ifndef FIBER_STACK_H
 #define FIBER_STACK_H
@@ -43,6 +47,11 @@ struct fiber_stack {
 // Create a pool. warm_max: unused stacks whose memory is kept; paint: fill each stack before use,
 // so that its high-water mark can be measured (touches all of it: for tests).
 fiber_stacks_t *fiber_stacks_new (size_t warm_max, bool paint);
+
+// Make the pool of a dispatcher that has not started a fiber an application's.
+struct fiber_dispatcher;
+fiber_stacks_t *fiber_stacks_of (struct fiber_dispatcher *dispatcher);
+void fiber_stacks_set_application (fiber_stacks_t *self);
 
 // Destroy a pool all of whose stacks were released (asserted). Accepts NULL.
 void fiber_stacks_destroy (fiber_stacks_t **self_p);
@@ -80,5 +89,8 @@ static inline bool fiber_stack_guards (const fiber_stack_t *self, const void *ad
 
 // Whether the canary below an unguarded stack is as it was.
 bool fiber_stack_canary_intact (const fiber_stack_t *self);
+
+// Abort if the running fiber is below its stack. A large frame can step over a guard or a canary.
+void fiber_stack_check_depth (void);
 
 #endif // FIBER_STACK_H

@@ -21,13 +21,14 @@ extern "C" {
 
 // Functions return 0 or one of these.
 enum {
-    DT_FIBER_BUSY = -70,       // There are too many fibers, or there is no memory for a stack.
-    DT_FIBER_TIMEOUT = -71,    // The time ran out first.
-    DT_FIBER_CANCELLED = -133, // The group was cancelled, or what the fiber waited for was freed.
-    DT_FIBER_USAGE = -141,     // An argument is NULL or freed, or the caller is not in a fiber.
+    DT_FIBER_BUSY = -70,         // There are too many fibers, or there is no memory for a stack.
+    DT_FIBER_TIMEOUT = -71,      // The time ran out first.
+    DT_FIBER_INTERRUPTED = -132, // dt_fiber_interrupt has ended this one wait.
+    DT_FIBER_CANCELLED = -133,   // The group was cancelled, or what the fiber waited for was freed.
+    DT_FIBER_USAGE = -141,       // An argument is NULL or freed, or the caller is not in a fiber.
 };
 
-#define DT_FIBERS_MAX    4096       // On one thread.
+#define DT_FIBERS_MAX    4096       // On one thread, besides those with a chosen stack size.
 #define DT_FIBER_FOREVER UINT32_MAX // As a timeout. With 0, a wait only lets other fibers run.
 
 typedef void (dt_fiber_fn) (void *argument);
@@ -43,6 +44,19 @@ DT_PUBLIC int dt_fiber_group_cancel (void);
 
 // In a fiber: add a fiber to the caller's group. It begins once the caller waits or ends.
 DT_PUBLIC int dt_fiber_start (dt_fiber_fn *fn, void *argument);
+
+// A checked handle, like those below. It is freed when its fiber ends.
+typedef struct dt_fiber dt_fiber_t;
+
+// As dt_fiber_start, and set *fiber_p, unless that is NULL. `stack_bytes` is 0 for the usual stack, or from
+// 16 KiB to 16 MiB. It is rounded up to a power of two, of which the library takes up to 2 KiB. A thread
+// may have 250,000 fibers with a chosen size. An overflow ends the process (docs/reference/FIBERS.md).
+DT_PUBLIC int dt_fiber_spawn (dt_fiber_t **fiber_p, dt_fiber_fn *fn, void *argument,
+                              size_t stack_bytes);
+
+// From any thread: make the fiber's present wait or sleep, or else its next one, return
+// DT_FIBER_INTERRUPTED. dt_fiber_group_run keeps waiting. DT_FIBER_USAGE: the fiber has ended.
+DT_PUBLIC int dt_fiber_interrupt (dt_fiber_t *fiber);
 
 // In a fiber: let the others run for so long.
 DT_PUBLIC int dt_fiber_sleep (uint32_t duration_ms);
@@ -82,6 +96,12 @@ DT_PUBLIC int dt_fiber_condition_broadcast (dt_fiber_condition_t *condition);
 
 // Wait for a signal. Other fibers may run first, so check again what you have waited for.
 DT_PUBLIC int dt_fiber_condition_wait (dt_fiber_condition_t *condition, uint32_t timeout_ms);
+
+// Wait until one of these futures and conditions is complete or signalled. It takes at most one signal.
+// `which` may be NULL. It gets the position of the handle that has ended the wait, or else `count`.
+// Among futures that are already complete, that is the first.
+DT_PUBLIC int dt_fiber_wait_any (void *const *handles, size_t count, uint32_t timeout_ms,
+                                 size_t *which);
 
 #ifdef __cplusplus
 }

@@ -6,25 +6,28 @@
 #include <time.h>
 
 #include "actors/fiber/fiber_dispatcher.h"
+#include "actors/fiber/fiber_stack.h"
 #include "actors/fiber/fiber_switch.h"
 #include "base/dt_assert.h"
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_guest.h"
 
-enum { STACK_BYTES_MAX = 16 * 1024 * 1024, STACKS_KEPT = 64 };
+enum { STACK_BYTES_MAX = 16 * 1024 * 1024, STACKS_KEPT = 64, SIZED_FIBERS_MAX = 250000 };
 
 #define MS_NS     INT64_C (1000000)
 #define SECOND_NS INT64_C (1000000000)
 
 struct node_fiber {
-    LIST_ENTRY (node_fiber) link; // In fibers->all.
+    LIST_ENTRY (node_fiber) link; // In the scope in which it was started.
     node_fibers_t *fibers;        // Of its thread.
     node_scope_t *scope;          // The innermost one that it is in; may be NULL.
     fiber_condition_t *changed;   // Owned. It waits for nothing else.
     bool is_woken;                // A wake-up has arrived and was not taken.
     dt_fiber_fn *fn;              // What it runs.
     void *argument;               // Of fn.
+    size_t stack_bytes;           // 0 unless the application has chosen it.
+    dt_fiber_t *handle;           // Owned. May be NULL.
 };
 
 struct node_fibers {
@@ -33,7 +36,7 @@ struct node_fibers {
     dt_env_t env;                   // It logs nowhere.
     fiber_dispatcher_t *dispatcher; // Owned.
     fiber_group_t *group;           // The dispatcher's.
-    LIST_HEAD (, node_fiber) all;   // Each frees itself.
+    size_t counts[2];               // Of fibers with the usual stack, and with a chosen one.
 };
 
 static __thread node_fiber_t *s_running;
@@ -96,6 +99,7 @@ node_fibers_t *node_fibers_new (void)
         .stack_bytes = stack_bytes < STACK_BYTES_MAX ? stack_bytes : STACK_BYTES_MAX,
         .stacks_pooled_max = STACKS_KEPT,
     });
+    fiber_stacks_set_application (fiber_stacks_of (self->dispatcher));
     self->group = fiber_group_new (self->dispatcher, "application");
     return self;
 }
@@ -132,34 +136,49 @@ static void s_main (void *argument)
     node_fiber_t *self = s_running = argument;
     self->fn (self->argument);
     s_running = NULL;
-    if (self->scope && --self->scope->others == 0) {
-        fiber_condition_signal (self->scope->owner->changed);
+    if (self->scope) {
+        LIST_REMOVE (self, link);
+        if (LIST_EMPTY (&self->scope->others)) {
+            fiber_condition_signal (self->scope->owner->changed);
+        }
     }
-    LIST_REMOVE (self, link);
+    self->fibers->counts[self->stack_bytes > 0]--;
+    node_fiber_handle_free (&self->handle);
     fiber_condition_destroy (&self->changed);
     free (self);
 }
 
-int node_fibers_start (node_fibers_t *self, node_scope_t *scope, dt_fiber_fn *fn, void *argument)
+static int s_start (const node_fiber_t *wanted)
 {
-    node_fiber_t *fiber = dt_malloc (sizeof *fiber);
-    *fiber = (node_fiber_t){.fibers = self, .scope = scope, .fn = fn, .argument = argument};
-    if (fiber_dispatcher_fibers (self->dispatcher) >= DT_FIBERS_MAX ||
-        !fiber_start (self->group, "application", s_main, fiber, NULL)) {
+    node_fibers_t *self = wanted->fibers;
+    node_fiber_t *fiber = dt_memdup (wanted, sizeof *fiber);
+    const bool is_sized = fiber->stack_bytes > 0;
+    const fiber_options_t options = {.stack_bytes = fiber->stack_bytes};
+    if (self->counts[is_sized] >= (is_sized ? SIZED_FIBERS_MAX : DT_FIBERS_MAX) ||
+        !fiber_start (self->group, "application", s_main, fiber, &options)) {
         free (fiber);
         return DT_FIBER_BUSY;
     }
     fiber->changed = fiber_condition_new ("application");
-    LIST_INSERT_HEAD (&self->all, fiber, link);
-    if (scope) {
-        scope->others++;
+    self->counts[is_sized]++;
+    if (fiber->scope) {
+        LIST_INSERT_HEAD (&fiber->scope->others, fiber, link);
     }
     return 0;
+}
+
+int node_fibers_start (node_fibers_t *self, node_scope_t *scope, dt_fiber_fn *fn, void *argument)
+{
+    return s_start (
+        &(node_fiber_t){.fibers = self, .scope = scope, .fn = fn, .argument = argument});
 }
 
 // False: the deadline has passed.
 static bool s_suspend (node_fiber_t *self, int64_t deadline_ns)
 {
+    if (self->stack_bytes > 0) {
+        fiber_stack_check_depth ();
+    }
     s_running = NULL;
     const s_exceptions_t own = s_swap_exceptions ((s_exceptions_t){0});
     const int rc = fiber_condition_wait (self->changed, deadline_ns);
@@ -170,10 +189,7 @@ static bool s_suspend (node_fiber_t *self, int64_t deadline_ns)
 
 static bool s_is_cancelled (const node_scope_t *scope)
 {
-    while (scope && !scope->is_cancelled) {
-        scope = scope->outer;
-    }
-    return scope != NULL;
+    return scope && scope->is_cancelled;
 }
 
 int node_scope_run (node_scope_t *self, dt_fiber_fn *fn, void *argument)
@@ -181,23 +197,48 @@ int node_scope_run (node_scope_t *self, dt_fiber_fn *fn, void *argument)
     self->owner = s_running;
     self->outer = self->owner->scope;
     self->owner->scope = self;
+    if (self->outer) {
+        self->is_cancelled = self->outer->is_cancelled;
+        LIST_INSERT_HEAD (&self->outer->inner, self, link);
+    }
     fn (argument);
-    while (self->others > 0) {
+    while (!LIST_EMPTY (&self->others)) {
         s_suspend (self->owner, FIBER_FOREVER);
+    }
+    if (self->outer) {
+        LIST_REMOVE (self, link);
     }
     self->owner->scope = self->outer;
     return s_is_cancelled (self) ? DT_FIBER_CANCELLED : 0;
 }
 
+static node_scope_t *s_innermost (node_scope_t *scope)
+{
+    while (!LIST_EMPTY (&scope->inner)) {
+        scope = LIST_FIRST (&scope->inner);
+    }
+    return scope;
+}
+
+// It visits only its own fibers, because each of many thousands may cancel a scope.
 void node_scope_cancel (node_scope_t *self)
 {
-    self->is_cancelled = true;
-    node_fiber_t *fiber = LIST_FIRST (&self->owner->fibers->all);
-    for (; fiber; fiber = LIST_NEXT (fiber, link)) {
-        if (s_is_cancelled (fiber->scope)) {
+    node_scope_t *scope = s_innermost (self);
+    while (!self->is_cancelled) {
+        scope->is_cancelled = true;
+        node_fiber_t *fiber = LIST_FIRST (&scope->others);
+        for (; fiber; fiber = LIST_NEXT (fiber, link)) {
             fiber_condition_signal (fiber->changed);
         }
+        fiber_condition_signal (scope->owner->changed);
+        node_scope_t *sibling = LIST_NEXT (scope, link);
+        scope = sibling ? s_innermost (sibling) : scope->outer;
     }
+}
+
+dt_fiber_t *node_fiber_handle (const node_fiber_t *self)
+{
+    return self->handle;
 }
 
 node_fiber_t *node_fiber_self (void)
@@ -280,14 +321,31 @@ int dt_fiber_group_cancel (void)
     return 0;
 }
 
-int dt_fiber_start (dt_fiber_fn *fn, void *argument)
+int dt_fiber_spawn (dt_fiber_t **fiber_p, dt_fiber_fn *fn, void *argument, size_t stack_bytes)
 {
-    return fn && s_running ? node_fibers_start (s_running->fibers, s_running->scope, fn, argument)
-                           : DT_FIBER_USAGE;
+    if (fiber_p) {
+        *fiber_p = NULL;
+    }
+    if (!fn || !s_running || stack_bytes > STACK_BYTES_MAX ||
+        (stack_bytes > 0 && stack_bytes < FIBER_STACK_BYTES_MIN)) {
+        return DT_FIBER_USAGE;
+    }
+    node_fiber_t wanted = {.fibers = s_running->fibers,
+                           .scope = s_running->scope,
+                           .fn = fn,
+                           .argument = argument,
+                           .stack_bytes = stack_bytes,
+                           .handle = fiber_p ? node_fiber_handle_new () : NULL};
+    const int rc = fiber_p && !wanted.handle ? DT_FIBER_BUSY : s_start (&wanted);
+    if (rc != 0) {
+        node_fiber_handle_free (&wanted.handle);
+    } else if (fiber_p) {
+        *fiber_p = wanted.handle;
+    }
+    return rc;
 }
 
-int dt_fiber_sleep (uint32_t duration_ms)
+int dt_fiber_start (dt_fiber_fn *fn, void *argument)
 {
-    const int rc = s_running ? node_fiber_wait (s_running, duration_ms) : DT_FIBER_USAGE;
-    return rc == DT_FIBER_TIMEOUT ? 0 : rc;
+    return dt_fiber_spawn (NULL, fn, argument, 0);
 }

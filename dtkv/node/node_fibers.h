@@ -6,6 +6,8 @@
 #ifndef NODE_FIBERS_H
 #define NODE_FIBERS_H
 
+#include <sys/queue.h>
+
 #include "dtkv/node/dt_fiber.h"
 
 typedef struct node_fibers node_fibers_t;
@@ -13,10 +15,12 @@ typedef struct node_fiber node_fiber_t;
 
 // All zero at first.
 typedef struct node_scope {
-    struct node_scope *outer; // May be NULL.
-    node_fiber_t *owner;      // It waits for the others.
-    size_t others;            // The fibers that were started in it and have not ended.
-    bool is_cancelled;        // This holds for the scopes inside it too.
+    struct node_scope *outer;        // May be NULL.
+    node_fiber_t *owner;             // It waits for the others.
+    LIST_HEAD (, node_fiber) others; // The fibers that were started in it and have not ended.
+    LIST_HEAD (, node_scope) inner;  // The scopes that run directly inside it.
+    LIST_ENTRY (node_scope) link;    // In outer->inner.
+    bool is_cancelled;               // This holds for the scopes inside it too.
 } node_scope_t;
 
 node_fibers_t *node_fibers_new (void);
@@ -42,6 +46,13 @@ void node_scope_cancel (node_scope_t *self);
 
 // The running fiber, if it is an application's; else NULL.
 node_fiber_t *node_fiber_self (void);
+
+// NULL unless it can be interrupted.
+dt_fiber_t *node_fiber_handle (const node_fiber_t *self);
+
+// As dt_future_new and dt_future_free. Defined in node_futures.c.
+dt_fiber_t *node_fiber_handle_new (void);
+void node_fiber_handle_free (dt_fiber_t **handle_p);
 
 // Wait for node_fiber_wake. 0, DT_FIBER_TIMEOUT or DT_FIBER_CANCELLED.
 int node_fiber_wait (node_fiber_t *self, uint32_t timeout_ms);

@@ -202,6 +202,87 @@ START_TEST (fibers_have_large_stacks_and_are_bounded)
 }
 END_TEST
 
+static void s_choose (void *unused)
+{
+    (void) unused;
+    size_t which;
+    OK (dt_fiber_wait_any ((void *[]){s_future, s_condition}, 2, DT_FIBER_FOREVER, &which));
+    s_trace[s_count++] = (char) ('0' + which);
+}
+
+static void s_offer_choices (void *unused)
+{
+    size_t which;
+    void *all[] = {s_condition, s_condition, s_condition, s_future, s_future, NULL};
+    ck_assert_int_eq (dt_fiber_wait_any (all, 5, 1, &which), DT_FIBER_TIMEOUT);
+    ck_assert_uint_eq (which, 5);
+    OK (dt_fiber_start (s_choose, unused));
+    OK (dt_fiber_start (s_choose, unused));
+    OK (dt_fiber_start (s_listen, "a"));
+    s_let_others_run ();
+    OK (dt_fiber_condition_signal (s_condition));
+    OK (dt_future_complete (s_future, 0, NULL, 0));
+    OK (dt_fiber_condition_signal (s_condition));
+    OK (dt_fiber_wait_any (all, 5, DT_FIBER_FOREVER, &which));
+    ck_assert_uint_eq (which, 3);
+    REFUSED (dt_fiber_wait_any (all, 6, 0, NULL));
+    REFUSED (dt_fiber_wait_any (all, 0, 0, NULL));
+    REFUSED (dt_fiber_wait_any (NULL, 1, 0, NULL));
+    OK (dt_fiber_start (s_free_both, unused));
+    ck_assert_int_eq (dt_fiber_wait_any (all, 3, DT_FIBER_FOREVER, &which), DT_FIBER_CANCELLED);
+    ck_assert_uint_eq (which, 0);
+}
+
+START_TEST (a_wait_for_several_things_takes_only_one)
+{
+    OK (dt_fiber_group_run (s_offer_choices, NULL));
+    ck_assert_str_eq (s_trace, "10a");
+}
+END_TEST
+
+static void *s_interrupt (void *fiber)
+{
+    OK (dt_fiber_interrupt (fiber));
+    return NULL;
+}
+
+static void s_be_interrupted (void *fiber_p)
+{
+    ck_assert_int_eq (dt_fiber_sleep (DT_FIBER_FOREVER), DT_FIBER_INTERRUPTED);
+    OK (dt_fiber_condition_wait (s_condition, DT_FIBER_FOREVER));
+    ck_assert_int_eq (dt_fiber_condition_wait (s_condition, 0), DT_FIBER_INTERRUPTED);
+    for (int i = 0; i < 20; i++) {
+        pthread_t thread;
+        OK (pthread_create (&thread, NULL, s_interrupt, *(dt_fiber_t **) fiber_p));
+        ck_assert_int_eq (dt_future_wait (s_future, DT_FIBER_FOREVER, NULL), DT_FIBER_INTERRUPTED);
+        OK (pthread_join (thread, NULL));
+    }
+    OK (dt_fiber_sleep (1));
+}
+
+static void s_start_and_interrupt (void *argument)
+{
+    dt_fiber_t **fiber_p = argument;
+    REFUSED (dt_fiber_spawn (fiber_p, s_be_interrupted, fiber_p, 16383));
+    REFUSED (dt_fiber_spawn (fiber_p, s_be_interrupted, fiber_p, SIZE_MAX));
+    OK (dt_fiber_spawn (fiber_p, s_be_interrupted, fiber_p, 0));
+    s_interrupt (*fiber_p);
+    s_interrupt (*fiber_p);
+    s_let_others_run ();
+    OK (dt_fiber_condition_signal (s_condition));
+    s_interrupt (*fiber_p);
+}
+
+START_TEST (an_interruption_ends_one_wait_and_loses_no_signal)
+{
+    dt_fiber_t *fiber;
+    OK (dt_fiber_group_run (s_start_and_interrupt, &fiber));
+    REFUSED (dt_fiber_interrupt (fiber));
+    REFUSED (dt_fiber_interrupt (NULL));
+    REFUSED (dt_fiber_interrupt ((dt_fiber_t *) s_future));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dt_fiber");
@@ -212,6 +293,8 @@ int main (void)
     tcase_add_test (tcase, any_thread_completes_a_future);
     tcase_add_test (tcase, a_future_outlives_groups_and_completes_once);
     tcase_add_test (tcase, misuse_of_fibers_gets_an_error);
+    tcase_add_test (tcase, a_wait_for_several_things_takes_only_one);
+    tcase_add_test (tcase, an_interruption_ends_one_wait_and_loses_no_signal);
     if (!FIBER_TSAN && !FIBER_ASAN) { // Sanitizers need gigabytes for so many large stacks.
         tcase_add_test (tcase, fibers_have_large_stacks_and_are_bounded);
     }
