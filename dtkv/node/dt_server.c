@@ -97,6 +97,7 @@ static bool s_free (dt_server_t **self_p, uint32_t timeout_ms)
         !dt_log_queue_stop (&(*self_p)->lines, timeout_ms)) {
         return false;
     }
+    node_rpc_forget_peers ((*self_p)->local);
     node_rpc_destroy (&(*self_p)->rpc);
     node_local_release (&(*self_p)->local);
     node_config_deinit (&(*self_p)->config);

@@ -75,6 +75,8 @@ struct node_local {
     pthread_t thread;            // Runs the callbacks.
     bool has_thread;             // It starts with the first callback.
     bool has_stopped;            // The node is gone, so the thread ends when it has no work.
+
+    struct node_rpc_peer *rpc_peers; // The nodes that dt_rpc_call has called.
 };
 
 // Create it before the node starts, and have the configuration report leaderships to it. The caller

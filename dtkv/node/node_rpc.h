@@ -20,4 +20,8 @@ int node_rpc_stop (node_rpc_t *self, uint32_t timeout_ms);
 // After node_stop. Accepts NULL, and nulls the pointer.
 void node_rpc_destroy (node_rpc_t **self_p);
 
+// After node_stop: free what dt_rpc_call knows about other nodes. Defined in node_rpc_call.c.
+struct node_local;
+void node_rpc_forget_peers (struct node_local *local);
+
 #endif // NODE_RPC_H

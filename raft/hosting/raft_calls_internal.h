@@ -16,6 +16,7 @@ typedef enum {
     RAFT_CALLS_OF_TRUSTED,
     RAFT_CALLS_OF_STRANGERS,
     RAFT_CALLS_OF_CLIENTS,
+    RAFT_CALLS_OF_PROGRAMS, // Trusted nodes' calls to the handlers of an application.
     RAFT_CALLS_POOLS,
 } raft_calls_pool_t;
 

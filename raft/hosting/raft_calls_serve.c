@@ -15,6 +15,7 @@ static const raft_calls_load_t s_limits[RAFT_CALLS_POOLS] = {
     [RAFT_CALLS_OF_TRUSTED] = {256, 4 * (size_t) RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_STRANGERS] = {32, RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_CLIENTS] = {64, RAFT_CALL_BYTES_MAX},
+    [RAFT_CALLS_OF_PROGRAMS] = {1024, 4 * (size_t) RAFT_CALL_BYTES_MAX},
 };
 
 struct raft_calls_job {
@@ -229,6 +230,9 @@ void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
     job.call.call.deadline_ns = fiber_now_ns () + RAFT_CALLS_MS (job.call.timeout_ms);
     job.sender = raft_calls_judge (self, message, job.call.directory_id);
     job.pool = job.sender.is_trusted ? RAFT_CALLS_OF_TRUSTED : RAFT_CALLS_OF_STRANGERS;
+    if (job.sender.is_trusted && !job.call.is_message && job.call.call.operation == PROTOCOL_RPC) {
+        job.pool = RAFT_CALLS_OF_PROGRAMS;
+    }
     job.bytes = job.call.call.bytes;
     uint32_t greeting = self->options->cluster.greeting_operation;
     bool is_greeting = greeting != 0 && job.call.is_message && job.call.call.operation == greeting;

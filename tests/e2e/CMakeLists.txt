@@ -261,6 +261,7 @@ sharded_run (queues_still sharded_queues.py ${CMAKE_BINARY_DIR} --still ${still}
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     set (cheap test_the_counter_builds_from_the_installed_engine_and_outlives_its_leader
                test_the_handler_of_the_reference_answers_a_plain_socket
+               test_the_patterns_for_fibers_print_what_the_reference_says
                test_each_library_configures_without_the_libraries_of_the_others)
     set (embed ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_embed.py ${CMAKE_BINARY_DIR})
     add_test (NAME e2e_embed COMMAND ${embed} ${cheap})

@@ -14,6 +14,7 @@ from lib import check, check_equal
 from operation_names import Op
 
 PAGE = Path(lib.ROOT, "docs/use/EMBED.md").read_text("utf-8")
+FIBERS = Path(lib.ROOT, "docs/reference/FIBERS.md").read_text("utf-8")
 BYTES_MAX = 1_000_000
 COMMON = ["libzmq", "libisal", "libxxhash"]
 NEEDS = {
@@ -135,25 +136,42 @@ def test_the_counter_builds_from_the_installed_engine_and_outlives_its_leader(wo
 
 
 def test_the_handler_of_the_reference_answers_a_plain_socket(workspace):
-    page = Path(lib.ROOT, "docs/reference/ENGINE.md").read_text("utf-8")
-    (handler,) = re.findall(r"(?s)```c\n(#include <dt_rpc.h>.*?)```", page)
-    (register,) = re.findall(r"`(dt_rpc_register .*?)`", page)
-    source = block("int main").replace("int main", handler + "int main")
-    source = source.replace("setlinebuf", register + "pause (); setlinebuf")
+    functions = "".join(re.findall(r"(?s)```c\n(.*?)```", FIBERS.split("## Answer calls")[1]))
+    (register,) = re.findall(r"`(dt_rpc_register .*?)`", FIBERS)
+    source = block("int main").replace("int main", functions + "int main")
+    steps = "dt_server_wait_ready (node, -1); count_at (replica, 1); fflush (stdout); pause ();"
+    source = source.replace("setlinebuf", register + steps + "setlinebuf")
     build_from_installed(workspace, workspace.build, source)
     endpoint = f"ipc://@{secrets.token_hex(8)}"
     command = ["./counter", "data-dir", "data", "service", endpoint]
-    workspace.processes.append(subprocess.Popen(command, cwd=workspace.path))
+    process = subprocess.Popen(command, cwd=workspace.path, stdout=subprocess.PIPE)
+    workspace.processes.append(process)
+    check_equal(process.stdout.readline(), b"the handler returned 0 and 8 bytes\n")
     client = dongting.Client(endpoint)
 
     def call(body):
         return client.wait(client.send(Op.RPC, body))
 
-    lib.until(lambda: call([7, b""]).code == 0, "the handler is registered")
     wrong = [None, [7], [7, 7], [-1, b""], [65536 + 7, b""]]
     check_equal([call(body).code for body in wrong], [64] * len(wrong), "malformed bodies")
     check_equal(call([7, b""]).body, [0, (2).to_bytes(8, "little")], "the second answer")
     client.close()
+
+
+def test_the_patterns_for_fibers_print_what_the_reference_says(workspace):
+    patterns = re.findall(r"(?s)This prints (.*?)```c\n(.*?)```", FIBERS)
+    check_equal(len(patterns), 5, "patterns")
+    source, calls, expected = "#include <dt_fiber.h>\n#include <stdio.h>\n", "", []
+    for text, code in patterns:
+        source += code
+        last = re.findall(r"static void (\w+)", code)[-1]
+        calls += f"dt_fiber_group_run ({last}, NULL);"
+        expected += re.findall("`(.*?)`", text)
+    file = workspace.file("patterns.c", f"{source}int main (void) {{ {calls} }}")
+    folder = os.path.abspath(f"{workspace.build}/dtkv/node")
+    flags = [f"-I{lib.ROOT}/dtkv/node", f"-L{folder}", f"-Wl,-rpath,{folder}", "-ldongting-engine"]
+    lib.run(["cc", "-Wall", "-Werror", file, *flags], cwd=workspace.path)
+    check_equal(lib.run([f"{workspace.path}/a.out"]).lines, expected)
 
 
 def test_a_thread_that_has_run_fibers_ends_after_dlclose(workspace):

@@ -1,5 +1,6 @@
 #include <check.h>
 #include <ftw.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,13 +9,14 @@
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/node/dt_replica.h"
 #include "dtkv/node/dt_rpc.h"
+#include "tests/node/cluster_key.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
 
 enum { WAIT_MS = 2000 * TEST_HANG_SECONDS }; // So a wait that runs out fails the test.
 enum { NODES = 2 };
-enum { TWICE, AWAIT, BLOCK, UNKNOWN }; // Handlers.
+enum { TWICE, AWAIT, BLOCK, RELAY, UNKNOWN }; // Handlers.
 
 #define OK(call) ck_assert_int_eq (call, 0)
 #define UNTIL(condition)                                                                           \
@@ -31,6 +33,8 @@ const char *__tsan_default_options (void)
 
 static char s_place[64];
 static dt_server_t *s_nodes[NODES + 1]; // By id.
+static dt_replica_t *s_replicas[NODES + 1];
+static char s_key[80]; // Empty without encryption.
 static dt_client_t *s_client;
 static dt_future_t *s_release;
 static atomic_bool s_blocks;
@@ -64,6 +68,8 @@ static void s_before_apply (dt_machine_t *machine, const dt_entry_t *entry)
     (void) entry;
     ck_assert_int_eq (dt_fiber_sleep (1), DT_FIBER_USAGE);
     ck_assert_int_eq (dt_fiber_group_run (free, NULL), DT_FIBER_USAGE);
+    ck_assert_int_eq (dt_rpc_call (s_replicas[1], &(dt_rpc_request_t){.node_id = 1}, NULL),
+                      DT_SERVER_USAGE);
 }
 
 static void s_start (int id)
@@ -82,15 +88,18 @@ static void s_start (int id)
         {"data-dir", directory},  {"service", service},       {"node-id", number},
         {"cluster-id", "7"},      {"replicate", peer},        {"members", members},
         {"memory-max", "128MiB"}, {"election-time", "500ms"}, {"heartbeat", "50ms"},
+        {"cluster-key", s_key},
     };
     counters[id] = (counter_machine_t){.before_apply = s_before_apply};
     machines[id] = (dt_server_machine_t){1, "counter", counter_machine_create, &counters[id], 0};
-    const dt_server_options_t options = {settings, 9, NULL, NULL, &machines[id], 1};
+    const dt_server_options_t options = {settings, 10, NULL, NULL, &machines[id], 1};
     char error[512] = "";
     ck_assert_msg (dt_server_start (&s_nodes[id], &options, error, sizeof error) == 0, "%s", error);
     OK (dt_rpc_register (s_nodes[id], TWICE, s_twice, &s_nodes[id]));
     OK (dt_rpc_register (s_nodes[id], AWAIT, s_hold, s_release));
     OK (dt_rpc_register (s_nodes[id], BLOCK, s_hold, NULL));
+    dt_replica_close (&s_replicas[id]);
+    OK (dt_replica_open (&s_replicas[id], s_nodes[id], 1));
 }
 
 // Clients with the same endpoints share their connections.
@@ -107,11 +116,16 @@ static dt_client_t *s_open (const char *endpoints)
     return client;
 }
 
-static void s_set_up (void)
+static void s_set_up_place (void)
 {
     temporary_directory (s_place, sizeof s_place);
     s_release = dt_future_new ();
     s_blocks = true;
+}
+
+static void s_set_up (void)
+{
+    s_set_up_place ();
     s_start (1);
     s_start (2);
     char both[200];
@@ -133,6 +147,8 @@ static void s_tear_down (void)
     for (int id = 1; id <= NODES; id++) {
         OK (dt_server_stop (&s_nodes[id], WAIT_MS));
     }
+    dt_replica_close (&s_replicas[1]);
+    dt_replica_close (&s_replicas[2]);
     dt_future_free (&s_release);
     nftw (s_place, s_unlink, 16, FTW_DEPTH | FTW_PHYS);
 }
@@ -269,6 +285,151 @@ START_TEST (a_client_gets_its_share_of_rpc_calls)
 }
 END_TEST
 
+// From node 1.
+static int s_call (uint32_t node, uint32_t number, uint32_t timeout_ms)
+{
+    return dt_rpc_call (s_replicas[1], &(dt_rpc_request_t){node, number, NULL, 0, timeout_ms},
+                        NULL);
+}
+
+static int s_relay (void *replica, const void *payload, size_t bytes, dt_buffer_t *reply)
+{
+    dt_replica_reply_t got;
+    OK (dt_rpc_call (replica, &(dt_rpc_request_t){1, TWICE, payload, bytes, WAIT_MS}, &got));
+    dt_buffer_write (reply, got.data, got.bytes);
+    free (got.data);
+    return -got.result;
+}
+
+static void s_expect (dt_rpc_request_t request, int result, size_t bytes)
+{
+    dt_replica_reply_t reply;
+    ck_assert_msg (dt_rpc_call (s_replicas[1], &request, &reply) == 0, "%s", reply.data);
+    ck_assert_int_eq (reply.result, result);
+    ck_assert_uint_eq (reply.bytes, bytes);
+    OK (memcmp (reply.data, request.payload, bytes / 2));
+    free (reply.data);
+}
+
+static void s_call_both (void *unused)
+{
+    (void) unused;
+    static char large[DT_RPC_BYTES_MAX + 1];
+    const size_t most = sizeof large - 1;
+    for (int id = 1; id <= NODES; id++) {
+        s_expect ((dt_rpc_request_t){id, RELAY, "ab", 2, DT_FIBER_FOREVER}, -1, 4);
+        s_expect ((dt_rpc_request_t){id, TWICE, large, most / 2, WAIT_MS}, id, most);
+        s_expect ((dt_rpc_request_t){id, TWICE, large, most, WAIT_MS}, DT_MACHINE_TOO_BIG, 0);
+        ck_assert_int_eq (s_call (id, UNKNOWN, WAIT_MS), DT_RPC_NO_HANDLER);
+    }
+    const dt_rpc_request_t too_big = {2, TWICE, large, sizeof large, 0};
+    ck_assert_int_eq (dt_rpc_call (s_replicas[1], &too_big, NULL), DT_REPLICA_TOO_BIG);
+    ck_assert_int_eq (dt_rpc_call (NULL, &too_big, NULL), DT_SERVER_USAGE);
+    ck_assert_int_eq (s_call (2, 65536, 0), DT_SERVER_USAGE);
+    ck_assert_int_eq (s_call (9, TWICE, WAIT_MS), DT_SERVER_NOT_FOUND);
+    ck_assert_int_eq (s_call (0, TWICE, WAIT_MS), DT_SERVER_NOT_FOUND);
+}
+
+static void s_call_from_small_stack (void *unused)
+{
+    OK (dt_fiber_spawn (NULL, s_call_both, unused, 16384));
+}
+
+START_TEST (a_node_calls_handlers_from_threads_and_fibers)
+{
+    if (_i == 1) {
+        snprintf (s_key, sizeof s_key, "%s/key", s_place);
+        (void) cluster_key_write (s_key);
+    }
+    for (int id = 1; id <= NODES; id++) {
+        s_start (id);
+        OK (dt_rpc_register (s_nodes[id], RELAY, s_relay, s_replicas[id]));
+    }
+    s_call_both (NULL);
+    OK (dt_fiber_group_run (s_call_from_small_stack, NULL));
+}
+END_TEST
+
+static void s_await_second (void *unused)
+{
+    (void) unused;
+    s_codes[-s_call (2, AWAIT, WAIT_MS)]++;
+}
+
+static void s_sleep_until (const atomic_int *count, int wanted)
+{
+    while (*count != wanted) {
+        OK (dt_fiber_sleep (1));
+    }
+}
+
+static void s_crowd_second (void *unused)
+{
+    for (int i = 0; i < 130; i++) {
+        OK (dt_fiber_spawn (NULL, s_await_second, unused, 16384));
+    }
+    s_sleep_until (&s_codes[-DT_REPLICA_BUSY], 2);
+    OK (s_call (1, TWICE, WAIT_MS));
+    OK (dt_fiber_group_cancel ());
+}
+
+START_TEST (a_dead_node_takes_only_its_own_calls)
+{
+    s_start (1);
+    ck_assert_int_eq (dt_fiber_group_run (s_crowd_second, NULL), DT_FIBER_CANCELLED);
+    ck_assert_int_eq (s_codes[-DT_FIBER_CANCELLED], 128);
+    UNTIL (s_call (2, AWAIT, 50) == DT_SERVER_TIMEOUT);
+    s_start (2);
+    OK (s_call (2, TWICE, WAIT_MS));
+    ck_assert_int_eq (s_begun, 0);
+}
+END_TEST
+
+static void s_interrupt_calls (void *unused)
+{
+    for (int is_sent = 0; is_sent < 2; is_sent++) {
+        dt_fiber_t *fiber;
+        OK (dt_fiber_spawn (&fiber, s_await_second, unused, 0));
+        s_sleep_until (&s_begun, is_sent);
+        OK (dt_fiber_interrupt (fiber));
+    }
+}
+
+static void *s_await_in_thread (void *unused)
+{
+    s_await_second (unused);
+    return NULL;
+}
+
+START_TEST (a_call_between_nodes_ends_clearly_and_is_never_repeated)
+{
+    s_start (1);
+    s_start (2);
+    OK (dt_fiber_group_run (s_interrupt_calls, NULL));
+    ck_assert_int_eq (s_codes[-DT_FIBER_INTERRUPTED], 2);
+    for (int stopped = 2; stopped > 0; stopped--) {
+        const int begun = s_begun;
+        pthread_t thread;
+        OK (pthread_create (&thread, NULL, s_await_in_thread, NULL));
+        UNTIL (s_begun > begun);
+        OK (dt_server_stop (&s_nodes[stopped], WAIT_MS));
+        OK (pthread_join (thread, NULL));
+        if (stopped == 1) {
+            ck_assert_int_eq (s_call (2, TWICE, 0), DT_SERVER_STOPPING);
+        }
+        s_start (stopped);
+        UNTIL (s_call (2, TWICE, WAIT_MS) == 0);
+    }
+    ck_assert_int_eq (s_codes[-DT_REPLICA_OUTCOME_UNKNOWN], 2);
+    ck_assert_int_eq (s_begun, 3);
+    while (s_begun == 3) { // On a busy machine, the time may run out before the handler begins.
+        const int rc = s_call (2, AWAIT, 100);
+        ck_assert (rc == DT_REPLICA_OUTCOME_UNKNOWN || rc == DT_SERVER_TIMEOUT);
+    }
+    UNTIL (s_cancelled == s_begun - 1);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dt_rpc");
@@ -279,6 +440,12 @@ int main (void)
     tcase_add_test (tcase, an_rpc_is_cancelled_and_never_repeated);
     tcase_add_test (tcase, a_blocked_handler_holds_up_only_handlers_and_the_stop);
     tcase_add_test (tcase, a_client_gets_its_share_of_rpc_calls);
+    suite_add_tcase (suite, tcase);
+    tcase = tcase_create ("between nodes");
+    tcase_add_checked_fixture (tcase, s_set_up_place, s_tear_down);
+    tcase_add_loop_test (tcase, a_node_calls_handlers_from_threads_and_fibers, 0, 2);
+    tcase_add_test (tcase, a_dead_node_takes_only_its_own_calls);
+    tcase_add_test (tcase, a_call_between_nodes_ends_clearly_and_is_never_repeated);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

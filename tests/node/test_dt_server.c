@@ -14,6 +14,7 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/node/dt_server.h"
 #include "tests/backup/fake_cluster.h"
+#include "tests/node/cluster_key.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
 #include "transport/security/curve_zmq.h"
@@ -424,21 +425,6 @@ START_TEST (wrong_settings_are_named)
 }
 END_TEST
 
-// A file with a cluster's key that ZeroMQ made. Returns the public key.
-static curve_key_t s_write_key (const char *path)
-{
-    key_file_t file = {.kind = KEY_FILE_CLUSTER, .own.count = 1};
-    dt_buffer_t text = {0};
-    ck_assert_int_eq (curve_zmq_make_pair (&file.own.pairs[0]), 0);
-    key_file_format (&file, &text);
-    FILE *out = fopen (path, "w");
-    ck_assert_int_eq (fchmod (fileno (out), 0600), 0);
-    ck_assert_uint_eq (fwrite (text.data, 1, text.bytes, out), text.bytes);
-    ck_assert_int_eq (fclose (out), 0);
-    dt_buffer_deinit (&text);
-    return file.own.pairs[0].public_key;
-}
-
 START_TEST (an_encrypted_backup_is_restored_only_with_its_key)
 {
     char backup[128], directory[128], key[128], other[128], error[512] = "";
@@ -446,8 +432,8 @@ START_TEST (an_encrypted_backup_is_restored_only_with_its_key)
     snprintf (directory, sizeof directory, "%s/a", s_place);
     snprintf (key, sizeof key, "%s/key", s_place);
     snprintf (other, sizeof other, "%s/other", s_place);
-    const curve_key_t recipient = s_write_key (key);
-    (void) s_write_key (other);
+    const curve_key_t recipient = cluster_key_write (key);
+    (void) cluster_key_write (other);
     dt_env_t env;
     fake_cluster_t cluster;
     backup_manifest_t manifest;
@@ -487,10 +473,10 @@ START_TEST (key_of_the_cluster_is_read_again)
     dt_server_t *node;
     ck_assert_int_eq (dt_server_start (&node, &options, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_ptr_nonnull (strstr (error, key)); // there is no such file yet
-    s_write_key (key);
+    cluster_key_write (key);
     ck_assert_int_eq (dt_server_start (&node, &options, error, sizeof error), 0);
     ck_assert_int_eq (dt_server_wait_ready (node, WAIT_MS), 0);
-    s_write_key (key);
+    cluster_key_write (key);
     ck_assert_int_eq (dt_server_read_keys (node, NULL, 0), 0);
     s_put (admin_socket, "color", "blue"); // the admin socket needs no client key
     ck_assert_int_eq (unlink (key), 0);

@@ -27,14 +27,18 @@ void net_rpc_answer (net_requests_t **request_p, const net_answer_t *answer)
 // Count the call and copy it. NULL: its owner is over its share.
 static net_requests_t *s_admit (net_t *self, net_client_t client, const protocol_request_t *request)
 {
-    client.owner = net_client_owner (&client);
+    // Each calling node has a share, like a connection without a key.
+    const uint32_t by_node = self->call ? self->call->node_id : 0;
+    client.owner = by_node ? UINT64_C (1) << 63 | by_node : net_client_owner (&client);
     client.terms = (net_terms_t){.of_class = NET_CLASS_WAIT};
-    const net_applicant_t who = {client.owner, self->account,
+    const net_applicant_t who = {client.owner, by_node ? NULL : self->account,
                                  .body_bytes = request->body.bytes + NET_RPC_STACK_BYTES};
     if (!net_common_take (self->common, &who, NET_CLASS_WAIT)) {
         return NULL;
     }
-    net_note_presence (self, &client);
+    if (!by_node) {
+        net_note_presence (self, &client);
+    }
     net_count_in_flight (self, &self->handlers, 1);
     self->handlers.aside++;
     self->aside++;
@@ -45,6 +49,7 @@ static net_requests_t *s_admit (net_t *self, net_client_t client, const protocol
     net_requests_t *call = net_batch_take (&batch);
     call->deadline_ns = self->env->now_ns (self->env) + request->timeout_ms * INT64_C (1000000);
     call->group_life = NET_LIFE_OF_HANDLERS;
+    call->by_node = by_node;
     call->net = self->actor;
     return call;
 }
@@ -54,8 +59,10 @@ void net_on_rpc (net_t *self, const net_client_t *client, const protocol_request
     net_rpc_t *rpc = atomic_load (&self->common->rpc);
     uint16_t number = 0;
     msgpack_slice_t payload = {0};
-    if (!rpc || self->call) {
-        net_refuse (self, client, request->id, DT_ERR_UNKNOWN_OPERATION, s_no_handler);
+    // A node before 0.6.0 answers all nodes with UNKNOWN_OPERATION.
+    const int no_handler = self->call ? NET_RPC_NO_HANDLER : DT_ERR_UNKNOWN_OPERATION;
+    if (!rpc) {
+        net_refuse (self, client, request->id, no_handler, s_no_handler);
         return;
     }
     if (!protocol_command_read (request->body.data, request->body.bytes, &number, &payload,
@@ -74,7 +81,7 @@ void net_on_rpc (net_t *self, const net_client_t *client, const protocol_request
     }
     net_requests_t *call = s_admit (self, *client, request);
     if (!call) {
-        net_count (&self->counters.busy, 1);
+        net_count (&self->counters.busy, !self->call);
         net_refuse (self, client, request->id, DT_ERR_BUSY,
                     "too many calls are in progress (`waits` in dtctl usage); try again");
         return;
@@ -83,7 +90,8 @@ void net_on_rpc (net_t *self, const net_client_t *client, const protocol_request
     const int rc = rpc->offer (rpc, call, number, payload);
     if (rc != 0) {
         const char *text = rc == DT_ERR_STOPPING ? s_stopping : s_no_handler;
-        net_count (&self->counters.refused, 1);
-        net_rpc_answer (&call, &(net_answer_t){.code = rc, .text = text});
+        net_count (&self->counters.refused, !self->call);
+        net_rpc_answer (
+            &call, &(net_answer_t){.code = rc == DT_ERR_STOPPING ? rc : no_handler, .text = text});
     }
 }

@@ -11,6 +11,7 @@
 enum {
     NET_RPC_BYTES_MAX = 4 * 1024 * 1024,
     NET_RPC_STACK_BYTES = 64 * 1024, // What a call counts beside its body. The ledger states it.
+    NET_RPC_NO_HANDLER = 2,          // The result code NOT_FOUND. Only calling nodes get it.
 };
 
 typedef struct net_rpc net_rpc_t;
