@@ -62,6 +62,7 @@ struct node_local {
     node_semaphore_t writes; // For those that go one by one, and their pings. Only fibers use it.
 
     pthread_mutex_t lock;          // Guards the rest. It is never held during a callback.
+    struct node_rpc_peer *called;  // The nodes that dt_rpc_call has called.
     node_request_queue_t unsent;   // For the fibers.
     node_request_queue_t answered; // For the callback thread.
     size_t in_flight[2];         // Reads and writes, so that waiting reads cannot shut writes out.
@@ -75,8 +76,6 @@ struct node_local {
     pthread_t thread;            // Runs the callbacks.
     bool has_thread;             // It starts with the first callback.
     bool has_stopped;            // The node is gone, so the thread ends when it has no work.
-
-    struct node_rpc_peer *rpc_peers; // The nodes that dt_rpc_call has called.
 };
 
 // Create it before the node starts, and have the configuration report leaderships to it. The caller

@@ -32,7 +32,7 @@ enum {
 };
 
 typedef struct node_rpc_peer {
-    struct node_rpc_peer *next; // In local->rpc_peers.
+    struct node_rpc_peer *next; // In local->called.
     uint32_t node_id;           // It may be this node's.
     size_t calls, bytes;       // In flight. local->lock guards these, and only fibers use the rest.
     int64_t alive_until_ns;    // Calls need no ping before this time.
@@ -67,7 +67,7 @@ static void s_release (s_call_t *call)
 
 static s_peer_t **s_find_peer (node_local_t *local, uint32_t node_id)
 {
-    s_peer_t **place = &local->rpc_peers;
+    s_peer_t **place = &local->called;
     while (*place && (*place)->node_id != node_id) {
         place = &(*place)->next;
     }
@@ -85,8 +85,8 @@ static void s_remove_peer (s_peer_t **place)
 
 void node_rpc_forget_peers (node_local_t *local)
 {
-    while (local->rpc_peers) {
-        s_remove_peer (&local->rpc_peers);
+    while (local->called) {
+        s_remove_peer (&local->called);
     }
 }
 
@@ -97,6 +97,7 @@ static int s_request (s_call_t *call, raft_call_t request, int64_t patience_ms,
                       raft_call_reply_t *reply)
 {
     const int64_t until_ns = fiber_now_ns () + NODE_LOCAL_MS (patience_ms);
+    request.has_own_limit = true;
     request.node_id = call->peer->node_id;
     request.deadline_ns = until_ns < call->deadline_ns ? until_ns : call->deadline_ns;
     request.grace_ns = call->deadline_ns - request.deadline_ns;

@@ -326,16 +326,14 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, s_kind_t kind,
         return DT_ERR_TOO_BIG;
     }
     dt_assert (self->peers || call->node_id == self->options->node_id);
-    // The caller of rpc has limits of its own.
-    raft_calls_load_t uncounted = {0};
-    raft_calls_load_t *load =
-        kind == S_REQUEST && call->operation == PROTOCOL_RPC ? &uncounted : &self->waiting;
-    size_t bytes = call->bytes;
-    if (load->count >= RAFT_CALLS_PENDING_MAX || load->bytes + bytes > WAITING_BYTES_MAX) {
+    const size_t count = !call->has_own_limit;
+    const size_t bytes = count * call->bytes;
+    if (self->waiting.count + count > RAFT_CALLS_PENDING_MAX ||
+        self->waiting.bytes + bytes > WAITING_BYTES_MAX) {
         return DT_ERR_BUSY;
     }
-    load->count++;
-    load->bytes += bytes;
+    self->waiting.count += count;
+    self->waiting.bytes += bytes;
     const bool is_message = kind == S_MESSAGE;
     raft_call_t local = *call; // It cannot be lost.
     local.deadline_ns += call->grace_ns;
@@ -343,8 +341,8 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, s_kind_t kind,
              : call->node_id == self->options->node_id
                  ? s_call_self (self, &local, is_message, reply)
                  : s_call_other (self, call, is_message, reply);
-    load->count--;
-    load->bytes -= bytes;
+    self->waiting.count -= count;
+    self->waiting.bytes -= bytes;
     return rc;
 }
 

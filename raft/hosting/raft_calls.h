@@ -57,6 +57,7 @@ typedef struct {
     // The call may take this much longer if it is only slow. It ends sooner once it is known to be lost, or
     // its receiver has been silent for as long as the deadline allowed. The receiver's deadline includes it.
     int64_t grace_ns;
+    bool has_own_limit; // The caller bounds such calls, so they do not count as waiting here.
 } raft_call_t;
 
 // Start with all zero. A reply can be used for several calls. Free `body` with dt_buffer_deinit.

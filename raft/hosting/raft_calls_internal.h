@@ -14,9 +14,9 @@ enum { RAFT_CALLS_RECENT = 1024 }; // So many calls are remembered, to recognize
 // reconciler out.
 typedef enum {
     RAFT_CALLS_OF_TRUSTED,
+    RAFT_CALLS_OF_RPC, // Trusted nodes' calls to the handlers of an application.
     RAFT_CALLS_OF_STRANGERS,
     RAFT_CALLS_OF_CLIENTS,
-    RAFT_CALLS_OF_PROGRAMS, // Trusted nodes' calls to the handlers of an application.
     RAFT_CALLS_POOLS,
 } raft_calls_pool_t;
 
@@ -51,6 +51,8 @@ struct raft_calls {
     raft_call_node_t *nodes; // Owned: the list that the service has set.
     size_t nodes_count;      // Its length.
     raft_call_epoch_t epoch; // Calls with a lower epoch are refused.
+
+    uint64_t paced_bytes; // All that raft_calls_pace has let pass.
 };
 
 // raft_calls.c

@@ -7,15 +7,16 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/hosting/raft_calls_internal.h"
+#include "raft/hosting/raft_calls_link.h"
 #include "storage/node/group_catalog.h"
 #include "transport/peer/peer_protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
 static const raft_calls_load_t s_limits[RAFT_CALLS_POOLS] = {
     [RAFT_CALLS_OF_TRUSTED] = {256, 4 * (size_t) RAFT_CALL_BYTES_MAX},
+    [RAFT_CALLS_OF_RPC] = {1024, 4 * (size_t) RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_STRANGERS] = {32, RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_CLIENTS] = {64, RAFT_CALL_BYTES_MAX},
-    [RAFT_CALLS_OF_PROGRAMS] = {1024, 4 * (size_t) RAFT_CALL_BYTES_MAX},
 };
 
 struct raft_calls_job {
@@ -84,6 +85,9 @@ static void s_answer_node (raft_calls_t *self, const raft_calls_job_t *job)
             service->on_request (service->argument, job->sender.node_id);
         }
         rc = raft_calls_carry_out (self, job->sender.node_id, call, &reply);
+    }
+    if (rc == 0 && job->pool == RAFT_CALLS_OF_RPC) {
+        rc = raft_calls_pace (self, job->sender.node_id, &reply.body, call->deadline_ns);
     }
     if (rc == DT_ERR_CANCELLED) {
         raft_calls_refuse (&reply, DT_ERR_OUTCOME_UNKNOWN, "the receiving node is stopping");
@@ -231,7 +235,7 @@ void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
     job.sender = raft_calls_judge (self, message, job.call.directory_id);
     job.pool = job.sender.is_trusted ? RAFT_CALLS_OF_TRUSTED : RAFT_CALLS_OF_STRANGERS;
     if (job.sender.is_trusted && !job.call.is_message && job.call.call.operation == PROTOCOL_RPC) {
-        job.pool = RAFT_CALLS_OF_PROGRAMS;
+        job.pool = RAFT_CALLS_OF_RPC;
     }
     job.bytes = job.call.call.bytes;
     uint32_t greeting = self->options->cluster.greeting_operation;

@@ -16,7 +16,7 @@
 
 enum { WAIT_MS = 2000 * TEST_HANG_SECONDS }; // So a wait that runs out fails the test.
 enum { NODES = 2 };
-enum { TWICE, AWAIT, BLOCK, RELAY, UNKNOWN }; // Handlers.
+enum { TWICE, AWAIT, BLOCK, RELAY, LARGE, UNKNOWN }; // Handlers.
 
 #define OK(call) ck_assert_int_eq (call, 0)
 #define UNTIL(condition)                                                                           \
@@ -430,6 +430,39 @@ START_TEST (a_call_between_nodes_ends_clearly_and_is_never_repeated)
 }
 END_TEST
 
+enum { LARGE_CALLS = 64 };
+static char s_zeros[DT_RPC_BYTES_MAX];
+
+static int s_answer_together (void *future, const void *payload, size_t bytes, dt_buffer_t *reply)
+{
+    dt_buffer_write (reply, s_zeros, sizeof s_zeros);
+    return s_hold (future, payload, bytes, reply);
+}
+
+static void s_fetch (void *unused)
+{
+    (void) unused;
+    s_expect ((dt_rpc_request_t){2, LARGE, s_zeros, 0, WAIT_MS}, 0, sizeof s_zeros);
+}
+
+static void s_fetch_all (void *unused)
+{
+    for (int i = 0; i < LARGE_CALLS; i++) {
+        OK (dt_fiber_start (s_fetch, unused));
+    }
+    s_sleep_until (&s_begun, LARGE_CALLS);
+    OK (dt_future_complete (s_release, 0, NULL, 0));
+}
+
+START_TEST (answers_beyond_the_queue_of_a_link_are_not_dropped)
+{
+    s_start (1);
+    s_start (2);
+    OK (dt_rpc_register (s_nodes[2], LARGE, s_answer_together, s_release));
+    OK (dt_fiber_group_run (s_fetch_all, NULL));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("dt_rpc");
@@ -444,6 +477,7 @@ int main (void)
     tcase = tcase_create ("between nodes");
     tcase_add_checked_fixture (tcase, s_set_up_place, s_tear_down);
     tcase_add_loop_test (tcase, a_node_calls_handlers_from_threads_and_fibers, 0, 2);
+    tcase_add_test (tcase, answers_beyond_the_queue_of_a_link_are_not_dropped);
     tcase_add_test (tcase, a_dead_node_takes_only_its_own_calls);
     tcase_add_test (tcase, a_call_between_nodes_ends_clearly_and_is_never_repeated);
     suite_add_tcase (suite, tcase);
