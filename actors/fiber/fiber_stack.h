@@ -48,9 +48,11 @@ struct fiber_stack {
 // so that its high-water mark can be measured (touches all of it: for tests).
 fiber_stacks_t *fiber_stacks_new (size_t warm_max, bool paint);
 
-// Make the pool of a dispatcher that has not started a fiber an application's.
+// The pool of a dispatcher.
 struct fiber_dispatcher;
 fiber_stacks_t *fiber_stacks_of (struct fiber_dispatcher *dispatcher);
+
+// Mark a pool as an application's, before it gives its first stack.
 void fiber_stacks_set_application (fiber_stacks_t *self);
 
 // Destroy a pool all of whose stacks were released (asserted). Accepts NULL.

@@ -17,6 +17,7 @@ dt_test (test_dt_replica SOURCES test_dt_replica.c counter_machine.c LINK dt_nod
 dt_test (test_dt_fiber SOURCES test_dt_fiber.c LINK dt_node)
 if (NOT DT_SANITIZE AND NOT DT_FUZZ) # Sanitizers enlarge stacks, and catch faults themselves.
     dt_test (test_dt_fiber_stacks SOURCES test_dt_fiber_stacks.c LINK dt_node)
+    dt_schedule ("^test_dt_fiber_stacks$" LABEL zones)
 endif ()
 dt_program (test_dt_fiber_exceptions SOURCES test_dt_fiber_exceptions.cpp LINK dt_node)
 add_test (NAME test_dt_fiber_exceptions COMMAND test_dt_fiber_exceptions)

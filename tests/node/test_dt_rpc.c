@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "actors/fiber/fiber_sanitizer.h"
 #include "dtkv/client/dt_client_command.h"
 #include "dtkv/node/dt_replica.h"
 #include "dtkv/node/dt_rpc.h"
@@ -477,7 +478,9 @@ int main (void)
     tcase = tcase_create ("between nodes");
     tcase_add_checked_fixture (tcase, s_set_up_place, s_tear_down);
     tcase_add_loop_test (tcase, a_node_calls_handlers_from_threads_and_fibers, 0, 2);
-    tcase_add_test (tcase, answers_beyond_the_queue_of_a_link_are_not_dropped);
+    if (!FIBER_TSAN && !FIBER_ASAN) { // Sanitizers would need gigabytes.
+        tcase_add_test (tcase, answers_beyond_the_queue_of_a_link_are_not_dropped);
+    }
     tcase_add_test (tcase, a_dead_node_takes_only_its_own_calls);
     tcase_add_test (tcase, a_call_between_nodes_ends_clearly_and_is_never_repeated);
     suite_add_tcase (suite, tcase);

@@ -9,6 +9,7 @@
 #include "raft/node/raft_node.h"
 #include "tests/run_suite.h"
 #include "tests/sim/calls_world.h"
+#include "transport/net/net_rpc.h"
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -293,6 +294,27 @@ START_TEST (strangers_cannot_crowd_out_members)
 }
 END_TEST
 
+START_TEST (calls_of_handlers_have_their_own_pool)
+{
+    calls_world_init (&s_world, _i);
+    enum { POOL = 256 };
+    static calls_order_t orders[POOL];
+    for (int i = 0; i < POOL; i++) {
+        orders[i] =
+            (calls_order_t){.call = {.node_id = 1, .operation = SLOW_ECHO}, .is_message = true};
+        calls_world_begin (&s_world, 2, &orders[i]);
+    }
+    calls_world_pass (&s_world, 100);
+    const raft_call_t rpc = {
+        .node_id = 1, .operation = PROTOCOL_RPC, .body = "\x92\x07\xc4\x00", .bytes = 4};
+    ck_assert_int_eq (s_request (2, rpc), NET_RPC_NO_HANDLER);
+    ck_assert_int_eq (s_request (STRANGER, rpc), DT_ERR_DENIED);
+    for (int i = 0; i < POOL; i++) {
+        ck_assert_int_eq (calls_world_finish (&s_world, &orders[i]), 0);
+    }
+}
+END_TEST
+
 START_TEST (a_duplicated_call_is_carried_out_once)
 {
     calls_world_init (&s_world, _i);
@@ -420,6 +442,7 @@ int main (void)
         a_call_of_a_lower_epoch_does_nothing,
         only_calls_reach_a_hidden_group,
         strangers_cannot_crowd_out_members,
+        calls_of_handlers_have_their_own_pool,
         a_duplicated_call_is_carried_out_once,
         a_reply_to_an_earlier_process_is_not_taken,
         a_call_times_out_if_its_receiver_restarts_or_knows_no_calls,
