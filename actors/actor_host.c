@@ -343,6 +343,7 @@ typedef struct {
     fiber_group_t *caller;   // of the fiber that waits
     fiber_condition_t *back; // signalled on its thread
     bool done;               // written there
+    fiber_group_t *callee;   // On the other thread.
 } s_call_t;
 
 static void s_return (void *argument)
@@ -360,21 +361,40 @@ static void s_run_call (void *argument)
     dt_assert (rc == 0); // a fiber of it waits
 }
 
-void actor_host_call (actor_host_t *self, fiber_fn *fn, void *argument)
+static void s_start_call (void *argument)
+{
+    s_call_t *call = argument;
+    if (!fiber_start (call->callee, "call", s_run_call, call, NULL)) {
+        s_run_call (call);
+    }
+}
+
+static void s_call (actor_host_t *self, fiber_fn *run, fiber_fn *fn, void *argument)
 {
     fiber_group_t *caller = fiber_group_of (fiber_self ());
     if (fiber_group_dispatcher (caller) == self->dispatcher) {
         fn (argument);
         return;
     }
-    s_call_t call = {fn, argument, caller, fiber_condition_new ("call on another host"), false};
-    int rc = fiber_group_post (self->postman, s_run_call, &call);
+    s_call_t call = {fn, argument, caller, fiber_condition_new ("call on another host"), false,
+                     self->postman};
+    int rc = fiber_group_post (self->postman, run, &call);
     dt_assert (rc == 0);
     while (!call.done) {
         rc = fiber_condition_wait (call.back, FIBER_FOREVER);
         dt_assert (rc != DT_ERR_CANCELLED); // daemons do not call
     }
     fiber_condition_destroy (&call.back);
+}
+
+void actor_host_call (actor_host_t *self, fiber_fn *fn, void *argument)
+{
+    s_call (self, s_run_call, fn, argument);
+}
+
+void actor_host_call_in_fiber (actor_host_t *self, fiber_fn *fn, void *argument)
+{
+    s_call (self, s_start_call, fn, argument);
 }
 
 static void s_admit (void *argument)

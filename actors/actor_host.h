@@ -50,6 +50,9 @@ void actor_host_join (actor_host_t *self);
 // any fiber, and wait until it has run. fn must not wait.
 void actor_host_call (actor_host_t *self, fiber_fn *fn, void *argument);
 
+// The same, but fn runs in a fiber, unless there is no stack for one.
+void actor_host_call_in_fiber (actor_host_t *self, fiber_fn *fn, void *argument);
+
 // The same way: take in an actor that was made while the hosts run, and start it. The host owns it
 // from here on.
 void actor_host_admit (actor_t *actor);

@@ -40,7 +40,7 @@ dt_library (dt_storage
             snapshot/snapshot_reader.c
             snapshot/snapshot_store.c
             snapshot/snapshot_writer.c
-            vfs/vfs_below.c vfs/vfs_tree.c
+            vfs/vfs_below.c vfs/vfs_tree.c node/machine_files.c
             vfs/vfs_bounded.c
     LINK dt_storage_topic dt_base)
 

@@ -14,8 +14,8 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/machine/machine_files.h"
 #include "dtkv/machine/session_machine_private.h"
+#include "storage/node/machine_files.h"
 #include "storage/storage_bytes.h"
 
 typedef enum {

@@ -18,6 +18,7 @@
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/watch_memory.h"
 #include "dtkv/node/node_cgroup.h"
+#include "dtkv/node/node_factory.h"
 #include "dtkv/node/node_fork.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_guest.h"
@@ -64,6 +65,7 @@ struct node {
     curve_key_t key;              // by which other nodes know it; all zero: connections are plain
     node_fork_t *fork;            // What a forked child lets go of.
     node_rules_t rules;           // who may do what, as far as this node knows
+    node_factory_t factory;       // Of its state machines.
     node_hosts_t hosts;           // its threads
     uint64_t reserve_bytes;       // of the disk
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
@@ -220,62 +222,16 @@ static size_t s_processors (void)
     return quota < count ? (size_t) quota : count;
 }
 
-// Any thread.
-static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
-                                    const group_settings_t *settings)
+static node_factory_t s_factory (node_t *self)
 {
-    node_t *self = argument;
-    const node_machine_shares_t shares = {
-        .history = &self->history,
-        .memory = &self->memory,
-        .rules = self->rules.board,
-        .watches = self->watches,
-        .store = self->store,
+    return (node_factory_t){
+        .config = self->config,
+        .env = self->env,
+        .shares = {&self->history, &self->memory, self->rules.board, self->watches, self->store},
+        .vfs = self->vfs,
+        .cluster_id = self->cluster_id,
+        .app = node_threads_has_apps (self->config) ? self->hosts.apps[0] : NULL,
     };
-    dt_machine_t *machine = node_machine_new (self->config, group_id, settings, self->env, &shares);
-    char parent[DATA_DIR_PATH_BYTES];
-    data_dir_group_path (parent, group_id);
-    const storage_identity_t identity = {self->cluster_id, group_id, self->config->node_id};
-    const session_location_t location = {vfs_posix_vfs (self->vfs), vfs_posix_root (self->vfs),
-                                         parent, self->env, identity};
-    (void) node_machine_locate (machine, location);
-    return machine;
-}
-
-typedef struct {
-    node_t *node;
-    uint32_t group_id;
-    const group_settings_t *settings;
-    dt_machine_t *machine; // The result.
-} s_creation_t;
-
-static void s_create_machine (void *argument)
-{
-    s_creation_t *self = argument;
-    self->machine = s_new_machine (self->node, self->group_id, self->settings);
-}
-
-// In a running node, an application's `create` must not hold up heartbeats either.
-static dt_machine_t *s_add_machine (void *argument, uint32_t group_id,
-                                    const group_settings_t *settings)
-{
-    node_t *self = argument;
-    if (!node_threads_has_apps (self->config) ||
-        node_machine_is_tree (self->config, group_id, settings)) {
-        return s_new_machine (self, group_id, settings);
-    }
-    s_creation_t creation = {self, group_id, settings, NULL};
-    actor_host_call (self->hosts.apps[0], s_create_machine, &creation);
-    return creation.machine;
-}
-
-// Any thread.
-static const char *s_lacks_machine (void *argument, uint32_t group_id,
-                                    const group_settings_t *settings)
-{
-    const node_t *self = argument;
-    const char *lack = node_machine_lack (self->config, settings);
-    return lack ? lack : node_machine_lack_tree (self->config, group_id, settings);
 }
 
 // NULL if nobody can be told to connect to the endpoint.
@@ -352,6 +308,7 @@ static void s_drop_machines (raft_node_group_t *groups, size_t count)
 static int s_new_node (node_t *self)
 {
     raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
+    self->factory = s_factory (self);
     for (size_t i = 0; i < self->groups.count; i++) {
         const node_group_t *group = &self->groups.groups[i];
         bool begins = group->first && raft_config_is_member (group->first, self->config->node_id);
@@ -361,7 +318,7 @@ static int s_new_node (node_t *self)
         groups[i] = (raft_node_group_t){
             .group_id = group->group_id,
             .existed = group->existed,
-            .machine = s_new_machine (self, group->group_id, &group->settings),
+            .machine = node_factory_new_machine (&self->factory, group->group_id, &group->settings),
             .bootstrap = begins ? group->first : NULL,
             .contacts = begins         ? NULL
                         : group->first ? group->first
@@ -408,9 +365,9 @@ static int s_new_node (node_t *self)
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
         .level = dtkv_request_level,
-        .new_machine = s_add_machine,
-        .lacks_machine = s_lacks_machine,
-        .machine_argument = self,
+        .new_machine = node_factory_new_machine,
+        .lacks_machine = node_factory_lacks_machine,
+        .machine_argument = &self->factory,
         .talk = node_machine_talk,
         .machine_stack_bytes = node_guest_stack_bytes (self->config),
         .grow_heap = dt_heap_grow,

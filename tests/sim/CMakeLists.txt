@@ -32,7 +32,7 @@ dt_test (test_sim_unloadable
     LINK dt_sim_few)
 target_compile_definitions (test_sim_unloadable PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_database
-    SOURCES test_sim_database.c sim_planted.c sim_restore.c ${PROJECT_SOURCE_DIR}/dtkv/machine/machine_files.c
+    SOURCES test_sim_database.c sim_planted.c sim_restore.c ${PROJECT_SOURCE_DIR}/storage/node/machine_files.c
             ${PROJECT_SOURCE_DIR}/dtkv/machine/session_machine_disk.c
     LINK dt_sim_few)
 target_compile_definitions (test_sim_database PRIVATE DT_PLANTED_BUGS)

@@ -1,4 +1,4 @@
-#include "dtkv/machine/machine_files.h"
+#include "storage/node/machine_files.h"
 
 #include <inttypes.h>
 #include <stdio.h>
