@@ -44,7 +44,7 @@ elseif (CMAKE_BUILD_TYPE STREQUAL Release)
 endif ()
 if (DT_INLINE_REQUEST_PATH AND CMAKE_C_COMPILER_ID STREQUAL GNU)
     # Without -fno-lto, GCC would repeat that work for every program.
-    add_link_options ($<IF:$<STREQUAL:$<TARGET_PROPERTY:NAME>,dtd>,-flto=auto,-fno-lto>)
+    add_link_options ($<IF:$<IN_LIST:$<TARGET_PROPERTY:NAME>,dtd$<SEMICOLON>dongting_engine>,-flto=auto,-fno-lto>)
 else ()
     set (DT_INLINE_REQUEST_PATH OFF)
 endif ()

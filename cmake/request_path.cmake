@@ -16,10 +16,14 @@ set (request_path
     dtkv/core/tree/dtkv_tree.c dtkv/core/tree/dtkv_tree_digest.c
     dtkv/machine/dtkv_machine.c dtkv/machine/machine_removals.c dtkv/machine/machine_warnings.c dtkv/machine/rules_board.c)
 
-# The objects also have ordinary code, which all other programs and the shared libraries link.
-set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core
+# So is the engine. The compiler then sees that it has no tree, and drops the code for one.
+list (APPEND request_path dtkv/node/engine/engine_tables.c)
+
+# The objects also have ordinary code, which all other programs and shared libraries link.
+set_property (SOURCE ${request_path} DIRECTORY base storage transport raft dtkv dtkv/core dtkv/node
               APPEND PROPERTY COMPILE_OPTIONS -flto -ffat-lto-objects -fpeel-loops --param=max-inline-insns-auto=120
               --param=max-inline-insns-single=200 --param=inline-unit-growth=150)
 
 # GCC does not see that the root of the tree is a directory, and warns of the branch that frees a value.
 target_link_options (dtd PRIVATE -Wno-free-nonheap-object)
+target_link_options (dongting_engine PRIVATE -Wno-free-nonheap-object)

@@ -80,7 +80,7 @@ def test_bench_counter(workspace):
     if not Path(workspace.build, "dtkv/bench/counter_bench_libraft").exists():
         raise lib.Skipped("libraft-dev was not installed when the build was configured")
     short = ("--seconds", "0.2", "--rounds", "1")
-    text = output_of(workspace, "bench-counter", "--dir", workspace.path, *short)
+    text = output_of(workspace, "bench-counter", "--shared", "--dir", workspace.path, *short)
     check_lines(text, rf"^\| [^|]*command[^|]*(\| [1-9][^|]*){{5}}\| ({NUMBER};? ){{4}}\|$", 6)
 
 
