@@ -10,7 +10,7 @@ dt_library (dt_raft
             group/raft_group_recovery.c group/raft_group_replay.c group/raft_group_reply.c group/raft_group_rules.c machine/dt_machine.c hosting/raft_keeper_actor.c hosting/raft_keeper_changes.c hosting/raft_keeper_groups.c hosting/raft_keeper_hosts.c hosting/raft_keeper_settings.c
             machine/raft_machine_actor.c machine/raft_machine_messages.c machine/raft_machine_snapshots.c machine/raft_machine_streams.c node/raft_node.c node/raft_node_groups.c
             hosting/raft_calls.c hosting/raft_calls_grace.c hosting/raft_calls_serve.c
-            hosting/raft_calls_thread.c hosting/raft_calls_trust.c
+            hosting/raft_calls_stop.c hosting/raft_calls_thread.c hosting/raft_calls_trust.c
             hosting/raft_keeper_hubs.c hosting/raft_keeper_rules.c
             group/raft_group_addresses.c
             group/raft_group_backup.c

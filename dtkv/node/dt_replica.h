@@ -51,7 +51,8 @@ enum {
 
 #define DT_REPLICA_PAYLOAD_BYTES_MAX (4 * 1024 * 1024)
 
-// A node has at most so many commands in flight, and 768 reads, with 16 MiB of payload together.
+// A node takes so many commands in flight, and 768 reads, with 16 MiB of payload together. Beyond that,
+// it takes requests only for groups that have few, so that a group without a leader blocks no other.
 #define DT_REPLICA_IN_FLIGHT_MAX 1024
 
 typedef enum {

@@ -192,7 +192,7 @@ DT_PUBLIC int dt_server_group_restart (dt_server_t *node, uint32_t group, char *
 // Stop in order: what was accepted is answered, files are closed, threads end; nulls the pointer.
 // Accepts a NULL node. Returns DT_SERVER_TIMEOUT if the node or the log function has not finished
 // in time. The node then still exists, and you must call dt_server_stop again. All acknowledged
-// writes are on disk.
+// writes are on disk. Commands that the node has passed to a leader get up to half of the time.
 DT_PUBLIC int dt_server_stop (dt_server_t **node_p, uint32_t timeout_ms);
 
 #ifdef __cplusplus

@@ -17,9 +17,6 @@
 enum {
     DEFAULT_TIMEOUT_MS = 5000,
     GRACE_MS = 250, // A thread waits so much longer than its fiber, which knows the outcome better.
-    IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024,
-    READS_MAX = RAFT_CALLS_PENDING_MAX * 3 / 4, // Each is a node call, and may wait for long.
-    FORWARDS_MAX = 64,                          // A leader serves 256 calls of all nodes at a time.
 };
 
 typedef struct {
@@ -51,10 +48,7 @@ static void s_free_request (node_request_t *request)
 
 static void s_end_flight (node_local_t *self, const node_request_t *request)
 {
-    size_t *in_flight = &self->in_flight[node_local_writes (&request->call)];
-    dt_assert (*in_flight > 0);
-    --*in_flight;
-    self->in_flight_bytes -= request->body.bytes;
+    node_load_remove (&self->in_flight, &request->call, node_local_writes (&request->call));
 }
 
 // --- the callback thread -------------------------------------------------------------------------
@@ -172,19 +166,17 @@ static int s_queue (node_local_t *self, node_request_t *request)
     if (self->is_stopping) {
         return DT_ERR_STOPPING;
     }
-    const bool writes = node_local_writes (&request->call);
-    if (self->in_flight[writes] == (writes ? DT_REPLICA_IN_FLIGHT_MAX : READS_MAX) ||
-        self->in_flight_bytes + request->body.bytes > IN_FLIGHT_BYTES_MAX ||
-        (request->done && s_start_thread (self) != 0)) {
+    if ((request->done && s_start_thread (self) != 0) ||
+        !node_load_add (&self->in_flight, &request->call, node_local_writes (&request->call))) {
         return DT_ERR_BUSY;
     }
     fiber_group_t *fibers = actor_group (raft_calls_actor (node_calls (self->node)));
     if (!self->unsent.first && fiber_group_post (fibers, s_send_queued, self) != 0) {
+        s_end_flight (self, request);
         return DT_ERR_STOPPING;
     }
     request->call.node_id = self->config->node_id;
-    self->in_flight[writes]++;
-    self->in_flight_bytes += request->body.bytes;
+    request->call.has_own_limit = true;
     s_push (&self->unsent, request);
     return 0;
 }
@@ -392,7 +384,6 @@ node_local_t *node_local_new (node_config_t *config)
     self->generation = node_fork_generation ();
     self->references = 1;
     self->config = config;
-    self->writes = (node_semaphore_t){FORWARDS_MAX, fiber_condition_new ("call to a leader")};
     pthread_mutex_init (&self->node_lock, NULL);
     pthread_mutex_init (&self->lock, NULL);
     pthread_cond_init (&self->told, NULL);
@@ -449,7 +440,6 @@ void node_local_release (node_local_t **self_p)
     *self_p = NULL;
     if (self && atomic_fetch_sub (&self->references, 1) == 1) {
         dt_assert (!self->has_thread);
-        fiber_condition_destroy (&self->writes.released);
         pthread_mutex_destroy (&self->node_lock);
         pthread_mutex_destroy (&self->lock);
         pthread_cond_destroy (&self->told);

@@ -12,6 +12,7 @@
 
 #include "dtkv/node/dt_replica.h"
 #include "dtkv/node/node.h"
+#include "dtkv/node/node_local_limits.h"
 
 #define NODE_LOCAL_MS(n) (INT64_C (1000000) * (n))
 
@@ -27,18 +28,13 @@ struct node_request {
     dt_replica_done_fn *done; // NULL if a thread waits instead.
     void *argument;           // Of `done`.
     bool is_done_quick;       // A fiber may call it.
+    uint32_t late_pings;      // Those of its pings that have timed out.
     pthread_cond_t *waiter;   // The thread's. NULL once it has been woken or has given up.
 };
 
 typedef struct {
     node_request_t *first, *last; // `last` is valid only if there is a first.
 } node_request_queue_t;
-
-// Limits the node calls in progress, which the cluster's own work needs too.
-typedef struct {
-    uint32_t available;          // So many more may begin.
-    fiber_condition_t *released; // Owned.
-} node_semaphore_t;
 
 struct dt_replica {
     node_local_t *local;               // A reference.
@@ -59,23 +55,23 @@ struct node_local {
     node_t *node;                // Borrowed.
     const node_config_t *config; // Borrowed.
     pthread_mutex_t node_lock;   // Delays the stop while a thread reads the node's figures.
-    node_semaphore_t writes; // For those that go one by one, and their pings. Only fibers use it.
+    node_route_t *routes;        // Of the writes that go to other nodes. Only fibers use it.
+    uint32_t paused;             // Requests between two attempts. Only fibers use it.
 
     pthread_mutex_t lock;          // Guards the rest. It is never held during a callback.
     struct node_rpc_peer *called;  // The nodes that dt_rpc_call has called.
     node_request_queue_t unsent;   // For the fibers.
     node_request_queue_t answered; // For the callback thread.
-    size_t in_flight[2];         // Reads and writes, so that waiting reads cannot shut writes out.
-    size_t in_flight_bytes;      // Their bodies.
-    dt_buffer_t leaderships;     // The present term of each group that this node has led.
-    dt_replica_t *listeners;     // The handles that have a leadership callback.
-    bool has_news;               // One of them may have to be told something.
-    const dt_replica_t *telling; // The one whose callback runs.
-    pthread_cond_t told;         // That callback has returned.
-    pthread_cond_t work;         // Wakes the callback thread.
-    pthread_t thread;            // Runs the callbacks.
-    bool has_thread;             // It starts with the first callback.
-    bool has_stopped;            // The node is gone, so the thread ends when it has no work.
+    node_load_t in_flight;         // From the queueing until the reply is passed on.
+    dt_buffer_t leaderships;       // The present term of each group that this node has led.
+    dt_replica_t *listeners;       // The handles that have a leadership callback.
+    bool has_news;                 // One of them may have to be told something.
+    const dt_replica_t *telling;   // The one whose callback runs.
+    pthread_cond_t told;           // That callback has returned.
+    pthread_cond_t work;           // Wakes the callback thread.
+    pthread_t thread;              // Runs the callbacks.
+    bool has_thread;               // It starts with the first callback.
+    bool has_stopped;              // The node is gone, so the thread ends when it has no work.
 };
 
 // Create it before the node starts, and have the configuration report leaderships to it. The caller

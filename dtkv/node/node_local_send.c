@@ -17,7 +17,8 @@
 enum {
     BATCH_SPAN_MS = 10, // The deadlines in a batch are so close together.
     PAUSE_MS = 20,      // Between two attempts.
-    PING_MS = 100,      // The first ping's timeout. Each further attempt adds as much.
+    PAUSED_STEP = 256,  // For so many requests that pause, each pauses that much longer.
+    PING_MS = 100,      // The first ping's timeout. Each ping that times out adds as much.
 };
 
 _Static_assert(DT_REPLICA_IN_FLIGHT_MAX <= RAFT_CALL_ENTRIES_MAX, "any batch fits into a call");
@@ -75,19 +76,10 @@ static void s_start (fiber_fn *run, node_request_t *requests)
 // Returns the code of the reply, which is always set.
 static int s_call (node_local_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
-    const bool is_limited = node_local_writes (call) || call->operation == PROTOCOL_PING;
-    int rc;
-    while ((rc = s_obstacle (self, call)) == 0 && is_limited && self->writes.available == 0) {
-        (void) fiber_condition_wait (self->writes.released, call->deadline_ns);
-    }
+    int rc = s_obstacle (self, call);
     if (rc == 0) {
-        self->writes.available -= is_limited;
         rc = raft_calls_request (node_calls (self->node), call, reply);
         rc = rc ? node_local_unanswered (call, rc) : 0;
-        self->writes.available += is_limited;
-    }
-    if (is_limited) {
-        fiber_condition_signal_later (self->writes.released);
     }
     if (rc != 0) {
         s_fail (reply, rc);
@@ -96,32 +88,50 @@ static int s_call (node_local_t *self, const raft_call_t *call, raft_call_reply_
 }
 
 // A write to a dead leader would wait until its deadline, and then have an unknown outcome. A ping finds
-// that out without either. Returns whether the request has its final reply.
-static bool s_forward (node_request_t *request, int attempt)
+// that out without either. It also tells a leader that is about to stop that a write will follow.
+static bool s_ping (node_request_t *request, const raft_call_t *call)
 {
-    raft_call_t call = request->call;
-    call.node_id = request->reply.leader_id;
-    const int64_t ping_ns = fiber_now_ns () + NODE_LOCAL_MS (PING_MS) * attempt;
-    const raft_call_t ping = {.node_id = call.node_id,
+    const int64_t ping_ns = fiber_now_ns () + NODE_LOCAL_MS (PING_MS) * (1 + request->late_pings);
+    const raft_call_t ping = {.node_id = call->node_id,
+                              .group_id = call->group_id,
                               .operation = PROTOCOL_PING,
                               .deadline_ns =
-                                  ping_ns < call.deadline_ns ? ping_ns : call.deadline_ns};
-    if (s_call (request->local, &ping, &request->reply) != 0) {
-        return false;
-    }
-    const int code = s_call (request->local, &call, &request->reply);
-    return !s_lacks_leader (code) && code != DT_ERR_STOPPING && code != DT_ERR_BUSY &&
-           code != DT_ERR_UNKNOWN_GROUP && code != DT_ERR_DENIED;
+                                  ping_ns < call->deadline_ns ? ping_ns : call->deadline_ns,
+                              .has_own_limit = true};
+    const int code = s_call (request->local, &ping, &request->reply);
+    request->late_pings += code == DT_ERR_TIMEOUT;
+    return code == 0;
 }
 
-// Returns whether the request has its final reply.
-static bool s_attempt (node_request_t *request, int attempt)
+typedef enum { S_FINISHED, S_AGAIN, S_AFTER_PAUSE } s_next_t;
+
+static s_next_t s_forward (node_request_t *request)
+{
+    node_local_t *self = request->local;
+    raft_call_t call = request->call;
+    call.node_id = request->reply.leader_id;
+    const uint64_t term =
+        raft_node_group_term (raft_calls_node (node_calls (self->node)), call.group_id);
+    node_route_t *route = node_route_enter (&self->routes, &call, term);
+    if (!route) {
+        return S_AGAIN;
+    }
+    const int code =
+        s_ping (request, &call) ? s_call (self, &call, &request->reply) : DT_ERR_NOT_READY;
+    node_route_leave (&self->routes, route);
+    const bool is_refused = s_lacks_leader (code) || code == DT_ERR_STOPPING ||
+                            code == DT_ERR_BUSY || code == DT_ERR_UNKNOWN_GROUP ||
+                            code == DT_ERR_DENIED;
+    return is_refused ? S_AFTER_PAUSE : S_FINISHED;
+}
+
+static s_next_t s_attempt (node_request_t *request)
 {
     node_local_t *self = request->local;
     const int code = s_call (self, &request->call, &request->reply);
     // A removed node would answer stale reads for ever.
     if (!s_lacks_leader (code) && (code != 0 || request->call.read_mode != PROTOCOL_READ_STALE)) {
-        return true;
+        return S_FINISHED;
     }
     const raft_node_group_state_t state = raft_node_group_state (
         raft_calls_node (node_calls (self->node)), request->call.group_id, &(int){0});
@@ -129,24 +139,35 @@ static bool s_attempt (node_request_t *request, int attempt)
         request->reply.code = DT_ERR_UNKNOWN_GROUP;
         snprintf (request->reply.text, sizeof request->reply.text,
                   "this node is not a member of the group");
-        return true;
+        return S_FINISHED;
     }
     if (code == 0 || request->call.operation == PROTOCOL_STATUS) {
-        return true; // Metrics do not wait for a group.
+        return S_FINISHED; // Metrics do not wait for a group.
     }
-    return node_local_writes (&request->call) && request->reply.leader_id != 0 &&
-           *self->config->replicate && s_forward (request, attempt);
+    const bool forwards = node_local_writes (&request->call) && request->reply.leader_id != 0 &&
+                          *self->config->replicate;
+    return forwards ? s_forward (request) : S_AFTER_PAUSE;
+}
+
+// The attempts for groups without leaders must leave the thread to the others.
+static void s_pause (node_local_t *self, int64_t deadline_ns)
+{
+    const int64_t next_ns =
+        fiber_now_ns () + NODE_LOCAL_MS (PAUSE_MS) * (1 + self->paused / PAUSED_STEP);
+    self->paused++;
+    // An attempt at the last moment would turn a clear timeout into an unknown outcome.
+    (void) fiber_sleep_until (next_ns + NODE_LOCAL_MS (PAUSE_MS) < deadline_ns ? next_ns
+                                                                               : deadline_ns);
+    self->paused--;
 }
 
 static void s_run_single (void *argument)
 {
     node_request_t *request = argument;
-    const int64_t deadline_ns = request->call.deadline_ns;
-    for (int attempt = 1; !s_attempt (request, attempt); attempt++) {
-        // An attempt at the last moment would turn a clear timeout into an unknown outcome.
-        const int64_t next_ns = fiber_now_ns () + NODE_LOCAL_MS (PAUSE_MS);
-        (void) fiber_sleep_until (next_ns + NODE_LOCAL_MS (PAUSE_MS) < deadline_ns ? next_ns
-                                                                                   : deadline_ns);
+    for (s_next_t next; (next = s_attempt (request)) != S_FINISHED;) {
+        if (next == S_AFTER_PAUSE) {
+            s_pause (request->local, request->call.deadline_ns);
+        }
     }
     node_local_finish (request->local, request);
 }

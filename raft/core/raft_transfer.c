@@ -236,6 +236,14 @@ bool raft_transfer_leave (raft_core_t *self, raft_effects_t *effects)
     return self->transfer.to != 0;
 }
 
+// The writes that are not committed when a leader steps down have an unknown outcome. A leader that
+// leaves because it is sick does not wait for them.
+static bool s_awaits_commit (const raft_core_t *self)
+{
+    return (self->transfer.waits || self->transfer.anybody) && !self->disk_full &&
+           !raft_lease_disk_stalls (self) && self->commit < raft_log_last (self->log);
+}
+
 // What a leader does about it.
 static void s_hand_over (raft_core_t *self, raft_effects_t *effects)
 {
@@ -247,7 +255,8 @@ static void s_hand_over (raft_core_t *self, raft_effects_t *effects)
     // Whoever leads next would not wait for those who answer reads by themselves [RL-9].
     bool alone =
         self->now_ns >= raft_replica_until_ns (self) || dt_planted (DT_PLANTED_REPLICA_OVER_TERM);
-    if (!alone) {
+    const bool may_send = alone && !s_awaits_commit (self);
+    if (!may_send) {
         transfer->next_ns = s_patience_ns (self);
     }
     const raft_peer_t *peer = raft_peers_find (self, transfer->to);
@@ -256,7 +265,7 @@ static void s_hand_over (raft_core_t *self, raft_effects_t *effects)
         s_pass_over (self, effects);
         peer = raft_peers_find (self, transfer->to);
     }
-    if (alone && peer && peer->match == raft_log_last (self->log) &&
+    if (may_send && peer && peer->match == raft_log_last (self->log) &&
         self->now_ns >= transfer->resend_ns) {
         transfer->sent = true;
         transfer->resend_ns = self->now_ns + (int64_t) self->options.heartbeat_ms * 1000000;

@@ -756,6 +756,11 @@ raft_index_t raft_group_member_index (const raft_group_t *self, raft_term_t *ter
     return index == UINT64_MAX && raft_group_failure (self) != 0 ? 0 : index;
 }
 
+raft_term_t raft_group_term (const raft_group_t *self)
+{
+    return atomic_load (&self->term);
+}
+
 int raft_group_failure (const raft_group_t *self)
 {
     return atomic_load (&self->failure);

@@ -154,6 +154,9 @@ bool raft_group_has_entries (const raft_group_t *self);
 // Retired: this node has no part in the group any more. Any thread.
 bool raft_group_retired (const raft_group_t *self);
 
+// The replica's current term; 0 while it recovers. Any thread.
+raft_term_t raft_group_term (const raft_group_t *self);
+
 // The latest revival that this replica knows of, and whether that has left it out. Any thread.
 uint64_t raft_group_revival (const raft_group_t *self, bool *is_superseded);
 

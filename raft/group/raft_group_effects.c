@@ -249,7 +249,7 @@ static void s_status (raft_group_t *self, const raft_effect_t *effect)
     atomic_store (&self->settled, effect->status.ready || effect->status.retired ||
                                       (effect->status.role == RAFT_FOLLOWER && led));
     atomic_store (&self->superseded, effect->status.superseded);
-    atomic_store (&self->revival, raft_term_revival (effect->status.term));
+    atomic_store (&self->term, effect->status.term);
     s_tell_keeper (self, effect->status.retired);
     int rc = effect->status.failed_rc;
     if (atomic_exchange (&self->disk_failure, rc) != rc && rc != 0 && self->options.is_hidden &&

@@ -112,7 +112,7 @@ struct raft_group {
     atomic_bool waits;                              // for other voters, who may not run yet
     atomic_bool retired;                            // this node has no part in the group any more
     atomic_bool superseded;                         // It was revived without this replica.
-    atomic_uint_least64_t revival;                  // The revival of the current term.
+    atomic_uint_least64_t term;                     // The current one.
     uint64_t last_wall_ms;                          // Of the last entry appended or replayed; or 0.
     atomic_uint_least64_t member_index;             // See raft_group_member_index.
     atomic_uint_least64_t member_term;              // The same. It is stored before the index.

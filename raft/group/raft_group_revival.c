@@ -50,7 +50,7 @@ bool raft_group_is_out_of_service (const raft_group_t *self, const net_requests_
 
 bool raft_group_hears_stranger (const raft_group_t *self, peer_message_t *peer)
 {
-    if (raft_term_revival (peer->term) >= atomic_load (&self->revival)) {
+    if (raft_term_revival (peer->term) >= raft_term_revival (raft_group_term (self))) {
         return false;
     }
     peer->kind = RAFT_MESSAGE_APPEND;
@@ -60,5 +60,5 @@ bool raft_group_hears_stranger (const raft_group_t *self, peer_message_t *peer)
 uint64_t raft_group_revival (const raft_group_t *self, bool *is_superseded)
 {
     *is_superseded = atomic_load (&self->superseded);
-    return atomic_load (&self->revival);
+    return raft_term_revival (raft_group_term (self));
 }

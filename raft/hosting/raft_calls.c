@@ -16,6 +16,7 @@
 #include "transport/protocol/protocol_request.h"
 
 #define EARLY_RETRY_NS RAFT_CALLS_MS (20)
+#define STOP_LOOK_NS   RAFT_CALLS_MS (1)
 
 enum {
     MAILBOX_MAX = 4096,                          // Calls and replies that were not looked at yet.
@@ -32,6 +33,7 @@ struct raft_calls_waiter {
     uint32_t entries;          // Of raft_calls_propose: those that have no reply yet.
     bool is_done;              // The reply has come.
     bool is_early;             // It says that the call was not looked at.
+    bool is_command;           // A stop waits for its reply.
     raft_calls_grace_t grace;
 };
 
@@ -59,12 +61,14 @@ void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text)
 
 // Ids are random, so a reply to an earlier process matches no call, and a third node cannot guess
 // one. They are never 0, which is what the empty places among the recent ids hold.
-static raft_calls_waiter_t s_waiter (raft_calls_t *self, uint32_t node_id, raft_call_reply_t *reply)
+static raft_calls_waiter_t s_waiter (raft_calls_t *self, uint32_t node_id, uint32_t operation,
+                                     raft_call_reply_t *reply)
 {
     return (raft_calls_waiter_t){
         .id = (self->env->entropy (self->env) + self->made++) << 1 | 1,
         .node_id = node_id,
         .reply = reply,
+        .is_command = operation == PROTOCOL_COMMAND,
     };
 }
 
@@ -74,11 +78,15 @@ static int s_await (raft_calls_t *self, raft_calls_waiter_t *waiter, int64_t dea
     waiter->done = fiber_condition_new ("reply to a call");
     waiter->next = self->waiters;
     self->waiters = waiter;
+    self->commands += waiter->is_command;
     int rc = 0;
     while (rc == 0 && !waiter->is_done) {
-        rc =
-            self->is_stopping ? DT_ERR_CANCELLED : fiber_condition_wait (waiter->done, deadline_ns);
+        rc = !self->is_stopping ? fiber_condition_wait (waiter->done, deadline_ns)
+             : waiter->is_command
+                 ? raft_calls_wait_in_stop (self, waiter->node_id, waiter->done, deadline_ns)
+                 : DT_ERR_CANCELLED;
     }
+    self->commands -= waiter->is_command;
     raft_calls_waiter_t **place = &self->waiters;
     while (*place != waiter) {
         place = &(*place)->next;
@@ -130,7 +138,7 @@ static uint32_t s_timeout_ms (int64_t deadline_ns)
 int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_t *call,
                           raft_call_reply_t *reply)
 {
-    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, reply);
+    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call->operation, reply);
     net_call_t *message = net_call_new (self->actor, by_node);
     message->is_own = by_node == self->options->node_id;
     protocol_request_write (&message->frame, &(protocol_request_t){
@@ -150,7 +158,7 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
 
 static int s_propose (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
-    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, reply);
+    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call->operation, reply);
     waiter.id *= ENTRY_BITS + 1;
     net_call_t *message = net_call_new (self->actor, self->options->node_id);
     message->is_own = true;
@@ -290,7 +298,8 @@ static int s_call_other (raft_calls_t *self, const raft_call_t *call, bool is_me
                          raft_call_reply_t *reply)
 {
     for (;;) {
-        raft_calls_waiter_t waiter = s_waiter (self, call->node_id, reply);
+        raft_calls_waiter_t waiter =
+            s_waiter (self, call->node_id, is_message ? 0 : call->operation, reply);
         peer_call_t *message = peer_call_new (call->node_id, PEER_LINK_CALL);
         const raft_wire_call_t head = {
             .id = waiter.id,
@@ -409,6 +418,21 @@ static void s_cancel (void *argument)
     }
 }
 
+static void s_close (raft_calls_t *self)
+{
+    self->is_closed = true;
+    s_cancel (self);
+    int rc = 0;
+    while ((rc == 0 || rc == DT_ERR_TIMEOUT) && raft_calls_expects_commands (self)) {
+        self->only_refuses = !self->service && !self->jobs && !self->waiters;
+        actor_message_t *message;
+        rc = actor_receive (self->actor, &message, fiber_now_ns () + STOP_LOOK_NS);
+        if (rc == 0) {
+            s_on_mail (self, message);
+        }
+    }
+}
+
 static void s_run (void *argument)
 {
     raft_calls_t *self = argument;
@@ -423,7 +447,7 @@ static void s_run (void *argument)
         if (rc == 0) {
             s_on_mail (self, message);
         } else if (rc == DT_ERR_CLOSED) {
-            s_cancel (self);
+            s_close (self);
             return;
         }
     }

@@ -103,7 +103,8 @@ typedef void (raft_call_handler_fn) (void *argument, const raft_call_asked_t *as
 
 // When the node begins to stop, the fibers of `run` and of the handlers are cancelled, and all
 // calls fail with DT_ERR_CANCELLED. The node waits for every fiber of the actor to end before it
-// stops its groups, so `run` must end the fibers that it has started.
+// stops its groups, so `run` must end the fibers that it has started. A PROTOCOL_COMMAND that is under
+// way still gets its reply (raft_calls_stop.c).
 typedef struct {
     void *argument; // Passed to all of the functions. It must outlive the node.
 

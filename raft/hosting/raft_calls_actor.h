@@ -15,6 +15,15 @@ raft_calls_t *raft_calls_new (raft_node_t *node, const raft_node_options_t *opti
 // its group is asked to stop, because clients' requests may still be on their way to it. Any thread.
 void raft_calls_stop_begin (raft_calls_t *self);
 
+// Whether the stop should still wait for the outcomes of commands. Any thread.
+bool raft_calls_has_commands (const raft_calls_t *self);
+
+// Whether the actor has ended its work, and only stays to refuse late commands. Any thread.
+bool raft_calls_only_refuses (const raft_calls_t *self);
+
+// The stop runs out of time, so wait for no command any more. Any thread.
+void raft_calls_hurry (raft_calls_t *self);
+
 // Free it after the host was joined. Accepts NULL.
 void raft_calls_destroy (raft_calls_t **self_p);
 

@@ -17,6 +17,7 @@ typedef enum {
     RAFT_CALLS_OF_RPC, // Trusted nodes' calls to the handlers of an application.
     RAFT_CALLS_OF_STRANGERS,
     RAFT_CALLS_OF_CLIENTS,
+    RAFT_CALLS_OF_APPLICATIONS, // The commands that trusted nodes pass on.
     RAFT_CALLS_POOLS,
 } raft_calls_pool_t;
 
@@ -47,6 +48,13 @@ struct raft_calls {
     raft_calls_load_t served[RAFT_CALLS_POOLS]; // Those jobs, by kind of caller.
     uint64_t recent[RAFT_CALLS_RECENT];         // A ring of the ids of trusted nodes' last calls.
     size_t recent_next;                         // The place in it that is overwritten next.
+
+    atomic_uint commands;       // The waiters that are for commands.
+    uint32_t announced;         // Writes that pings have announced, and that have not arrived.
+    int64_t announced_until_ns; // They are not expected after this time. 0 before the first write.
+    atomic_bool only_refuses;   // See raft_calls_only_refuses.
+    atomic_bool is_hurried;     // See raft_calls_hurry.
+    bool is_closed;             // The stop no longer waits for the outcomes of commands.
 
     raft_call_node_t *nodes; // Owned: the list that the service has set.
     size_t nodes_count;      // Its length.
@@ -95,6 +103,14 @@ bool raft_calls_grace_look (raft_calls_t *self, raft_calls_grace_t *grace, uint6
 void raft_calls_grace_on_answer (raft_calls_grace_t *grace, const raft_wire_reply_t *answer);
 void raft_calls_grace_on_probe (raft_calls_t *self, const peer_call_t *asked,
                                 const raft_wire_call_t *probe);
+
+// raft_calls_stop.c
+// Note a request that a trusted node has sent.
+void raft_calls_note_request (raft_calls_t *self, const raft_call_t *call);
+bool raft_calls_expects_commands (const raft_calls_t *self);
+// Wait during the stop for a node's reply to a command. DT_ERR_CANCELLED: it is given up.
+int raft_calls_wait_in_stop (raft_calls_t *self, uint32_t node_id, fiber_condition_t *done,
+                             int64_t deadline_ns);
 
 // raft_calls_trust.c
 raft_call_sender_t raft_calls_judge (const raft_calls_t *self, const peer_call_t *message,

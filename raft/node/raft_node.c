@@ -431,7 +431,8 @@ static bool s_nets_drained (const raft_node_t *self)
 static bool s_drained (raft_node_t *self)
 {
     // The keeper ends this early only if its thread has failed, and then closes no group any more.
-    bool drained = s_nets_drained (self) ||
+    bool drained = (s_nets_drained (self) &&
+                    !(self->calls && raft_calls_has_commands (self->calls))) ||
                    (self->keeper &&
                     fiber_group_finished (actor_group (raft_keeper_actor (self->keeper))));
     pthread_mutex_lock (&self->lock);
@@ -449,7 +450,7 @@ static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
     self->stop_order =
-        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 3 + NETS_MAX,
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 4 + NETS_MAX,
                    sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
@@ -466,6 +467,9 @@ static void s_set_stop_order (raft_node_t *self)
     self->stop_order[self->stop_count++] = raft_times_actor (self->times);
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);
+    }
+    if (self->calls) {
+        self->stop_order[self->stop_count++] = raft_calls_actor (self->calls);
     }
     if (self->peers) {
         self->stop_order[self->stop_count++] = peers_actor (self->peers);
@@ -484,7 +488,8 @@ static bool s_stopped (actor_t *actor)
 // The cluster actor asks the keeper, so it stops first.
 static bool s_stopped_keeper (raft_node_t *self)
 {
-    return (!self->calls || s_stopped (raft_calls_actor (self->calls))) &&
+    return (!self->calls || s_stopped (raft_calls_actor (self->calls)) ||
+            raft_calls_only_refuses (self->calls)) &&
            (!self->keeper || s_stopped (raft_keeper_actor (self->keeper)));
 }
 
@@ -538,8 +543,13 @@ static const char *s_late (const raft_node_t *self)
 
 int raft_node_stop (raft_node_t *self, int64_t deadline_ns)
 {
+    // Commands at other nodes get half of the time, so that they cannot make the stop fail.
+    const int64_t hurry_ns = self->env->now_ns (self->env) / 2 + deadline_ns / 2;
     raft_node_stop_begin (self);
     while (!raft_node_stop_step (self)) {
+        if (self->calls && self->env->now_ns (self->env) >= hurry_ns) {
+            raft_calls_hurry (self->calls);
+        }
         if (self->env->now_ns (self->env) >= deadline_ns) {
             dt_log_error (self->env, "stop", "gave up waiting for %s", s_late (self));
             return DT_ERR_TIMEOUT;

@@ -207,6 +207,9 @@ typedef enum {
 // Any thread. *failure: why it has failed, or 0.
 raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group_id, int *failure);
 
+// See raft_group_term; 0 if the group is not open. On the keeper's host.
+raft_term_t raft_node_group_term (raft_node_t *self, uint32_t group_id);
+
 // See raft_group_revival; 0 and false if the group is not open. By the keeper.
 uint64_t raft_node_group_revival (raft_node_t *self, uint32_t group_id, bool *is_superseded);
 

@@ -650,6 +650,12 @@ raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group
     return raft_group_settled (hosted->group) ? RAFT_NODE_GROUP_FOLLOWS : RAFT_NODE_GROUP_STARTS;
 }
 
+raft_term_t raft_node_group_term (raft_node_t *self, uint32_t group_id)
+{
+    const raft_hosted_t *hosted = s_find (self, group_id);
+    return hosted ? raft_group_term (hosted->group) : 0;
+}
+
 uint64_t raft_node_group_revival (raft_node_t *self, uint32_t group_id, bool *is_superseded)
 {
     const raft_hosted_t *hosted = s_find (self, group_id);
