@@ -107,7 +107,7 @@ static int s_step (s_change_t *self)
             return s_refuse (self, DT_ERR_BAD_CHANGE, "the group would have too many nodes");
         }
     }
-    raft_change_write (&body, config, PROTOCOL_CHANGE_AUTO_COMMIT,
+    raft_change_write (&body, config, PROTOCOL_CHANGE_AUTO_COMMIT | PROTOCOL_CHANGE_READY,
                        protocol_status_find (present, "index").number);
     rc = s_ask (self, PROTOCOL_CONFIG_PREPARE, &body);
     return rc == 0 && self->role == DT_REPLICA_VOTER && !votes ? DT_ERR_NOT_CAUGHT_UP : rc;

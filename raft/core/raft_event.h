@@ -135,6 +135,7 @@ typedef struct {
     bool auto_commit;            // PREPARE: COMMIT by itself once the joint one is committed
     bool patient;                // PREPARE: a new voter that has not caught up becomes one when it
                                  // has; who leaves for it stays until then
+    bool needs_ready;            // PREPARE: refuse a new voter for which `patient` would wait
     raft_node_id_t successor; // PREPARE: an observer of the target that takes the place of another
     raft_node_id_t succeeds;  // one, this, once it has caught up; 0: none does
     bool force;                  // PREPARE: even if no quorum of the result is alive or caught up

@@ -820,6 +820,8 @@ bool raft_membership_is_caught_up (raft_core_t *self, raft_node_id_t id);
 bool raft_membership_lives (raft_core_t *self, const raft_node_list_t *voters);
 
 // raft_succession.c
+// Whether a node could take its new place now without holding up the group.
+bool raft_succession_is_ready (raft_core_t *self, raft_node_id_t id);
 // Have the one new voter of a target observe until it has caught up: next, a copy of the
 // configuration in force, says so then. False: next is of no use, the target is another change, has
 // caught up already, or not all members know of successors.

@@ -205,7 +205,9 @@ static int s_judge_voters (raft_core_t *self, const raft_change_t *change, const
             *why = "a new voter has to be an observer first, so that it can catch up";
             return DT_ERR_NOT_CAUGHT_UP;
         }
-        if (!raft_membership_is_caught_up (self, id)) {
+        if (!raft_membership_is_caught_up (self, id) ||
+            (change->needs_ready && id != self->options.node_id &&
+             !raft_succession_is_ready (self, id))) {
             *why = "an observer that is to become a voter has not caught up yet";
             return DT_ERR_NOT_CAUGHT_UP;
         }

@@ -21,6 +21,8 @@
 #include "raft/core/raft_internal.h"
 #include "raft/core/raft_trace.h"
 
+enum { LAG_BYTES_MAX = 4 * 1024 * 1024 };
+
 // The only id that is in `list` but not in `other`; 0 if there is none, or more than one.
 static raft_node_id_t s_only_extra (const raft_node_list_t *list, const raft_node_list_t *other)
 {
@@ -67,8 +69,17 @@ static bool s_members_support_successors (const raft_core_t *self, raft_node_id_
     return known;
 }
 
-// Whether a node could take its new place now without holding up the group.
-static bool s_is_ready (raft_core_t *self, raft_node_id_t id)
+// A few entries may be much data. Their weight is known only while they are in memory or in flight.
+static bool s_lacks_much (raft_core_t *self, const raft_peer_t *peer)
+{
+    const uint64_t allowed = raft_log_bytes_after (self->log, self->commit) + LAG_BYTES_MAX;
+    return peer->match < self->commit &&
+           (peer->state != RAFT_PEER_PIPELINE || peer->next < raft_log_memory_first (self->log) ||
+            peer->flights_bytes > allowed ||
+            raft_log_bytes_after (self->log, peer->match) > allowed);
+}
+
+bool raft_succession_is_ready (raft_core_t *self, raft_node_id_t id)
 {
     const raft_peer_t *peer = raft_peers_find (self, id);
     if (!peer) {
@@ -79,7 +90,8 @@ static bool s_is_ready (raft_core_t *self, raft_node_id_t id)
     bool has_config = peer->match >= raft_core_config (self)->index;
     // A node whose version is too old would count towards the quorum but never acknowledge.
     bool version_fits = !raft_level_is_outdated (self, peer);
-    return has_config && version_fits && raft_membership_is_caught_up (self, id);
+    return has_config && version_fits && !s_lacks_much (self, peer) &&
+           raft_membership_is_caught_up (self, id);
 }
 
 bool raft_succession_begin (raft_core_t *self, const raft_config_t *target, raft_config_t *next)
@@ -96,7 +108,7 @@ bool raft_succession_begin (raft_core_t *self, const raft_config_t *target, raft
         return false;
     }
     // A node that is ready needs no waiting period: the ordinary change promotes it at once.
-    if (s_is_ready (self, id) || !s_members_support_successors (self, id, leaves)) {
+    if (raft_succession_is_ready (self, id) || !s_members_support_successors (self, id, leaves)) {
         return false;
     }
     const raft_node_info_t *known = raft_config_node (now, id);
@@ -208,7 +220,7 @@ bool raft_succession_settle (raft_core_t *self, raft_effects_t *effects)
     }
     for (uint32_t i = 0; i < latest->config.nodes_count; i++) {
         const raft_node_info_t *node = &latest->config.nodes[i];
-        if (node->succeeds == 0 || !s_is_ready (self, node->id)) {
+        if (node->succeeds == 0 || !raft_succession_is_ready (self, node->id)) {
             continue;
         }
         raft_config_t next = latest->config;

@@ -319,6 +319,7 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
                                                    .auto_commit =
                                                        plan->flags & PROTOCOL_CHANGE_AUTO_COMMIT,
                                                    .patient = plan->flags & PROTOCOL_CHANGE_PATIENT,
+                                                   .needs_ready = plan->flags & PROTOCOL_CHANGE_READY,
                                                    .force = plan->flags & PROTOCOL_CHANGE_FORCE,
                                                    .successor = plan->successor,
                                                    .succeeds = succeeds ? plan->succeeds : 0,

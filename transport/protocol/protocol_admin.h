@@ -32,6 +32,7 @@ enum {
     PROTOCOL_CHANGE_FORCE = 2,
     PROTOCOL_CHANGE_PATIENT = 4,
     PROTOCOL_CHANGE_SUCCEED = 8,
+    PROTOCOL_CHANGE_READY = 16,
     PROTOCOL_GROUP_CHECK = 1, // flag of group_add: only say what is in the way
     PROTOCOL_GROUP_RETURN = 2,       // Flag of group_add: wait to be added, even after a removal.
     PROTOCOL_GROUP_DISCARD = 1,      // Flag of group_remove: delete the log and the snapshots.
