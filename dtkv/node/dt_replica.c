@@ -3,6 +3,7 @@
 #include "dtkv/node/dt_replica.h"
 
 #include <locale.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -111,22 +112,35 @@ int dt_replica_submit (dt_replica_t *replica, const dt_replica_request_t *reques
 }
 
 // Any linearizable read will do. Every group can list one session, without the application's `query`.
+int node_local_catch_up (node_local_t *self, raft_call_t call)
+{
+    call.operation = PROTOCOL_SESSION_LIST;
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, 0);
+    msgpack_write_uint (&body, 1);
+    raft_call_reply_t reply;
+    (void) node_local_ask (self, &call, &body, &reply);
+    dt_buffer_deinit (&reply.body);
+    return s_error (&reply);
+}
+
 int dt_replica_catch_up (dt_replica_t *replica, uint32_t timeout_ms)
 {
     if (!replica) {
         return DT_SERVER_USAGE;
     }
     const raft_call_t call = {.group_id = replica->group_id,
-                              .operation = PROTOCOL_SESSION_LIST,
                               .deadline_ns = node_local_deadline_ns (replica->local, timeout_ms)};
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, 2);
-    msgpack_write_uint (&body, 0);
-    msgpack_write_uint (&body, 1);
-    raft_call_reply_t reply;
-    (void) node_local_ask (replica->local, &call, &body, &reply);
-    dt_buffer_deinit (&reply.body);
-    return s_error (&reply);
+    return node_local_catch_up (replica->local, call);
+}
+
+int node_local_explain (int rc, const char *text, char *error, size_t error_bytes)
+{
+    if (rc != 0 && error) {
+        snprintf (error, error_bytes, "%s", *text ? text : dt_error_text (rc));
+    }
+    return rc;
 }
 
 // --- metrics -------------------------------------------------------------------------------------

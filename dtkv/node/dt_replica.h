@@ -130,6 +130,31 @@ DT_PUBLIC int dt_replica_set_member (dt_replica_t *replica, const char *member,
                                      dt_replica_role_t role, uint32_t timeout_ms, char *error,
                                      size_t error_bytes);
 
+typedef struct {
+    uint32_t id;
+    dt_replica_role_t role; // While it changes, the old one.
+    const char *peer;    // Its endpoint for other nodes. Both are empty for a node that runs alone.
+    const char *service; // Its endpoint for clients.
+} dt_replica_member_t;
+
+// These two tell what this node knows, and need no quorum. Call dt_replica_catch_up first to get the
+// latest. *leader is a node id, or 0 if none is known. The members come by rising id, and one
+// free (*members_p) releases them with their texts. DT_SERVER_TIMEOUT: they are not known yet.
+DT_PUBLIC int dt_replica_leader (dt_replica_t *replica, uint32_t *leader);
+DT_PUBLIC int dt_replica_members (dt_replica_t *replica, dt_replica_member_t **members_p,
+                                  size_t *count);
+
+// Make a voter the leader, or with 0 any voter that does not lead, and wait until it leads. Commands wait
+// meanwhile. DT_SERVER_BAD_CHANGE: the node is not a voter. After DT_SERVER_TIMEOUT it may still take over.
+DT_PUBLIC int dt_replica_transfer_leader (dt_replica_t *replica, uint32_t node, uint32_t timeout_ms,
+                                          char *error, size_t error_bytes);
+
+// Take a snapshot on this node, and wait until it is on disk. *index (may be NULL) gets its last entry.
+// The node first catches up, for at most half of the time. If the snapshot fails, the node keeps its log
+// and returns DT_REPLICA_NO_SPACE or DT_SERVER_IO. After DT_SERVER_TIMEOUT the snapshot may continue.
+DT_PUBLIC int dt_replica_snapshot (dt_replica_t *replica, uint64_t *index, uint32_t timeout_ms,
+                                   char *error, size_t error_bytes);
+
 // Get the metrics of the whole node, with all its groups, in Prometheus's text format. They have the
 // same names as those of dtd. On success you must free (*text_p).
 DT_PUBLIC int dt_replica_metrics (dt_replica_t *replica, char **text_p);

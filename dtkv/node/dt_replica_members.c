@@ -1,5 +1,5 @@
-// Changes of membership. Each step reads this node's configuration and proposes the next one. The leader
-// refuses a step that was made from an outdated configuration, so no concurrent change is undone.
+// A group's members. Each step of a change reads this node's configuration and proposes the next one. The
+// leader refuses a step that was made from an outdated configuration, so no concurrent change is undone.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +14,10 @@
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { PAUSE_MS = 20 }; // Between two steps.
+enum {
+    PAUSE_MS = 20, // Between two steps.
+    ASK_MS = 2000, // For each voter that is asked for its term.
+};
 
 typedef struct {
     node_local_t *local;     // Borrowed.
@@ -116,7 +119,8 @@ static int s_step (s_change_t *self)
 static int s_change (s_change_t *self)
 {
     int rc;
-    while ((rc = s_step (self)) == DT_ERR_NOT_CAUGHT_UP || rc == DT_ERR_CHANGE_BUSY) {
+    while ((rc = s_step (self)) == DT_ERR_NOT_CAUGHT_UP || rc == DT_ERR_CHANGE_BUSY ||
+           rc == DT_ERR_NOT_READY) {
         if (node_local_deadline_ns (self->local, 2 * PAUSE_MS) >= self->call.deadline_ns) {
             return s_refuse (self, DT_SERVER_TIMEOUT, dt_error_text (rc));
         }
@@ -143,11 +147,88 @@ int dt_replica_set_member (dt_replica_t *replica, const char *member, dt_replica
         rc = rc ? rc : dt_replica_catch_up (replica, timeout_ms);
         rc = rc ? rc : s_change (self);
     }
-    if (rc != 0 && error && error_bytes > 0) {
-        snprintf (error, error_bytes, "%s",
-                  *self->reply.text ? self->reply.text : dt_error_text (rc));
-    }
+    rc = node_local_explain (rc, self->reply.text, error, error_bytes);
     dt_buffer_deinit (&self->reply.body);
     free (self);
     return rc;
+}
+
+// After a linearizable read, a member has the latest committed configuration, and a leader's term.
+uint64_t node_local_return_term (node_local_t *self, uint32_t group_id,
+                                 const raft_node_list_t *voters)
+{
+    uint64_t term = 0;
+    for (uint32_t i = 0; term == 0 && i < voters->count; i++) {
+        const raft_call_t call = {.node_id = voters->ids[i],
+                                  .group_id = group_id,
+                                  .operation = PROTOCOL_CONFIG_GET,
+                                  .deadline_ns = node_local_deadline_ns (self, ASK_MS)};
+        raft_call_reply_t reply = {0};
+        if (node_local_catch_up (self, call) == 0 &&
+            node_local_ask (self, &call, &(dt_buffer_t){0}, &reply) == 0) {
+            const msgpack_slice_t config = {reply.body.data, reply.body.bytes};
+            raft_node_list_t present = {0};
+            raft_node_list_t next = {0};
+            s_read_ids (config, "voters", &present);
+            s_read_ids (config, "next_voters", &next);
+            const bool has_left = !raft_node_list_has (&present, self->config->node_id) &&
+                                  next.count == 0 &&
+                                  protocol_status_find (config, "index").number <= reply.index;
+            term = has_left ? protocol_status_find (config, "term").number : 0;
+        }
+        dt_buffer_deinit (&reply.body);
+    }
+    return term;
+}
+
+// --- what this node knows ------------------------------------------------------------------------
+
+// As a stale read, it is refused by a node that has left the group.
+static int s_look (dt_replica_t *replica, raft_call_reply_t *reply)
+{
+    const raft_call_t call = {.group_id = replica->group_id,
+                              .operation = PROTOCOL_CONFIG_GET,
+                              .read_mode = PROTOCOL_READ_STALE,
+                              .deadline_ns = node_local_deadline_ns (replica->local, 0)};
+    const int rc = node_local_ask (replica->local, &call, &(dt_buffer_t){0}, reply);
+    return rc == DT_ERR_NOT_LEADER ? DT_SERVER_UNKNOWN_GROUP : rc;
+}
+
+int dt_replica_leader (dt_replica_t *replica, uint32_t *leader)
+{
+    raft_call_reply_t reply = {0};
+    const int rc = replica && leader ? s_look (replica, &reply) : DT_SERVER_USAGE;
+    const msgpack_slice_t config = {reply.body.data, reply.body.bytes};
+    if (rc == 0 || rc == DT_ERR_NOT_READY) {
+        *leader = rc == 0 ? (uint32_t) protocol_status_find (config, "leader").number : 0;
+    }
+    dt_buffer_deinit (&reply.body);
+    return rc == DT_ERR_NOT_READY ? 0 : rc;
+}
+
+typedef struct {
+    dt_replica_member_t members[RAFT_CONFIG_NODES_MAX]; // First, because the application frees it.
+    raft_config_t config;                               // Holds their texts.
+} s_listing_t;
+
+int dt_replica_members (dt_replica_t *replica, dt_replica_member_t **members_p, size_t *count)
+{
+    raft_call_reply_t reply = {0};
+    const int rc = replica && members_p && count ? s_look (replica, &reply) : DT_SERVER_USAGE;
+    if (rc == 0) {
+        s_listing_t *listing = dt_malloc (sizeof *listing);
+        raft_config_t *config = &listing->config;
+        s_read_config ((msgpack_slice_t){reply.body.data, reply.body.bytes}, config);
+        raft_config_forget_strangers (config);
+        for (uint32_t i = 0; i < config->nodes_count; i++) {
+            const raft_node_info_t *node = &config->nodes[i];
+            const dt_replica_role_t role =
+                raft_config_is_voter (config, node->id) ? DT_REPLICA_VOTER : DT_REPLICA_OBSERVER;
+            listing->members[i] = (dt_replica_member_t){node->id, role, node->peer, node->service};
+        }
+        *members_p = listing->members;
+        *count = config->nodes_count;
+    }
+    dt_buffer_deinit (&reply.body);
+    return rc == DT_ERR_NOT_READY ? DT_SERVER_TIMEOUT : rc;
 }

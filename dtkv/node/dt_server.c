@@ -16,7 +16,6 @@
 #include "dtkv/node/node_rpc.h"
 #include "dtkv/node/restore/node_restore.h"
 #include "dtkv/node/node_seed.h"
-#include "transport/protocol/protocol_operation.h"
 
 enum {
     READY_POLL_MS = 1,
@@ -218,6 +217,11 @@ static bool s_runs (const dt_server_t *self)
     return self && self->node && !node_local_is_gone (self->local);
 }
 
+node_t *node_of (dt_server_t *server)
+{
+    return s_runs (server) ? server->node : NULL;
+}
+
 int dt_rpc_register (dt_server_t *node, uint32_t number, dt_rpc_fn *handler, void *argument)
 {
     if (!node || !node->rpc || !handler || number > UINT16_MAX) {
@@ -278,40 +282,6 @@ void dt_server_reopen_audit (dt_server_t *node)
     if (s_runs (node)) {
         node_reopen_audit (node->node);
     }
-}
-
-static int s_change_group (dt_server_t *node, uint32_t operation, uint32_t group,
-                           const dt_server_group_t *plan, char *error, size_t error_bytes)
-{
-    if (fiber_self ()) {
-        return s_refuse ("a state machine or a fiber cannot wait for a change of groups", error,
-                         error_bytes);
-    }
-    node_complaint_t why = {""};
-    int rc = s_runs (node) ? node_change_group (node->node, operation, group, plan, &why)
-                           : node_complain (&why, "the node was stopped");
-    if (rc != 0 && error && error_bytes > 0) {
-        snprintf (error, error_bytes, "%s", why.text);
-    }
-    return rc;
-}
-
-int dt_server_group_add (dt_server_t *node, uint32_t group, const dt_server_group_t *plan,
-                         char *error, size_t error_bytes)
-{
-    static const dt_server_group_t preset;
-    return s_change_group (node, PROTOCOL_GROUP_ADD, group, plan ? plan : &preset, error,
-                           error_bytes);
-}
-
-int dt_server_group_remove (dt_server_t *node, uint32_t group, char *error, size_t error_bytes)
-{
-    return s_change_group (node, PROTOCOL_GROUP_REMOVE, group, NULL, error, error_bytes);
-}
-
-int dt_server_group_restart (dt_server_t *node, uint32_t group, char *error, size_t error_bytes)
-{
-    return s_change_group (node, PROTOCOL_GROUP_RESTART, group, NULL, error, error_bytes);
 }
 
 // exit has halted the node's threads, so nothing can be freed. Only the program's callbacks must end.

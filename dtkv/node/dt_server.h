@@ -101,7 +101,7 @@ enum {
     DT_SERVER_STOPPING = -73,      // the node is being stopped
     DT_SERVER_DISK_FAILED =
         -74, // a write or sync failed: the node is of no use until it is started on a good disk
-    DT_SERVER_DENIED = -76,     // the group was removed from this node and cannot come back
+    DT_SERVER_DENIED = -76,     // the group was removed from this node and cannot return in this way
     DT_SERVER_BAD_CHANGE = -84, // the group is here with other members, or these cannot be members
     DT_SERVER_CORRUPT = -78,    // what is on the disk is damaged
     DT_SERVER_IO = -128,        // input or output failed
@@ -169,9 +169,13 @@ DT_PUBLIC void dt_server_reopen_audit (dt_server_t *node);
 // on; `dtctl group` does the same from outside. A group is added on each of its nodes, with the
 // same plan. Each can be called again and then does nothing. The data of a removed group stays in
 // the data directory, in groups/removed-ID (with its last state in a snapshot, if one is taken as
-// dt_client_group_remove says); adding its id again is refused. Waits until it is done. 0,
+// dt_client_group_remove says). Waits until it is done. 0,
 // or a negative error with the reason in `error` (may be NULL). Any thread; not from the log
 // function. A state machine or a fiber gets DT_SERVER_USAGE.
+//
+// To bring an existing group to a node, add it with its present members, and call dt_replica_set_member
+// at one of them (docs/use/SHARDS.md). If the group was removed from the node, that deletes its old data,
+// and a plan that has the node as a voter gets DT_SERVER_DENIED.
 
 // What a new group begins with.
 typedef struct {
@@ -188,6 +192,27 @@ DT_PUBLIC int dt_server_group_remove (dt_server_t *node, uint32_t group, char *e
                                       size_t error_bytes);
 DT_PUBLIC int dt_server_group_restart (dt_server_t *node, uint32_t group, char *error,
                                        size_t error_bytes);
+
+// Delete the files of a removed group. Only its term and vote stay, which it needs for a return.
+// DT_SERVER_BAD_CHANGE: the node still hosts the group.
+DT_PUBLIC int dt_server_group_discard (dt_server_t *node, uint32_t group, char *error,
+                                       size_t error_bytes);
+
+typedef enum {
+    DT_SERVER_GROUP_WAITING, // It starts or stops, knows no leader, or has yet to be made a member.
+    DT_SERVER_GROUP_LEADING,
+    DT_SERVER_GROUP_FOLLOWING,
+    DT_SERVER_GROUP_LEFT_OVER, // As far as the node knows, it is no longer a member.
+    DT_SERVER_GROUP_FAILED,    // The node's log says why.
+} dt_server_group_state_t;
+
+typedef struct {
+    uint32_t group;
+    dt_server_group_state_t state;
+} dt_server_hosted_t;
+
+// List the groups that the node hosts, by rising id. On success you must free (*groups_p).
+DT_PUBLIC int dt_server_groups (dt_server_t *node, dt_server_hosted_t **groups_p, size_t *count);
 
 // Stop in order: what was accepted is answered, files are closed, threads end; nulls the pointer.
 // Accepts a NULL node. Returns DT_SERVER_TIMEOUT if the node or the log function has not finished

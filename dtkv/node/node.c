@@ -28,7 +28,6 @@
 #include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_options.h"
 #include "dtkv/node/node_own_key.h"
-#include "dtkv/node/node_plan.h"
 #include "dtkv/node/node_ports.h"
 #include "dtkv/node/node_rules.h"
 #include "dtkv/node/node_store.h"
@@ -713,33 +712,23 @@ void node_report (node_t *self)
     actor_system_report (self->hosts.system);
 }
 
-int node_change_group (node_t *self, uint32_t operation, uint32_t group_id,
-                       const dt_server_group_t *plan, node_complaint_t *why)
+int node_change_group (node_t *self, uint32_t operation, uint32_t group_id, const dt_buffer_t *body,
+                       node_complaint_t *why)
 {
-    raft_keeper_question_t question = {.operation = operation, .group_id = group_id};
-    dt_buffer_t body = {0};
-    int rc = 0;
-    if (plan) {
-        rc = node_plan_write (plan, self->config->members, &body, why);
-        question.body = &body;
+    raft_keeper_question_t question = {.operation = operation, .group_id = group_id, .body = body};
+    raft_keeper_ask (raft_node_keeper (self->node), &question);
+    snprintf (why->text, sizeof why->text, "%s", question.text);
+    const net_act_t act = {
+        .who = DTKV_ACCESS_LOCAL,
+        .operation = operation,
+        .group_id = group_id,
+        .code = (uint32_t) abs (question.rc),
+        .body = {body->data, body->bytes},
+    };
+    if (self->witness.tell) {
+        self->witness.tell (self->witness.argument, &act);
     }
-    if (rc == 0) {
-        raft_keeper_ask (raft_node_keeper (self->node), &question);
-        rc = question.rc;
-        snprintf (why->text, sizeof why->text, "%s", question.text);
-        const net_act_t act = {
-            .who = DTKV_ACCESS_LOCAL,
-            .operation = operation,
-            .group_id = group_id,
-            .code = (uint32_t) abs (rc),
-            .body = {body.data, body.bytes},
-        };
-        if (self->witness.tell) {
-            self->witness.tell (self->witness.argument, &act);
-        }
-    }
-    dt_buffer_deinit (&body);
-    return rc;
+    return question.rc;
 }
 
 int node_stop (node_t **self_p, uint64_t timeout_ms)

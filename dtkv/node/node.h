@@ -105,10 +105,10 @@ bool node_turns (const node_t *self);
 void node_report (node_t *self);
 
 // Have a group come to this node (PROTOCOL_GROUP_ADD), leave it or start again, and wait until it
-// is done. plan: what it begins with, for GROUP_ADD only. A negative error, with the reason in
+// is done. body: that of the operation; may be empty. A negative error, with the reason in
 // *why. Any thread but the node's, not during node_stop.
-int node_change_group (node_t *self, uint32_t operation, uint32_t group_id,
-                       const dt_server_group_t *plan, node_complaint_t *why);
+int node_change_group (node_t *self, uint32_t operation, uint32_t group_id, const dt_buffer_t *body,
+                       node_complaint_t *why);
 
 // Stop in order: what was accepted is answered; frees the node and nulls the pointer.
 // DT_ERR_TIMEOUT: not everything has ended in time, what has not is logged; the node is still

@@ -175,7 +175,7 @@ static int s_queue (node_local_t *self, node_request_t *request)
         s_end_flight (self, request);
         return DT_ERR_STOPPING;
     }
-    request->call.node_id = self->config->node_id;
+    request->call.node_id = request->call.node_id ? request->call.node_id : self->config->node_id;
     request->call.has_own_limit = true;
     s_push (&self->unsent, request);
     return 0;

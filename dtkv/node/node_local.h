@@ -22,7 +22,7 @@ typedef struct node_request node_request_t;
 struct node_request {
     node_request_t *next;     // In a queue or a batch.
     node_local_t *local;      // Borrowed.
-    raft_call_t call;         // Its node and body are set when it is queued.
+    raft_call_t call;         // Its body is set when it is queued. Node 0 becomes this one.
     dt_buffer_t body;         // Owned.
     raft_call_reply_t reply;  // Owned. Its code is also the result if no node has answered.
     dt_replica_done_fn *done; // NULL if a thread waits instead.
@@ -96,6 +96,9 @@ void node_local_release (node_local_t **self_p);
 // That of a server. Defined in dt_server.c.
 node_local_t *node_local_of (dt_server_t *server);
 
+// The node of a server, or NULL if it does not run. Accepts NULL. Defined in dt_server.c.
+node_t *node_of (dt_server_t *server);
+
 // The deadline for a timeout of dt_replica.h that begins now.
 int64_t node_local_deadline_ns (const node_local_t *self, uint32_t timeout_ms);
 
@@ -121,5 +124,17 @@ int node_local_unanswered (const raft_call_t *call, int rc);
 // Convert the reply to a command or query, and return the error. `to` takes over the body's memory.
 // Defined in dt_replica.c.
 int node_local_convert (raft_call_reply_t *from, dt_replica_reply_t *to);
+
+// Make a linearizable read of the call's group at its node. Defined in dt_replica.c.
+int node_local_catch_up (node_local_t *self, raft_call_t call);
+
+// Copy the reason for an error to the application's buffer, which may be NULL. Without `text`, that is
+// the error's own. Returns rc. Defined in dt_replica.c.
+int node_local_explain (int rc, const char *text, char *error, size_t error_bytes);
+
+// Ask a group's voters for the term with which a replica may return that has lost its vote
+// (log_return.h). 0 if there is none. Defined in dt_replica_members.c.
+uint64_t node_local_return_term (node_local_t *self, uint32_t group_id,
+                                 const raft_node_list_t *voters);
 
 #endif // NODE_LOCAL_H

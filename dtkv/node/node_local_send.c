@@ -25,7 +25,8 @@ _Static_assert(DT_REPLICA_IN_FLIGHT_MAX <= RAFT_CALL_ENTRIES_MAX, "any batch fit
 
 bool node_local_writes (const raft_call_t *call)
 {
-    return call->operation == PROTOCOL_COMMAND || call->operation == PROTOCOL_CONFIG_PREPARE;
+    return call->operation == PROTOCOL_COMMAND || call->operation == PROTOCOL_CONFIG_PREPARE ||
+           call->operation == PROTOCOL_TRANSFER_LEADER;
 }
 
 int node_local_unanswered (const raft_call_t *call, int rc)
@@ -141,8 +142,9 @@ static s_next_t s_attempt (node_request_t *request)
                   "this node is not a member of the group");
         return S_FINISHED;
     }
-    if (code == 0 || request->call.operation == PROTOCOL_STATUS) {
-        return S_FINISHED; // Metrics do not wait for a group.
+    if (code == 0 || request->call.operation == PROTOCOL_STATUS ||
+        request->call.operation == PROTOCOL_CONFIG_GET) {
+        return S_FINISHED; // A look at a group does not wait for it.
     }
     const bool forwards = node_local_writes (&request->call) && request->reply.leader_id != 0 &&
                           *self->config->replicate;

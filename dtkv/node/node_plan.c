@@ -1,11 +1,9 @@
 #include "dtkv/node/node_plan.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "base/dt_memory.h"
 #include "dtkv/node/node_members.h"
-#include "raft/group/raft_change.h"
+#include "transport/protocol/protocol_settings.h"
 
 static int s_read_members (const dt_server_group_t *plan, raft_config_t *config,
                            node_complaint_t *why)
@@ -33,10 +31,10 @@ static int s_read_settings (const char *text, group_settings_t *settings, node_c
     return rc;
 }
 
-int node_plan_write (const dt_server_group_t *plan, const raft_config_t *preset, dt_buffer_t *body,
-                     node_complaint_t *why)
+int node_plan_read (const dt_server_group_t *plan, const raft_config_t *preset,
+                    raft_config_t *config, node_complaint_t *why)
 {
-    raft_config_t *config = dt_memdup (preset, sizeof *preset);
+    *config = *preset;
     int rc = 0;
     if (plan->members) {
         *config = (raft_config_t){0};
@@ -50,9 +48,5 @@ int node_plan_write (const dt_server_group_t *plan, const raft_config_t *preset,
     if (rc == 0 && plan->settings) {
         rc = s_read_settings (plan->settings, &config->settings, why);
     }
-    if (rc == 0) {
-        raft_change_write (body, config, 0, 0);
-    }
-    free (config);
     return rc;
 }

@@ -5,9 +5,9 @@
 
 #include "dtkv/node/node_config.h"
 
-// Append the plan as the body of a GROUP_ADD. preset: the members if it names none.
+// Read the plan into *config. preset: the members if it names none.
 // DT_ERR_USAGE: *why says what is wrong.
-int node_plan_write (const dt_server_group_t *plan, const raft_config_t *preset, dt_buffer_t *body,
-                     node_complaint_t *why);
+int node_plan_read (const dt_server_group_t *plan, const raft_config_t *preset,
+                    raft_config_t *config, node_complaint_t *why);
 
 #endif // NODE_PLAN_H

@@ -262,6 +262,10 @@ static int s_add_new (raft_keeper_t *self, const raft_keeper_request_t *request,
     dt_buffer_t definition = {0};
     raft_config_encode (&plan->config, &definition);
     int rc = s_judge (self, group_id, &definition, text);
+    if (rc == PROTOCOL_REASON_GROUP_ID_USED && request->question) {
+        *text = "a group with this id was removed from this node. To bring it back, list only its "
+                "present members, without this node; for a new group, use another id";
+    }
     if (rc == 0 && s_state (self, group_id) == 0 && !raft_keeper_is_hidden (self, group_id)) {
         rc = raft_keeper_may_found (self, request, &plan->config, text);
     }
@@ -358,12 +362,40 @@ static int s_add_returning (raft_keeper_t *self, const raft_keeper_request_t *re
     return rc;
 }
 
+// The program around the node sets no flags. It asks for a return with a plan in which this node is no
+// voter. It may also repeat that, or not have removed the replica that was left over.
+static bool s_means_return (const raft_keeper_t *self, uint32_t group_id, const raft_plan_t *plan)
+{
+    const uint32_t me = self->options->node_id;
+    const group_state_t state = s_state (self, group_id);
+    if (state == 0 || raft_config_is_voter (&plan->config, me)) {
+        return false;
+    }
+    if (state == GROUP_REMOVED ||
+        raft_node_group_state (self->node, group_id, &(int){0}) == RAFT_NODE_GROUP_RETIRED) {
+        return true;
+    }
+    raft_config_t *others = dt_memdup (&plan->config, sizeof *others);
+    (void) raft_node_list_remove (&others->observers, me);
+    raft_config_forget_strangers (others);
+    dt_buffer_t definition = {0};
+    raft_config_encode (others, &definition);
+    const bool is_repeated = raft_config_is_member (&plan->config, me) &&
+                             s_judge (self, group_id, &definition, &(const char *){NULL}) == 0;
+    dt_buffer_deinit (&definition);
+    free (others);
+    return is_repeated;
+}
+
 static void s_add (raft_keeper_t *self, const raft_keeper_request_t *request)
 {
     raft_plan_t *plan = dt_zalloc (1, sizeof *plan);
     const char *text;
     char why[RAFT_VETO_TEXT_BYTES];
     int rc = s_read_plan (self, request->asked, plan, &text);
+    if (rc == 0 && request->question && s_means_return (self, request->asked->group_id, plan)) {
+        plan->flags |= PROTOCOL_GROUP_RETURN;
+    }
     if (rc == 0) {
         text = why;
         rc = raft_keeper_may_host (self, request, plan, why);
@@ -461,6 +493,10 @@ static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
     int rc = group_catalog_failure (s_catalog (self, group_id));
     bool discards = raft_keeper_number (request, 0) & PROTOCOL_GROUP_DISCARD;
     char why[RAFT_VETO_TEXT_BYTES];
+    if (rc == 0 && discards && request->question && state != GROUP_REMOVED) {
+        rc = DT_ERR_BAD_CHANGE;
+        text = "this node still hosts the group; remove the group before you discard its files";
+    }
     if (rc == 0) {
         rc = raft_keeper_may_drop (self, request, why);
         text = rc ? why : text;

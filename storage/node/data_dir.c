@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "storage/node/data_dir_restore.h"
@@ -534,19 +535,66 @@ void data_dir_removed_path (char *path, uint32_t group_id)
     dt_assert (bytes < DATA_DIR_PATH_BYTES);
 }
 
+typedef struct {
+    const char *directory; // The one that is being listed.
+    names_t found;         // Whole paths. A directory comes before what it holds.
+} tree_t;
+
+static void s_note_path (void *argument, const char *name, bool is_directory)
+{
+    tree_t *tree = argument;
+    dt_buffer_t path = {0};
+    dt_buffer_printf (&path, "%s/%s%c", tree->directory, name, 0);
+    s_note_entry (&tree->found, (const char *) path.data, is_directory);
+    dt_buffer_deinit (&path);
+}
+
+// Delete durably what `note` takes from a directory, with all that is below. Links are not followed.
+static int s_clear_tree (vfs_t *vfs, const char *path, vfs_list_fn *note)
+{
+    tree_t tree = {.directory = path};
+    const names_t *found = &tree.found;
+    int rc = vfs->ops->list (vfs, path, note, &tree);
+    const bool is_missing = rc == DT_ERR_NOT_FOUND;
+    for (uint32_t i = 0; rc == 0 && i < found->count; i++) {
+        tree.directory = found->names[i];
+        rc = found->is_directory[i] ? vfs->ops->list (vfs, tree.directory, s_note_path, &tree) : 0;
+    }
+    for (uint32_t i = found->count; i-- > 0;) {
+        if (rc == 0) {
+            rc = found->is_directory[i] ? vfs->ops->rmdir (vfs, found->names[i])
+                                        : vfs->ops->unlink (vfs, found->names[i]);
+        }
+        free (found->names[i]);
+    }
+    free (found->names);
+    free (found->is_directory);
+    return is_missing ? 0 : rc ? rc : vfs->ops->sync_directory (vfs, path);
+}
+
+// These directories stay: each may be a link to another disk.
+static const char *const s_group_parts[] = {"snapshots", "log", "topics", NULL};
+
+static void s_note_other (void *argument, const char *name, bool is_directory)
+{
+    bool stays = strcmp (name, "hard_state") == 0;
+    for (const char *const *part = s_group_parts; *part; part++) {
+        stays = stays || strcmp (name, *part) == 0;
+    }
+    if (!stays) {
+        s_note_path (argument, name, is_directory);
+    }
+}
+
 int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id)
 {
-    // The directories stay: each may be a link to another disk.
-    static const char *const parts[] = {"snapshots", "log", "topics"};
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof parts[0]; i++) {
-        char path[DATA_DIR_PATH_BYTES];
-        data_dir_removed_path (path, group_id);
-        size_t used = strlen (path);
-        snprintf (path + used, sizeof path - used, "/%s", parts[i]);
-        rc = s_clear (vfs, path);
-        rc = rc ? rc : vfs->ops->sync_directory (vfs, path);
-        rc = rc == DT_ERR_NOT_FOUND ? 0 : rc;
+    char path[DATA_DIR_PATH_BYTES];
+    data_dir_removed_path (path, group_id);
+    const size_t used = strlen (path);
+    int rc = s_clear_tree (vfs, path, s_note_other);
+    for (const char *const *part = s_group_parts; rc == 0 && *part; part++) {
+        snprintf (path + used, sizeof path - used, "/%s", *part);
+        rc = s_clear_tree (vfs, path, s_note_path);
     }
     return rc;
 }

@@ -122,7 +122,7 @@ int data_dir_put_group_away (vfs_t *vfs, uint32_t group_id);
 // The name the above gives it, relative to the data directory, for a buffer of DATA_DIR_PATH_BYTES.
 void data_dir_removed_path (char *path, uint32_t group_id);
 
-// Delete the log and the snapshots of a removed group, durably. Its hard state stays, because the
+// Delete the files and folders of a removed group, durably. Only its hard state stays, because the
 // group may return. 0 if there is nothing to delete.
 int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id);
 
