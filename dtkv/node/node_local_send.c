@@ -111,14 +111,16 @@ static s_next_t s_forward (node_request_t *request)
     node_local_t *self = request->local;
     raft_call_t call = request->call;
     call.node_id = request->reply.leader_id;
-    const uint64_t term =
-        raft_node_group_term (raft_calls_node (node_calls (self->node)), call.group_id);
+    raft_node_t *node = raft_calls_node (node_calls (self->node));
+    const uint64_t term = raft_node_group_term (node, call.group_id);
     node_route_t *route = node_route_enter (&self->routes, &call, term);
     if (!route) {
         return S_AGAIN;
     }
-    const int code =
-        s_ping (request, &call) ? s_call (self, &call, &request->reply) : DT_ERR_NOT_READY;
+    // The group may have closed here meanwhile, and with it the link to its leader.
+    const bool may_send =
+        term != 0 && s_ping (request, &call) && raft_node_group_term (node, call.group_id) == term;
+    const int code = may_send ? s_call (self, &call, &request->reply) : DT_ERR_NOT_READY;
     node_route_leave (&self->routes, route);
     const bool is_refused = s_lacks_leader (code) || code == DT_ERR_STOPPING ||
                             code == DT_ERR_BUSY || code == DT_ERR_UNKNOWN_GROUP ||

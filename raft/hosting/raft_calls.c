@@ -28,6 +28,7 @@ struct raft_calls_waiter {
     raft_calls_waiter_t *next; // In the actor's list.
     uint64_t id;               // Of the call.
     uint32_t node_id;          // Only this node's reply counts.
+    uint32_t group_id;         // Of the call.
     raft_call_reply_t *reply;  // Where the reply goes.
     fiber_condition_t *done;   // Signalled when it has come, and when the node begins to stop.
     uint32_t entries;          // Of raft_calls_propose: those that have no reply yet.
@@ -61,14 +62,15 @@ void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text)
 
 // Ids are random, so a reply to an earlier process matches no call, and a third node cannot guess
 // one. They are never 0, which is what the empty places among the recent ids hold.
-static raft_calls_waiter_t s_waiter (raft_calls_t *self, uint32_t node_id, uint32_t operation,
+static raft_calls_waiter_t s_waiter (raft_calls_t *self, uint32_t node_id, const raft_call_t *call,
                                      raft_call_reply_t *reply)
 {
     return (raft_calls_waiter_t){
         .id = (self->env->entropy (self->env) + self->made++) << 1 | 1,
         .node_id = node_id,
         .reply = reply,
-        .is_command = operation == PROTOCOL_COMMAND,
+        .group_id = call->group_id,
+        .is_command = call->operation == PROTOCOL_COMMAND,
     };
 }
 
@@ -94,6 +96,15 @@ static int s_await (raft_calls_t *self, raft_calls_waiter_t *waiter, int64_t dea
     *place = waiter->next;
     fiber_condition_destroy (&waiter->done);
     return waiter->is_done ? 0 : rc;
+}
+
+bool raft_calls_awaits_command (const raft_calls_t *self, uint32_t group_id)
+{
+    const raft_calls_waiter_t *waiter = self->waiters;
+    while (waiter && !(waiter->is_command && waiter->group_id == group_id)) {
+        waiter = waiter->next;
+    }
+    return waiter != NULL;
 }
 
 static void s_complete (raft_calls_t *self, uint32_t node_id, const raft_wire_reply_t *got)
@@ -138,7 +149,7 @@ static uint32_t s_timeout_ms (int64_t deadline_ns)
 int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_t *call,
                           raft_call_reply_t *reply)
 {
-    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call->operation, reply);
+    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call, reply);
     net_call_t *message = net_call_new (self->actor, by_node);
     message->is_own = by_node == self->options->node_id;
     protocol_request_write (&message->frame, &(protocol_request_t){
@@ -158,7 +169,7 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
 
 static int s_propose (raft_calls_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
-    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call->operation, reply);
+    raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, call, reply);
     waiter.id *= ENTRY_BITS + 1;
     net_call_t *message = net_call_new (self->actor, self->options->node_id);
     message->is_own = true;
@@ -298,8 +309,8 @@ static int s_call_other (raft_calls_t *self, const raft_call_t *call, bool is_me
                          raft_call_reply_t *reply)
 {
     for (;;) {
-        raft_calls_waiter_t waiter =
-            s_waiter (self, call->node_id, is_message ? 0 : call->operation, reply);
+        raft_calls_waiter_t waiter = s_waiter (self, call->node_id, call, reply);
+        waiter.is_command &= !is_message;
         peer_call_t *message = peer_call_new (call->node_id, PEER_LINK_CALL);
         const raft_wire_call_t head = {
             .id = waiter.id,

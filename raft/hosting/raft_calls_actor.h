@@ -24,6 +24,12 @@ bool raft_calls_only_refuses (const raft_calls_t *self);
 // The stop runs out of time, so wait for no command any more. Any thread.
 void raft_calls_hurry (raft_calls_t *self);
 
+// A group that closes may take the last link to a node along. Wait a short while for the commands and
+// replies that are on their way. Call the first before the group stops and the second after that, in a
+// fiber on the actor's host.
+void raft_calls_drain_group (const raft_calls_t *self, uint32_t group_id);
+void raft_calls_drain_replies (const raft_calls_t *self);
+
 // Free it after the host was joined. Accepts NULL.
 void raft_calls_destroy (raft_calls_t **self_p);
 

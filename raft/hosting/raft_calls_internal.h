@@ -70,6 +70,7 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
 // Give a message to the service of this node.
 void raft_calls_hand_over (raft_calls_t *self, const raft_call_sender_t *sender,
                            const raft_call_t *call, raft_call_reply_t *reply);
+bool raft_calls_awaits_command (const raft_calls_t *self, uint32_t group_id);
 peer_channel_t raft_calls_channel (size_t body_bytes);
 // Copy a body into a message for the peer actor, and send it. A body chooses the channel.
 void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body, size_t bytes);

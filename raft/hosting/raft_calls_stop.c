@@ -11,6 +11,8 @@
 
 #define SILENT_NS    RAFT_CALLS_MS (2000) // A stop does not wait longer for a silent node.
 #define ANNOUNCED_NS RAFT_CALLS_MS (1000) // Nor for the next announced command.
+#define REPLIES_NS   RAFT_CALLS_MS (100)  // For the last replies to leave.
+#define POLL_NS      RAFT_CALLS_MS (1)
 
 void raft_calls_note_request (raft_calls_t *self, const raft_call_t *call)
 {
@@ -48,6 +50,21 @@ int raft_calls_wait_in_stop (raft_calls_t *self, uint32_t node_id, fiber_conditi
         return rc;
     }
     return frames == peers_frames_from (self->links, node_id) ? DT_ERR_CANCELLED : 0;
+}
+
+void raft_calls_drain_group (const raft_calls_t *self, uint32_t group_id)
+{
+    const int64_t until_ns = fiber_now_ns () + SILENT_NS;
+    while (raft_calls_awaits_command (self, group_id) && fiber_now_ns () < until_ns &&
+           fiber_sleep_until (fiber_now_ns () + POLL_NS) == 0) {
+    }
+}
+
+void raft_calls_drain_replies (const raft_calls_t *self)
+{
+    if (self->announced_until_ns != 0 && fiber_now_ns () < self->announced_until_ns) {
+        (void) fiber_sleep_until (fiber_now_ns () + REPLIES_NS);
+    }
 }
 
 bool raft_calls_has_commands (const raft_calls_t *self)

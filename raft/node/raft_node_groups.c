@@ -602,7 +602,13 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     if (rc != 0) {
         return rc;
     }
+    if (self->calls) {
+        raft_calls_drain_group (self->calls, group_id);
+    }
     s_stop (hosted);
+    if (self->calls) {
+        raft_calls_drain_replies (self->calls);
+    }
     (void) s_on_nets (self, hosted, s_forget_clients);
     s_on_peers (self, hosted, s_forget_peers);
     s_on_ttl (self, hosted, s_remove_from_ttl);
@@ -653,7 +659,7 @@ raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group
 raft_term_t raft_node_group_term (raft_node_t *self, uint32_t group_id)
 {
     const raft_hosted_t *hosted = s_find (self, group_id);
-    return hosted ? raft_group_term (hosted->group) : 0;
+    return hosted && !atomic_load (&hosted->closing) ? raft_group_term (hosted->group) : 0;
 }
 
 uint64_t raft_node_group_revival (raft_node_t *self, uint32_t group_id, bool *is_superseded)
