@@ -268,6 +268,13 @@ if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     add_test (NAME e2e_embed_builds COMMAND ${embed} --except ${cheap})
     set_tests_properties (e2e_embed e2e_embed_builds PROPERTIES LABELS e2e)
     dt_schedule ("^e2e_embed_builds$" LABEL packages ALONE)
+
+    set (page test_the_page_moves_a_shard_back_and_forth_and_evens_out_leaders)
+    set (shards ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_shards.py ${CMAKE_BINARY_DIR})
+    add_test (NAME e2e_engine_shards COMMAND ${shards} ${page})
+    add_test (NAME e2e_engine_shards_faults COMMAND ${shards} --except ${page})
+    set_tests_properties (e2e_engine_shards e2e_engine_shards_faults PROPERTIES LABELS e2e)
+    dt_schedule ("^e2e_engine_shards_faults$" LABEL zones)
 endif ()
 
 set (stream /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_stream.py ${CMAKE_BINARY_DIR})
@@ -303,3 +310,6 @@ dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|greedy|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load
+
+# test_shards.py builds this itself. The target tells the linters how it is compiled.
+add_library (shard_node OBJECT EXCLUDE_FROM_ALL shard_node.c)

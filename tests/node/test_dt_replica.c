@@ -4,10 +4,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
 #include "dtkv/node/dt_replica.h"
+#include "dtkv/node/node_local_limits.h"
 #include "tests/node/counter_machine.h"
 #include "tests/run_suite.h"
 #include "tests/temporary_directory.h"
@@ -542,6 +544,111 @@ START_TEST (members_are_added_promoted_and_removed)
 }
 END_TEST
 
+// --- shards --------------------------------------------------------------------------------------
+
+START_TEST (groups_that_are_stuck_leave_room_for_another)
+{
+    enum { STUCK = 200 };
+    node_load_t load = {0};
+    raft_call_t call = {.bytes = _i ? 1 << 20 : 1};
+    int taken[STUCK + 1] = {0};
+    for (call.group_id = 1; call.group_id <= STUCK; call.group_id++) {
+        while (node_load_add (&load, &call, true)) {
+            taken[call.group_id]++;
+        }
+        ck_assert_int_gt (taken[call.group_id], call.group_id == 2);
+    }
+    ck_assert_int_eq (taken[1], _i ? 16 : DT_REPLICA_IN_FLIGHT_MAX);
+    ck_assert_uint_le (load.counts[true], 2 * taken[1] + STUCK);
+    for (call.group_id = 1; call.group_id <= STUCK; call.group_id++) {
+        while (taken[call.group_id]-- > 0) {
+            node_load_remove (&load, &call, true);
+        }
+    }
+    ck_assert_ptr_null (load.next);
+}
+END_TEST
+
+START_TEST (a_program_sees_its_members_and_groups)
+{
+    s_start (1, 1);
+    s_start (2, 1);
+    uint32_t leader = 9;
+    dt_replica_member_t *members;
+    size_t count;
+    ck_assert_int_eq (dt_replica_leader (s_nodes[2].replica, &leader), 0);
+    ck_assert_uint_eq (leader, 0);
+    ck_assert_int_eq (dt_replica_members (s_nodes[2].replica, &members, &count), DT_SERVER_TIMEOUT);
+    s_set (1, s_member (2), DT_REPLICA_OBSERVER, 0);
+    ck_assert_int_eq (dt_replica_members (s_first->replica, &members, &count), 0);
+    ck_assert_uint_eq (count, 2);
+    ck_assert (members[0].id == 1 && members[0].role == DT_REPLICA_VOTER);
+    ck_assert (members[1].id == 2 && members[1].role == DT_REPLICA_OBSERVER);
+    ck_assert (strstr (members[1].peer, "/peer2"));
+    ck_assert_str_eq (members[1].service, strchr (s_member (2), ',') + 1);
+    free (members);
+    ck_assert_int_eq (dt_replica_transfer_leader (s_first->replica, 2, WAIT_MS, NULL, 0),
+                      DT_SERVER_BAD_CHANGE);
+    dt_server_hosted_t *groups;
+    ck_assert_int_eq (dt_server_groups (s_first->server, &groups, &count), 0);
+    ck_assert (count == 1 && groups[0].group == 1 && groups[0].state == DT_SERVER_GROUP_LEADING);
+    free (groups);
+
+    // A returning node may name itself as an observer, more than once.
+    char first[200];
+    snprintf (first, sizeof first, "%s", s_member (1));
+    const dt_server_group_t plan = {.members = first, .observers = s_member (2)};
+    ck_assert_int_eq (dt_server_group_remove (s_nodes[2].server, 1, NULL, 0), 0);
+    ck_assert_int_eq (dt_server_group_add (s_nodes[2].server, 1, &plan, NULL, 0), 0);
+    ck_assert_int_eq (dt_server_group_add (s_nodes[2].server, 1, &plan, NULL, 0), 0);
+}
+END_TEST
+
+static const char *s_in_groups (const char *rest)
+{
+    static char path[200];
+    snprintf (path, sizeof path, "%s/1/groups/%s", s_place, rest);
+    return path;
+}
+
+START_TEST (a_snapshot_that_fails_is_an_error)
+{
+    s_start_all (1);
+    s_call (1, DT_REPLICA_COMMAND, ADD);
+    uint64_t index = 0, again = 0;
+    ck_assert_int_eq (dt_replica_snapshot (s_first->replica, &index, WAIT_MS, NULL, 0), 0);
+    ck_assert_int_eq (dt_replica_snapshot (s_first->replica, &again, WAIT_MS, NULL, 0), 0);
+    ck_assert (index > 1 && again >= index);
+    s_call (1, DT_REPLICA_COMMAND, ADD);
+    nftw (s_in_groups ("1/snapshots"), s_unlink, 16, FTW_DEPTH | FTW_PHYS);
+    ck_assert_int_eq (mknod (s_in_groups ("1/snapshots"), S_IFREG | 0600, 0), 0);
+    char why[256] = "";
+    ck_assert_int_eq (dt_replica_snapshot (s_first->replica, NULL, WAIT_MS, why, sizeof why),
+                      DT_SERVER_IO);
+    ck_assert_str_ne (why, "");
+}
+END_TEST
+
+START_TEST (a_discard_deletes_folders_keeps_the_vote_and_follows_no_link)
+{
+    s_start_all (1);
+    ck_assert_int_eq (mkdir (s_in_groups ("1/own"), 0700), 0);
+    ck_assert_int_eq (mkdir (s_in_groups ("1/own/log"), 0700), 0);
+    ck_assert_int_eq (mknod (s_in_groups ("1/own/log/hard_state"), S_IFREG | 0600, 0), 0);
+    ck_assert_int_eq (symlink (s_place, s_in_groups ("1/own/.link")), 0);
+    ck_assert_int_eq (dt_server_group_discard (s_first->server, 1, NULL, 0), DT_SERVER_BAD_CHANGE);
+    ck_assert_int_eq (dt_server_group_discard (s_first->server, 2, NULL, 0),
+                      DT_SERVER_UNKNOWN_GROUP);
+    ck_assert_int_eq (dt_server_group_remove (s_first->server, 1, NULL, 0), 0);
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq (dt_server_group_discard (s_first->server, 1, NULL, 0), 0);
+    }
+    ck_assert_int_ne (access (s_in_groups ("removed-1/own"), F_OK), 0);
+    ck_assert_int_eq (rmdir (s_in_groups ("removed-1/log")), 0);
+    ck_assert_int_eq (access (s_in_groups ("removed-1/hard_state"), F_OK), 0);
+}
+END_TEST
+
 // --- what operators see --------------------------------------------------------------------------
 
 START_TEST (metrics_have_the_names_of_dtd)
@@ -586,6 +693,10 @@ int main (void)
     tcase_add_test (tcase, a_gain_and_a_catch_up_wait_for_earlier_entries);
     tcase_add_test (tcase, a_late_and_slow_listener_misses_no_loss);
     tcase_add_test (tcase, members_are_added_promoted_and_removed);
+    tcase_add_loop_test (tcase, groups_that_are_stuck_leave_room_for_another, 0, 2);
+    tcase_add_test (tcase, a_program_sees_its_members_and_groups);
+    tcase_add_test (tcase, a_snapshot_that_fails_is_an_error);
+    tcase_add_test (tcase, a_discard_deletes_folders_keeps_the_vote_and_follows_no_link);
     tcase_add_test (tcase, metrics_have_the_names_of_dtd);
     tcase_add_test (tcase, slow_applies_are_named_once);
     suite_add_tcase (suite, tcase);

@@ -5,6 +5,7 @@
 #include "base/dt_error.h"
 #include "base/dt_level.h"
 #include "tests/raft/one_leader.h"
+#include "tests/raft/raft_print.h"
 #include "tests/run_suite.h"
 
 static const raft_change_t s_patient = {.patient = true, .auto_commit = true};
@@ -82,6 +83,36 @@ START_TEST (successor_is_not_promoted_while_it_lags)
     ck_assert (s_members_are (123, 4));
     leader_reply (4, (raft_append_reply_t){.match = last - 2});
     ck_assert (raft_config_is_joint (leader_config ()));
+}
+END_TEST
+
+START_TEST (observer_that_lacks_a_few_large_entries_is_not_ready)
+{
+    leader_open ((leader_setup_t){.voters = 123, .observers = 4});
+    for (int i = 0; i < 10; i++) {
+        leader_step ((raft_event_t){.kind = RAFT_EVENT_PROPOSE,
+                                    .propose.batch = raft_print_batch (1, 1 << 19)});
+    }
+    leader_ack (23);
+    const raft_change_t if_ready = {.needs_ready = true, .auto_commit = true};
+    ck_assert_int_eq (leader_prepare (1234, 0, _i ? s_patient : if_ready),
+                      _i ? 0 : DT_ERR_NOT_CAUGHT_UP);
+    ck_assert (s_members_are (123, 4));
+    leader_ack (234);
+    ck_assert (_i || leader_prepare (1234, 0, if_ready) == 0);
+    ck_assert (raft_config_is_joint (leader_config ()));
+}
+END_TEST
+
+START_TEST (leader_commits_its_entries_before_it_hands_over)
+{
+    leader_open ((leader_setup_t){.voters = 12345});
+    leader_propose (0);
+    leader_transfer (2);
+    leader_ack (2);
+    ck_assert (!leader.transfer_sent);
+    leader_ack (3);
+    ck_assert (leader.transfer_sent);
 }
 END_TEST
 
@@ -372,6 +403,8 @@ int main (void)
     tcase_add_test (tests, silent_voter_can_be_replaced);
     tcase_add_test (tests, only_one_change_is_under_way_at_a_time);
     tcase_add_test (tests, leader_that_hands_over_takes_neither_writes_nor_changes);
+    tcase_add_loop_test (tests, observer_that_lacks_a_few_large_entries_is_not_ready, 0, 2);
+    tcase_add_test (tests, leader_commits_its_entries_before_it_hands_over);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
