@@ -17,7 +17,7 @@ typedef enum {
     RAFT_CALLS_OF_RPC, // Trusted nodes' calls to the handlers of an application.
     RAFT_CALLS_OF_STRANGERS,
     RAFT_CALLS_OF_CLIENTS,
-    RAFT_CALLS_OF_APPLICATIONS, // The commands that trusted nodes pass on.
+    RAFT_CALLS_OF_COMMANDS, // The commands that trusted nodes pass on.
     RAFT_CALLS_POOLS,
 } raft_calls_pool_t;
 

@@ -17,7 +17,7 @@ static const raft_calls_load_t s_limits[RAFT_CALLS_POOLS] = {
     [RAFT_CALLS_OF_RPC] = {1024, 4 * (size_t) RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_STRANGERS] = {32, RAFT_CALL_BYTES_MAX},
     [RAFT_CALLS_OF_CLIENTS] = {64, RAFT_CALL_BYTES_MAX},
-    [RAFT_CALLS_OF_APPLICATIONS] = {1024, 8 * (size_t) RAFT_CALL_BYTES_MAX},
+    [RAFT_CALLS_OF_COMMANDS] = {1024, 8 * (size_t) RAFT_CALL_BYTES_MAX},
 };
 
 struct raft_calls_job {
@@ -244,8 +244,7 @@ void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
     bool is_early = message->is_early && !(is_greeting && job.sender.is_trusted);
     if (job.sender.is_trusted && !job.call.is_message && !is_early) {
         raft_calls_note_request (self, &job.call.call);
-        job.pool =
-            job.call.call.operation == PROTOCOL_COMMAND ? RAFT_CALLS_OF_APPLICATIONS : job.pool;
+        job.pool = job.call.call.operation == PROTOCOL_COMMAND ? RAFT_CALLS_OF_COMMANDS : job.pool;
     }
     raft_call_reply_t refusal = {0};
     if (job.call.is_message && job.call.call.operation == 0) {
@@ -277,7 +276,7 @@ void raft_calls_on_client (raft_calls_t *self, net_requests_t *requests)
 void raft_calls_cancel_jobs (raft_calls_t *self)
 {
     for (raft_calls_job_t *job = self->jobs; job; job = job->next) {
-        if (job->pool != RAFT_CALLS_OF_APPLICATIONS) {
+        if (job->pool != RAFT_CALLS_OF_COMMANDS) {
             fiber_cancel (job->fiber);
         }
     }
