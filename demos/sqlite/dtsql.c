@@ -71,9 +71,11 @@ int main (int count, char **words)
     }
     dt_server_setting_t settings[SETTINGS_MAX];
     const dt_server_machine_t machine = {.name = "sqlite", .create = sql_machine_new};
-    dt_server_options_t options = {.settings = settings, .log = s_log, .machines = &machine, .machines_count = 1};
+    dt_server_options_t options = {
+        .settings = settings, .log = s_log, .machines = &machine, .machines_count = 1};
     for (int i = 1; i < count; i += 2) {
-        settings[options.settings_count++] = (dt_server_setting_t){words[i] + strspn (words[i], "-"), words[i + 1]};
+        settings[options.settings_count++] =
+            (dt_server_setting_t){words[i] + strspn (words[i], "-"), words[i + 1]};
     }
     setenv ("TZ", "UTC", 1);
     sigset_t signals;
@@ -86,7 +88,8 @@ int main (int count, char **words)
     dt_replica_t *replica;
     pthread_t reader;
     char error[512] = "cannot start";
-    if (dt_server_start (&node, &options, error, sizeof error) || dt_replica_open (&replica, node, 1) ||
+    if (dt_server_start (&node, &options, error, sizeof error) ||
+        dt_replica_open (&replica, node, 1) ||
         pthread_create (&reader, NULL, s_read_lines, replica)) {
         fprintf (stderr, "dtsql: %s\n", error);
         return 1;

@@ -29,7 +29,8 @@ static int s_fail (const char *why)
 // A query that runs out of memory or disk can end the transaction too. Only a restart mends that.
 static int s_check_transaction (const database_t *self)
 {
-    return sqlite3_get_autocommit (self->db) ? s_fail ("SQLite has rolled back its transaction") : 0;
+    return sqlite3_get_autocommit (self->db) ? s_fail ("SQLite has rolled back its transaction")
+                                             : 0;
 }
 
 static int s_exec (database_t *self, const char *sql)
@@ -100,7 +101,8 @@ static int s_redo (database_t *self)
     int code = s_exec (self, "BEGIN");
     for (size_t at = 0; code == 0 && at < bytes; at += sizeof entry + entry.payload_bytes) {
         memcpy (&entry, pending + at, sizeof entry);
-        code = sql_run (self->db, pending + at + sizeof entry, entry.payload_bytes, &entry, ignored);
+        code =
+            sql_run (self->db, pending + at + sizeof entry, entry.payload_bytes, &entry, ignored);
     }
     dt_buffer_destroy (&ignored);
     return code;
@@ -121,9 +123,10 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         dt_buffer_write (self->pending, entry->payload, entry->payload_bytes);
         return s_exec (self, "RELEASE command") ? DT_MACHINE_STOP : SQLITE_OK;
     }
-    const int rc = !sql_is_refusal (code)              ? s_fail (sqlite3_errstr (code))
-                   : sqlite3_get_autocommit (self->db) ? s_redo (self)
-                                                       : s_exec (self, "ROLLBACK TO command; RELEASE command");
+    const int rc = !sql_is_refusal (code) ? s_fail (sqlite3_errstr (code))
+                   : sqlite3_get_autocommit (self->db)
+                       ? s_redo (self)
+                       : s_exec (self, "ROLLBACK TO command; RELEASE command");
     return rc ? DT_MACHINE_STOP : code;
 }
 
@@ -131,7 +134,8 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
                     size_t bytes, dt_buffer_t *reply)
 {
     const database_t *self = (const database_t *) machine;
-    return s_check_transaction (self) ? SQLITE_IOERR : sql_run (self->db, payload, bytes, NULL, reply);
+    return s_check_transaction (self) ? SQLITE_IOERR
+                                      : sql_run (self->db, payload, bytes, NULL, reply);
 }
 
 static uint64_t s_digest (const dt_machine_t *machine)

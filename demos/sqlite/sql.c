@@ -54,7 +54,8 @@ static int s_authorize (void *unused, int action, const char *first, const char 
         s_refusal = "PRAGMA, ATTACH, ANALYZE, and virtual or temporary tables are not replicated";
     } else if (s_is (first, "dongting") || s_is (second, "dongting")) {
         s_refusal = "the name dongting is reserved";
-    } else if (action == SQLITE_READ && s_is (first, "sqlite_master") && s_is (second, "rootpage")) {
+    } else if (action == SQLITE_READ && s_is (first, "sqlite_master") &&
+               s_is (second, "rootpage")) {
         return SQLITE_IGNORE; // Pages differ between nodes.
     }
     return s_refusal ? SQLITE_DENY : SQLITE_OK;
@@ -76,9 +77,16 @@ static int s_interrupt (void *unused)
 
 int sql_open (const char *path, sqlite3 **db_p)
 {
-    static const char *const functions[] = {
-        "random", "randomblob", "changes", "total_changes", "sqlite_version", "sqlite_source_id",
-        "sqlite_compileoption_get", "sqlite_compileoption_used", "sqlite_offset", "load_extension"};
+    static const char *const functions[] = {"random",
+                                            "randomblob",
+                                            "changes",
+                                            "total_changes",
+                                            "sqlite_version",
+                                            "sqlite_source_id",
+                                            "sqlite_compileoption_get",
+                                            "sqlite_compileoption_used",
+                                            "sqlite_offset",
+                                            "load_extension"};
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once (&once, s_set_up);
     const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
@@ -88,7 +96,8 @@ int sql_open (const char *path, sqlite3 **db_p)
                                         s_refuse_function, NULL, NULL);
     }
     if (code == SQLITE_OK) {
-        sqlite3_db_config (*db_p, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL); // It shows addresses.
+        sqlite3_db_config (*db_p, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0,
+                           NULL); // It shows addresses.
         sqlite3_drop_modules (*db_p, (const char *[]){"json_each", "json_tree", NULL});
         sqlite3_set_authorizer (*db_p, s_authorize, NULL);
         sqlite3_update_hook (*db_p, s_on_row, NULL);
@@ -112,7 +121,8 @@ static void s_step (sqlite3_stmt *statement, sqlite3_str *rows)
     }
 }
 
-int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entry, dt_buffer_t *reply)
+int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entry,
+             dt_buffer_t *reply)
 {
     char *copy = strndup (bytes ? text : "", bytes);
     const char *sql = copy;
@@ -129,7 +139,8 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
     while (code == SQLITE_OK && !s_refusal && *sql) {
         sqlite3_stmt *statement;
         code = sqlite3_prepare_v2 (db, sql, -1, &statement, &sql);
-        if (statement && (entry ? sqlite3_stmt_isexplain (statement) : !sqlite3_stmt_readonly (statement))) {
+        if (statement &&
+            (entry ? sqlite3_stmt_isexplain (statement) : !sqlite3_stmt_readonly (statement))) {
             s_refusal = entry ? "EXPLAIN works only in a query" : "a query cannot write";
         }
         if (statement) {

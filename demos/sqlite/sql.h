@@ -11,7 +11,8 @@ int sql_open (const char *path, sqlite3 **db_p);
 
 // Run a user's statements, and append their rows, or the reason for a failure. `entry` gives them the
 // time; without one they may only read. Returns SQLite's code. After a failure the caller rolls back.
-int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entry, dt_buffer_t *reply);
+int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entry,
+             dt_buffer_t *reply);
 
 // Whether a code is caused by the statement, so that every node gets it, and not by a disk or memory.
 bool sql_is_refusal (int code);

@@ -32,7 +32,12 @@ typedef enum {
     WORDS
 } s_word_t;
 
-enum { SESSION_TOKEN_VERSION = 1, WORD_BYTES = 8, HEAD_BYTES = WORDS * WORD_BYTES, PIECE_BYTES = 1024 * 1024 };
+enum {
+    SESSION_TOKEN_VERSION = 1,
+    WORD_BYTES = 8,
+    HEAD_BYTES = WORDS * WORD_BYTES,
+    PIECE_BYTES = 1024 * 1024
+};
 
 struct session_disk {
     dt_machine_disk_t hooks;
@@ -71,7 +76,8 @@ static void s_words (const session_machine_t *self, uint64_t words[static WORDS]
     words[WORD_NODE] = self->disk->identity.node_id;
     words[WORD_INDEX] = dtkv_store_log_index (self->sessions);
     words[WORD_TERM] = self->term;
-    words[WORD_CONFIG_INDEX] = dt_planted (DT_PLANTED_TOKEN_WITHOUT_CONFIG) ? 0 : self->config_index;
+    words[WORD_CONFIG_INDEX] =
+        dt_planted (DT_PLANTED_TOKEN_WITHOUT_CONFIG) ? 0 : self->config_index;
     words[WORD_DIGEST] = self->machine.ops->digest (&self->machine);
     words[WORD_LEVEL] = self->level;
 }
@@ -196,8 +202,9 @@ static int s_set_aside (session_machine_t *self, const char *why)
 
 static int s_start_over (dt_machine_t *machine)
 {
-    return s_set_aside ((session_machine_t *) machine,
-                        "the state machine's files do not continue the newest snapshot and the log");
+    return s_set_aside (
+        (session_machine_t *) machine,
+        "the state machine's files do not continue the newest snapshot and the log");
 }
 
 static bool s_is_whole (const dt_buffer_t *token)
@@ -211,8 +218,8 @@ static int s_load_sessions (session_machine_t *self, const dt_buffer_t *token)
 {
     dtkv_store_t *store;
     dtkv_restore_t *restore = dtkv_restore_new (&self->options);
-    int rc =
-        dtkv_restore_feed (restore, token->data + HEAD_BYTES, token->bytes - HEAD_BYTES - WORD_BYTES);
+    int rc = dtkv_restore_feed (restore, token->data + HEAD_BYTES,
+                                token->bytes - HEAD_BYTES - WORD_BYTES);
     rc = rc ? rc : dtkv_restore_finish (restore, &store);
     dtkv_restore_destroy (&restore);
     if (rc == 0) {
@@ -231,7 +238,8 @@ static int s_resume (session_machine_t *self, const dt_buffer_t *token, raft_res
     if (!s_is_whole (token)) {
         return s_set_aside (self, "the state machine's token is missing or damaged");
     }
-    if (s_word (token, WORD_VERSION) != SESSION_TOKEN_VERSION || s_word (token, WORD_NAME) != own[WORD_NAME]) {
+    if (s_word (token, WORD_VERSION) != SESSION_TOKEN_VERSION ||
+        s_word (token, WORD_NAME) != own[WORD_NAME]) {
         return s_fail (self, "open",
                        "a newer version or another state machine wrote it; start that program");
     }
@@ -247,7 +255,8 @@ static int s_resume (session_machine_t *self, const dt_buffer_t *token, raft_res
     }
     s_words (self, own);
     if (s_word (token, WORD_DIGEST) != own[WORD_DIGEST]) {
-        return s_set_aside (self, "the state machine's digest differs from that of its last commit");
+        return s_set_aside (self,
+                            "the state machine's digest differs from that of its last commit");
     }
     *found = (raft_resume_t){own[WORD_INDEX], self->term, self->config_index, own[WORD_DIGEST]};
     return 0;

@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "storage/node/data_dir_restore.h"
 #include "storage/node/group_catalog.h"
 #include "storage/node/time_file.h"
+#include "storage/vfs/vfs_tree.h"
 
 static const char s_identity_tmp[] = "identity.tmp";
 static const char s_groups[] = "groups";
@@ -452,27 +452,6 @@ static void s_note_entry (void *argument, const char *name, bool is_directory)
     names->is_directory[names->count++] = is_directory;
 }
 
-// Remove what stands in a directory; directories in it only when they are empty.
-static int s_clear (vfs_t *vfs, const char *path)
-{
-    names_t names = {0};
-    int rc = vfs->ops->list (vfs, path, s_note_entry, &names);
-    for (uint32_t i = 0; i < names.count; i++) {
-        size_t bytes = strlen (path) + strlen (names.names[i]) + 2;
-        char *entry = dt_malloc (bytes);
-        snprintf (entry, bytes, "%s/%s", path, names.names[i]);
-        if (rc == 0) {
-            rc = names.is_directory[i] ? vfs->ops->rmdir (vfs, entry)
-                                       : vfs->ops->unlink (vfs, entry);
-        }
-        free (entry);
-        free (names.names[i]);
-    }
-    free (names.names);
-    free (names.is_directory);
-    return rc == DT_ERR_NOT_FOUND ? 0 : rc;
-}
-
 // A group of the name `<id>.removed` is not there any more: take its files away.
 static int s_delete_removed (data_dir_t *self, uint32_t group_id)
 {
@@ -489,7 +468,7 @@ static int s_delete_removed (data_dir_t *self, uint32_t group_id)
     }
     for (size_t i = 0; rc == 0 && i < sizeof rests / sizeof rests[0]; i++) {
         s_path (path, group_id, rests[i]);
-        rc = s_clear (self->vfs, path);
+        rc = vfs_tree_clear (self->vfs, path, NULL);
     }
     if (rc == 0) {
         rc = self->vfs->ops->rmdir (self->vfs, path);
@@ -535,66 +514,24 @@ void data_dir_removed_path (char *path, uint32_t group_id)
     dt_assert (bytes < DATA_DIR_PATH_BYTES);
 }
 
-typedef struct {
-    const char *directory; // The one that is being listed.
-    names_t found;         // Whole paths. A directory comes before what it holds.
-} tree_t;
-
-static void s_note_path (void *argument, const char *name, bool is_directory)
+static int s_clear_durably (vfs_t *vfs, const char *path, const char *const *spared)
 {
-    tree_t *tree = argument;
-    dt_buffer_t path = {0};
-    dt_buffer_printf (&path, "%s/%s%c", tree->directory, name, 0);
-    s_note_entry (&tree->found, (const char *) path.data, is_directory);
-    dt_buffer_deinit (&path);
-}
-
-// Delete durably what `note` takes from a directory, with all that is below. Links are not followed.
-static int s_clear_tree (vfs_t *vfs, const char *path, vfs_list_fn *note)
-{
-    tree_t tree = {.directory = path};
-    const names_t *found = &tree.found;
-    int rc = vfs->ops->list (vfs, path, note, &tree);
-    const bool is_missing = rc == DT_ERR_NOT_FOUND;
-    for (uint32_t i = 0; rc == 0 && i < found->count; i++) {
-        tree.directory = found->names[i];
-        rc = found->is_directory[i] ? vfs->ops->list (vfs, tree.directory, s_note_path, &tree) : 0;
-    }
-    for (uint32_t i = found->count; i-- > 0;) {
-        if (rc == 0) {
-            rc = found->is_directory[i] ? vfs->ops->rmdir (vfs, found->names[i])
-                                        : vfs->ops->unlink (vfs, found->names[i]);
-        }
-        free (found->names[i]);
-    }
-    free (found->names);
-    free (found->is_directory);
-    return is_missing ? 0 : rc ? rc : vfs->ops->sync_directory (vfs, path);
-}
-
-// These directories stay: each may be a link to another disk.
-static const char *const s_group_parts[] = {"snapshots", "log", "topics", NULL};
-
-static void s_note_other (void *argument, const char *name, bool is_directory)
-{
-    bool stays = strcmp (name, "hard_state") == 0;
-    for (const char *const *part = s_group_parts; *part; part++) {
-        stays = stays || strcmp (name, *part) == 0;
-    }
-    if (!stays) {
-        s_note_path (argument, name, is_directory);
-    }
+    int rc = vfs_tree_clear (vfs, path, spared);
+    rc = rc ? rc : vfs->ops->sync_directory (vfs, path);
+    return rc == DT_ERR_NOT_FOUND ? 0 : rc;
 }
 
 int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id)
 {
+    // These directories stay too: each may be a link to another disk.
+    static const char *const spared[] = {"hard_state", "snapshots", "log", "topics", NULL};
     char path[DATA_DIR_PATH_BYTES];
     data_dir_removed_path (path, group_id);
     const size_t used = strlen (path);
-    int rc = s_clear_tree (vfs, path, s_note_other);
-    for (const char *const *part = s_group_parts; rc == 0 && *part; part++) {
+    int rc = s_clear_durably (vfs, path, spared);
+    for (const char *const *part = spared + 1; rc == 0 && *part; part++) {
         snprintf (path + used, sizeof path - used, "/%s", *part);
-        rc = s_clear_tree (vfs, path, s_note_path);
+        rc = s_clear_durably (vfs, path, NULL);
     }
     return rc;
 }

@@ -43,7 +43,7 @@ int machine_files_open (machine_files_t *self)
     rc = vfs->ops->mkdir (vfs, s_path (self, "").text);
     rc = rc ? rc : vfs->ops->sync_directory (vfs, self->parent);
     rc = rc ? rc : s_sync (self); // A marker that was removed must not come back.
-    return rc ? rc : vfs_tree_clear (vfs, s_path (self, "").text);
+    return rc ? rc : vfs_tree_clear (vfs, s_path (self, "").text, NULL);
 }
 
 int machine_files_mark (machine_files_t *self)

@@ -5,14 +5,20 @@
 
 // Paths, each with a terminating zero.
 typedef struct {
-    dt_buffer_t current; // The directory that is being listed.
-    dt_buffer_t files;   // Its files.
-    dt_buffer_t directories; // All that were found, each after its parent.
+    dt_buffer_t current;       // The directory that is being listed.
+    dt_buffer_t files;         // Its files.
+    dt_buffer_t directories;   // All that were found, each after its parent.
+    const char *const *spared; // Names in `current`; or NULL.
 } s_walk_t;
 
 static void s_note (void *argument, const char *name, bool is_directory)
 {
     s_walk_t *walk = argument;
+    for (const char *const *spared = walk->spared; spared && *spared; spared++) {
+        if (strcmp (name, *spared) == 0) {
+            return;
+        }
+    }
     dt_buffer_t *paths = is_directory ? &walk->directories : &walk->files;
     dt_buffer_printf (paths, "%s/%s", (const char *) walk->current.data, name);
     dt_buffer_append (paths, "", 1);
@@ -26,9 +32,9 @@ static const char *s_pop (dt_buffer_t *paths)
     return (const char *) paths->data + paths->bytes;
 }
 
-int vfs_tree_clear (vfs_t *vfs, const char *path)
+int vfs_tree_clear (vfs_t *vfs, const char *path, const char *const *spared)
 {
-    s_walk_t walk = {0};
+    s_walk_t walk = {.spared = spared};
     const size_t top_bytes = strlen (path) + 1;
     int rc = 0;
     dt_buffer_append (&walk.directories, path, top_bytes);
@@ -37,6 +43,7 @@ int vfs_tree_clear (vfs_t *vfs, const char *path)
         dt_buffer_clear (&walk.current);
         dt_buffer_append (&walk.current, next, strlen (next) + 1);
         rc = vfs->ops->list (vfs, (const char *) walk.current.data, s_note, &walk);
+        walk.spared = NULL;
         rc = rc == DT_ERR_NOT_FOUND && at == 0 ? 0 : rc;
         while (rc == 0 && walk.files.bytes > 0) {
             rc = vfs->ops->unlink (vfs, s_pop (&walk.files));
@@ -53,7 +60,7 @@ int vfs_tree_clear (vfs_t *vfs, const char *path)
 
 int vfs_tree_remove (vfs_t *vfs, const char *path)
 {
-    int rc = vfs_tree_clear (vfs, path);
+    int rc = vfs_tree_clear (vfs, path, NULL);
     if (rc == 0) {
         rc = vfs->ops->rmdir (vfs, path);
         rc = rc == DT_ERR_NOT_FOUND ? 0 : rc;

@@ -7,8 +7,8 @@
 
 #include "storage/vfs/vfs.h"
 
-// Delete everything in a directory.
-int vfs_tree_clear (vfs_t *vfs, const char *path);
+// Delete everything in a directory, except its entries with these names. The list ends in NULL, or is NULL.
+int vfs_tree_clear (vfs_t *vfs, const char *path, const char *const *spared);
 
 // Delete the directory too.
 int vfs_tree_remove (vfs_t *vfs, const char *path);

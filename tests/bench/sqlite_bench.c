@@ -18,7 +18,14 @@
 #include "dtkv/client/dt_client_command.h"
 
 enum { WRITERS_MAX = 256, BUSY = 5, BUSY_PAUSE_US = 10000 };
-enum { FAILURE = 0, OPEN = 3, RESULT = 6, EXEC_SQL = 8, ADD = 12, ASSIGN = 13 }; // dqlite's messages.
+enum {
+    FAILURE = 0,
+    OPEN = 3,
+    RESULT = 6,
+    EXEC_SQL = 8,
+    ADD = 12,
+    ASSIGN = 13
+}; // dqlite's messages.
 
 static const char s_create[] = "CREATE TABLE IF NOT EXISTS t (id INTEGER PRIMARY KEY, v TEXT)";
 static char s_insert[200];
@@ -48,7 +55,8 @@ static int s_dial (const char *address)
         .sin_port = htons ((uint16_t) strtol (strrchr (address, ':') + 1, NULL, 10)),
         .sin_addr.s_addr = htonl (INADDR_LOOPBACK)};
     const int fd = socket (AF_INET, SOCK_STREAM, 0);
-    s_require (connect (fd, (const void *) &to, sizeof to) == 0 && write (fd, &(uint64_t){1}, 8) == 8,
+    s_require (connect (fd, (const void *) &to, sizeof to) == 0 &&
+                   write (fd, &(uint64_t){1}, 8) == 8,
                "cannot connect");
     return fd;
 }
@@ -56,7 +64,8 @@ static int s_dial (const char *address)
 // A body of one word and a text. dqlite has one writer at a time, and refuses the others as busy.
 static s_message_t s_ask (int fd, uint8_t type, uint64_t word, const char *text)
 {
-    s_message_t request = {.words = 2 + (uint32_t) strlen (text) / 8 + (type == OPEN), .type = type, .body = {word}};
+    s_message_t request = {
+        .words = 2 + (uint32_t) strlen (text) / 8 + (type == OPEN), .type = type, .body = {word}};
     memcpy (request.body + 1, text, strlen (text) + 1);
     for (;;) {
         s_message_t reply = {0};
@@ -94,7 +103,8 @@ static void s_command (dt_client_t *client, const char *sql)
     dt_result_t *result = NULL;
     int32_t code;
     dt_bytes_t rows;
-    s_require (dt_client_command (client, 0, (dt_bytes_t){sql, strlen (sql)}, NULL, &result) == DT_SUCCESS &&
+    s_require (dt_client_command (client, 0, (dt_bytes_t){sql, strlen (sql)}, NULL, &result) ==
+                       DT_SUCCESS &&
                    dt_result_answer (result, &code, &rows) && code == 0,
                "a command has failed");
     dt_result_free (&result);
@@ -122,7 +132,8 @@ static int s_serve (uint64_t id, const char *directory, const char *address, con
 {
     dqlite_node *node;
     s_require (dqlite_node_create (id, address, directory, &node) == 0 &&
-                   dqlite_node_set_bind_address (node, address) == 0 && dqlite_node_start (node) == 0,
+                   dqlite_node_set_bind_address (node, address) == 0 &&
+                   dqlite_node_start (node) == 0,
                "dqlite does not start");
     if (id > 1) {
         const int fd = s_dial (first);
@@ -153,8 +164,10 @@ int main (int count, char **words)
     pthread_t threads[WRITERS_MAX];
     pthread_barrier_init (&s_ready, NULL, (unsigned) writers + 1);
     for (long i = 0; i < writers; i++) {
-        void *(*write_on) (void *) = strcmp (words[1], "dqlite") == 0 ? s_write_dqlite : s_write_dongting;
-        s_require (pthread_create (&threads[i], NULL, write_on, NULL) == 0, "cannot start a writer");
+        void *(*write_on) (void *) =
+            strcmp (words[1], "dqlite") == 0 ? s_write_dqlite : s_write_dongting;
+        s_require (pthread_create (&threads[i], NULL, write_on, NULL) == 0,
+                   "cannot start a writer");
     }
     pthread_barrier_wait (&s_ready);
     const double begun = s_now ();

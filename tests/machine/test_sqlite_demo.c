@@ -118,18 +118,24 @@ static const char *s_apply (const char *sql)
 static const char *const s_answers[][2] = {
     {"SELECT datetime('now', 'utc', 'localtime'), CURRENT_DATE", "2023-11-14 22:13:20|2023-11-14"},
     {"SELECT value FROM json_each('[7]')", "7\n"},
-    {"CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, c); ALTER TABLE a RENAME TO b; ALTER TABLE b "
-     "DROP COLUMN c; INSERT INTO b DEFAULT VALUES RETURNING id; DROP TABLE b", "1\n"},
-    {"CREATE TABLE d (a DEFAULT (randomblob(4))); INSERT INTO d DEFAULT VALUES", "not deterministic"},
+    {"CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, c); ALTER TABLE a RENAME TO b; ALTER "
+     "TABLE b "
+     "DROP COLUMN c; INSERT INTO b DEFAULT VALUES RETURNING id; DROP TABLE b",
+     "1\n"},
+    {"CREATE TABLE d (a DEFAULT (randomblob(4))); INSERT INTO d DEFAULT VALUES",
+     "not deterministic"},
     {"INSERT INTO t VALUES (total_changes())", "not deterministic"},
     {"DELETE FROM t; COMMIT", "one transaction"},
     {"INSERT OR FAIL INTO t VALUES (2), (1)", "UNIQUE constraint failed"},
     {"INSERT OR ROLLBACK INTO t VALUES (2), (1)", "UNIQUE constraint failed"},
     {"INSERT INTO t VALUES (9223372036854775807)", "largest rowid"},
     {"CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO a VALUES "
-     "(9223372036854775807), (NULL)", "largest rowid"},
-    {"CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, b NOT NULL); INSERT OR IGNORE INTO a VALUES "
-     "(9223372036854775807, NULL), (NULL, 1)", "largest rowid"},
+     "(9223372036854775807), (NULL)",
+     "largest rowid"},
+    {"CREATE TABLE a (id INTEGER PRIMARY KEY AUTOINCREMENT, b NOT NULL); INSERT OR IGNORE INTO a "
+     "VALUES "
+     "(9223372036854775807, NULL), (NULL, 1)",
+     "largest rowid"},
     {"CREATE TEMP TABLE x (a)", "not replicated"},
     {"CREATE TABLE temp.x (a)", "not replicated"},
     {"CREATE TEMP TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; END", "not replicated"},
@@ -164,7 +170,8 @@ int main (void)
     TCase *tcase = tcase_create ("sqlite_demo");
     tcase_set_timeout (tcase, 60);
     tcase_add_loop_test (tcase, the_demo_passes_the_check, 1, 4);
-    tcase_add_loop_test (tcase, the_check_finds_a_faulty_commit, 0, sizeof s_faults / sizeof *s_faults);
+    tcase_add_loop_test (tcase, the_check_finds_a_faulty_commit, 0,
+                         sizeof s_faults / sizeof *s_faults);
     tcase_add_loop_test (tcase, sql_gets_its_answer_and_earlier_commands_stay, 0,
                          sizeof s_answers / sizeof *s_answers);
     Suite *suite = suite_create ("sqlite_demo");

@@ -202,9 +202,9 @@ uint32_t few_nodes_ask (few_nodes_t *self, few_request_t request)
                        &(protocol_request_t){.id = 1,
                                              .operation = request.operation,
                                              .group = request.group,
-.session_id = self->session,
-.session_seq = self->seq,
-.session_ack = self->seq,
+                                             .session_id = self->session,
+                                             .session_seq = self->seq,
+                                             .session_ack = self->seq,
                                              .body = {call.body, call.bytes}});
     } else {
         self->nodes[request.node].due = &call;

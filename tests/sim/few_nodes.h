@@ -34,18 +34,18 @@ typedef struct {
 struct few_nodes {
     sim_lan_t lan;
     raft_config_t founders;
-    few_node_t nodes[FEW_NODES + 1]; // By id; the first is not used.
-    uint32_t who;                    // What a client's connection proves; at first nothing (0).
-    uint64_t session, seq;           // Of a client's requests; at first 0.
-    uint64_t cluster_id;             // For the next starts. See sim_node_options_t.
-    uint32_t database_group;         // Likewise.
+    few_node_t nodes[FEW_NODES + 1];    // By id; the first is not used.
+    uint32_t who;                       // What a client's connection proves; at first nothing (0).
+    uint64_t session, seq;              // Of a client's requests; at first 0.
+    uint64_t cluster_id;                // For the next starts. See sim_node_options_t.
+    uint32_t database_group;            // Likewise.
     bool (*meanwhile) (uint32_t asked); // Called while a node is asked. False gives FEW_DEAD.
-    uint64_t index;                  // Of the last reply to a client.
-    dt_buffer_t log;                 // All lines from the level info up, each after its level.
-    bool is_answered;                // The last request has its reply.
-    uint32_t code;                   // Of that reply, without a sign.
-    dt_buffer_t body;                // Of that reply.
-    char text[256];                  // The error message of the last reply to a client.
+    uint64_t index;                     // Of the last reply to a client.
+    dt_buffer_t log;                    // All lines from the level info up, each after its level.
+    bool is_answered;                   // The last request has its reply.
+    uint32_t code;                      // Of that reply, without a sign.
+    dt_buffer_t body;                   // Of that reply.
+    char text[256];                     // The error message of the last reply to a client.
 };
 
 // A request. Its body is consumed.

@@ -62,7 +62,8 @@ static const char *s_path (const s_database_t *self, const char *name, char path
 }
 
 // Read the file, or write it durably.
-static int s_access (const s_database_t *self, const char *name, int flags, void *data, size_t bytes)
+static int s_access (const s_database_t *self, const char *name, int flags, void *data,
+                     size_t bytes)
 {
     vfs_t *vfs = self->home.vfs;
     vfs_file_t *file;
@@ -124,7 +125,8 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
     memcpy (record->token, token, bytes);
     record->head.hash = s_hash (record);
     int rc = s_fails_at (self, SIM_DATABASE_COMMIT) ? -1 : 0;
-    rc = rc ? rc : s_access (self, self->commits % 2 ? "1" : "0", VFS_WRITE, record, sizeof *record);
+    rc =
+        rc ? rc : s_access (self, self->commits % 2 ? "1" : "0", VFS_WRITE, record, sizeof *record);
     free (record);
     self->count = self->committed = rc == 0 ? self->count : self->committed;
     return rc;
@@ -244,7 +246,8 @@ dt_machine_t *sim_database_new (void *home)
         .destroy = s_destroy,
     };
     s_expect (dt_machine_group () != 0, "a machine does not learn its group");
-    dt_machine_use_disk (&(dt_machine_disk_t){sizeof (dt_machine_disk_t), s_open, s_commit, s_close});
+    dt_machine_use_disk (
+        &(dt_machine_disk_t){sizeof (dt_machine_disk_t), s_open, s_commit, s_close});
     s_database_t *self = dt_zalloc (1, sizeof *self);
     self->machine.ops = &ops;
     self->home = *(sim_database_home_t *) home;

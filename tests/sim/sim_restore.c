@@ -48,7 +48,8 @@ static int s_copy_snapshot (vfs_t *vfs, uint32_t group_id, int fd)
 }
 
 static int s_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, uint32_t node_id, const dt_env_t *env, bool is_database)
+                      raft_config_t *members, uint32_t node_id, const dt_env_t *env,
+                      bool is_database)
 {
     char path[PATH_MAX];
     const char *temporary = getenv ("TMPDIR");
@@ -62,7 +63,8 @@ static int s_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *t
     char name[] = "sim";
     node_config_t *config = dt_zalloc (1, sizeof *config);
     sim_database_home_t home = {vfs_sim_vfs (target), to};
-    const dt_server_machine_t database = {.name = "database", .create = sim_database_new, .argument = &home};
+    const dt_server_machine_t database = {
+        .name = "database", .create = sim_database_new, .argument = &home};
     config->machines = &database;
     config->machines_count = is_database;
     config->data_dir = name;
@@ -89,7 +91,7 @@ int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
 }
 
 int sim_restore_database (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, uint32_t node_id, const dt_env_t *env)
+                          raft_config_t *members, uint32_t node_id, const dt_env_t *env)
 {
     return s_restore (from, group_id, to, members, node_id, env, true);
 }

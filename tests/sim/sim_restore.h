@@ -16,6 +16,6 @@ int sim_restore (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
 
 // The same for a group with the machine of sim_database.h.
 int sim_restore_database (vfs_sim_disk_t *from, uint32_t group_id, vfs_sim_disk_t *to,
-                 raft_config_t *members, uint32_t node_id, const dt_env_t *env);
+                          raft_config_t *members, uint32_t node_id, const dt_env_t *env);
 
 #endif // SIM_RESTORE_H

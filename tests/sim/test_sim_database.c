@@ -52,7 +52,8 @@ static bool s_restart_the_fallen (uint32_t except)
 {
     for (uint32_t id = 1; id <= FEW_NODES; id++) {
         sim_node_t *node = s_node (id)->node;
-        if (node && id != except && (vfs_sim_stopped (s_node (id)->disk) || sim_node_failure (node) != 0)) {
+        if (node && id != except &&
+            (vfs_sim_stopped (s_node (id)->disk) || sim_node_failure (node) != 0)) {
             s_restart (id, s_random (4) ? sim_node_crash : sim_node_kill);
         }
     }

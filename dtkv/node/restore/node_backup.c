@@ -128,7 +128,7 @@ static int s_open_files (node_backup_t *self, const node_config_t *config, const
     if (!self->has_scratch) {
         return 0;
     }
-    int rc = vfs_tree_clear (self->target, s_scratch);
+    int rc = vfs_tree_clear (self->target, s_scratch, NULL);
     rc = rc ? rc : self->target->ops->mkdir (self->target, s_scratch);
     return rc ? rc : session_machine_disk_ops.open (self->machine, &(raft_resume_t){0});
 }

@@ -199,7 +199,8 @@ static s_replica_t s_load (const node_survivors_t *self, const char *path,
                            const node_backup_group_t *group, bool salvage, const dt_env_t *env)
 {
     node_backup_t backup;
-    const int rc = node_backup_load (&backup, self->config, self->target, path, group, salvage, env);
+    const int rc =
+        node_backup_load (&backup, self->config, self->target, path, group, salvage, env);
     const s_replica_t replica = {path,
                                  rc,
                                  {.is_leftover = backup.is_leftover,
