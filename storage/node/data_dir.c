@@ -436,22 +436,6 @@ int data_dir_add_group (data_dir_t *self, uint32_t group_id)
     return s_group_error (self, rc, "add", group_id);
 }
 
-typedef struct {
-    char **names; // owned
-    bool *is_directory;
-    uint32_t count;
-} names_t;
-
-static void s_note_entry (void *argument, const char *name, bool is_directory)
-{
-    names_t *names = argument;
-    names->names = dt_realloc (names->names, (names->count + 1) * sizeof *names->names);
-    names->is_directory =
-        dt_realloc (names->is_directory, (names->count + 1) * sizeof *names->is_directory);
-    names->names[names->count] = dt_strdup (name);
-    names->is_directory[names->count++] = is_directory;
-}
-
 // A group of the name `<id>.removed` is not there any more: take its files away.
 static int s_delete_removed (data_dir_t *self, uint32_t group_id)
 {

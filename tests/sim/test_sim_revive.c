@@ -236,7 +236,7 @@ END_TEST
 
 START_TEST (a_stranger_is_heard_only_to_be_told_of_a_revival)
 {
-    static raft_group_t group = {.revival = 1};
+    static raft_group_t group = {.term = UINT64_C (1) << RAFT_REVIVAL_SHIFT};
     few_nodes_init (&s_world, 7); // For the teardown.
     ck_assert (raft_group_hears_stranger (&group, &(peer_message_t){.term = 5}));
     ck_assert (!raft_group_hears_stranger (
