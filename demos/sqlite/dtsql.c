@@ -1,4 +1,4 @@
-// dtsql - one node of a replicated SQLite database. It runs each line of its input as one transaction.
+// dtsql - one node of a replicated SQLite database. It runs the SQL of its input, and serves until a signal.
 
 #include <dt_replica.h>
 #include <pthread.h>
@@ -24,15 +24,29 @@ static void s_set_member (dt_replica_t *replica, const char *member, dt_replica_
     printf ("%s%s\n", rc ? "error: " : "ok", rc ? error : "");
 }
 
+static void s_run_command (dt_replica_t *replica, const char *line)
+{
+    if (!strncmp (line, ".add ", 5)) {
+        s_set_member (replica, line + 5, DT_REPLICA_VOTER);
+    } else if (!strncmp (line, ".remove ", 8)) {
+        s_set_member (replica, line + 8, DT_REPLICA_REMOVED);
+    } else if (*line) {
+        puts ("error: the commands are `.add ID=PEER,SERVICE` and `.remove ID`");
+    }
+}
+
+// All SQL is first tried as a query. So what fails, fills the disk or never ends stays out of the log.
 static void s_run_sql (dt_replica_t *replica, const char *sql, size_t bytes)
 {
-    const bool reads = !strncasecmp (sql, "SELECT", 6) || !strncasecmp (sql, "EXPLAIN", 7);
-    const dt_replica_request_t request = {.kind = reads ? DT_REPLICA_READ : DT_REPLICA_COMMAND,
-                                          .payload = sql,
-                                          .bytes = bytes,
-                                          .timeout_ms = TIMEOUT_MS};
+    dt_replica_request_t request = {.kind = DT_REPLICA_READ, .payload = sql, .bytes = bytes, .timeout_ms = TIMEOUT_MS};
     dt_replica_reply_t reply;
-    if (dt_replica_call (replica, &request, &reply) != 0 || reply.result != SQLITE_OK) {
+    int rc = dt_replica_call (replica, &request, &reply);
+    if (rc == 0 && reply.result == SQLITE_READONLY) {
+        free (reply.data);
+        request.kind = DT_REPLICA_COMMAND;
+        rc = dt_replica_call (replica, &request, &reply);
+    }
+    if (rc != 0 || reply.result != SQLITE_OK) {
         printf ("error: %s\n", reply.data);
     } else {
         fwrite (reply.data, 1, reply.bytes, stdout);
@@ -45,18 +59,23 @@ static void *s_read_lines (void *replica)
 {
     char *line = NULL;
     size_t capacity = 0;
+    sqlite3_str *sql = sqlite3_str_new (NULL);
     for (ssize_t bytes; (bytes = getline (&line, &capacity, stdin)) > 0; fflush (stdout)) {
-        while (bytes > 0 && (line[bytes - 1] == '\n' || line[bytes - 1] == '\r')) {
-            line[--bytes] = 0;
+        if (sqlite3_str_length (sql) == 0 && strchr (".\r\n", *line)) {
+            line[strcspn (line, "\r\n")] = 0;
+            s_run_command (replica, line);
+            continue;
         }
-        if (!strncmp (line, ".add ", 5)) {
-            s_set_member (replica, line + 5, DT_REPLICA_VOTER);
-        } else if (!strncmp (line, ".remove ", 8)) {
-            s_set_member (replica, line + 8, DT_REPLICA_REMOVED);
-        } else {
-            s_run_sql (replica, line, (size_t) bytes);
+        sqlite3_str_append (sql, line, (int) bytes);
+        if (sqlite3_str_value (sql) && sqlite3_complete (sqlite3_str_value (sql))) {
+            s_run_sql (replica, sqlite3_str_value (sql), (size_t) sqlite3_str_length (sql));
+            sqlite3_str_reset (sql);
         }
     }
+    if (sqlite3_str_length (sql) > 0 || sqlite3_str_errcode (sql)) {
+        fputs ("dtsql: the end of the input was not run, because it lacks a semicolon\n", stderr);
+    }
+    sqlite3_free (sqlite3_str_finish (sql));
     free (line);
     return NULL;
 }
@@ -65,7 +84,7 @@ int main (int count, char **words)
 {
     if (count < 3 || count % 2 == 0 || count / 2 > SETTINGS_MAX) {
         fputs ("usage: dtsql --SETTING VALUE...   (the settings of dtd, such as --data-dir)\n"
-               "Each line of the input is SQL, `.add ID=PEER,SERVICE` or `.remove ID`.\n",
+               "It reads SQL with semicolons, `.add ID=PEER,SERVICE` or `.remove ID`.\n",
                stderr);
         return 2;
     }

@@ -18,19 +18,13 @@ typedef struct {
     dt_buffer_t *pending; // The commands since the last commit: each an entry and its SQL.
     sqlite3_int64 saved;  // The bytes that the open snapshot has.
     FILE *restored;       // The database file, while a restore writes it.
+    bool is_broken;       // A query could not be undone.
 } database_t;
 
 static int s_fail (const char *why)
 {
     dt_machine_fail (why);
     return -1;
-}
-
-// A query that runs out of memory or disk can end the transaction too. Only a restart mends that.
-static int s_check_transaction (const database_t *self)
-{
-    return sqlite3_get_autocommit (self->db) ? s_fail ("SQLite has rolled back its transaction")
-                                             : 0;
 }
 
 static int s_exec (database_t *self, const char *sql)
@@ -65,12 +59,9 @@ static int s_open (dt_machine_t *machine, const char *directory, dt_buffer_t *to
 static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
 {
     database_t *self = (database_t *) machine;
-    if (s_check_transaction (self)) {
-        return -1;
-    }
     sqlite3_stmt *replace;
     const char *sql = "REPLACE INTO dongting (rowid, token, digest) VALUES (1, ?, ?)";
-    const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) &&
+    const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) && !self->is_broken &&
                            !sqlite3_bind_blob64 (replace, 1, token, bytes, SQLITE_STATIC) &&
                            !sqlite3_bind_int64 (replace, 2, (int64_t) self->digest) &&
                            sqlite3_step (replace) == SQLITE_DONE;
@@ -91,9 +82,12 @@ static void s_close (dt_machine_t *machine)
     dt_buffer_empty (self->pending);
 }
 
-// Some failures, such as that of INSERT OR ROLLBACK, take the earlier commands with them.
-static int s_redo (database_t *self)
+// Undo a request. Some failures, such as that of INSERT OR ROLLBACK, take the earlier commands with them.
+static int s_undo (database_t *self)
 {
+    if (!sqlite3_get_autocommit (self->db)) {
+        return s_exec (self, "ROLLBACK TO request; RELEASE request");
+    }
     size_t bytes;
     const char *pending = (const char *) dt_buffer_bytes (self->pending, &bytes);
     dt_buffer_t *ignored = dt_buffer_new ();
@@ -111,7 +105,7 @@ static int s_redo (database_t *self)
 static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t *reply)
 {
     database_t *self = (database_t *) machine;
-    if (s_check_transaction (self) || s_exec (self, "SAVEPOINT command")) {
+    if (self->is_broken || s_exec (self, "SAVEPOINT request")) {
         return DT_MACHINE_STOP;
     }
     int64_t changes = sqlite3_total_changes64 (self->db);
@@ -121,21 +115,22 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
         self->digest = dt_digest (entry->payload, entry->payload_bytes, self->digest + changes);
         dt_buffer_write (self->pending, entry, sizeof *entry);
         dt_buffer_write (self->pending, entry->payload, entry->payload_bytes);
-        return s_exec (self, "RELEASE command") ? DT_MACHINE_STOP : SQLITE_OK;
+        return s_exec (self, "RELEASE request") ? DT_MACHINE_STOP : SQLITE_OK;
     }
-    const int rc = !sql_is_refusal (code) ? s_fail (sqlite3_errstr (code))
-                   : sqlite3_get_autocommit (self->db)
-                       ? s_redo (self)
-                       : s_exec (self, "ROLLBACK TO command; RELEASE command");
+    const int rc = sql_is_refusal (code) ? s_undo (self) : s_fail (sqlite3_errstr (code));
     return rc ? DT_MACHINE_STOP : code;
 }
 
 static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8_t *payload,
                     size_t bytes, dt_buffer_t *reply)
 {
-    const database_t *self = (const database_t *) machine;
-    return s_check_transaction (self) ? SQLITE_IOERR
-                                      : sql_run (self->db, payload, bytes, NULL, reply);
+    database_t *self = (database_t *) machine;
+    if (self->is_broken || s_exec (self, "SAVEPOINT request")) {
+        return SQLITE_IOERR;
+    }
+    const int code = sql_run (self->db, payload, bytes, NULL, reply);
+    self->is_broken = code == SQLITE_OK ? s_exec (self, "RELEASE request") : s_undo (self);
+    return code;
 }
 
 static uint64_t s_digest (const dt_machine_t *machine)
@@ -160,7 +155,7 @@ static void s_snapshot_next (dt_machine_snapshot_t *snapshot, size_t bytes_max, 
                              bool *done)
 {
     database_t *self = (database_t *) snapshot;
-    char page[4096];
+    char page[SQL_PAGE_BYTES];
     sqlite3_file *file;
     sqlite3_file_control (self->db, "main", SQLITE_FCNTL_FILE_POINTER, &file);
     const int code = file->pMethods->xRead (file, page, sizeof page, self->saved);

@@ -6,12 +6,22 @@
 #include <string.h>
 #include <time.h>
 
-// A statement that never ends would stop every node for good. Steps are the same everywhere.
-enum { STEPS_MAX = 200 * 1000 * 1000, VALUE_BYTES_MAX = 16 * 1024 * 1024 };
+// A command that never ends would stop every node for good. Its steps are the same everywhere.
+enum { STEPS_MAX = 200 * 1000 * 1000, STEPS_AT_ONCE = 1000, QUERY_MS = 10000 };
+enum { VALUE_BYTES_MAX = 16 * 1024 * 1024 };
 
 static sqlite3_vfs s_vfs;                   // The default one, with our clock.
-static _Thread_local int64_t s_now_ms;      // While a user's statement runs; otherwise 0.
+static _Thread_local int64_t s_now_ms = -1; // While a user's statement runs; otherwise -1.
+static _Thread_local bool s_is_query;
+static _Thread_local int64_t s_steps;
 static _Thread_local const char *s_refusal; // Why we have refused it; or NULL.
+
+static int64_t s_clock_ms (void)
+{
+    struct timespec now;
+    clock_gettime (CLOCK_REALTIME, &now);
+    return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
 
 static int s_tell_time (sqlite3_vfs *vfs, sqlite3_int64 *julian_ms)
 {
@@ -43,7 +53,7 @@ static bool s_is (const char *name, const char *other)
 static int s_authorize (void *unused, int action, const char *first, const char *second,
                         const char *database, const char *trigger)
 {
-    if (s_now_ms == 0) {
+    if (s_now_ms < 0 || (action == SQLITE_PRAGMA && s_is (first, "quick_check"))) {
         return SQLITE_OK;
     }
     if (action == SQLITE_TRANSACTION || action == SQLITE_SAVEPOINT) {
@@ -71,8 +81,19 @@ static void s_on_row (void *unused, int action, const char *database, const char
 
 static int s_interrupt (void *unused)
 {
-    s_refusal = "the statement needs more than 200 million steps";
-    return s_now_ms != 0;
+    s_steps += STEPS_AT_ONCE;
+    if (s_steps > STEPS_MAX || (s_is_query && s_clock_ms () - s_now_ms > QUERY_MS)) {
+        s_refusal = "the statement needs more than ten seconds, or 200 million steps";
+    }
+    return s_now_ms >= 0 && s_refusal;
+}
+
+// INSERT INTO ... SELECT * copies a table without asking s_authorize.
+static bool s_may_copy_local_table (const char *sql)
+{
+    return sqlite3_strlike ("%INTO%SELECT%*%FROM%dongting%", sql, 0) == 0 ||
+           sqlite3_strlike ("%INTO%SELECT%*%FROM%sqlite_master%", sql, 0) == 0 ||
+           sqlite3_strlike ("%INTO%SELECT%*%FROM%sqlite_schema%", sql, 0) == 0;
 }
 
 int sql_open (const char *path, sqlite3 **db_p)
@@ -96,12 +117,12 @@ int sql_open (const char *path, sqlite3 **db_p)
                                         s_refuse_function, NULL, NULL);
     }
     if (code == SQLITE_OK) {
-        sqlite3_db_config (*db_p, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0,
-                           NULL); // It shows addresses.
+        sql_use_checksums (*db_p);
+        sqlite3_db_config (*db_p, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL);
         sqlite3_drop_modules (*db_p, (const char *[]){"json_each", "json_tree", NULL});
         sqlite3_set_authorizer (*db_p, s_authorize, NULL);
         sqlite3_update_hook (*db_p, s_on_row, NULL);
-        sqlite3_progress_handler (*db_p, STEPS_MAX, s_interrupt, NULL);
+        sqlite3_progress_handler (*db_p, STEPS_AT_ONCE, s_interrupt, NULL);
     }
     return code;
 }
@@ -109,6 +130,10 @@ int sql_open (const char *path, sqlite3 **db_p)
 // One line for each row, with a bar between columns, as the sqlite3 program prints them.
 static void s_step (sqlite3_stmt *statement, sqlite3_str *rows)
 {
+    if (s_may_copy_local_table (sqlite3_sql (statement))) {
+        s_refusal = "tables with reserved names cannot be copied";
+    }
+    s_steps = 0;
     while (!s_refusal && sqlite3_step (statement) == SQLITE_ROW) {
         for (int i = 0, count = sqlite3_column_count (statement); i < count; i++) {
             const char *text = (const char *) sqlite3_column_text (statement, i);
@@ -132,18 +157,20 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
     const int own_bytes_max = sqlite3_limit (db, SQLITE_LIMIT_LENGTH, VALUE_BYTES_MAX);
     sqlite3_str *rows = sqlite3_str_new (db);
     int code = SQLITE_OK;
+    bool writes = false;
     errno = 0;
-    s_now_ms = entry ? (int64_t) entry->wall_ms | 1 : time (NULL) * 1000;
+    s_now_ms = entry ? (int64_t) entry->wall_ms : s_clock_ms ();
+    s_is_query = !entry;
     s_refusal = strlen (sql) < bytes ? "the SQL has a zero byte" : NULL;
     sqlite3_set_last_insert_rowid (db, 0); // A restart would forget that of an earlier request.
     while (code == SQLITE_OK && !s_refusal && *sql) {
         sqlite3_stmt *statement;
+        s_steps = 0;
         code = sqlite3_prepare_v2 (db, sql, -1, &statement, &sql);
-        if (statement &&
-            (entry ? sqlite3_stmt_isexplain (statement) : !sqlite3_stmt_readonly (statement))) {
-            s_refusal = entry ? "EXPLAIN works only in a query" : "a query cannot write";
-        }
         if (statement) {
+            const bool explains = sqlite3_stmt_isexplain (statement);
+            writes = writes || !(explains || sqlite3_stmt_readonly (statement));
+            s_refusal = entry && explains ? "EXPLAIN works only in a query" : s_refusal;
             s_step (statement, rows);
             code = sqlite3_finalize (statement);
         }
@@ -151,10 +178,14 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
     if (code == SQLITE_FULL && errno == 0) { // No system call has failed, so it is not the disk.
         s_refusal = "AUTOINCREMENT has reached the largest rowid";
     }
-    s_now_ms = 0;
+    s_now_ms = -1;
     sqlite3_limit (db, SQLITE_LIMIT_LENGTH, own_bytes_max);
     code = code ? code : sqlite3_str_errcode (rows);
     const char *why = s_refusal ? s_refusal : code ? sqlite3_errmsg (db) : NULL;
+    if (!why && writes && !entry) {
+        code = SQLITE_READONLY;
+        why = "a query cannot write";
+    }
     dt_buffer_write (reply, why ? why : sqlite3_str_value (rows),
                      why ? strlen (why) : (size_t) sqlite3_str_length (rows));
     sqlite3_free (sqlite3_str_finish (rows));

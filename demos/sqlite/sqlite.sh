@@ -26,25 +26,26 @@ at () {
     done < "$place/$1.out"
     fail "node $1 does not answer"
 }
-balances () { at "$1" "SELECT group_concat(name || '=' || balance, ' ') FROM accounts"; }
-pay () { at "$1" "UPDATE accounts SET balance = balance + $2 WHERE name = 'rent'; UPDATE accounts SET balance = balance - $2 WHERE name = 'cash'"; }
+sql () { at "$1" "$2;"; }
+balances () { sql "$1" "SELECT group_concat(name || '=' || balance, ' ') FROM accounts"; }
+pay () { sql "$1" "UPDATE accounts SET balance = balance + $2 WHERE name = 'rent'; UPDATE accounts SET balance = balance - $2 WHERE name = 'cash'"; }
 
 say "Three nodes, and SQL at any of them"
 for id in 1 2 3; do node $id; done
-at 1 "CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER CHECK (balance >= 0))"
-at 2 "INSERT INTO accounts VALUES ('cash', 100), ('rent', 0)"
+sql 1 "CREATE TABLE accounts (name TEXT PRIMARY KEY, balance INTEGER CHECK (balance >= 0))"
+sql 2 "INSERT INTO accounts VALUES ('cash', 100), ('rent', 0)"
 pay 3 30
 expect "at node 1" "$(balances 1)" "cash=70 rent=30"
 
 say "A bad line changes nothing"
 expect "paying too much" "$(pay 2 500)" "error: CHECK constraint failed: balance >= 0"
-expect "a misspelt table" "$(at 3 "DELETE FROM acounts")" "error: no such table: acounts"
-expect "chance" "$(at 1 "UPDATE accounts SET balance = abs(random())")" "error: random() is not deterministic"
+expect "a misspelt table" "$(sql 3 "DELETE FROM acounts")" "error: no such table: acounts"
+expect "chance" "$(sql 1 "UPDATE accounts SET balance = abs(random())")" "error: random() is not deterministic"
 expect "at node 3" "$(balances 3)" "cash=70 rent=30"
 
 say "Enough rows for snapshots to replace the start of the log"
-at 1 "CREATE TABLE notes (text)"
-for _ in $(seq 40); do at 2 "INSERT INTO notes VALUES ('$(printf '%0100000d' 0)')"; done
+sql 1 "CREATE TABLE notes (text)"
+for _ in $(seq 40); do sql 2 "INSERT INTO notes VALUES ('$(printf '%0100000d' 0)')"; done
 
 say "The leader is killed"
 old=$(leader 1,2,3)
@@ -64,7 +65,7 @@ node 4 --join yes
 at $other ".add $(members 4)"
 at $other ".remove $third"
 crash $third
-expect "notes at node 4" "$(at 4 "SELECT count(*) FROM notes")" 40
+expect "notes at node 4" "$(sql 4 "SELECT count(*) FROM notes")" 40
 until_true 10 grep "snapshot installed" "$place/4.log" || fail "node 4 got no snapshot"
 pay 4 5
 expect "at node $old" "$(balances "$old")" "cash=60 rent=40"

@@ -136,7 +136,7 @@ static int s_commit (dt_machine_t *machine)
         return s_fail (self, "commit", dt_machine_failure ());
     }
     disk->committed = index;
-    rc = machine_files_mark (&disk->files);
+    rc = machine_files_finish (&disk->files);
     return rc ? s_fail (self, "commit", dt_error_text (rc)) : 0;
 }
 
@@ -163,7 +163,7 @@ static int s_open_files (session_machine_t *self, dt_buffer_t *token)
     if (disk->hooks.open (self->inner, s_directory (disk), token) != 0) {
         return s_fail (self, "open", dt_machine_failure ());
     }
-    if (token->bytes > 0 && !disk->files.is_marked) {
+    if (token->bytes > 0 && disk->files.is_unfinished) {
         return s_fail (self, "open",
                        "it has found a token although the directory was empty; a machine must keep "
                        "all its state there");
@@ -184,7 +184,7 @@ static int s_open_empty (session_machine_t *self, int rc)
 int session_disk_clear (session_machine_t *self)
 {
     s_close (&self->machine);
-    return s_open_empty (self, machine_files_unmark (&self->disk->files));
+    return s_open_empty (self, machine_files_abandon (&self->disk->files));
 }
 
 // The files may be the only good copy of the data, so they are not deleted.
@@ -193,11 +193,11 @@ static int s_set_aside (session_machine_t *self, const char *why)
     session_disk_t *disk = self->disk;
     dt_log_warn (disk->env, s_part,
                  "group %" PRIu32 " rebuilds its state from snapshots and the log, because %s. The "
-                 "old files are kept in %s-%" PRIu64 ".old; delete them when the group is well",
-                 disk->identity.group_id, why, s_directory (disk), disk->committed);
+                 "old files are kept in %s/.old; delete them when the group is well",
+                 disk->identity.group_id, why, s_directory (disk));
     s_close (&self->machine);
     session_machine_adopt (self, dtkv_store_new (&self->options));
-    return s_open_empty (self, machine_files_set_aside (&disk->files, disk->committed));
+    return s_open_empty (self, machine_files_set_aside (&disk->files));
 }
 
 static int s_start_over (dt_machine_t *machine)
@@ -236,7 +236,9 @@ static int s_resume (session_machine_t *self, const dt_buffer_t *token, raft_res
     uint64_t own[WORDS];
     s_words (self, own);
     if (!s_is_whole (token)) {
-        return s_set_aside (self, "the state machine's token is missing or damaged");
+        return s_fail (self, "open",
+                       "the files there have no valid token, so they are damaged or another "
+                       "program's; move them away to have the state rebuilt");
     }
     if (s_word (token, WORD_VERSION) != SESSION_TOKEN_VERSION ||
         s_word (token, WORD_NAME) != own[WORD_NAME]) {
@@ -268,7 +270,7 @@ static int s_open (dt_machine_t *machine, raft_resume_t *found)
     dt_buffer_t token = {0};
     *found = (raft_resume_t){0};
     int rc = s_open_files (self, &token);
-    if (rc == 0 && self->disk->files.is_marked) {
+    if (rc == 0 && !self->disk->files.is_unfinished) {
         rc = s_resume (self, &token, found);
     }
     dt_buffer_deinit (&token);

@@ -219,6 +219,7 @@ static void s_open (s_check_t *self, unsigned replica, char *directory)
     s_enter (self, replica);
     const int rc = self->disk.open (self->replicas[replica], directory, token);
     machine_world_leave ();
+    machine_world_forget (); // Databases look at their host when they open their files.
     s_expect_success (self, "open", rc);
     s_compare (self, "the token of the last commit and the one from `open`", files->token, token);
     dt_buffer_destroy (&token);

@@ -25,7 +25,7 @@ typedef struct {
 
     // Open the state in `directory`, and append the token of its last commit. If the directory has
     // none of your files, start empty and append nothing. The path is absolute, and valid until
-    // `close`. Keep all files there, and leave the node's file `.committed` alone.
+    // `close`. Keep all files there, and leave names that begin with a dot to the node.
     int (*open) (dt_machine_t *self, const char *directory, dt_buffer_t *token);
 
     // Store the token and all changes since the last commit, atomically and durably. No change may

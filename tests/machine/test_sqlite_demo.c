@@ -10,10 +10,11 @@
 #include "raft/machine/dt_machine_scratch.h"
 #include "tests/run_suite.h"
 
-// Each has a number in the place of the question mark.
+// Each has a number in the place of the question mark. The first three are queries.
 static const char *const s_statements[] = {
     "SELECT count(*), total(id), max(v), ? FROM t",
     "SELECT *, ? FROM sqlite_master",
+    "INSERT OR ROLLBACK INTO t VALUES (?, 2)",
     "CREATE TABLE t (id INTEGER PRIMARY KEY, v DEFAULT CURRENT_TIMESTAMP) -- ?",
     "INSERT INTO t VALUES (?, hex(zeroblob(900)))",
     "INSERT INTO t DEFAULT VALUES RETURNING *, ?",
@@ -34,7 +35,7 @@ static bool s_make (void *argument, uint64_t chance, uint16_t *operation, dt_buf
     snprintf (sql, sizeof sql, "%s", s_statements[*operation]);
     *strchr (sql, '?') = (char) ('0' + (chance >> 32) % 10);
     dt_buffer_write (payload, sql, strlen (sql));
-    return *operation >= 2;
+    return *operation >= 3;
 }
 
 static char s_error[500];
@@ -143,6 +144,8 @@ static const char *const s_answers[][2] = {
     {"SELECT * FROM pragma_page_count", "not replicated"},
     {"SELECT * FROM dbstat", "no such table"},
     {"VACUUM", "cannot VACUUM"},
+    {"CREATE TABLE c (token, digest); INSERT INTO c SELECT * FROM dongting", "reserved"},
+    {"ALTER TABLE t ADD COLUMN c CHECK (c > 0); SELECT 'added'", "added"},
     {"DROP TABLE dongting", "reserved"},
     {"CREATE TRIGGER x AFTER INSERT ON Dongting BEGIN DELETE FROM t; END", "reserved"},
     {"INSERT INTO t VALUES (2) RETURNING zeroblob(5000000)", "larger than 4 MiB"},
@@ -165,6 +168,32 @@ START_TEST (sql_gets_its_answer_and_earlier_commands_stay)
 }
 END_TEST
 
+START_TEST (a_changed_byte_gets_into_no_snapshot)
+{
+    char *directory = machine_scratch_new ();
+    s_disk.size = sizeof s_disk;
+    s_machine = dt_machine_create (sql_machine_new, NULL, 1, &s_disk);
+    ck_assert_int_eq (s_disk.open (s_machine, directory, NULL), 0);
+    s_apply ("CREATE TABLE t (v); INSERT INTO t VALUES (hex(zeroblob(9000)))");
+    ck_assert_int_eq (s_disk.commit (s_machine, (const uint8_t *) "t", 1), 0);
+    dt_machine_snapshot_t *snapshot = s_machine->ops->snapshot_begin (s_machine);
+    snprintf (s_error, sizeof s_error, "%s/data.sqlite", directory);
+    FILE *file = fopen (s_error, "r+");
+    ck_assert (fseek (file, -5000, SEEK_END) == 0 && fputc ('X', file) == 'X' && fclose (file) == 0);
+    dt_buffer_t *out = dt_buffer_new ();
+    const char *why = NULL;
+    for (bool done = false; !done && !why; why = dt_machine_failure ()) {
+        s_machine->ops->snapshot_next (snapshot, 1, out, &done);
+    }
+    ck_assert_pstr_eq (why, "database disk image is malformed");
+    dt_buffer_destroy (&out);
+    s_machine->ops->snapshot_end (&snapshot);
+    s_disk.close (s_machine);
+    s_machine->ops->destroy (s_machine);
+    machine_scratch_destroy (&directory);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("sqlite_demo");
@@ -174,6 +203,7 @@ int main (void)
                          sizeof s_faults / sizeof *s_faults);
     tcase_add_loop_test (tcase, sql_gets_its_answer_and_earlier_commands_stay, 0,
                          sizeof s_answers / sizeof *s_answers);
+    tcase_add_test (tcase, a_changed_byte_gets_into_no_snapshot);
     Suite *suite = suite_create ("sqlite_demo");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

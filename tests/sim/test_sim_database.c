@@ -3,6 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
@@ -14,6 +15,8 @@
 #include "transport/protocol/protocol_revival.h"
 
 enum { PAYLOAD_BYTES = 8000, ATTEMPTS_MAX = 2000, SEEDS = 4, PLANTED_SEEDS = 200 };
+
+enum { OPENED_UNFINISHED = 42 }; // The exit code if files count that were never committed.
 
 static few_nodes_t s_world;
 static uint32_t s_group;
@@ -54,6 +57,9 @@ static bool s_restart_the_fallen (uint32_t except)
         sim_node_t *node = s_node (id)->node;
         if (node && id != except &&
             (vfs_sim_stopped (s_node (id)->disk) || sim_node_failure (node) != 0)) {
+            if (few_nodes_logged (&s_world, "no valid token")) {
+                _exit (OPENED_UNFINISHED);
+            }
             s_restart (id, s_random (4) ? sim_node_crash : sim_node_kill);
         }
     }
@@ -207,9 +213,6 @@ static void s_run_at_random (uint64_t seed)
         s_restart (id, sim_node_crash);
     }
     few_nodes_pass (&s_world, 5000);
-    if (few_nodes_logged (&s_world, "token is missing")) {
-        sim_databases.wrong = "files count that were never committed";
-    }
 }
 
 START_TEST (each_command_counts_once_through_power_cuts_and_failures)
@@ -226,8 +229,7 @@ END_TEST
 START_TEST (the_random_runs_find_a_marker_that_comes_early)
 {
     dt_planted_bug = DT_PLANTED_MACHINE_MARKED_EARLY;
-    for (uint64_t seed = 0; !sim_databases.wrong; seed++) {
-        ck_assert_uint_lt (seed, PLANTED_SEEDS);
+    for (uint64_t seed = 0; seed < PLANTED_SEEDS; seed++) {
         s_run_at_random (seed);
         few_nodes_deinit (&s_world);
     }
@@ -292,25 +294,33 @@ START_TEST (files_that_are_ahead_of_a_damaged_log_are_kept_aside)
     s_begin (1, 1);
     s_write (2);
     few_nodes_pass (&s_world, 1500);
-    char aside[64];
-    snprintf (aside, sizeof aside, "groups/1/machine-%d.old", (int) s_status (2).applied);
     few_nodes_crash (&s_world, 2);
     ck_assert_int_eq (
         vfs_sim_rot (s_node (2)->disk, "groups/1/log/00000000000000000001.log", 12000, 1), 0);
     few_nodes_start (&s_world, 2);
+    vfs_sim_crash_at (s_node (2)->disk, 1 + (uint64_t) _i);
+    few_nodes_pass (&s_world, 500);
+    s_restart (2, sim_node_crash);
     few_nodes_pass (&s_world, 3000);
     s_write (1);
     s_expect_count (2);
-    ck_assert_int_eq (few_nodes_count_files (&s_world, 2, aside), 3);
+    ck_assert_int_eq (few_nodes_count_files (&s_world, 2, "groups/1/machine/.old/1"), 2);
     s_end ();
 }
 END_TEST
 
-START_TEST (deleted_files_are_rebuilt)
+START_TEST (files_without_a_token_are_kept_and_deleted_ones_are_rebuilt)
 {
     s_begin (1, 1);
     s_write_beyond_a_snapshot ();
     few_nodes_crash (&s_world, 1);
+    ck_assert_int_eq (vfs_sim_rot (s_node (1)->disk, "groups/1/machine/0", 0, 1), 0);
+    ck_assert_int_eq (vfs_sim_rot (s_node (1)->disk, "groups/1/machine/1", 0, 1), 0);
+    few_nodes_start (&s_world, 1);
+    few_nodes_pass (&s_world, 100);
+    ck_assert (few_nodes_logged (&s_world, "no valid token"));
+    few_nodes_crash (&s_world, 1);
+    ck_assert_int_eq (vfs_sim_rot (s_node (1)->disk, "groups/1/machine/1", 1000, 1), 0);
     few_nodes_delete (&s_world, 1, "groups/1/machine");
     few_nodes_start (&s_world, 1);
     s_write (1);
@@ -461,11 +471,11 @@ int main (void)
     tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, each_command_counts_once_through_power_cuts_and_failures, 0,
                          seeds ? (int) strtol (seeds, NULL, 10) : SEEDS);
-    tcase_add_test (tcase, the_random_runs_find_a_marker_that_comes_early);
+    tcase_add_exit_test (tcase, the_random_runs_find_a_marker_that_comes_early, OPENED_UNFINISHED);
     tcase_add_loop_test (tcase, a_restart_reads_neither_the_snapshot_nor_the_applied_log, 0, 2);
     tcase_add_test (tcase, damage_that_the_start_has_skipped_is_covered_by_a_new_snapshot);
-    tcase_add_test (tcase, files_that_are_ahead_of_a_damaged_log_are_kept_aside);
-    tcase_add_test (tcase, deleted_files_are_rebuilt);
+    tcase_add_loop_test (tcase, files_that_are_ahead_of_a_damaged_log_are_kept_aside, 0, 20);
+    tcase_add_test (tcase, files_without_a_token_are_kept_and_deleted_ones_are_rebuilt);
     tcase_add_test (tcase, a_failed_snapshot_keeps_the_log_and_is_tried_again);
     tcase_add_test (tcase, commands_and_commits_go_on_while_a_snapshot_has_nothing);
     tcase_add_test (tcase, a_machine_that_has_stopped_commits_nothing_more);
