@@ -18,7 +18,8 @@ static int s_read (sqlite3_file *file, void *page, int bytes, sqlite3_int64 offs
         return code;
     }
     const uint64_t sum = dt_digest (page, CONTENT_BYTES, (uint64_t) offset);
-    return memcmp ((char *) page + CONTENT_BYTES, &sum, sizeof sum) == 0 ? SQLITE_OK : SQLITE_CORRUPT;
+    return memcmp ((char *) page + CONTENT_BYTES, &sum, sizeof sum) == 0 ? SQLITE_OK
+                                                                         : SQLITE_CORRUPT;
 }
 
 static int s_write (sqlite3_file *file, const void *content, int bytes, sqlite3_int64 offset)

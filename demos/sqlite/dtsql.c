@@ -38,7 +38,8 @@ static void s_run_command (dt_replica_t *replica, const char *line)
 // All SQL is first tried as a query. So what fails, fills the disk or never ends stays out of the log.
 static void s_run_sql (dt_replica_t *replica, const char *sql, size_t bytes)
 {
-    dt_replica_request_t request = {.kind = DT_REPLICA_READ, .payload = sql, .bytes = bytes, .timeout_ms = TIMEOUT_MS};
+    dt_replica_request_t request = {
+        .kind = DT_REPLICA_READ, .payload = sql, .bytes = bytes, .timeout_ms = TIMEOUT_MS};
     dt_replica_reply_t reply;
     int rc = dt_replica_call (replica, &request, &reply);
     if (rc == 0 && reply.result == SQLITE_READONLY) {

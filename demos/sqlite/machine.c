@@ -61,7 +61,8 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
     database_t *self = (database_t *) machine;
     sqlite3_stmt *replace;
     const char *sql = "REPLACE INTO dongting (rowid, token, digest) VALUES (1, ?, ?)";
-    const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) && !self->is_broken &&
+    const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) &&
+                           !self->is_broken &&
                            !sqlite3_bind_blob64 (replace, 1, token, bytes, SQLITE_STATIC) &&
                            !sqlite3_bind_int64 (replace, 2, (int64_t) self->digest) &&
                            sqlite3_step (replace) == SQLITE_DONE;

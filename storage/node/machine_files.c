@@ -58,8 +58,12 @@ static int s_move_aside (const machine_files_t *self, s_listing_t *listing)
     int rc = vfs->ops->mkdir (vfs, s_path (self, "/.old", "").text);
     rc = rc ? rc : s_sync (self, "");
     while (rc == 0 && listing->name[0]) {
-        rc = vfs->ops->rename (vfs, s_path (self, "/", listing->name).text,
-                               s_path (self, "/.moving/", listing->name).text);
+        const s_path_t from = s_path (self, "/", listing->name);
+        rc = vfs->ops->rename (vfs, from.text, s_path (self, "/.moving/", listing->name).text);
+        if (rc == 0) { // A crash can leave a file with both names, and a rename then does nothing.
+            rc = vfs->ops->unlink (vfs, from.text);
+            rc = rc == DT_ERR_NOT_FOUND ? 0 : rc;
+        }
         rc = rc ? rc : s_list (self, "", listing);
     }
     rc = rc ? rc : s_sync (self, "/.moving");
@@ -73,7 +77,8 @@ static int s_move_aside (const machine_files_t *self, s_listing_t *listing)
         rc = s_list (self, unused, &(s_listing_t){0});
     }
     if (rc == DT_ERR_NOT_FOUND) {
-        rc = vfs->ops->rename (vfs, s_path (self, "/.moving", "").text, s_path (self, unused, "").text);
+        rc = vfs->ops->rename (vfs, s_path (self, "/.moving", "").text,
+                               s_path (self, unused, "").text);
     }
     return rc ? rc : s_sync (self, "/.old");
 }

@@ -179,7 +179,8 @@ START_TEST (a_changed_byte_gets_into_no_snapshot)
     dt_machine_snapshot_t *snapshot = s_machine->ops->snapshot_begin (s_machine);
     snprintf (s_error, sizeof s_error, "%s/data.sqlite", directory);
     FILE *file = fopen (s_error, "r+");
-    ck_assert (fseek (file, -5000, SEEK_END) == 0 && fputc ('X', file) == 'X' && fclose (file) == 0);
+    ck_assert (fseek (file, -5000, SEEK_END) == 0 && fputc ('X', file) == 'X' &&
+               fclose (file) == 0);
     dt_buffer_t *out = dt_buffer_new ();
     const char *why = NULL;
     for (bool done = false; !done && !why; why = dt_machine_failure ()) {

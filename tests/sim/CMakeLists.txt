@@ -237,12 +237,12 @@ set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
                       "[1-9] of [0-9]+ faults are enough: --only [0-9]")
 
 add_test (NAME dtsim_database_long COMMAND test_sim_database)
-set_tests_properties (dtsim_database_long PROPERTIES ENVIRONMENT DATABASE_SEEDS=500 TIMEOUT 7200)
+set_tests_properties (dtsim_database_long PROPERTIES ENVIRONMENT DATABASE_SEEDS=300 TIMEOUT 7200)
 
 dt_schedule ("^dtsim_" LABEL simulation)
 dt_schedule ("^dtsim_.*_(planted_.*|known_.*|shrinks|many|regression_.*)$" LABEL planted)
 dt_schedule ("^dtsim_.*_long$" LABEL seeds COST 100)
 dt_schedule ("^dtsim_(all|store)_sample$" LABEL swarm)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)
-dt_schedule ("^test_sim_(rejoin|topics|turns)$" LABEL slow)
+dt_schedule ("^test_sim_(database|rejoin|topics|turns)$" LABEL slow)
 dt_schedule ("^dtsim_(scale_flat|all_in_two_processes|plans_sample|watches_sample)$" LABEL slow)

@@ -124,6 +124,9 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
     record->head = (s_head_t){0, ++self->commits, self->count, bytes};
     memcpy (record->token, token, bytes);
     record->head.hash = s_hash (record);
+    if (self->commits == 1) {
+        (void) s_fails_at (self, SIM_DATABASE_FIRST_COMMIT);
+    }
     int rc = s_fails_at (self, SIM_DATABASE_COMMIT) ? -1 : 0;
     rc =
         rc ? rc : s_access (self, self->commits % 2 ? "1" : "0", VFS_WRITE, record, sizeof *record);

@@ -16,6 +16,7 @@ enum { SIM_DATABASE_SNAPSHOT_BYTES = 800 * 1024 };
 typedef enum {
     SIM_DATABASE_OPEN,
     SIM_DATABASE_COMMIT,
+    SIM_DATABASE_FIRST_COMMIT, // In an empty directory. It also counts as a commit.
     SIM_DATABASE_CLOSE,
     SIM_DATABASE_SAVE,
     SIM_DATABASE_RESTORE,

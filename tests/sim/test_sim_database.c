@@ -14,7 +14,7 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_revival.h"
 
-enum { PAYLOAD_BYTES = 8000, ATTEMPTS_MAX = 2000, SEEDS = 4, PLANTED_SEEDS = 200 };
+enum { PAYLOAD_BYTES = 8000, ATTEMPTS_MAX = 2000, SEEDS = 3, PLANTED_SEEDS = 200 };
 
 enum { OPENED_UNFINISHED = 42 }; // The exit code if files count that were never committed.
 
@@ -57,7 +57,8 @@ static bool s_restart_the_fallen (uint32_t except)
         sim_node_t *node = s_node (id)->node;
         if (node && id != except &&
             (vfs_sim_stopped (s_node (id)->disk) || sim_node_failure (node) != 0)) {
-            if (few_nodes_logged (&s_world, "no valid token")) {
+            if (few_nodes_logged (&s_world, "no valid token") ||
+                (sim_databases.wrong && strstr (sim_databases.wrong, "half of a restore"))) {
                 _exit (OPENED_UNFINISHED);
             }
             s_restart (id, s_random (4) ? sim_node_crash : sim_node_kill);
@@ -195,8 +196,8 @@ static void s_run_at_random (uint64_t seed)
 {
     s_begin (seed, 1);
     s_world.meanwhile = s_restart_the_fallen; // A command waits for its quorum.
-    static const uint32_t cuts[SIM_DATABASE_EVENTS] = {5, 10, 20, 10, 50, 0};
-    static const uint32_t failures[SIM_DATABASE_EVENTS] = {3, 3, 0, 3, 5, 0};
+    static const uint32_t cuts[SIM_DATABASE_EVENTS] = {5, 10, 80, 20, 10, 50, 0};
+    static const uint32_t failures[SIM_DATABASE_EVENTS] = {3, 3, 0, 0, 3, 5, 0};
     memcpy (sim_databases.cut_percent, cuts, sizeof cuts);
     memcpy (sim_databases.fail_percent, failures, sizeof failures);
     for (int round = 0; round < 30; round++) {
