@@ -121,6 +121,24 @@ bool save_source_lacks_groups (const save_source_t *self, backup_why_t *why)
     return false;
 }
 
+// Engines have no catalog, so only a shared group leads from one to another.
+static void s_note_covered_nodes (const save_source_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    dt_buffer_t ids = {0};
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (catalog->nodes[i].is_up) {
+            dt_buffer_printf (&ids, "%s%" PRIu32, ids.bytes ? ", " : "", catalog->nodes[i].id);
+        }
+    }
+    dt_buffer_append (&ids, "", 1);
+    save_note (self,
+               "there is no catalog, so groups on other nodes are missed unless --endpoint lists "
+               "those nodes. The backup covers these nodes: %s",
+               (const char *) ids.data);
+    dt_buffer_deinit (&ids);
+}
+
 void save_source_note_gaps (const save_source_t *self)
 {
     const admin_cluster_t *view = &self->view;
@@ -138,6 +156,10 @@ void save_source_note_gaps (const save_source_t *self)
                    " is not a member of the cluster, so it may not know all groups. "
                    "Use the endpoint of a member",
                    asked->id);
+    }
+    if (self->home.client && view->code == DT_UNKNOWN_OPERATION && asked && *asked->peer &&
+        !admin_hosts_is_old (asked->version)) {
+        s_note_covered_nodes (self);
     }
     for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
