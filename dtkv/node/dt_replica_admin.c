@@ -1,5 +1,6 @@
 // Transfers of leadership and snapshots. A group does one of each at a time, so these wait for their turn.
 
+#include <stdio.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
@@ -82,6 +83,11 @@ int dt_replica_snapshot (dt_replica_t *replica, uint64_t *index, uint32_t timeou
     case DT_REPLICA_NO_SPACE:
         return rc;
     default:
+        if (error) {
+            snprintf (error, error_bytes,
+                      "the snapshot could not be saved (%s); the node's log has the reason",
+                      *reply.text ? reply.text : dt_error_text (rc));
+        }
         return DT_SERVER_IO;
     }
 }

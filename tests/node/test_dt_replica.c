@@ -625,7 +625,7 @@ START_TEST (a_snapshot_that_fails_is_an_error)
     char why[256] = "";
     ck_assert_int_eq (dt_replica_snapshot (s_first->replica, NULL, WAIT_MS, why, sizeof why),
                       DT_SERVER_IO);
-    ck_assert_str_ne (why, "");
+    ck_assert_ptr_nonnull (strstr (why, "the node's log"));
 }
 END_TEST
 

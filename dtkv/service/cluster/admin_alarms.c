@@ -26,11 +26,12 @@ static bool s_tell_rules (service_caller_t *caller, uint32_t id, const admin_nod
 static bool s_tell_snapshots (service_caller_t *caller, uint32_t id, const admin_node_t *state)
 {
     if (state->snapshot_alarms > 0) {
-        service_warn (
-            caller,
-            "unhealthy: node %u has rejected the last snapshot of %" PRIu64
-            " of its groups because it cannot be loaded (group %s); the node's log says more",
-            id, state->snapshot_alarms, state->alarm_groups[0] ? state->alarm_groups : "unknown");
+        service_warn (caller,
+                      "unhealthy: node %u has rejected the last snapshot of %" PRIu64
+                      " of its groups because it cannot be saved or loaded (group %s); the node's "
+                      "log says more",
+                      id, state->snapshot_alarms,
+                      state->alarm_groups[0] ? state->alarm_groups : "unknown");
     }
     return state->snapshot_alarms > 0;
 }
