@@ -11,12 +11,13 @@
 #include "dtkv/node/node_local.h"
 #include "dtkv/node/node_members.h"
 #include "raft/group/raft_change.h"
+#include "raft/group/raft_founding.h"
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
     PAUSE_MS = 20, // Between two steps.
-    ASK_MS = 2000, // For each voter that is asked for its term.
+    ASK_MS = 2000, // For each question to another node.
 };
 
 typedef struct {
@@ -26,6 +27,8 @@ typedef struct {
     dt_replica_role_t role;  // What it is to become.
     raft_config_t config;    // What the step proposes.
     raft_call_reply_t reply; // The last one.
+    uint64_t needed_index;   // What a new voter must have applied; 0 until that is known.
+    char obstacle[2 * RAFT_CALL_TEXT_BYTES]; // Why it has not; may be empty.
 } s_change_t;
 
 static int s_refuse (s_change_t *self, int rc, const char *why)
@@ -86,6 +89,143 @@ static void s_read_config (msgpack_slice_t body, raft_config_t *config)
     }
 }
 
+// --- the node that joins -------------------------------------------------------------------------
+
+static uint64_t s_number (const raft_call_reply_t *reply, const char *name)
+{
+    return protocol_status_find ((msgpack_slice_t){reply->body.data, reply->body.bytes}, name)
+        .number;
+}
+
+// A node that is down must leave time for the change itself.
+static raft_call_t s_question (const s_change_t *self, raft_node_id_t node)
+{
+    const int64_t now_ns = self->local->env.now_ns (&self->local->env);
+    const int64_t share_ns = (self->call.deadline_ns - now_ns) / 4;
+    const int64_t wait_ns = share_ns < NODE_LOCAL_MS (ASK_MS) ? share_ns : NODE_LOCAL_MS (ASK_MS);
+    return (raft_call_t){.node_id = node,
+                         .group_id = self->call.group_id,
+                         .operation = PROTOCOL_STATUS,
+                         .deadline_ns = now_ns + wait_ns};
+}
+
+// A replica that was left behind may also name a leader that is not a voter, but it serves no read.
+static bool s_has_other_group (const s_change_t *self, const raft_call_reply_t *status)
+{
+    raft_node_list_t voters = self->config.voters;
+    s_read_ids ((msgpack_slice_t){self->reply.body.data, self->reply.body.bytes}, "next_voters",
+                &voters);
+    const raft_node_id_t leader = (raft_node_id_t) s_number (status, "leader");
+    return leader != 0 && !raft_node_list_has (&voters, leader) &&
+           !raft_founding_is_all (s_number (status, "last_index"),
+                                  s_number (status, "config_index")) &&
+           node_local_catch_up (self->local, s_question (self, self->member.id)) == 0;
+}
+
+// The leader also hears from a member that this node cannot call.
+static uint64_t s_applied_by_leaders_word (const s_change_t *self)
+{
+    raft_call_t call = s_question (self, (raft_node_id_t) s_number (&self->reply, "leader"));
+    call.operation = PROTOCOL_CONFIG_GET;
+    raft_call_reply_t reply;
+    (void) node_local_ask (self->local, &call, &(dt_buffer_t){0}, &reply);
+    const msgpack_slice_t members =
+        protocol_status_find ((msgpack_slice_t){reply.body.data, reply.body.bytes}, "members").raw;
+    uint64_t applied = 0;
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, members.data, members.bytes);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+        const msgpack_slice_t member = msgpack_cursor_object (&cursor, PROTOCOL_DEPTH_MAX);
+        if (protocol_status_find (member, "id").number == self->member.id) {
+            applied = protocol_status_find (member, "applied").number;
+        }
+    }
+    dt_buffer_deinit (&reply.body);
+    return applied;
+}
+
+// The leader checks only that the node has stored the log.
+static int s_check_applied (s_change_t *self, const raft_call_reply_t *status)
+{
+    uint64_t applied = 0;
+    const char *why = NULL;
+    const char *detail = "";
+    switch (status->code) {
+    case 0:
+        applied = s_number (status, "applied_index");
+        why = "its state machine has not applied the log yet";
+        break;
+    case DT_ERR_UNKNOWN_GROUP:
+        why = "it does not host the group";
+        break;
+    case DT_ERR_DENIED:
+        applied = s_applied_by_leaders_word (self);
+        why = "it has not joined the group; check that it hosts the group with the present "
+              "members, and read its log";
+        break;
+    case DT_ERR_TIMEOUT:
+    case DT_ERR_BUSY:
+    case DT_ERR_NOT_READY:
+    case DT_ERR_STOPPING:
+    case DT_ERR_OUTCOME_UNKNOWN:
+        applied = s_applied_by_leaders_word (self);
+        break;
+    default:
+        why = "the group has failed on that node: ";
+        detail = *status->text ? status->text : dt_error_text (status->code);
+    }
+    if (applied >= self->needed_index) {
+        self->obstacle[0] = 0;
+        return 0;
+    }
+    if (why) {
+        snprintf (self->obstacle, sizeof self->obstacle,
+                  "node %u cannot become a voter, because %s%s", self->member.id, why, detail);
+    }
+    return DT_ERR_NOT_CAUGHT_UP;
+}
+
+// The index is set once, or a node of a busy group might never reach it.
+static int s_find_needed_index (s_change_t *self)
+{
+    raft_call_t call = self->call;
+    call.operation = PROTOCOL_STATUS;
+    raft_call_reply_t status;
+    const int rc = node_local_ask (self->local, &call, &(dt_buffer_t){0}, &status);
+    self->needed_index = s_number (&status, "commit_index");
+    dt_buffer_deinit (&status.body);
+    return rc;
+}
+
+// Look at a node before it is added or promoted. `config` and `reply` have the present members.
+static int s_check_node (s_change_t *self)
+{
+    const raft_node_id_t id = self->member.id;
+    const bool observes = raft_node_list_has (&self->config.observers, id);
+    if (self->role == DT_REPLICA_REMOVED || raft_node_list_has (&self->config.voters, id) ||
+        (observes && self->role == DT_REPLICA_OBSERVER)) {
+        return 0;
+    }
+    int rc = observes && self->needed_index == 0 ? s_find_needed_index (self) : 0;
+    if (rc != 0) {
+        return rc;
+    }
+    const raft_call_t call = s_question (self, id);
+    raft_call_reply_t status;
+    if (node_local_ask (self->local, &call, &(dt_buffer_t){0}, &status) == 0 &&
+        s_has_other_group (self, &status)) {
+        rc = s_refuse (self, DT_ERR_BAD_CHANGE,
+                       "the node hosts a different group with this id; remove that group from the "
+                       "node, and add it there with this group's present members");
+    } else if (observes) {
+        rc = s_check_applied (self, &status);
+    }
+    dt_buffer_deinit (&status.body);
+    return rc;
+}
+
+// --- the change ----------------------------------------------------------------------------------
+
 // DT_ERR_NOT_CAUGHT_UP also if a new voter has just become an observer, as it must first.
 static int s_step (s_change_t *self)
 {
@@ -97,6 +237,10 @@ static int s_step (s_change_t *self)
     const msgpack_slice_t present = {self->reply.body.data, self->reply.body.bytes};
     raft_config_t *config = &self->config;
     s_read_config (present, config);
+    rc = s_check_node (self);
+    if (rc != 0) {
+        return rc;
+    }
     const raft_node_id_t id = self->member.id;
     const bool is_member = raft_node_list_remove (&config->voters, id) ||
                            raft_node_list_remove (&config->observers, id);
@@ -147,7 +291,9 @@ int dt_replica_set_member (dt_replica_t *replica, const char *member, dt_replica
         rc = rc ? rc : dt_replica_catch_up (replica, timeout_ms);
         rc = rc ? rc : s_change (self);
     }
-    rc = node_local_explain (rc, self->reply.text, error, error_bytes);
+    const bool is_held_up = rc == DT_SERVER_TIMEOUT && *self->obstacle;
+    rc =
+        node_local_explain (rc, is_held_up ? self->obstacle : self->reply.text, error, error_bytes);
     dt_buffer_deinit (&self->reply.body);
     free (self);
     return rc;

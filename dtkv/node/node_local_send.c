@@ -12,6 +12,7 @@
 #include "dtkv/node/node_local.h"
 #include "raft/hosting/raft_call_wire.h"
 #include "raft/hosting/raft_calls_actor.h"
+#include "raft/hosting/raft_calls_link.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -78,6 +79,11 @@ static void s_start (fiber_fn *run, node_request_t *requests)
 static int s_call (node_local_t *self, const raft_call_t *call, raft_call_reply_t *reply)
 {
     int rc = s_obstacle (self, call);
+    if (rc == 0 && call->operation == PROTOCOL_STATUS && call->node_id != self->config->node_id) {
+        // Without a link, the call would wait until its deadline.
+        rc = raft_calls_find_link (node_calls (self->node), call->node_id, call->deadline_ns);
+        rc = rc ? DT_ERR_TIMEOUT : 0;
+    }
     if (rc == 0) {
         rc = raft_calls_request (node_calls (self->node), call, reply);
         rc = rc ? node_local_unanswered (call, rc) : 0;

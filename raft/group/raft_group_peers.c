@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/group/raft_founding.h"
 #include "raft/group/raft_group_internal.h"
 
 #define WRONG_DIRECTORY_LOG_NS (10 * INT64_C (1000000000)) // between two log lines
@@ -92,6 +93,38 @@ static void s_ignore_wrong_directory (raft_group_t *self, peer_message_t *peer)
     actor_message_free (&message);
 }
 
+// Nobody is elected without a sole voter, so a leader that it does not know has another group with this id.
+// Equal terms and indexes would splice the two logs. Trees have the catalog to keep such groups apart,
+// and the core judges revivals and restores itself.
+static bool s_is_from_other_group (const raft_group_t *self, const raft_message_t *message)
+{
+    const raft_config_at_t *at = raft_core_config (self->core);
+    if (message->kind != RAFT_MESSAGE_APPEND || !self->options.machine_name || !at ||
+        !raft_config_is_sole_voter (&at->config, self->options.node_id) ||
+        raft_config_is_member (&at->config, message->from)) {
+        return false;
+    }
+    raft_status_t status;
+    raft_core_status (self->core, &status);
+    return status.role != RAFT_FOLLOWER && message->term >= status.hard_state.term &&
+           raft_term_revival (message->term) == raft_term_revival (status.hard_state.term) &&
+           message->append.origin == raft_core_origin (self->core) &&
+           !raft_founding_is_all (status.last, at->index);
+}
+
+static void s_ignore_other_group (raft_group_t *self, peer_message_t *peer)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->wrong_directory_log_ns) {
+        self->wrong_directory_log_ns = now_ns + WRONG_DIRECTORY_LOG_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "ignoring node %u: it leads a different group with the id %u. To join that "
+                      "group, remove this node's group, and add it with that group's members",
+                      peer->node_id, self->options.group_id);
+    }
+    peer_message_destroy (&peer);
+}
+
 void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
 {
     if (((peer->kind & PEER_KIND_HIDDEN) != 0) != self->options.is_hidden) {
@@ -123,6 +156,11 @@ void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
     }
     raft_message_t *message = NULL;
     if (self->core && raft_wire_decode (peer, self->options.node_id, &message) == 0) {
+        if (s_is_from_other_group (self, message)) {
+            raft_message_destroy (&message);
+            s_ignore_other_group (self, peer);
+            return;
+        }
         raft_node_info_t sender = {.id = message->from};
         memcpy (sender.peer, message->from_peer, sizeof sender.peer);
         message->stranger = peer->stranger;

@@ -175,7 +175,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.judge = options->talk.judge;
     wanted.judged_machine = group->machine;
     wanted.machine_thread = self->app;
-    wanted.machine_name = self->app ? options->talk.name (group->machine) : NULL;
+    wanted.machine_name = options->talk.name ? options->talk.name (group->machine) : NULL;
     wanted.topic_gate = self->topic_gate;
     wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;

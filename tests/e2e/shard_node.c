@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "dtkv/node/dt_replica.h"
 #include "raft/machine/dt_machine_simple.h"
@@ -19,7 +20,8 @@ enum { WAIT_MS = 20000, LOAD_MS = 300000, SETTINGS_MAX = 32 };
 static dt_server_t *s_node;
 static dt_server_options_t s_options;
 static atomic_int s_succeeded, s_unknown, s_in_flight;
-static atomic_bool s_is_loaded;
+static atomic_bool s_is_loaded, s_hangs, s_fails;
+static char s_why[256];
 static const dt_replica_request_t s_command = {.timeout_ms = LOAD_MS};
 
 static void s_save (const void *count, dt_buffer_t *out)
@@ -37,7 +39,10 @@ static int s_add (void *count, const dt_entry_t *entry, dt_buffer_t *reply)
 {
     (void) entry;
     (void) reply;
-    return ++*(int *) count;
+    while (s_hangs) {
+        usleep (1000);
+    }
+    return s_fails ? DT_MACHINE_STOP : ++*(int *) count;
 }
 
 static int s_get (const void *count, uint16_t operation, const uint8_t *data, size_t bytes,
@@ -99,6 +104,17 @@ static int s_obey (const char *verb, uint32_t group, const char *word, const cha
         uint32_t leader = 0;
         error = dt_replica_leader (replica, &leader);
         printf ("%u ", leader);
+    } else if (IS ("hang")) {
+        s_hangs = number;
+    } else if (IS ("fail")) {
+        s_fails = number;
+    } else if (IS ("said")) {
+        printf ("%d ", strstr (s_why, word) != NULL);
+    } else if (IS ("erase")) {
+        error = dt_server_group_remove (s_node, group, NULL, 0);
+        error = error ? error : dt_server_group_discard (s_node, group, NULL, 0);
+    } else if (IS ("drop")) {
+        printf ("%d ", drop (s_node, group));
     } else if (IS ("even")) {
         even_out (s_node);
     } else if (IS ("cycle")) {
@@ -107,11 +123,10 @@ static int s_obey (const char *verb, uint32_t group, const char *word, const cha
     } else {
         error = IS ("host")      ? host (s_node, group, text)
                 : IS ("move")    ? move (replica, word, text)
-                : IS ("drop")    ? drop (s_node, group)
                 : IS ("restart") ? dt_server_group_restart (s_node, group, NULL, 0)
                 : IS ("lead")    ? dt_replica_transfer_leader (replica, number, WAIT_MS, NULL, 0)
-                : IS ("join")
-                    ? dt_replica_set_member (replica, text, DT_REPLICA_VOTER, number, NULL, 0)
+                : IS ("join")    ? dt_replica_set_member (replica, text, DT_REPLICA_VOTER, number,
+                                                          s_why, sizeof s_why)
                 : IS ("leave")
                     ? dt_replica_set_member (replica, word, DT_REPLICA_REMOVED, WAIT_MS, NULL, 0)
                     : DT_SERVER_USAGE;

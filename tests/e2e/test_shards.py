@@ -10,7 +10,7 @@ from pathlib import Path
 import lib
 from lib import check, check_equal
 
-UNKNOWN_GROUP, TIMEOUT, DENIED = -67, -71, -76
+UNKNOWN_GROUP, TIMEOUT, DENIED, BAD_CHANGE = -67, -71, -76, -84
 NODES = (1, 2, 3)
 
 
@@ -60,6 +60,9 @@ class Engines:
             for node in nodes:
                 self.at(node, "host", group, nodes=nodes)
 
+    def drop(self, node: int, group: int) -> None:
+        lib.until(lambda: self.at(node, "drop", group) == [0], "the node knows of its removal")
+
     def load(self, node, group=1, count=100):
         before = self.at(node, "tally")[0]
         self.at(node, "load", group, count)
@@ -82,8 +85,11 @@ def test_the_page_moves_a_shard_back_and_forth_and_evens_out_leaders(workspace):
     for count, (old, new) in enumerate([(2, 3), (3, 2)], 1):
         at(1, "write", 5)
         at(new, "host", 5, nodes=(1, old))
+        check_equal(at(old, "drop", 5), [BAD_CHANGE])
+        at(1, "move", 5, 9, [new], error=BAD_CHANGE)
+        at(1, "move", 5, old, [old], error=BAD_CHANGE)
         at(1, "move", 5, old, [new])
-        at(old, "drop", 5)
+        engines.drop(old, 5)
         check_equal(at(new, "read", 5), [count])
         at(old, "leader", 5, error=UNKNOWN_GROUP)
     at(3, "lead", 1, 1)
@@ -113,7 +119,7 @@ def test_a_shard_returns_in_either_order_after_a_restart_and_without_its_files(w
         (1, "restart"),
     ]:
         at(1, "leave", group, 3)
-        at(3, "drop", group)
+        at(3, "erase", group)
         count = at(1, "write", group)
         if "lost" in twist:
             shutil.rmtree(f"{workspace.path}/data3/groups/removed-5")
@@ -134,7 +140,7 @@ def test_a_voter_that_has_forgotten_a_shard_elects_nobody(workspace):
     at = engines.at
     engines.host((5, 6), NODES)
     at(3, "write", 6)
-    at(3, "drop", 6)
+    at(3, "erase", 6)
     shutil.rmtree(f"{workspace.path}/data3/groups/removed-6")
     at(3, "host", 6, nodes=(1, 2), error=DENIED)
 
@@ -143,7 +149,7 @@ def test_a_voter_that_has_forgotten_a_shard_elects_nobody(workspace):
     engines.processes[2].wait()
     at(1, "write", 5)
     engines.processes[1].send_signal(signal.SIGSTOP)
-    at(3, "drop", 5)
+    at(3, "erase", 5)
     at(3, "host", 5, nodes=(1, 2))
     engines.start(2)
     at(2, "join", 5, 5000, [2], error=TIMEOUT)
@@ -152,20 +158,66 @@ def test_a_voter_that_has_forgotten_a_shard_elects_nobody(workspace):
     check_equal(at(2, "read", 5), [1])
 
 
+def test_a_shard_does_not_move_to_a_machine_that_fails_or_hangs(workspace: lib.Workspace) -> None:
+    at = Engines(workspace).at
+    for group, fault, word in [(5, "fail", "failed"), (6, "hang", "applied")]:
+        for node in (1, 2):
+            at(node, "host", group, nodes=[1])
+        at(1, "write", group)
+        at(2, fault, number=1)
+        at(1, "join", group, 4000, [2], error=TIMEOUT)
+        check_equal(at(1, "said", number=word), [1], fault)
+        at(2, fault, number=0)
+    at(1, "move", 6, 1, [2])
+    check_equal(at(2, "read", 6), [1])
+
+
+def test_two_groups_with_one_id_stay_apart(workspace: lib.Workspace) -> None:
+    engines = Engines(workspace)
+    at = engines.at
+    at(1, "leave", 1, 3)
+    engines.drop(3, 1)
+    for node in NODES:
+        engines.host((5, 6), [node])
+        at(node, "write", 5)
+    for group in (5, 6):
+        at(1, "write", group)
+        at(1, "restart", group)  # Its term is now the highest.
+    for node, error in [(2, BAD_CHANGE), (3, TIMEOUT)]:
+        at(1, "join", 5, 4000, [node], error=error)
+        check_equal(at(node, "read", 5), [1])
+        at(node, "erase", 5)
+        at(node, "host", 5, nodes=[1])
+        at(1, "join", 5, 20000, [node])
+        check_equal(at(node, "read", 5), [2])
+    at(1, "join", 6, 20000, [2])
+    check_equal(at(2, "read", 6), [1], "a group without commands gives way")
+
+
+def test_a_backup_names_the_nodes_that_it_covers(workspace: lib.Workspace) -> None:
+    engines = Engines(workspace)
+    engines.at(1, "leave", 1, 3)
+    engines.drop(3, 1)
+    engines.host([5], [3])
+    dtctl = [f"{workspace.build}/dtkv/cli/dtctl", "--endpoint", f"{engines.place}-1"]
+    ran = lib.run([*dtctl, "backup", "save", f"{workspace.path}/backup"])
+    check("covers these nodes: 1, 2\n" in ran.err, ran.err)
+
+
 def test_orderly_changes_leave_no_outcome_unknown(workspace):
     engines = Engines(workspace)
     at = engines.at
     changes = [
-        (node, verb) for verb in ("cycle", "restart", "lead", "drop", "leave") for node in (1, 3)
+        (node, verb) for verb in ("cycle", "restart", "lead", "erase", "leave") for node in (1, 3)
     ]
     for node, verb in changes * 3:
         at(3, "lead", 1, 1)
         engines.load(3)
         at(2 if verb == "leave" else node, verb, 1, node if verb == "leave" else 2)
         check_equal([engines.settle(3)], at(2, "read"), f"the commands after {verb} {node}")
-        if verb in ("drop", "leave"):
+        if verb in ("erase", "leave"):
             at(2, "leave", 1, node)
-            at(node, "drop")
+            at(node, "erase")
             at(node, "host", nodes=set(NODES) - {node})
             at(2, "join", 1, 20000, [node])
 
