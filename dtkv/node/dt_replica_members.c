@@ -11,7 +11,6 @@
 #include "dtkv/node/node_local.h"
 #include "dtkv/node/node_members.h"
 #include "raft/group/raft_change.h"
-#include "raft/group/raft_founding.h"
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -117,8 +116,6 @@ static bool s_has_other_group (const s_change_t *self, const raft_call_reply_t *
                 &voters);
     const raft_node_id_t leader = (raft_node_id_t) s_number (status, "leader");
     return leader != 0 && !raft_node_list_has (&voters, leader) &&
-           !raft_founding_is_all (s_number (status, "last_index"),
-                                  s_number (status, "config_index")) &&
            node_local_catch_up (self->local, s_question (self, self->member.id)) == 0;
 }
 

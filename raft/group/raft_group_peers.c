@@ -6,7 +6,6 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "raft/group/raft_founding.h"
 #include "raft/group/raft_group_internal.h"
 
 #define WRONG_DIRECTORY_LOG_NS (10 * INT64_C (1000000000)) // between two log lines
@@ -108,8 +107,7 @@ static bool s_is_from_other_group (const raft_group_t *self, const raft_message_
     raft_core_status (self->core, &status);
     return status.role != RAFT_FOLLOWER && message->term >= status.hard_state.term &&
            raft_term_revival (message->term) == raft_term_revival (status.hard_state.term) &&
-           message->append.origin == raft_core_origin (self->core) &&
-           !raft_founding_is_all (status.last, at->index);
+           message->append.origin == raft_core_origin (self->core);
 }
 
 static void s_ignore_other_group (raft_group_t *self, peer_message_t *peer)

@@ -204,6 +204,9 @@ static void s_settle (raft_machine_host_t *self)
         raft_machine_retry_held (self);
     }
     raft_machine_send_replies (self);
+    if (self->disk) {
+        raft_machine_commit_if_due (self);
+    }
     raft_machine_tell_applied (self, false);
     raft_machine_settle_topics (self);
     raft_machine_review_takes (self);
@@ -215,9 +218,6 @@ static void s_settle (raft_machine_host_t *self)
     raft_machine_push (self);
     if (self->chunk_due_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->chunk_due_ns) {
         raft_machine_snapshot_next (self);
-    }
-    if (self->disk) {
-        raft_machine_commit_if_due (self);
     }
 }
 

@@ -22,7 +22,8 @@ void raft_machine_commit_if_due (raft_machine_host_t *self)
     }
     const int64_t now_ns = self->env->now_ns (self->env);
     if (self->commit_ns == FIBER_FOREVER) {
-        self->commit_ns = now_ns + COMMIT_NS;
+        // A new replica must not seem to have caught up if it cannot commit at all.
+        self->commit_ns = self->committed == 0 ? now_ns : now_ns + COMMIT_NS;
     }
     if (now_ns < self->commit_ns) {
         return;

@@ -190,8 +190,7 @@ def test_two_groups_with_one_id_stay_apart(workspace: lib.Workspace) -> None:
         at(node, "host", 5, nodes=[1])
         at(1, "join", 5, 20000, [node])
         check_equal(at(node, "read", 5), [2])
-    at(1, "join", 6, 20000, [2])
-    check_equal(at(2, "read", 6), [1], "a group without commands gives way")
+    at(1, "join", 6, 20000, [2], error=BAD_CHANGE)  # Even its first entries could hide a command.
 
 
 def test_a_backup_names_the_nodes_that_it_covers(workspace: lib.Workspace) -> None:

@@ -382,6 +382,20 @@ START_TEST (a_machine_that_has_stopped_commits_nothing_more)
 }
 END_TEST
 
+START_TEST (a_new_replica_that_cannot_commit_fails_at_once)
+{
+    s_begin (1, 1);
+    few_nodes_pass (&s_world, 1500);
+    few_nodes_crash (&s_world, 2);
+    few_nodes_delete (&s_world, 2, "groups/1/machine");
+    sim_databases.fail_percent[SIM_DATABASE_COMMIT] = 100;
+    few_nodes_start (&s_world, 2);
+    few_nodes_pass (&s_world, 100);
+    ck_assert_int_eq (sim_node_failure (s_node (2)->node), DT_ERR_IO);
+    s_end ();
+}
+END_TEST
+
 START_TEST (a_replica_that_returns_begins_without_its_old_files)
 {
     s_begin (1, FEW_GUEST);
@@ -480,6 +494,7 @@ int main (void)
     tcase_add_test (tcase, a_failed_snapshot_keeps_the_log_and_is_tried_again);
     tcase_add_test (tcase, commands_and_commits_go_on_while_a_snapshot_has_nothing);
     tcase_add_test (tcase, a_machine_that_has_stopped_commits_nothing_more);
+    tcase_add_test (tcase, a_new_replica_that_cannot_commit_fails_at_once);
     tcase_add_test (tcase, a_replica_that_returns_begins_without_its_old_files);
     tcase_add_test (tcase, a_revived_group_goes_on_from_its_files);
     tcase_add_test (tcase, a_backup_is_restored_into_a_new_cluster);
