@@ -44,6 +44,7 @@ VALUES = {
     "segment-size": ("1MiB", "2MiB", "4MiB"),
     "disk-reserve": ("1MiB", "2MiB", "4MiB"),
     "machine-stack": ("1MiB", "2MiB", "4MiB"),
+    "machine-thread": ("shared", "own", "shared"),
     "adjust-process": ("no", "yes", "no"),
     "snapshot-after": ("1MiB", "2MiB", "4MiB"),
     "catch-up-rate": ("1MiB", "2MiB", "4MiB"),
