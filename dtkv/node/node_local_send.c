@@ -119,9 +119,12 @@ static s_next_t s_forward (node_request_t *request)
     call.node_id = request->reply.leader_id;
     raft_node_t *node = raft_calls_node (node_calls (self->node));
     const uint64_t term = raft_node_group_term (node, call.group_id);
-    node_route_t *route = node_route_enter (&self->routes, &call, term);
-    if (!route) {
-        return S_AGAIN;
+    node_route_t *route;
+    while (!(route = node_route_enter (&self->routes, &call, term))) {
+        // A term has one leader. Asking for it again would take a busy node's time from the writes.
+        if (s_obstacle (self, &call) != 0 || raft_node_group_term (node, call.group_id) != term) {
+            return S_AGAIN;
+        }
     }
     // The group may have closed here meanwhile, and with it the link to its leader.
     const bool may_send =
