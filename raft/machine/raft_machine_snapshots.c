@@ -29,16 +29,20 @@ static bool s_has_failed (const raft_machine_host_t *self, const char *verb)
 
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot)
 {
-    if (self->stopped) {
-        actor_message_t *message = &snapshot->message; // the group hears that it has failed
-        actor_message_free (&message);
-        return;
-    }
     // The snapshot actor tells this actor and the group that a snapshot has ended. If the three are on
     // different threads, the group's request for the next snapshot can arrive here first.
     if (self->reading) {
         raft_machine_snapshot_end (self);
         self->ends_overtaken++;
+    }
+    if (self->disk) { // If this commit fails, the group stops before anybody asks for a digest.
+        self->commit_ns = INT64_MIN;
+        raft_machine_commit_if_due (self);
+    }
+    if (self->stopped) {
+        actor_message_t *message = &snapshot->message; // the group hears that it has failed
+        actor_message_free (&message);
+        return;
     }
     raft_machine_send_outbox (self); // The snapshot names these blocks.
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);

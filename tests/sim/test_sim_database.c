@@ -486,6 +486,8 @@ int main (void)
     tcase_set_timeout (tcase, 120);
     tcase_add_loop_test (tcase, each_command_counts_once_through_power_cuts_and_failures, 0,
                          seeds ? (int) strtol (seeds, NULL, 10) : SEEDS);
+    // A commit fails before a snapshot, and the digest must not be compared afterwards.
+    tcase_add_loop_test (tcase, each_command_counts_once_through_power_cuts_and_failures, 29, 30);
     tcase_add_exit_test (tcase, the_random_runs_find_a_marker_that_comes_early, OPENED_UNFINISHED);
     tcase_add_loop_test (tcase, a_restart_reads_neither_the_snapshot_nor_the_applied_log, 0, 2);
     tcase_add_test (tcase, damage_that_the_start_has_skipped_is_covered_by_a_new_snapshot);
