@@ -230,7 +230,7 @@ END_TEST
 START_TEST (the_random_runs_find_a_marker_that_comes_early)
 {
     dt_planted_bug = DT_PLANTED_MACHINE_MARKED_EARLY;
-    for (uint64_t seed = 0; seed < PLANTED_SEEDS; seed++) {
+    for (uint64_t seed = 2; seed < PLANTED_SEEDS; seed++) { // The first one is known to find it.
         s_run_at_random (seed);
         few_nodes_deinit (&s_world);
     }
