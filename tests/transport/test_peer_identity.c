@@ -130,6 +130,14 @@ START_TEST (a_candidate_for_whom_nobody_answers_is_told_so)
 }
 END_TEST
 
+START_TEST (a_candidate_is_probed_at_once_even_just_after_a_probe)
+{
+    peer_identity_probe (&s_identity, 5, s_now_ns);
+    s_judge (ONE);
+    ck_assert (peer_identity_probe_due (&s_identity, s_now_ns));
+}
+END_TEST
+
 START_TEST (probes_become_rarer_until_another_candidate_comes)
 {
     s_judge (ONE);
@@ -197,6 +205,7 @@ int main (void)
     tcase_add_test (tests, an_intruder_is_refused_for_a_while_and_then_probed_again);
     tcase_add_test (tests, an_answer_to_a_probe_older_than_the_candidate_says_nothing_about_it);
     tcase_add_test (tests, a_candidate_for_whom_nobody_answers_is_told_so);
+    tcase_add_test (tests, a_candidate_is_probed_at_once_even_just_after_a_probe);
     tcase_add_test (tests, probes_become_rarer_until_another_candidate_comes);
     tcase_add_test (tests, without_an_address_a_life_is_taken_at_its_word_while_no_other_is_heard);
     tcase_add_test (tests,

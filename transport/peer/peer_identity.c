@@ -74,14 +74,16 @@ peer_life_t peer_identity_judge (peer_identity_t *self, uint64_t boot_id, bool a
         return PEER_LIFE_CLAIMED;
     }
     if (boot_id != self->candidate) {
+        // The probe must not leave later than our answer to the candidate's own. Otherwise the
+        // candidate would act on our messages while we still drop its replies.
+        if (self->candidate == 0 || self->probe_ns > now_ns + PROBE_WAIT_MIN_NS) {
+            self->probe_ns = now_ns;
+        }
         self->candidate = boot_id;
         self->candidate_since_ns = now_ns;
         // An answer on its way to an older probe may be of a life that ended before this one began.
         self->nonce = 0;
         self->probe_wait_ns = PROBE_WAIT_MIN_NS;
-        if (self->probe_ns > now_ns + PROBE_WAIT_MIN_NS) {
-            self->probe_ns = now_ns;
-        }
     }
     bool long_since = now_ns - self->candidate_since_ns > s_late_ns (self);
     return long_since ? PEER_LIFE_UNPROVEN : PEER_LIFE_WAITS;
