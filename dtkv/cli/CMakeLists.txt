@@ -22,8 +22,14 @@ dt_library (dt_ctl SOURCES ${tested} LINK dt_service dt_protocol dt_storage_posi
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.c)
 list (REMOVE_ITEM sources ${tested})
 list (FILTER sources EXCLUDE REGEX "^etcd/")
+
+set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS prepare/install)
+file (READ prepare/install script HEX)
+string (REGEX REPLACE ".." "0x\\0," script "${script}")
+file (GENERATE OUTPUT install_script.c CONTENT "const char dtctl_install_script[] = {${script}0};\n")
+
 dt_program (dtctl
-    SOURCES ${sources} etcd/dtctl_import_etcd_command.c
+    SOURCES ${sources} ${CMAKE_CURRENT_BINARY_DIR}/install_script.c etcd/dtctl_import_etcd_command.c
     LINK dt_ctl dt_service dt_backup dt_template dt_config dt_dtkv_core dt_client dt_raft_core dt_storage_posix dt_base_posix
          PkgConfig::EDIT PkgConfig::ZLIB PkgConfig::SODIUM Threads::Threads)
 add_subdirectory (etcd)

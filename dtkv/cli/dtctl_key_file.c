@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_target.h"
+#include "transport/security/curve_zmq.h"
 
 char *dtctl_key_file_own (void)
 {
@@ -57,6 +58,16 @@ bool dtctl_key_file_is_meant (const char *text)
 {
     struct stat status;
     return lstat (text, &status) == 0 || s_looks_like_path (text) || s_is_in_a_folder (text);
+}
+
+int dtctl_key_file_make_pair (curve_pair_t *pair)
+{
+    if (curve_zmq_exists () && curve_zmq_make_pair (pair) == 0) {
+        return 0;
+    }
+    dtctl_complain ("the installed libzmq cannot encrypt, because it was built without CURVE "
+                    "support; install a libzmq that was built with libsodium");
+    return DTCTL_EXIT_ERROR;
 }
 
 int dtctl_key_file_make_folders (const char *path)

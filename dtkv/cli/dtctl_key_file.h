@@ -14,6 +14,9 @@ char *dtctl_key_file_own (void);
 // exists, or if it is plainly a path. Any 40 characters of a path may also be a key in Z85.
 bool dtctl_key_file_is_meant (const char *text);
 
+// Returns 0, or an exit code after complaining.
+int dtctl_key_file_make_pair (curve_pair_t *pair);
+
 // Make the directories above a file, for its owner only. 0 or an errno value.
 int dtctl_key_file_make_folders (const char *path);
 

@@ -36,8 +36,9 @@ cluster_rejoin_verdict_t cluster_rejoin_judge (const cluster_rejoin_census_t *ce
     if (census->id > census->step) {
         return s_has_quorum (census) ? CLUSTER_REJOIN_JOIN : CLUSTER_REJOIN_WAIT;
     }
-    const bool is_new = census->is_founder ? s_has_quorum (census) || s_excludes_survivors (census)
-                                           : census->running.count > 0;
+    const bool may_create = !census->lacks_permit && s_excludes_survivors (census);
+    const bool is_new =
+        census->is_founder ? s_has_quorum (census) || may_create : census->running.count > 0;
     return is_new ? CLUSTER_REJOIN_BEGIN : CLUSTER_REJOIN_WAIT;
 }
 

@@ -14,6 +14,7 @@ typedef struct {
     uint32_t id;
     uint32_t step;          // DT_REJOIN_STEP, or a smaller one in the simulator.
     bool is_founder;        // Its settings would have it create groups.
+    bool lacks_permit;      // It may take part in a cluster that exists, but not create one.
     cluster_ids_t founders; // The other initial voters.
     cluster_ids_t empty;    // These have no data either.
     cluster_ids_t running;  // These have answered as nodes of the cluster.

@@ -19,10 +19,12 @@
 #include "dtkv/dtd/dtd_config.h"
 #include "dtkv/dtd/dtd_console.h"
 #include "dtkv/dtd/dtd_extras.h"
+#include "dtkv/dtd/dtd_first_rules.h"
 #include "dtkv/dtd/dtd_gate.h"
 #include "dtkv/dtd/dtd_help.h"
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/dtd/dtd_notify.h"
+#include "dtkv/dtd/dtd_permit.h"
 #include "dtkv/dtd/dtd_pid_file.h"
 #include "dtkv/dtd/dtd_rejoin.h"
 #include "dtkv/dtd/dtd_report.h"
@@ -52,6 +54,7 @@ typedef struct {
     bool serves;      // the service manager thinks so
     node_t *node;
     dtd_extras_t extras;
+    dtd_first_rules_t first_rules;
     dtd_backup_t *backup; // NULL if the node takes no scheduled backups.
     dtd_gate_t *gate;
     dtd_past_t *past;
@@ -132,6 +135,7 @@ static int s_watch (dtd_t *self)
             s_read_keys (self);
             dtd_settings_reload (self->settings);
         }
+        dtd_first_rules_watch (&self->first_rules, &self->config.node, self->node, &self->env);
         s_tell (self);
         int rc = node_watch (self->node);
         if (rc != 0) {
@@ -247,6 +251,8 @@ static int s_run (dtd_t *self)
     node_complaint_t complaint;
     dtd_backup_recipients_t recipients;
     int rc = dtd_backup_config_read_keys (&self->config.node, &recipients, &complaint);
+    rc = rc ? rc : dtd_first_rules_check (&self->config.node, &complaint);
+    rc = rc ? rc : dtd_permit_check (&self->config.node, &complaint);
     rc = rc ? rc : dtd_rejoin_resolve (&self->config.node, &self->env, &complaint);
     if (rc == DT_ERR_CANCELLED) {
         dt_log_info (&self->env, "dtd", "stopped");
@@ -262,6 +268,7 @@ static int s_run (dtd_t *self)
         dt_log_error (&self->env, "dtd", "cannot start: %s%s", why, s_remedy (rc));
         return rc;
     }
+    dtd_permit_use_up (&self->config.node, &self->env);
     dtd_settings_run (self->settings, self->node, &self->env);
     self->gate = dtd_gate_new (&self->env, node_endpoint (self->node), self->config.node.replicate,
                                self->config.node.zmq_api);
@@ -330,6 +337,8 @@ static bool s_can_start (const node_config_t *config)
     is_good &= s_passes (dtd_backup_config_read_keys (config, &recipients, &why), &why);
     is_good &= s_passes (dtd_backup_config_check_directory (config, &why), &why);
     is_good &= s_passes (dtd_console_check (config, &why), &why);
+    is_good &= s_passes (dtd_first_rules_check (config, &why), &why);
+    is_good &= s_passes (dtd_permit_check (config, &why), &why);
     return is_good;
 }
 

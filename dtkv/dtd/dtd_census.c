@@ -12,6 +12,7 @@
 #include "dtkv/cluster/cluster_rejoin.h"
 #include "dtkv/dtd/dtd_http.h"
 #include "dtkv/dtd/dtd_notify.h"
+#include "dtkv/dtd/dtd_permit.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_ports.h"
 #include "raft/hosting/raft_seeds.h"
@@ -34,6 +35,7 @@ typedef struct {
     const node_config_t *config;
     const dt_env_t *env;
     curve_keyring_t keys;
+    bool lacks_permit;
     raft_node_info_t contacts[CONTACTS_MAX]; // Whom to ask. Only the peer addresses count.
     size_t contacts_count;
     _Atomic int64_t called_ns; // When it began to listen, or `caller` last called.
@@ -158,8 +160,10 @@ static int s_ask_all (s_work_t *self, uint32_t id)
 {
     const node_config_t *config = self->config;
     cluster_rejoin_census_t *census = &self->census;
-    *census =
-        (cluster_rejoin_census_t){.id = id, .step = DT_REJOIN_STEP, .is_founder = !config->join};
+    *census = (cluster_rejoin_census_t){.id = id,
+                                        .step = DT_REJOIN_STEP,
+                                        .is_founder = !config->join,
+                                        .lacks_permit = self->lacks_permit};
     for (uint32_t i = 0; i < config->members->voters.count; i++) {
         (void) cluster_ids_add (&census->founders, config->members->voters.ids[i] % census->step);
     }
@@ -189,6 +193,10 @@ static void s_log_wait (s_work_t *self)
         self->census.id != self->config->node_id
             ? "It has been a member, and rejoins once the others have a quorum. If a majority has "
               "lost its data, mount the original volumes, or run dtctl group revive --all"
+        : self->lacks_permit
+            ? "It does not create the cluster, because the file that create-permit names is "
+              "missing. Mount its volume and restart it, or restore a backup. For a new, empty "
+              "cluster, create that file on every node, and restart them"
         : self->census.is_founder
             ? "It creates the cluster once all initial members answer, and no node has data"
             : "It starts once a node of the cluster answers";
@@ -262,7 +270,9 @@ int dtd_census_take (const node_config_t *config, const dt_env_t *env, dtd_censu
     peer_vacancy_t *vacancy = NULL;
     dtd_http_t *http = NULL;
     int rc = node_keys_load (config, &self->keys, why);
-    rc = rc ? rc : s_listen (self, &vacancy, why);
+    // Its silence keeps the others from creating the cluster too.
+    self->lacks_permit = !config->join && dtd_permit_is_missing (config);
+    rc = rc || self->lacks_permit ? rc : s_listen (self, &vacancy, why);
     if (rc == 0 && *config->metrics) {
         // A failure is logged, and never keeps a node from starting.
         (void) dtd_http_start (&http, config->metrics, s_page, NULL, env);

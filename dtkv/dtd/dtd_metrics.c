@@ -74,6 +74,9 @@ static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
     int64_t deadline_ns = self->env->now_ns (self->env) + PAGE_NS;
     dt_buffer_clear (&self->complaints);
     s_check_rejoin (self);
+    if (node_needs_first_rules (self->process.node)) {
+        dt_buffer_printf (&self->complaints, "node: the cluster has no access rules yet\n");
+    }
     metrics_add_process (&self->text, &self->process);
     metrics_add (&self->text, "log_lines_lost_total", (double) dtd_log_lost (self->log));
     bool up = s_connect (self);

@@ -88,7 +88,13 @@ static void s_replace (rules_board_t *self, rules_edition_t *edition)
     }
     uint64_t count = atomic_load (&self->editions) + 1;
     edition->access.built_from = EDITION | count;
+    const dtkv_access_t *rules = &edition->access;
+    const bool has_users =
+        rules->in_force && (rules->keys || dtkv_access_may_anything (&rules->anyone));
+    // A client that is let in must meet the rules, so closing comes first and opening last.
+    atomic_store (&self->has_users, atomic_load (&self->has_users) && has_users);
     atomic_store (&self->editions, count);
+    atomic_store (&self->has_users, has_users);
 }
 
 // The lock is held. Takes the edition over, which may be NULL. Returns whether it was news.
@@ -339,6 +345,11 @@ bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_
     const bool admits = dtkv_access_admits (latest ? &latest->access : &no_rules, key);
     rules_edition_release (&latest);
     return admits;
+}
+
+bool rules_board_is_empty (void *self)
+{
+    return !atomic_load (&((rules_board_t *) self)->has_users);
 }
 
 bool rules_board_shuts_out (void *self, uint64_t who)

@@ -63,6 +63,9 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
 // As dtkv_access_admits, by the newest rules.
 bool rules_board_admits (rules_board_t *self, const uint8_t key[DTKV_ACCESS_KEY_BYTES]);
 
+// Whether it knows of no rules that let a client in. For net_guard_t.is_closed.
+bool rules_board_is_empty (void *self);
+
 // For net_guard_t.shuts_out, on a node whose handshakes ask rules_board_admits.
 bool rules_board_shuts_out (void *self, uint64_t who);
 

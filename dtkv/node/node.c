@@ -376,6 +376,7 @@ static int s_new_node (node_t *self)
     };
     node_options_take (&options, self->config);
     options.guard.shuts_out = rules_board_shuts_out;
+    options.guard.is_closed = *self->config->initial_admin ? rules_board_is_empty : NULL;
     const peer_address_t listening =
         peer_address_of (s_if_address (self->config->replicate), s_if_address (self->ports.named));
     node_store.serve (self->store, &listening, &options);
@@ -518,7 +519,13 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
 
 bool node_ready (const node_t *self)
 {
-    return raft_node_ready (self->node);
+    return raft_node_ready (self->node) && !node_needs_first_rules (self);
+}
+
+bool node_needs_first_rules (const node_t *self)
+{
+    return *self->config->initial_admin && raft_node_knows_rules (self->node) &&
+           rules_board_is_empty (self->rules.board);
 }
 
 bool node_takes_part (const node_t *self)

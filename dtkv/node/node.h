@@ -32,6 +32,9 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
 // All groups that have not failed have a leader, here or elsewhere. Any thread.
 bool node_ready (const node_t *self);
 
+// The setting initial-admin demands access rules, and the node is sure that there are none. Any thread.
+bool node_needs_first_rules (const node_t *self);
+
 // It has recovered and does its part, though the others may not run yet. A node that is the only
 // voter of its groups serves them. Any thread.
 bool node_takes_part (const node_t *self);

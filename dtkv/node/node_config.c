@@ -302,15 +302,14 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts, no
         return node_complain (
             why, "observers: this setting requires the setting `members`, which lists the voters");
     }
-    if (self->join && !named) {
+    if (self->join) { // The node's own entry then only says how others reach it.
+        (void) raft_node_list_remove (&self->members->voters, self->node_id);
+        (void) raft_node_list_remove (&self->members->observers, self->node_id);
+    }
+    if (self->join && self->members->voters.count == 0) {
         return node_complain (
             why,
             "join: the setting `members` must list the nodes of the cluster that this node joins");
-    }
-    if (self->join && raft_config_is_member (self->members, self->node_id)) {
-        return node_complain (
-            why, "join: node %u (node-id) is listed in `members`, but a joining node must not be",
-            self->node_id);
     }
     if ((named || self->join) && !*self->replicate) {
         return node_complain (why, "replicate: give this node an endpoint for other nodes, like "

@@ -64,7 +64,7 @@ typedef struct {
     char *resolved_data_dir; // Owned: where data_dir led at the start. NULL if unknown.
 } node_config_t;
 
-enum { NODE_SETTINGS_MAX = 64 };
+enum { NODE_SETTINGS_MAX = 96 };
 
 extern const int node_settings_count;
 

@@ -217,7 +217,17 @@
        "signal handlers, the environment and czmq's defaults as they are.", .choices = CHOICES ("no", "yes")) \
     X (char *, zmq_api, "zmq-api", ENDPOINT, "", \
        "Endpoint for the simple ZeroMQ interface, like tcp://127.0.0.1:9335. An address that other " \
-       "machines can reach needs cluster-key. Empty: disabled.", .high = 2)
+       "machines can reach needs cluster-key. Empty: disabled.", .high = 2) \
+    X (char *, create_permit, "create-permit", PATH, "", \
+       "An empty file that must exist for this node to create its cluster. The node deletes it once it " \
+       "has data, so the cluster is created only once. It needs `rejoin = yes`. Empty: no file is needed.") \
+    X (char *, initial_admin, "initial-admin", TEXT, "", \
+       "Public key of the first administrator. While the cluster has no access rules, the node serves " \
+       "only its admin socket, and creates the principal `admin` with this key. Set it on all nodes. " \
+       "Empty: a cluster without access rules serves everyone.") \
+    X (char *, initial_gateway, "initial-gateway", TEXT, "", \
+       "Public key of the etcd gateways. The principal `gateway` is created with it, together with " \
+       "initial-admin, and gets the permissions that a gateway needs.")
 // clang-format on
 
 #endif // NODE_SETTINGS_H

@@ -27,7 +27,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               addresses
               consumers consumers_java
               homes lineage rules_unknown large_rules
-              engine rejoin revive
+              engine rejoin revive prepare prepare_hosts
               seed shares usage move_topics
               bystander greedy team
               unloadable
@@ -302,7 +302,7 @@ dt_schedule ("^e2e_(dtctl_(exit_codes|watch)|http_(documents|locks|shares))$" LA
 dt_schedule ("^e2e_(apply|dtctl|dtctl_topics|types)$" COST 15)
 dt_schedule ("^script_bench" LABEL benchmarks ALONE ON_DISK)
 dt_schedule ("^e2e_(alarms|app_hosts|consumers_java|metrics_promtool|http_examples|zmq_languages)$" LABEL peers)
-dt_schedule ("^e2e_(debian|package)$" LABEL packages ON_DISK)
+dt_schedule ("^e2e_(debian|package|prepare_hosts)$" LABEL packages ON_DISK)
 dt_schedule ("^e2e_page" LABEL browser)
 dt_schedule ("^e2e_(damaged_disk|kv|power_cut|salvage|stalled_disk|topics_large)$" ON_DISK)
 dt_schedule ("^e2e_(backup_moves_lost_target|catalog_absences|hidden_group_damage|plans_slow_move)$" COST 60)

@@ -373,12 +373,12 @@ def test_cluster(workspace):
     with Page(workspace, "operate/CLUSTER.md") as page:
         page.shell("mkdir -p etc/dongting var/lib/dongting")
         page.placeholders["CLUSTER-PUBLIC-KEY"] = public_key_in(page.run("new-cluster"))
+        page.placeholders["ADMIN-PUBLIC-KEY"] = public_key_in(page.run("key new admin.key"))
         write(page, "first.zpl", page.block("node-id = 1"))
         write(page, "later.zpl", page.block("node-id = 4"))
         nodes = {n: member(page, n, f"--config first.zpl --data-dir node{n}") for n in (2, 3)}
         member(page, 1, "--config first.zpl --zone eu-1a")
         page.wait("dtctl -e ipc://var/lib/dongting/node/admin.sock catalog show")
-        page.before("10.0.0.1 cluster")
         page.wait("dtctl --key admin.key --endpoint db1 cluster")
         page.placeholders["APP-PUBLIC-KEY"] = public_key_in(page.run("key new app.key"))
         page.before("cluster > /dev/null")

@@ -23,7 +23,8 @@ static raft_config_t s_founders, s_contacts[IDS];
 static uint32_t s_seats;
 static uint32_t s_ids[SEATS_MAX + 1]; // By seat. 0: the machine has an empty disk, and waits.
 static uint32_t s_step;               // 0: the reconciler lets no node rejoin.
-static int s_code;                    // Of the last reply.
+static bool s_lacks_permit;
+static int s_code; // Of the last reply.
 
 static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
 {
@@ -134,7 +135,8 @@ static void s_ask (cluster_rejoin_census_t *census, uint32_t seat)
 static cluster_rejoin_verdict_t s_judge (uint32_t id)
 {
     ck_assert_uint_lt (id, IDS);
-    cluster_rejoin_census_t census = {.id = id, .step = STEP, .is_founder = true};
+    cluster_rejoin_census_t census = {
+        .id = id, .step = STEP, .is_founder = true, .lacks_permit = s_lacks_permit};
     for (uint32_t seat = 1; seat <= s_seats; seat++) {
         cluster_ids_add (&census.founders, seat);
         if (s_ids[seat] == 0) {
@@ -238,6 +240,7 @@ static void s_found (int seed, uint32_t seats, uint32_t step)
     sim_lan_init (&s_lan, (uint64_t) seed + 1);
     sim_net_encrypt (s_lan.net);
     s_seats = seats;
+    s_lacks_permit = false;
     s_step = step;
     for (uint32_t seat = 1; seat <= seats; seat++) {
         sim_lan_list (&s_founders, &s_founders.voters, seat);
@@ -340,6 +343,25 @@ START_TEST (an_emptied_majority_creates_no_cluster_beside_a_survivor)
 }
 END_TEST
 
+// In the second run, the nodes have kept their permits, and the acknowledged key must vanish.
+START_TEST (nodes_without_volumes_and_permits_create_no_second_cluster)
+{
+    s_found (0, 3, STEP);
+    s_lacks_permit = _i == 0;
+    for (uint32_t seat = 1; seat <= 3; seat++) {
+        s_lose_disk (seat);
+    }
+    s_pass (5000);
+    s_pass (5000);
+    ck_assert_int_eq (s_request (1, PROTOCOL_GET), _i ? DTKV_NOT_FOUND : SILENT);
+    if (_i == 0) {
+        s_start (1);
+        s_start (2);
+        s_finish ();
+    }
+}
+END_TEST
+
 START_TEST (no_node_is_replaced_unless_the_operator_has_allowed_it)
 {
     s_found (0, 3, 0);
@@ -361,6 +383,7 @@ int main (void)
     tcase_add_loop_test (tcase, the_new_disk_is_lost_during_the_plan, 0, seeds);
     tcase_add_loop_test (tcase, the_old_disk_returns_during_the_plan, 0, seeds);
     tcase_add_loop_test (tcase, an_emptied_majority_creates_no_cluster_beside_a_survivor, 0, 2);
+    tcase_add_loop_test (tcase, nodes_without_volumes_and_permits_create_no_second_cluster, 0, 2);
     tcase_add_test (tcase, no_node_is_replaced_unless_the_operator_has_allowed_it);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

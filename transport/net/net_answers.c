@@ -171,13 +171,17 @@ bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_re
 {
     const net_guard_t *guard = &self->options.guard;
     net_rules_t known = guard->knowledge ? guard->knowledge (guard->argument) : NET_RULES_SURE;
-    self->knows_rules = known == NET_RULES_SURE;
+    self->knows_rules = known == NET_RULES_SURE && !guard->is_closed;
+    const bool is_closed = guard->is_closed && guard->is_closed (guard->argument);
+    known = is_closed ? NET_RULES_UNKNOWN : known;
     if (client->who == ZAP_ADMINISTRATOR || known >= s_rules_needed (request->operation)) {
         return true;
     }
     net_refuse (self, client, request->id, DT_ERR_NOT_READY,
-                "this node has not yet learned from its cluster whether there are access rules; "
-                "try again soon, or use its admin socket");
+                is_closed ? "this node waits for its cluster's access rules (initial-admin); try "
+                            "again soon, or use its admin socket"
+                          : "this node has not yet learned from its cluster whether there are "
+                            "access rules; try again soon, or use its admin socket");
     return false;
 }
 

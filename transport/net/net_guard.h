@@ -75,6 +75,8 @@ typedef struct {
     bool (*outgrows) (void *argument, uint16_t operation, const uint8_t *body, size_t bytes);
 
     net_rules_t (*knowledge) (void *argument);
+    // Whether clients must wait because there are no rules. NULL if the node serves without any.
+    bool (*is_closed) (void *argument);
     // Take the record that the node kept on its disk; no bytes: there is none. Called once.
     void (*recall) (void *argument, const uint8_t *record, size_t bytes);
     // Whether the guard waits for this group to catch up, and the news that it has: the group has

@@ -10,18 +10,7 @@
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "transport/security/curve_key_read.h"
-#include "transport/security/curve_zmq.h"
 #include "transport/security/key_file_posix.h"
-
-static int s_make_pair (curve_pair_t *pair)
-{
-    if (curve_zmq_exists () && curve_zmq_make_pair (pair) == 0) {
-        return 0;
-    }
-    dtctl_complain ("the installed libzmq cannot encrypt, because it was built without CURVE "
-                    "support; install a libzmq that was built with libsodium");
-    return DTCTL_EXIT_ERROR;
-}
 
 // Read a file of any kind. Returns 0, or an exit code after complaining.
 static int s_load (key_file_t *file, const char *path, key_file_kind_t wanted)
@@ -165,7 +154,7 @@ static int s_take_endpoints (dtctl_t *self, key_file_t *file)
 static int s_new_cluster (dtctl_t *self, const char *path)
 {
     key_file_t file = {.kind = KEY_FILE_CLUSTER, .own.count = 1};
-    int rc = s_make_pair (&file.own.pairs[0]);
+    int rc = dtctl_key_file_make_pair (&file.own.pairs[0]);
     return rc ? rc : s_save (self, &file, path, dtctl_args_has (&self->args, "force"));
 }
 
@@ -191,7 +180,7 @@ static int s_new (dtctl_t *self, const char *path)
     int rc = s_take_name (self, &file);
     rc = rc ? rc : s_take_endpoints (self, &file);
     rc = rc || !cluster ? rc : s_take_cluster (self, &file, cluster);
-    rc = rc ? rc : s_make_pair (&file.own.pairs[0]);
+    rc = rc ? rc : dtctl_key_file_make_pair (&file.own.pairs[0]);
     rc = rc ? rc : s_save (self, &file, path, dtctl_args_has (&self->args, "force"));
     if (rc == 0 && !cluster) {
         dtctl_complain ("note: before you use this client key, add the cluster's public key to it "
@@ -252,7 +241,7 @@ static int s_rotate_announce (dtctl_t *self, key_file_t *file, const char *path)
     own->pairs[1] = own->pairs[0];
     own->count = 2;
     file->step = KEY_FILE_ANNOUNCED;
-    int rc = s_make_pair (&own->pairs[0]);
+    int rc = dtctl_key_file_make_pair (&own->pairs[0]);
     return rc ? rc : s_save (self, file, path, true);
 }
 

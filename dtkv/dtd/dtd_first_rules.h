@@ -1,0 +1,21 @@
+// dtd_first_rules - writes the first access rules from `initial-admin` and `initial-gateway` (ADR 0165).
+
+#ifndef DTD_FIRST_RULES_H
+#define DTD_FIRST_RULES_H
+
+#include "dtkv/node/node.h"
+
+// Start with all zero.
+typedef struct {
+    int64_t try_ns;  // No attempt is made before this time.
+    int64_t warn_ns; // No failure is logged before this time.
+} dtd_first_rules_t;
+
+// DT_ERR_USAGE if the two settings cannot be followed.
+int dtd_first_rules_check (const node_config_t *config, node_complaint_t *why);
+
+// Write the rules if there are none and this node leads its first group. It waits for their commit.
+void dtd_first_rules_watch (dtd_first_rules_t *self, const node_config_t *config, node_t *node,
+                            const dt_env_t *env);
+
+#endif // DTD_FIRST_RULES_H

@@ -1,0 +1,147 @@
+"""dtctl prepare, and the settings that keep its cluster from being open or created again."""
+
+import os
+import shutil
+import subprocess
+from pathlib import Path
+
+import lib
+from lib import check, check_equal, until
+
+
+def dtctl(workspace, *arguments, code=0):
+    return lib.run([workspace.program("dtctl"), *arguments], code=code, cwd=workspace.path)
+
+
+class Prepared:
+    """Three nodes in their folders, on loopback addresses that no other test has."""
+
+    def __init__(self, workspace):
+        self.workspace = workspace
+        network = f"127.{1 + os.getpid() // 256 % 250}.{os.getpid() % 256}"
+        self.hosts = [f"{network}.{n}" for n in (1, 2, 3)]
+        dtctl(workspace, "prepare", "--in-place", "--etcd", "--port=8332", *self.hosts)
+        self.folders = [Path(workspace.path, "cluster", host) for host in self.hosts]
+        self.running = []
+
+    def start(self):
+        for folder in self.folders:
+            with open(folder / "log", "wb") as log:
+                command = [self.workspace.program("dtd"), "--config=dtd.zpl", "--disk-reserve=1MiB"]
+                self.running.append(subprocess.Popen(command, cwd=folder, stderr=log))
+        self.workspace.processes += self.running
+
+    def kill(self):
+        while self.running:
+            self.running[-1].kill()
+            self.running.pop().wait()
+
+    def admin(self, *arguments, code=0):
+        return dtctl(
+            self.workspace, "--key=cluster/admin/admin.key", "-t", "30s", *arguments, code=code
+        )
+
+
+def test_a_prepared_cluster_is_created_once(workspace):
+    cluster = Prepared(workspace)
+    cluster.start()
+    cluster.admin("put", "k", "kept")
+    gateway = f"--key={cluster.folders[0]}/gateway.key"
+    dtctl(workspace, gateway, "put", "-p", "etcd.a", "1")
+    dtctl(workspace, gateway, "get", "k", code=5)
+    until(
+        lambda: not any((each / "create-permit").exists() for each in cluster.folders), "no permits"
+    )
+    until(lambda: cluster.admin("cluster", code=None).code == 0, "all nodes are healthy")
+    cluster.kill()
+    for folder in cluster.folders:
+        check("create this cluster again" not in (folder / "log").read_text(), "no warning")
+        (folder / "node").rename(folder / "volume")
+    for folder in cluster.folders[:2]:  # Even a majority with new permits must wait.
+        (folder / "create-permit").touch()
+    cluster.start()
+    dtctl(workspace, "--key=cluster/admin/admin.key", "-t", "8s", "get", "k", code=6)
+    until(lambda: "does not create the cluster" in (cluster.folders[2] / "log").read_text(), "why")
+    cluster.kill()
+    for folder in cluster.folders:
+        check(not (folder / "node").exists(), "a node that waits writes nothing")
+        (folder / "volume").rename(folder / "node")
+    cluster.start()
+    check_equal(cluster.admin("get", "k").text, "kept")
+
+
+def test_a_node_with_an_initial_administrator_never_serves_without_rules(workspace):
+    dtctl(workspace, "key", "new-cluster", "cluster.key")
+    keys = {
+        name: dtctl(workspace, "key", "new", name, "--cluster=cluster.key", "-o", "json").record()
+        for name in ("admin", "stranger")
+    }
+    node = workspace.node(cluster_key=f"{workspace.path}/cluster.key")
+    admin, stranger = (f"--key={workspace.path}/{name}" for name in keys)
+    local = f"--endpoint=ipc://{node.data_dir}/admin.sock"
+    node.ctl(stranger, "put", "k", "open")
+    node.ctl(stranger, "group", "set", "1", "read-only=yes")  # So the rules cannot be written.
+    node.stop()
+    node.start(wait=False, initial_admin=keys["admin"]["public_key"])
+    check_equal(dtctl(workspace, local, "-t", "30s", "get", "k").text, "open")
+    node.ctl(stranger, "-t", "1s", "get", "k", code=6)
+    check("dtd: ready" not in node.log(node.log_start), "the node is not ready")
+    dtctl(workspace, local, "group", "set", "1", "read-only=no")
+    check_equal(node.ctl(admin, "-t", "30s", "get", "k").text, "open")
+    node.ctl(stranger, "get", "k", code=5)
+    node.ctl(admin, "access", "add", "other", keys["stranger"]["public_key"])
+    dtctl(workspace, local, "access", "rm", "admin")
+    node.restart(initial_admin=keys["admin"]["public_key"])
+    node.ctl(admin, "get", "k", code=5)
+
+
+def test_join_keeps_an_existing_configuration_from_creating_its_cluster_again(workspace):
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("put", "k", "kept")
+    for node in cluster.nodes.values():
+        check("create this cluster again" in node.log(), "the node warns")
+        node.restart(join="yes")
+        check("create this cluster again" not in node.log(node.log_start), "no warning")
+    check_equal(cluster.ctl("get", "k").text, "kept")
+    for node in cluster.nodes.values():
+        node.kill()
+        shutil.rmtree(node.data_dir)
+    for node in cluster.nodes.values():
+        node.start(wait=False, join="yes")
+    cluster.ctl("get", "k", timeout="3s", code=6)
+
+
+def test_bad_input_writes_nothing(workspace):
+    workspace.file("a.crt", "-----BEGIN CERTIFICATE-----\n")
+    workspace.file("a.key", "-----BEGIN ENCRYPTED PRIVATE KEY-----\n")
+    for arguments, words in (
+        ("a,b,c", "separate name"),
+        ("a:9332", "--port"),
+        ("../a", "separate name"),
+        ("10.0.0.256", "IP address"),
+        ("0.0.0.0", "wildcard"),
+        ("a A", "twice"),
+        ("a localhost", "loopback"),
+        ("admin", "administrator's folder"),
+        ("a --backup-dir /tmp/b", "cannot keep files"),
+        ("a --backup-every 1h", "needs --backup-dir"),
+        ("a --etcd --etcd-port 9333", "node's ports"),
+        ("a --etcd --cert a.crt --cert-key a.key", "--client-ca"),
+        ("a --console --cert a.key --cert-key a.crt", "has no certificate"),
+        ("a --console --cert {host}.crt --cert-key {host}.key", "a.key has a password"),
+    ):
+        said = dtctl(workspace, "prepare", *arguments.split(), code=2).err
+        check(words in said and not Path(workspace.path, "cluster").exists(), said)
+    dtctl(workspace, "prepare", "--in-place", "--console", "--zmq-api", "db1", "fd00::2")
+    folder = Path(workspace.path, "cluster/fd00::2")
+    key = (folder / "cluster.key").read_bytes()
+    dtctl(workspace, "prepare", "fd00::2", code=4)
+    check_equal((folder / "cluster.key").read_bytes(), key)
+    checked = [workspace.program("dtd"), "--config=dtd.zpl", "--check-config"]
+    lib.run(checked, cwd=folder)
+    for flag in ("--create-permit=cluster.key", "--rejoin=no", "--initial-admin=admin.key"):
+        lib.run([*checked, flag], cwd=folder, code=2)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
