@@ -21,6 +21,7 @@ BOOT = r"""
     mkdir -p /etc/systemd/system /usr/lib/systemd/system
     for target in sysinit basic multi-user; do echo '[Unit]' > /usr/lib/systemd/system/$target.target; done
     printf '[Manager]\nDefaultStandardOutput=append:/mnt/%s.log\n' "$1" > /etc/systemd/system.conf
+    echo 'APT::Install-Recommends false;' > /etc/apt/apt.conf.d/offline
     mount --bind -o ro /proc/sys /proc/sys
     mount -t sysfs -o ro sysfs /sys
     mount -t cgroup2 cgroup2 /sys/fs/cgroup
@@ -30,7 +31,7 @@ BOOT = r"""
 TOOLS = r"""
     ssh () {
         [ "$1" != -t ] || shift
-        nsenter --all --root --target "$(cat "$1.pid")" \
+        nsenter --all --root --wd --target "$(cat "$1.pid")" \
             env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin sh -c "sudo () { \"\$@\"; }; cd /home; ${*:2}"
     }
     scp () {
