@@ -5,7 +5,7 @@ foreach (name any_lock any_watch any_write core lasting
 endforeach ()
 
 foreach (name aio install readme store
-         cancel interrupt large_watch queues surroundings topics)
+         cancel interrupt large_watch queues surroundings systems topics)
     add_test (NAME python_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (python_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)

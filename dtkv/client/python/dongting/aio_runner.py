@@ -9,6 +9,7 @@ import inspect
 from typing import Any, Callable, Coroutine, Iterator, List, Optional, Sequence, Set, TypeVar
 
 from . import aio_threads, clock, sync_runner
+from .aio_readers import Readers
 from .aio_renewer import Renewer
 from .engine import Engine
 from .errors import Closed
@@ -32,11 +33,9 @@ class Runner(Process):
     def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
         super().__init__()
         self._loop = asyncio.get_running_loop()
+        self._readers = Readers(self._loop, self._look)
         self._sockets = Sockets(
-            key_file,
-            lambda fd: self._loop.add_reader(fd, self._look, fd),
-            self._loop.remove_reader,
-            self.post_from_any_thread,
+            key_file, self._readers.add, self._readers.remove, self.post_from_any_thread
         )
         self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
         self.engine.links.label = process_label()
@@ -212,5 +211,6 @@ class Runner(Process):
             if self._timer:
                 self._timer.cancel()
             self._sockets.end()
+            self._readers.close()
 
         self._loop.call_soon(end)

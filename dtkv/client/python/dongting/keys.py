@@ -11,6 +11,8 @@ from .key_text import BYTES_MAX, Key, parse_key
 
 def _is_open_to_others(file: os.stat_result) -> bool:
     """The owner of a file chooses its group: a key that belongs to root and is read through a group is kept well."""
+    if not hasattr(os, "geteuid"):  # Windows has access lists, and reports every file as open
+        return False
     others = stat.S_IRWXO | (stat.S_IRWXG if file.st_uid == os.geteuid() else 0)
     return stat.S_ISREG(file.st_mode) and bool(file.st_mode & others)
 

@@ -1,6 +1,7 @@
 """The text by which operators recognize this program's sessions."""
 
 import os
+import socket
 import sys
 
 
@@ -9,4 +10,4 @@ def process_label() -> bytes:
     if os.path.basename(script) == "__main__.py":
         script = os.path.dirname(script)
     program = "" if script.startswith("-") else os.path.basename(script)
-    return os.fsencode(f"{program[:40] or 'python'} on {os.uname().nodename} (pid {os.getpid()})")
+    return os.fsencode(f"{program[:40] or 'python'} on {socket.gethostname()} (pid {os.getpid()})")

@@ -3,18 +3,38 @@
 The functions of `select` are looked up when they are used, so that eventlet and gevent can replace them.
 """
 
+import contextlib
 import os
 import select
+import socket
+import sys
 from itertools import chain, starmap
-from typing import Iterable, List, Optional, Set
+from typing import Iterable, List, Optional, Sequence, Set
 
 
 class _Pipe(List[int]):
     """The two ends of a pipe. They are closed with the last reference, so never under a thread that is writing."""
 
+    ends: Sequence[socket.socket] = ()  # if they are sockets
+
     def __del__(self) -> None:
         for fd in self:
             os.close(fd)
+
+
+class _SocketPair(_Pipe):
+    """Windows can select only on sockets, and `os` can neither read nor close them."""
+
+    def __init__(self) -> None:
+        self.ends = socket.socketpair()
+        self.extend(end.fileno() for end in self.ends)
+        self.ends[1].setblocking(False)
+        with contextlib.suppress(OSError):  # not every pair uses TCP
+            self.ends[1].setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+    def __del__(self) -> None:
+        for end in self.ends:
+            end.close()
 
 
 class Poller:
@@ -27,10 +47,13 @@ class Poller:
         self._poll = select.poll() if hasattr(select, "poll") else None
 
     def open(self) -> None:
-        self._pipe = _Pipe()
-        # One call into C makes and stores the descriptors, so no signal handler runs while nobody owns them.
-        self._pipe.extend(chain.from_iterable(starmap(os.pipe, [()])))
-        os.set_blocking(self._pipe[1], False)
+        if sys.platform == "win32":
+            self._pipe = _SocketPair()
+        else:
+            self._pipe = _Pipe()
+            # One call into C makes and stores the descriptors, so no signal handler runs while nobody owns them.
+            self._pipe.extend(chain.from_iterable(starmap(os.pipe, [()])))
+            os.set_blocking(self._pipe[1], False)
         self.add(self._pipe[0])
 
     def close(self) -> None:
@@ -61,15 +84,19 @@ class Poller:
     def reset(self) -> None:
         """If `woken`, consume all wake-ups. This is separate from `wait`, so that it can follow the urgent work."""
         pipe, self.woken = self._pipe, False
+        if pipe and pipe.ends:
+            pipe.ends[0].recv(4096)
         # A green thread in a forked child must not consume the parent's wake-up.
-        if pipe and os.getpid() == self._pid:
+        elif pipe and os.getpid() == self._pid:
             os.read(pipe[0], 4096)
 
     def wake(self) -> None:
         """Any thread may call this."""
         pipe = self._pipe
         try:
-            if pipe:
+            if pipe and pipe.ends:
+                pipe.ends[1].send(b"!")
+            elif pipe:
                 os.write(pipe[1], b"!")
         except BlockingIOError:  # enough wake-ups are pending
             pass

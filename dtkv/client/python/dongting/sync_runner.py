@@ -28,6 +28,9 @@ from .shell import HURRY_S, Process, result_of
 from .sockets import Sockets
 from .take import Delivery
 
+# On Windows, Ctrl-C does not interrupt the wait for a lock.
+WAKE_S = 0.1 if sys.platform == "win32" else -1
+
 T = TypeVar("T")
 Interruption = BaseException  # what ends a wait from outside
 
@@ -124,7 +127,7 @@ class Runner(Process):
         self,
         work: Coroutine[Any, Any, T],
         undo: Optional[Callable[[T], None]] = None,
-        wake_s: float = -1,
+        wake_s: float = WAKE_S,
     ) -> T:
         """Have the thread do it, and wait for the result. If the wait is interrupted too late, `undo` gets the result."""
         task = Task(self.engine.kernel, work)

@@ -31,7 +31,8 @@ NO_ROOM_DELAY_MS = 5000  # longer than the rest, so that a job that never fits l
 LOOK_S = 1.0  # a running job notices a lost connection after so long
 SHORT_JOB = 0.01  # of the lease; after a longer job, an unnoticed outage could lose the next take
 SIGNAL_S = 1.0  # a signal to a whole service may reach the worker so much later than its child
-SHUTDOWN_CODES = (-15, -2, 143, 130)  # of a process, or its shell, that SIGTERM or SIGINT has ended
+# Of a process, or its shell, that SIGTERM or SIGINT has ended. The last is Ctrl-C on Windows.
+SHUTDOWN_CODES = (-15, -2, 143, 130, 0xC000013A)
 
 
 def name_jobs(offsets: List[int]) -> str:
