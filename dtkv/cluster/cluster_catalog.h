@@ -100,6 +100,7 @@ typedef struct {
     cluster_ids_t next_voters; // During a joint configuration, the new voters. Otherwise empty.
     cluster_ids_t healthy;     // The members whose replicas run and have caught up.
     uint64_t bytes;            // The size of its state.
+    uint64_t overhead_bytes;   // The memory that a new replica needs beyond that. It is not sent.
     uint64_t load;             // Its recent log entries and reads per second.
 } cluster_group_t;
 

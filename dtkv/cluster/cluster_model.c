@@ -126,6 +126,7 @@ static void s_copy_group (cluster_model_t *self, cluster_model_group_t *group,
     *group = (cluster_model_group_t){
         .id = source->id,
         .bytes = s_cut (source->bytes),
+        .memory_bytes = s_cut (source->bytes) + s_cut (source->overhead_bytes),
         .load = s_cut (source->load),
         .members = members,
         .leader = CLUSTER_NOBODY,
@@ -218,7 +219,8 @@ static int s_leave (cluster_model_t *self, cluster_model_group_t *group, uint16_
     }
     cluster_model_node_t *node = &self->nodes[from];
     s_count (node, group, CLUSTER_MEASURE_REPLICAS, CLUSTER_MEASURE_LOAD, -1);
-    node->memory_bytes -= node->memory_bytes < group->bytes ? node->memory_bytes : group->bytes;
+    const uint64_t freed = group->memory_bytes;
+    node->memory_bytes -= node->memory_bytes < freed ? node->memory_bytes : freed;
     return place;
 }
 
@@ -241,7 +243,7 @@ static void s_join (cluster_model_t *self, cluster_model_group_t *group, uint16_
         group->voters_count++;
     }
     s_attach (self, group, to);
-    self->nodes[to].memory_bytes += group->bytes;
+    self->nodes[to].memory_bytes += group->memory_bytes;
     cluster_disk_take (&self->nodes[to].disk_free_bytes, group->bytes);
 }
 

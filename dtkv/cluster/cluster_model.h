@@ -54,6 +54,7 @@ typedef struct {
     uint32_t id;
     uint32_t healthy; // Bit N is set if voter N is healthy.
     uint64_t bytes;
+    uint64_t memory_bytes; // What a new replica needs.
     uint64_t load;
     uint16_t *members; // The voters, then the others. It has space for the voters that are wanted.
     uint16_t leader;   // CLUSTER_NOBODY if it has none.

@@ -35,12 +35,12 @@ static void s_report_memory (cluster_model_t *self, cluster_verdict_t verdict,
                              const cluster_model_group_t *group, uint16_t number)
 {
     const cluster_model_node_t *node = &self->nodes[number];
-    cluster_model_report (self, verdict,
-                          "group %" PRIu32 " needs %" PRIu64 " MiB, but node %" PRIu32
-                          " would already use %" PRIu64 " of its %" PRIu64
-                          " MiB of memory; raise its memory-max, or use another node",
-                          group->id, (group->bytes + MIB - 1) / MIB, self->topology->ids[number],
-                          node->memory_bytes / MIB, node->memory_bytes_max / MIB);
+    cluster_model_report (
+        self, verdict,
+        "group %" PRIu32 " needs %" PRIu64 " MiB, but node %" PRIu32 " would already use %" PRIu64
+        " of its %" PRIu64 " MiB of memory; raise its memory-max, or use another node",
+        group->id, (group->memory_bytes + MIB - 1) / MIB, self->topology->ids[number],
+        node->memory_bytes / MIB, node->memory_bytes_max / MIB);
 }
 
 void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t verdict,

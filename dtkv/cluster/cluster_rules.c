@@ -33,7 +33,10 @@ cluster_obstacle_t cluster_rules_obstacle (const cluster_model_t *model,
     if (!s_fits_disk (node, group->bytes)) {
         return CLUSTER_OBSTACLE_DISK_SPACE;
     }
-    return s_fits (node, group->bytes, 0) ? CLUSTER_OBSTACLE_NONE : CLUSTER_OBSTACLE_MEMORY;
+    // An empty newcomer stops no writes by trying as an observer, which gives the exact answer.
+    const bool may_try = to == model->newcomer && node->groups_count == 0;
+    const uint64_t bytes = may_try ? group->bytes : group->memory_bytes;
+    return s_fits (node, bytes, 0) ? CLUSTER_OBSTACLE_NONE : CLUSTER_OBSTACLE_MEMORY;
 }
 
 bool cluster_rules_has_headroom (const cluster_model_t *model, uint16_t to, uint64_t bytes)
@@ -101,6 +104,8 @@ bool cluster_rules_may_move (const cluster_model_t *model, const cluster_model_g
     return cluster_model_place (group, from) >= 0 &&
            cluster_rules_obstacle (model, group, to) == CLUSTER_OBSTACLE_NONE &&
            cluster_rules_has_headroom (model, to, group->bytes) &&
+           s_fits (&model->nodes[to], group->memory_bytes,
+                   model->nodes[to].memory_bytes_max / 10) &&
            !s_leaves_leader_zone (model, group, from, to);
 }
 

@@ -11,7 +11,7 @@ static void s_join (cluster_catalog_t *catalog, cluster_group_t *group, uint32_t
 {
     cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (node && !cluster_group_has (group, id)) {
-        node->memory_bytes += group->bytes;
+        node->memory_bytes += group->bytes + group->overhead_bytes;
         cluster_disk_take (&node->disk_free_bytes, group->bytes);
     }
     cluster_ids_remove (&group->observers, id);
@@ -23,7 +23,8 @@ static void s_leave (cluster_catalog_t *catalog, cluster_group_t *group, uint32_
 {
     cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (node && cluster_group_has (group, id)) {
-        node->memory_bytes -= node->memory_bytes < group->bytes ? node->memory_bytes : group->bytes;
+        const uint64_t freed = group->bytes + group->overhead_bytes;
+        node->memory_bytes -= node->memory_bytes < freed ? node->memory_bytes : freed;
     }
     cluster_ids_remove (&group->voters, id);
     cluster_ids_remove (&group->observers, id);

@@ -96,14 +96,28 @@ static void s_search (cluster_actor_t *self)
     cluster_catalog_deinit (&known);
 }
 
+// What the plan reports that makes this node a successor; empty if there is nothing.
+static const char *s_plan_message (const cluster_actor_t *self)
+{
+    for (size_t i = 0; i < self->copy.plans_count; i++) {
+        const cluster_plan_t *plan = &self->copy.plans[i];
+        if (!cluster_plan_has_ended (plan) && plan->goal.successor == self->facts.id) {
+            return plan->message;
+        }
+    }
+    return "";
+}
+
 static void s_log_stalled_rejoin (cluster_actor_t *self)
 {
     const char *wait = cluster_actor_summary (self).rejoin_wait;
+    const char *message = wait ? s_plan_message (self) : "";
+    wait = *message ? "this node is rejoining, and its plan reports: " : wait;
     if (wait != self->rejoin_wait) {
         self->rejoin_wait = wait;
         self->next_rejoin_log_ns = fiber_now_ns () + STALL_NS;
     } else if (wait && fiber_now_ns () >= self->next_rejoin_log_ns) {
-        dt_log_warn (self->env, "rejoin", "%s", wait);
+        dt_log_warn (self->env, "rejoin", "%s%s", wait, message);
         self->next_rejoin_log_ns = fiber_now_ns () + REMIND_NS;
     }
 }

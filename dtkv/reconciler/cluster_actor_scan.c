@@ -222,6 +222,14 @@ static void s_read_mounts (cluster_replica_t *replica, const dtkv_mounts_t *moun
 }
 
 // On the thread of the state machine.
+// Rounded down, so that small groups have nothing to report.
+static uint64_t s_overhead_bytes (const dtkv_store_t *store)
+{
+    enum { UNIT_BYTES = 128 * 1024 };
+    const uint64_t memory = dtkv_store_memory (store), bytes = dtkv_store_bytes (store);
+    return memory > bytes ? (memory - bytes) / UNIT_BYTES * UNIT_BYTES : 0;
+}
+
 static void s_visit_machine (void *argument, const raft_inspected_t *seen)
 {
     s_scan_t *scan = argument;
@@ -236,6 +244,7 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
     if (replica->is_tree && !replica->is_hidden) {
         const dtkv_store_t *store = dtkv_machine_store (machine);
         s_set_roughly (replica, &replica->bytes, dtkv_store_bytes (store));
+        s_set_roughly (replica, &replica->overhead_bytes, s_overhead_bytes (store));
         s_read_mounts (replica, &dtkv_store_tree (store)->mounts);
         const dtkv_departure_t *move = &dtkv_store_tree (store)->migration->departure;
         replica->move_token = move->token;

@@ -308,6 +308,25 @@ static void s_observe_members (cluster_group_t *group, s_words_t said)
     }
 }
 
+// A node must be able to replace one of its own size. So the figure is a lower bound, as reports may be
+// off by an eighth, and it is 0 for a group that has already filled a voter.
+static uint64_t s_overhead_bytes (const cluster_group_t *group, s_words_t said)
+{
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < said.count; i++) {
+        const s_word_t *word = &said.words[i];
+        const cluster_node_t *node = &word->source->report.node;
+        if (!s_is_live (group, *word) || !cluster_ids_has (&group->voters, node->id)) {
+            continue;
+        }
+        if (node->memory_bytes_max > 0 && node->memory_bytes >= node->memory_bytes_max) {
+            return 0;
+        }
+        bytes = word->replica->overhead_bytes > bytes ? word->replica->overhead_bytes : bytes;
+    }
+    return bytes - bytes / 8;
+}
+
 // Returns the replica whose mount points are up to date, or NULL.
 static const cluster_replica_t *s_observe (cluster_group_t *group, s_words_t said)
 {
@@ -331,6 +350,7 @@ static const cluster_replica_t *s_observe (cluster_group_t *group, s_words_t sai
         }
     }
     group->bytes = bytes ? bytes : group->bytes;
+    group->overhead_bytes = s_overhead_bytes (group, said);
     return witness && witness->replica->is_current ? witness->replica : NULL;
 }
 

@@ -177,7 +177,7 @@ static void s_mounts (msgpack_codec_t codec, dt_buffer_t *mounts)
 
 static void s_replica (msgpack_codec_t codec, cluster_replica_t *self)
 {
-    const uint32_t rest = msgpack_codec_enter (codec, 14, 0);
+    uint32_t rest = msgpack_codec_enter (codec, 14, self->overhead_bytes > 0);
     s_id (codec, &self->group);
     msgpack_codec_u32 (codec, &self->state);
     msgpack_codec_u64 (codec, &self->term);
@@ -196,6 +196,9 @@ static void s_replica (msgpack_codec_t codec, cluster_replica_t *self)
     }
     msgpack_codec_bool (codec, &self->is_hidden);
     msgpack_codec_u64 (codec, &self->founders);
+    if (msgpack_codec_take (&rest, 1)) {
+        msgpack_codec_u64 (codec, &self->overhead_bytes);
+    }
     msgpack_codec_leave (codec, rest);
 }
 

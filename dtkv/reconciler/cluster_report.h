@@ -5,7 +5,7 @@
 //
 //     report   [ boot-id, since, sequence, node, [ replica ... ] ]
 //     replica  [ group, state, term, leader, is-changing, is-current, is-tree, healthy, bytes, load,
-//                config or nil, [ [ path, group ] ... ] or nil, is-hidden, founders ]
+//                config or nil, [ [ path, group ] ... ] or nil, is-hidden, founders, overhead ? ]
 //     config   [ index, voters, observers, next-voters,
 //                [ [ id, directory-id, key, peer, service ] ... ], revival ? ]
 //
@@ -58,6 +58,7 @@ typedef struct {
     bool is_hidden;           // It belongs to some generation of the catalog.
     cluster_ids_t healthy;    // Only a leader fills this in.
     uint64_t bytes;           // The size of its state.
+    uint64_t overhead_bytes;  // The memory that the state takes beyond that.
     uint64_t load;            // Its reads per second. A leader adds the log entries.
     uint64_t founders;        // A hash of the initial voters, if the node is one of them; or 0.
     cluster_config_t *config; // Owned. NULL if it knows no committed configuration.

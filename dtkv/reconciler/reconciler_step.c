@@ -267,6 +267,20 @@ static void s_watch_progress (reconciler_step_t *self, bool catches_up)
     }
 }
 
+// The target stays an observer, unless its full memory stops the writes of a group in which it votes.
+static int s_hold (reconciler_step_t *self, const char *why)
+{
+    const cluster_catalog_t *view = s_view (self);
+    for (size_t i = 0; i < view->groups_count; i++) {
+        if (cluster_ids_has (&view->groups[i].voters, self->step.to)) {
+            self->backs_off = true;
+            return s_give_up (self, why, false);
+        }
+    }
+    s_note_progress (self); // The node gets the usual time for its restart.
+    return s_wait (self, why, 0, false);
+}
+
 static int s_act (reconciler_step_t *self, const reconciler_decision_t *decision)
 {
     reconciler_calls_t *calls = &self->calls;
@@ -275,6 +289,8 @@ static int s_act (reconciler_step_t *self, const reconciler_decision_t *decision
         return s_wait (self, decision->why, PATIENCE_NS, true);
     case RECONCILER_ACTION_CATCH_UP:
         return s_wait (self, decision->why, CATCH_UP_PATIENCE_NS, true);
+    case RECONCILER_ACTION_HOLD:
+        return s_hold (self, decision->why);
     case RECONCILER_ACTION_MARK:
         return s_mark (self, decision->marks);
     case RECONCILER_ACTION_JOIN: {

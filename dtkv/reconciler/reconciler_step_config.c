@@ -36,6 +36,8 @@ static void s_read_member (reconciler_member_t *member, msgpack_cursor_t *cursor
             member->is_repairing = msgpack_cursor_bool (cursor);
         } else if (s_is (name, "disk_full")) {
             member->is_disk_full = msgpack_cursor_bool (cursor);
+        } else if (s_is (name, "lacks_memory")) {
+            member->lacks_memory = msgpack_cursor_bool (cursor);
         } else if (s_is (name, "state")) {
             msgpack_slice_t state = msgpack_cursor_bytes (cursor);
             member->receives_snapshot = s_is (state, "snapshot");

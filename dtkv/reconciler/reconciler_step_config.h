@@ -18,6 +18,7 @@ typedef struct {
     bool is_repairing;      // It does not count yet, as after its return to the group.
     bool is_damaged;        // Its state differs from the leader's, or its version is too old.
     bool is_disk_full;      // Its disk is full, or has no space for the snapshot that it needs.
+    bool lacks_memory;      // Its memory is full, and that of the voters is not.
     bool receives_snapshot; // Its `match` stands still until the snapshot is installed.
     uint64_t match;         // The last entry that it has stored.
     uint64_t applied;       // The last entry that it has applied.

@@ -275,6 +275,13 @@ static reconciler_decision_t s_swap (const cluster_step_t *step, const reconcile
                           "space on it, or use another node",
                           step->to, step->group);
     }
+    if (target->is_active && target->lacks_memory && s_step_role (step) == ROLE_VOTER) {
+        return s_because (
+            RECONCILER_ACTION_HOLD,
+            "node %u has too little memory for group %u, and as a voter it would stop "
+            "the group's writes; restart it with more memory or a higher memory-max",
+            step->to, step->group);
+    }
     if (!s_target_is_ready (step, config)) {
         return s_wait_for_target (step, config);
     }

@@ -29,6 +29,7 @@ enum {
 typedef enum {
     RECONCILER_ACTION_WAIT,     // Nothing can be done now, as `why` says.
     RECONCILER_ACTION_CATCH_UP, // The same, but the target is at work, which may take long.
+    RECONCILER_ACTION_HOLD,     // The same, until an operator gives the target more memory.
     RECONCILER_ACTION_MARK,     // Record `marks`.
     RECONCILER_ACTION_JOIN,     // Give the target a replica, and then change the group to `lists`.
     RECONCILER_ACTION_CHANGE,   // Change the group to `lists`.

@@ -219,6 +219,7 @@ typedef struct {
     uint32_t level;       // what it can apply, as it said; 0: not yet
     bool outdated;        // that is not enough for the log: it gets no entries
     bool disk_full;       // Its disk is full, or has no space for the snapshot that it needs.
+    bool lacks_memory;    // Its memory is full, and that of the voters is not.
     bool reads;           // it answers linearizable reads by itself, see raft_replica.c
     bool clock_off;       // its clock differs too much from this one's: supports no lease
     int64_t clock_ppm;    // how much it gained on this one when they were last compared

@@ -605,6 +605,8 @@ int raft_level_raise (raft_core_t *self, uint32_t level, const char **why, raft_
 void raft_room_note (raft_core_t *self, const raft_event_t *event);
 // What there is room for on this node's disk.
 raft_room_t raft_room_on_disk (const raft_core_t *self);
+// Whether the memory of this peer would stop the group's writes if it became a voter.
+bool raft_room_lacks_memory (const raft_core_t *self, const raft_peer_t *peer);
 
 // raft_commit.c
 raft_handler_fn raft_commit_appended;

@@ -193,6 +193,7 @@ uint32_t raft_core_peers (const raft_core_t *self, raft_peer_status_t *peers, ui
             .outdated = raft_level_is_outdated (self, peer),
             .disk_full = peer->disk_room != RAFT_ROOM_ANY ||
                          (peer->state == RAFT_PEER_SNAPSHOT && peer->snapshot_lacks_space),
+            .lacks_memory = raft_room_lacks_memory (self, peer),
             .paced = peer->fetch_ns != RAFT_NEVER_NS,
             .reads = self->now_ns < peer->reader.until_ns && !self->sleep.asleep,
             .clock_off = peer->clock.off,

@@ -65,6 +65,16 @@ static void s_bound_by_memory (const raft_core_t *self, raft_bound_t *bound)
     }
 }
 
+bool raft_room_lacks_memory (const raft_core_t *self, const raft_peer_t *peer)
+{
+    if (peer->memory_room == RAFT_ROOM_ANY) {
+        return false;
+    }
+    raft_bound_t bound = {0};
+    s_bound_by_memory (self, &bound);
+    return bound.room == RAFT_ROOM_ANY;
+}
+
 // The first node that answers and whose disk has less room than this; 0: none.
 static raft_node_id_t s_who_lacks (const raft_core_t *self, raft_room_t room)
 {

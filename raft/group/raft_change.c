@@ -174,7 +174,8 @@ const char *raft_change_judge_places (const raft_config_t *config, const raft_co
 static void s_tell_member (dt_buffer_t *body, const raft_node_info_t *node,
                            const raft_peer_status_t *peer)
 {
-    protocol_status_open (body, (peer ? 12 + peer->disk_full : 4) + (node->succeeds != 0));
+    protocol_status_open (body, (peer ? 12 + peer->disk_full + peer->lacks_memory : 4) +
+                                    (node->succeeds != 0));
     protocol_status_add_uint (body, "id", node->id);
     protocol_status_add_text (body, "peer", node->peer);
     protocol_status_add_text (body, "service", node->service);
@@ -196,6 +197,9 @@ static void s_tell_member (dt_buffer_t *body, const raft_node_info_t *node,
         protocol_status_add_uint (body, "in_flight", peer->in_flight_bytes);
         if (peer->disk_full) {
             protocol_status_add_bool (body, "disk_full", true);
+        }
+        if (peer->lacks_memory) {
+            protocol_status_add_bool (body, "lacks_memory", true);
         }
     }
 }

@@ -117,6 +117,16 @@ START_TEST (a_target_with_a_full_disk_is_given_up)
 }
 END_TEST
 
+START_TEST (a_target_that_lacks_memory_stays_an_observer)
+{
+    s_group ("123", "4");
+    s_member (4)->lacks_memory = true;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_HOLD);
+    ck_assert (s_decide (CLUSTER_STEP_ADD, 0, 4, JOINED) == RECONCILER_ACTION_HOLD);
+    ck_assert (s_move (JOINED | UNDOING) == RECONCILER_ACTION_CHANGE && s_gives ("123", ""));
+}
+END_TEST
+
 START_TEST (a_dead_source_is_replaced)
 {
     s_group ("123", "4");
@@ -313,6 +323,7 @@ int main (void)
     tcase_add_test (tests, a_move_adds_an_observer_and_then_swaps_in_one_change);
     tcase_add_test (tests, the_source_stays_until_the_target_has_caught_up);
     tcase_add_test (tests, a_target_with_a_full_disk_is_given_up);
+    tcase_add_test (tests, a_target_that_lacks_memory_stays_an_observer);
     tcase_add_test (tests, a_dead_source_is_replaced);
     tcase_add_test (tests, an_observer_is_replaced_by_an_observer);
     tcase_add_test (tests, an_only_voter_keeps_its_replica_until_it_has_handed_over);

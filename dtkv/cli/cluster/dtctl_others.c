@@ -187,8 +187,13 @@ static void s_tell_notes (const dtctl_others_t *self)
     }
     service_ids_t plans = {0};
     for (size_t i = 0; i < catalog->plans_count; i++) {
-        if (!cluster_plan_has_ended (&catalog->plans[i])) {
-            service_ids_add (&plans, (uint32_t) catalog->plans[i].id);
+        const cluster_plan_t *plan = &catalog->plans[i];
+        if (cluster_plan_has_ended (plan)) {
+            continue;
+        }
+        service_ids_add (&plans, (uint32_t) plan->id);
+        if (*plan->message) {
+            dtctl_view_remark ("note: plan %" PRIu64 ": %s", plan->id, plan->message);
         }
     }
     if (plans.count > 0) {
