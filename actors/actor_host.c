@@ -1,6 +1,7 @@
 #include "actors/actor_host.h"
 
 #include <czmq.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "actors/actor_sockets.h"
@@ -30,6 +31,7 @@ struct actor_host {
     bool borrowed;                  // runs on somebody else's dispatcher
     fiber_backend_real_t *backend;  // owned; NULL when borrowed
     zactor_t *thread;               // running thread; NULL before start and after join
+    sem_t may_run; // Posted once, for that thread.
     zsock_t *pipe;                  // the thread's end of its command pipe; borrowed
     void *inbox;                    // PULL: one pointer a message, the head of a list
     s_outbox_t outbox[ACTOR_HOSTS_MAX];
@@ -294,6 +296,8 @@ static void s_host_thread (zsock_t *pipe, void *argument)
     fiber_backend_real_watch_inbox (self->backend, self->inbox, s_on_inbox, self);
     fiber_backend_real_watch_inbox (self->backend, zsock_resolve (pipe), s_on_pipe, self);
     zsock_signal (pipe, 0);
+    while (sem_wait (&self->may_run) != 0) {
+    }
     int rc = fiber_dispatcher_run (self->dispatcher);
     atomic_store (&self->failure, rc);
     fiber_backend_real_unwatch_socket (self->backend, zsock_resolve (pipe));
@@ -315,11 +319,20 @@ void actor_host_start (actor_host_t *self)
     }
 }
 
-void actor_host_run (actor_host_t *self)
+void actor_host_make_thread (actor_host_t *self)
 {
-    if (!self->borrowed) {
+    if (!self->borrowed && !self->thread) {
+        sem_init (&self->may_run, 0, 0);
         self->thread = zactor_new (s_host_thread, self);
         dt_assert (self->thread);
+    }
+}
+
+void actor_host_run (actor_host_t *self)
+{
+    actor_host_make_thread (self);
+    if (!self->borrowed) {
+        sem_post (&self->may_run);
     }
 }
 

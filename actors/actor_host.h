@@ -37,6 +37,10 @@ void actor_host_connect (actor_host_t *self, actor_host_t *other);
 // Start the actors' main fibers: they run as soon as the dispatcher turns.
 void actor_host_start (actor_host_t *self);
 
+// Make the thread ahead of actor_host_run. czmq aborts if it gets no descriptors for it, and hosts
+// that already run may take them all.
+void actor_host_make_thread (actor_host_t *self);
+
 // Start the thread, if the host has one of its own; after actor_host_start of all hosts.
 void actor_host_run (actor_host_t *self);
 

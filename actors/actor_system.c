@@ -170,6 +170,9 @@ void actor_system_start (actor_system_t *self)
         actor_host_start (self->hosts[i]);
     }
     for (unsigned i = 0; i < self->count; i++) {
+        actor_host_make_thread (self->hosts[i]);
+    }
+    for (unsigned i = 0; i < self->count; i++) {
         actor_host_run (self->hosts[i]);
     }
     self->started = true;

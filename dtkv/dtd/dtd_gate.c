@@ -10,6 +10,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/node/node_connections.h"
+#include "dtkv/node/node_descriptors.h"
 #include "transport/transport_context.h"
 
 enum { ENDPOINTS = 3 };
@@ -22,9 +23,20 @@ struct dtd_gate {
     rlim_t lowered;           // by so much the limit is lower than it could be
 };
 
+static void s_note_listener (void *argument, int fd)
+{
+    dtd_gate_t *self = argument;
+    for (int i = 0; i < ENDPOINTS; i++) {
+        if (self->wanted[i] != 0 && self->listeners[i] < 0 &&
+            node_port_of (fd) == self->wanted[i] && node_listens (fd)) {
+            self->listeners[i] = fd;
+        }
+    }
+}
+
 // libzmq does not tell which descriptor it listens with. It is another one after the cluster's key
 // was changed.
-static void s_find_listeners (dtd_gate_t *self, const struct rlimit *limit)
+static void s_find_listeners (dtd_gate_t *self)
 {
     for (int i = 0; i < ENDPOINTS; i++) {
         int fd = self->listeners[i];
@@ -34,11 +46,7 @@ static void s_find_listeners (dtd_gate_t *self, const struct rlimit *limit)
         }
         self->listeners[i] = -1;
         self->deaf[i] = false;
-        for (fd = 0; fd < (int) limit->rlim_cur && self->listeners[i] < 0; fd++) {
-            if (node_port_of (fd) == self->wanted[i] && node_listens (fd)) {
-                self->listeners[i] = fd;
-            }
-        }
+        node_descriptors_each (s_note_listener, self);
     }
 }
 
@@ -88,7 +96,7 @@ dtd_gate_t *dtd_gate_new (const dt_env_t *env, const char *service, const char *
     self->wanted[2] = node_port_of_endpoint (zmq_api);
     self->listeners[0] = self->listeners[1] = self->listeners[2] = -1;
     if (getrlimit (RLIMIT_NOFILE, &limit) == 0) {
-        s_find_listeners (self, &limit);
+        s_find_listeners (self);
         s_hold_back (self, &limit, transport_files_held_back (limit.rlim_cur));
     }
     return self;
@@ -101,19 +109,14 @@ void dtd_gate_destroy (dtd_gate_t **self_p)
 }
 
 // The endpoint with most connections of those where more may come; ENDPOINTS: none.
-static int s_crowded (const dtd_gate_t *self, const struct rlimit *limit)
+static int s_crowded (const dtd_gate_t *self)
 {
     int connections[ENDPOINTS] = {0};
     int ports[ENDPOINTS];
     for (int i = 0; i < ENDPOINTS; i++) {
         ports[i] = self->listeners[i] >= 0 ? node_port_of (self->listeners[i]) : 0;
     }
-    for (int fd = 0; fd < (int) limit->rlim_cur; fd++) {
-        int port = node_port_of (fd);
-        for (int i = 0; i < ENDPOINTS; i++) {
-            connections[i] += port == ports[i];
-        }
-    }
+    node_count_connections (ports, connections, ENDPOINTS);
     int most = ENDPOINTS;
     for (int i = 0; i < ENDPOINTS; i++) {
         if (ports[i] > 0 && !self->deaf[i] &&
@@ -126,7 +129,7 @@ static int s_crowded (const dtd_gate_t *self, const struct rlimit *limit)
 
 static void s_close (dtd_gate_t *self, struct rlimit *limit)
 {
-    int crowded = s_crowded (self, limit);
+    int crowded = s_crowded (self);
     if (crowded < ENDPOINTS) {
         s_hear (self->listeners[crowded], false);
         self->deaf[crowded] = true;
@@ -158,7 +161,7 @@ void dtd_gate_watch (dtd_gate_t *self)
     if (getrlimit (RLIMIT_NOFILE, &limit) != 0) {
         return;
     }
-    s_find_listeners (self, &limit);
+    s_find_listeners (self);
     bool closed = self->deaf[0] || self->deaf[1] || self->deaf[2];
     rlim_t held_back = transport_files_held_back (limit.rlim_cur + self->lowered);
     rlim_t room = s_room (&limit);

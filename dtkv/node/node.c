@@ -18,6 +18,7 @@
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/watch_memory.h"
 #include "dtkv/node/node_cgroup.h"
+#include "dtkv/node/node_descriptors.h"
 #include "dtkv/node/node_factory.h"
 #include "dtkv/node/node_fork.h"
 #include "dtkv/node/node_groups.h"
@@ -128,17 +129,17 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
                      "memory limit for data: %llu MiB (memory-max); memory is taken only as it is used",
                      (unsigned long long) plan.states_bytes >> 20);
     }
-    if (is_short && plan.fitting_bytes >> 20 == 0) {
+    if (is_short && plan.states_bytes <= plan.advised_bytes) {
         dt_log_warn (self->env, s_part,
                      "only %llu MiB of memory are available, so the node can run out of memory "
-                     "under load; give it more",
+                     "under load that fills its network buffers; give it more to rule that out",
                      (unsigned long long) options.found_bytes >> 20);
     } else if (is_short) {
         dt_log_warn (self->env, s_part,
                      "only %llu MiB of memory are available, so the node can run out of memory "
                      "under load; give it more, or set memory-max to at most %llu MiB",
                      (unsigned long long) options.found_bytes >> 20,
-                     (unsigned long long) plan.fitting_bytes >> 20);
+                     (unsigned long long) plan.advised_bytes >> 20);
     }
     const uint64_t connections = plan.pools.connection_bytes / connection_bytes;
     const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_CONNECTIONS, connections, 0, 0);
@@ -219,6 +220,37 @@ static size_t s_processors (void)
                        : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
     uint64_t quota = node_cgroup_processors ("");
     return quota < count ? (size_t) quota : count;
+}
+
+static int s_choose_threads (const node_t *self, node_threads_t *threads, const char **why)
+{
+    const node_config_t *config = self->config;
+    const size_t processors = s_processors ();
+    const uint64_t left = node_descriptors_left (config->adjusts_process);
+    const node_threads_t wanted = node_threads (config, processors, self->groups.count);
+    *threads = node_threads_within (config, processors, self->groups.count, left);
+    // A relay passes its connections to a single port.
+    if (!node_ports_share (config->service) || config->allow_plain != NODE_PLAIN_NONE) {
+        threads->fronts = 1;
+    }
+    const uint64_t least = node_threads_descriptors_least (threads);
+    const uint64_t needed = least + least / 7; // dtd holds back an eighth of the limit.
+    if (needed > left) {
+        dt_log_error (self->env, s_part,
+                      "the node's threads need %llu file descriptors, but the process can open only "
+                      "%llu more; raise the limit (ulimit -n, LimitNOFILE=), or lower placement",
+                      (unsigned long long) needed, (unsigned long long) left);
+        *why = "the limit on open files is too low (ulimit -n)";
+        return DT_ERR_IO;
+    }
+    if (threads->lanes < wanted.lanes || threads->spread != wanted.spread) {
+        dt_log_warn (self->env, s_part,
+                     "the limit on open files is too low to use all %zu processors, so the node "
+                     "starts fewer threads; raise it (ulimit -n, LimitNOFILE=)",
+                     processors);
+    }
+    threads->spare_descriptors = left - least;
+    return 0;
 }
 
 static node_factory_t s_factory (node_t *self)
@@ -412,11 +444,8 @@ static int s_start (node_t *self, const char **why)
                               data_dir_identity (self->data_dir), &self->groups);
         *why = rc ? "the audit file cannot be used" : NULL;
     }
-    node_threads_t threads = node_threads (self->config, s_processors (), self->groups.count);
-    // A relay passes its connections to a single port.
-    if (!node_ports_share (self->config->service) || self->config->allow_plain != NODE_PLAIN_NONE) {
-        threads.fronts = 1;
-    }
+    node_threads_t threads = {0};
+    rc = rc ? rc : s_choose_threads (self, &threads, why);
     if (rc == 0) {
         const uint64_t connection_bytes = node_ports_connection_bytes (self->config, &threads);
         self->shares = node_shares_new (&(node_shares_options_t){

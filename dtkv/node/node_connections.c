@@ -1,10 +1,11 @@
 #include "dtkv/node/node_connections.h"
 
-#include <dirent.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+
+#include "dtkv/node/node_descriptors.h"
 
 int node_port_of_endpoint (const char *endpoint)
 {
@@ -31,19 +32,23 @@ int node_listens (int fd)
     return getsockopt (fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &bytes) == 0 && listens;
 }
 
+typedef struct {
+    const int *ports;
+    int *counts;
+    int ports_count;
+} s_tally_t;
+
+static void s_count (void *argument, int fd)
+{
+    const s_tally_t *tally = argument;
+    const int port = node_port_of (fd);
+    for (int i = 0; i < tally->ports_count && port > 0; i++) {
+        tally->counts[i] += port == tally->ports[i] && !node_listens (fd);
+    }
+}
+
 void node_count_connections (const int *ports, int *counts, int ports_count)
 {
     memset (counts, 0, (size_t) ports_count * sizeof *counts);
-    DIR *directory = opendir ("/proc/self/fd");
-    const struct dirent *entry;
-    while (directory && (entry = readdir (directory))) {
-        int fd = entry->d_name[0] == '.' ? -1 : atoi (entry->d_name);
-        int port = fd < 0 ? -1 : node_port_of (fd);
-        for (int i = 0; i < ports_count && port > 0; i++) {
-            counts[i] += port == ports[i] && !node_listens (fd);
-        }
-    }
-    if (directory) {
-        closedir (directory);
-    }
+    node_descriptors_each (s_count, &(s_tally_t){ports, counts, ports_count});
 }

@@ -13,8 +13,7 @@ int node_port_of (int fd);
 // Does the socket wait for connections?
 int node_listens (int fd);
 
-// How many connections there are to each of some ports; counts[i] is set for ports[i]. Where it is
-// not told which descriptors there are, for want of /proc, none are found.
+// How many connections there are to each of some ports; counts[i] is set for ports[i].
 void node_count_connections (const int *ports, int *counts, int ports_count);
 
 #endif // NODE_CONNECTIONS_H

@@ -4,7 +4,6 @@
 #include "dtkv/node/node_fork.h"
 
 #include <arpa/inet.h>
-#include <dirent.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/node/node_descriptors.h"
 
 enum { ADDRESSES = 3 };
 
@@ -95,31 +95,12 @@ static bool s_is_of_node (int fd)
     return is_ours;
 }
 
-static void s_close_if_ours (int fd)
+static void s_close_if_ours (void *unused, int fd)
 {
+    (void) unused;
     if (fd > STDERR_FILENO && s_is_of_node (fd)) {
         close (fd);
     }
-}
-
-static void s_close_all (void)
-{
-    const int directory = open ("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0) {
-        for (int fd = getdtablesize (); fd-- > 0;) {
-            s_close_if_ours (fd);
-        }
-        return;
-    }
-    struct dirent64 entries[8];
-    for (ssize_t bytes; (bytes = getdents64 (directory, entries, sizeof entries)) > 0;) {
-        for (ssize_t at = 0; at < bytes;) {
-            const struct dirent64 *entry = (const void *) ((const char *) entries + at);
-            s_close_if_ours (atoi (entry->d_name));
-            at += entry->d_reclen;
-        }
-    }
-    close (directory);
 }
 
 static void s_lock (void)
@@ -135,7 +116,7 @@ static void s_unlock (void)
 static void s_in_child (void)
 {
     if (s_nodes) {
-        s_close_all ();
+        node_descriptors_each (s_close_if_ours, NULL);
     }
     s_nodes = NULL;
     s_generation++;

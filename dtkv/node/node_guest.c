@@ -1,6 +1,5 @@
 #include "dtkv/node/node_guest.h"
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -8,6 +7,7 @@
 #include "actors/actor_system.h"
 #include "actors/fiber/fiber_stack.h"
 #include "base/dt_error.h"
+#include "dtkv/node/node_descriptors.h"
 #include "dtkv/node/node_store.h"
 #include "dtkv/node/node_threads.h"
 
@@ -46,25 +46,11 @@ static const char *s_why_unused (const node_config_t *config, const char *name)
                : NULL;
 }
 
-// libzmq aborts if it gets no descriptor for a thread.
-static bool s_has_descriptors (const node_config_t *config, int least)
-{
-    struct rlimit limit;
-    if (getrlimit (RLIMIT_NOFILE, &limit) != 0) {
-        return true;
-    }
-    const rlim_t end = config->adjusts_process ? limit.rlim_max : limit.rlim_cur;
-    int unused = 0;
-    for (rlim_t fd = 0; fd < end && unused < least; fd++) {
-        unused += fcntl ((int) fd, F_GETFD) < 0;
-    }
-    return unused == least;
-}
-
 int node_guest_arrive (const node_config_t *config, const node_texts_t *texts, const dt_env_t *env)
 {
     const int least = DESCRIPTORS_LEAST + (node_threads_has_apps (config) ? DESCRIPTORS_OF_APP : 0);
-    if (!s_has_descriptors (config, least)) {
+    // libzmq aborts if it gets no descriptor for a thread.
+    if (node_descriptors_left (config->adjusts_process) < (uint64_t) least) {
         dt_log_error (env, "node",
                       "the process can open fewer than %d more files; raise `ulimit -n`", least);
         return DT_ERR_IO;

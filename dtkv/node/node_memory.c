@@ -171,8 +171,10 @@ node_memory_plan_t node_memory_plan (const node_memory_options_t *options)
     const bool is_too_high = options->found_bytes > 0 && states > derived &&
                              s_total (options, states, &s_least_pools) > options->found_bytes;
     const node_pools_t pools = s_pools (options, is_too_high ? derived : states);
-    return (node_memory_plan_t){states, pools, s_total (options, states, &pools),
-                                s_fitting_states (options)};
+    // On a small node, the worst case is mostly buffers. Giving up the data for them is poor advice.
+    const uint64_t fitting = s_fitting_states (options);
+    return (node_memory_plan_t){states, pools, s_total (options, states, &pools), fitting,
+                                fitting < derived / 2 ? derived : fitting};
 }
 
 void node_memory_limit_stacks (void)

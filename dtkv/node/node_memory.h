@@ -57,6 +57,7 @@ typedef struct {
     node_pools_t pools;
     uint64_t total_bytes;   // What the process needs when all of its limits are reached at once.
     uint64_t fitting_bytes; // The highest memory-max with which that would fit; 0 if none would.
+    uint64_t advised_bytes; // That, or the default if it is less than half of the default.
 } node_memory_plan_t;
 
 // Divide the memory. The pools shrink to fit, but memory-max never does, because a node may already

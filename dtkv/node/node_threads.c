@@ -9,7 +9,11 @@ enum {
     IO_PROCESSORS = 4, // for each thread of libzmq that serves clients
     IO_AUTO_MAX = 8,
     LANE_DESCRIPTORS = 16, // its ring, and sockets to it; beside a pair for each front
-    FILES_LEAST = 128,     // a few groups of one lane that write and recover at a time need so many
+    HOST_DESCRIPTORS = 5,  // Its ring, its inbox, its wake-up, and czmq's pipe.
+    FRONT_DESCRIPTORS = 4, // Its port.
+    BASE_DESCRIPTORS = 24, // The contexts of libzmq, and the listeners.
+    SPREAD_HOSTS = 6,
+    FILES_LEAST = 128, // a few groups of one lane that write and recover at a time need so many
 };
 
 static node_threads_t s_by_processors (size_t processors, size_t groups)
@@ -58,6 +62,29 @@ node_threads_t node_threads (const node_config_t *config, size_t processors, siz
     return threads;
 }
 
+uint64_t node_threads_descriptors_least (const node_threads_t *self)
+{
+    // Each hub has a socket to and from every other thread. The first lane is a hub.
+    const uint64_t fronts = self->fronts > 1 ? self->fronts : 0;
+    const uint64_t hubs = self->spread ? SPREAD_HOSTS : self->lanes > 1 ? fronts + 2 : 1;
+    const uint64_t apps = self->has_apps ? self->lanes : 0;
+    const uint64_t others = self->lanes - 1 + apps;
+    const uint64_t sockets = hubs * (hubs - 1 + 2 * others) + (apps ? 2 * (apps - 1) : 0);
+    return BASE_DESCRIPTORS + sockets + (hubs + others) * HOST_DESCRIPTORS + self->lanes +
+           fronts * FRONT_DESCRIPTORS + 2 * (uint64_t) (self->clients + self->nodes);
+}
+
+node_threads_t node_threads_within (const node_config_t *config, size_t processors, size_t groups,
+                                    uint64_t descriptors)
+{
+    node_threads_t threads = node_threads (config, processors, groups);
+    while (processors > 1 && node_threads_descriptors_least (&threads) > descriptors / 2) {
+        processors /= 2;
+        threads = node_threads (config, processors, groups);
+    }
+    return threads;
+}
+
 uint64_t node_threads_of_clients (const node_threads_t *self)
 {
     return (UINT64_C (1) << self->clients) - 1;
@@ -72,6 +99,14 @@ unsigned node_threads_files (size_t lanes)
 {
     unsigned part = DT_OPEN_FILES_MAX / (unsigned) lanes;
     return part < FILES_LEAST ? FILES_LEAST : part;
+}
+
+unsigned node_threads_idle_files (const node_threads_t *self)
+{
+    const unsigned files = node_threads_files (self->lanes);
+    const unsigned usual = files - files / 3;
+    const uint64_t share = self->spare_descriptors / 2 / DT_OPEN_FILE_DESCRIPTORS / self->lanes;
+    return self->spare_descriptors > 0 && share < usual ? (unsigned) share + 1 : usual;
 }
 
 uint64_t node_threads_descriptors (const node_threads_t *self)

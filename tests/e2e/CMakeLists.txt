@@ -30,7 +30,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               engine rejoin revive prepare prepare_hosts
               seed shares usage move_topics
               bystander greedy team
-              unloadable
+              unloadable host_limits rejoin_memory
               recovery
               spread
               cross cross_operator tree_reads room health
@@ -50,6 +50,7 @@ add_test (NAME e2e_polls COMMAND ${polls} --except test_waits_end_in_time_withou
 add_test (NAME e2e_polls_outage COMMAND ${polls} test_waits_end_in_time_without_a_quorum)
 set_tests_properties (e2e_polls e2e_polls_outage PROPERTIES LABELS e2e SKIP_RETURN_CODE 77)
 dt_schedule ("^e2e_polls_outage$" LABEL zones ALONE)
+dt_schedule ("^e2e_rejoin_memory$" LABEL zones)
 
 set (zmq_demos /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_zmq_demos.py ${CMAKE_BINARY_DIR})
 set (zmq_languages test_ruby test_php test_java)
@@ -104,6 +105,10 @@ add_dependencies (e2e_programs fake_names fake_plain)
 # A clock that jumps and a file system that hangs, for test_backup_schedule.py and tests/etcd.
 add_library (fake_host MODULE ${PROJECT_SOURCE_DIR}/tests/fake_host.c)
 add_dependencies (e2e_programs fake_host)
+
+# Many processors and a huge limit on open files, for test_host_limits.py.
+add_library (fake_limits MODULE ${PROJECT_SOURCE_DIR}/tests/fake_limits.c)
+add_dependencies (e2e_programs fake_limits)
 
 # Disks that fail, lose or share what is on them.
 foreach (name damaged_disk power_cut salvage)

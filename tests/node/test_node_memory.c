@@ -158,6 +158,15 @@ START_TEST (a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit
 }
 END_TEST
 
+START_TEST (a_small_node_is_not_advised_to_give_up_its_data_for_buffers)
+{
+    node_memory_options_t options = {512 * MIB, 400 * MIB, 64 * MIB, true, false, CLIENTS_BYTES};
+    ck_assert_uint_eq (node_memory_plan (&options).advised_bytes, 224 * MIB);
+    options.found_bytes = 768 * MIB;
+    ck_assert_uint_eq (node_memory_plan (&options).advised_bytes / MIB, 263);
+}
+END_TEST
+
 START_TEST (a_small_memory_max_does_not_limit_connections_while_memory_is_spare)
 {
     node_memory_options_t options = {4096 * MIB, 128 * MIB, 64 * MIB, true, false, CLIENTS_BYTES};
@@ -193,6 +202,7 @@ int main (void)
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, the_defaults_fit_into_the_memory_that_was_found);
     tcase_add_test (tests, a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit);
+    tcase_add_test (tests, a_small_node_is_not_advised_to_give_up_its_data_for_buffers);
     tcase_add_test (tests, a_small_memory_max_does_not_limit_connections_while_memory_is_spare);
     tcase_add_test (tests, a_memory_max_that_was_set_is_kept_and_the_pools_shrink);
     tcase_add_test (tests, a_machine_without_containers_has_its_memory);

@@ -1,0 +1,44 @@
+"""A node on hosts whose limits are very high or very low."""
+
+import socket
+
+import lib
+from lib import check, check_equal
+
+PORT = "tcp://127.0.0.1:*"
+GROUPS = ",".join(map(str, range(1, 31)))
+
+
+def imitate(workspace, *command):
+    library = workspace.program("tests/e2e/libfake_limits.so")
+    workspace.node_prefix = ["env", f"LD_PRELOAD={library}", *command]
+
+
+def refusal(workspace, **settings):
+    node = workspace.node(start=False).start(wait=False, **settings)
+    check(node.process.wait(lib.WAIT_S) > 0, node.log())
+    node.process = None
+    return node.log()
+
+
+def test_a_billion_files_delay_no_start_failed_bind_or_stop(workspace):
+    imitate(workspace, "FAKE_FILES=1073741816")
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        endpoint = f"tcp://127.0.0.1:{taken.getsockname()[1]}"
+        node = workspace.node(zmq_api=endpoint)
+        node.wait_log("already in use")
+        node.stop()
+    workspace.node(zmq_api=endpoint, console=PORT, metrics=PORT).stop()
+
+
+def test_many_processors_and_groups_work_with_few_files(workspace):
+    imitate(workspace, "prlimit", "--nofile=1024")
+    node = workspace.node(groups=GROUPS)
+    node.ctl("--group", "30", "put", "a", "b")
+    check_equal(node.ctl("--group", "30", "get", "a").text.strip(), "b")
+    node.stop()
+    check("ulimit -n" in refusal(workspace, placement=32), "the advice")
+
+
+if __name__ == "__main__":
+    lib.main(globals())

@@ -1,0 +1,26 @@
+// A preloaded library that imitates a large host: 64 processors, and with FAKE_FILES that limit on open files.
+
+#include <sched.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+
+#pragma GCC visibility push(default)
+
+int sched_getaffinity (pid_t pid, size_t bytes, cpu_set_t *set)
+{
+    (void) pid;
+    memset (set, 0, bytes);
+    memset (set, 0xff, 8);
+    return 0;
+}
+
+int getrlimit (__rlimit_resource_t resource, struct rlimit *limit)
+{
+    const int rc = prlimit (0, resource, NULL, limit);
+    const char *files = getenv ("FAKE_FILES");
+    if (resource == RLIMIT_NOFILE && files) {
+        limit->rlim_cur = limit->rlim_max = strtoul (files, NULL, 10);
+    }
+    return rc;
+}
