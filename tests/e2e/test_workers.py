@@ -189,7 +189,8 @@ def test_a_blocked_loop_fails_its_job_with_a_reason(workspace: Workspace) -> Non
         bench.publish("block sleep 100")
         with bench.worker(timeout=0.1):
             until(lambda: bench.counts("dead") == [1], "the job fails")
-        check("blocked the event loop" in str(bench.jobs("dead", "reason")), bench.kind)
+        reason = str(bench.jobs("dead", "reason"))
+        check("blocked the event loop" in reason, f"the reason of {bench.kind}: {reason}")
 
     def neighbours(bench: Bench) -> None:
         bench.publish(*["later block sleep 0.8"] * 4)

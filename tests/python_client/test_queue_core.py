@@ -2,15 +2,18 @@
 """The pure worker of the Python client, with a node that answers late or refuses. No test takes any time."""
 
 import gc
+import itertools
 import unittest
 import weakref
 from typing import Any, Dict, List
+from unittest import mock
 
 from world import Answer, Asked, World
 
 import dongting
-from dongting import codes, do, queue_admin
+from dongting import aio_renewer, codes, do, queue_admin
 from dongting.engine import Options
+from dongting.operations import Reply
 from dongting.pool import Pool
 from dongting.queues import NO_ROOM, Claimed
 from dongting.reader import Reader
@@ -309,6 +312,20 @@ class Workers(unittest.TestCase):
             lambda: run(queue_admin.job_list(*queue, state="")),
         ):
             self.assertRaises((TypeError, ValueError), call)
+
+
+class BlockedLoop(unittest.TestCase):
+    def test_the_failure_of_a_job_is_sent_until_it_is_answered(self) -> None:
+        take = mock.Mock(lease=LEASE_S, timeout_at=0, failures=lambda: [None])
+        engine, runner = mock.Mock(takes={take}, session_ttl=1), mock.Mock()
+        engine.kernel.now = 0
+        runner.wait.side_effect = [Reply.own(code, "") for code in (codes.TIMEOUT, codes.SUCCESS)]
+        with mock.patch.object(aio_renewer, "threading") as threading:
+            threading.Event().wait.side_effect = [False] * 4 + [True]
+            aio_renewer.Renewer(engine, lambda: runner)
+        with mock.patch("dongting.clock.now", side_effect=itertools.count(100)):
+            threading.Thread.call_args.kwargs["target"]()
+        self.assertEqual(runner.wait.call_count, 2)
 
 
 if __name__ == "__main__":

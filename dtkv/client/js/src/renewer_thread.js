@@ -34,8 +34,12 @@ async function keep({ path, token, lease, until, started }) {
     return connected.request(request).catch(() => {});
   };
   if (Date.now() < until + lease) return send(TAKE_EXTEND, [lease]);
-  // The end of the lease would leave no reason.
-  for (const offset of started.splice(0)) await send(SETTLE, [FAIL, offset, 1, null, BLOCKED]);
+  // The end of the lease would leave no reason. A job stays listed until the node has answered.
+  while (started.length) {
+    const [offset] = started;
+    if (!(await send(SETTLE, [FAIL, offset, 1, null, BLOCKED]))) return;
+    if (started[0] === offset) started.shift();
+  }
 }
 
 function look() {

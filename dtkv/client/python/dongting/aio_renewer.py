@@ -9,6 +9,7 @@ import threading
 from typing import Any, Callable, Dict, List, Optional
 
 from . import clock, sync_runner
+from .call import is_outage
 from .engine import Engine, Options
 from .errors import DongtingError
 from .kernel import FOREVER, log
@@ -64,20 +65,20 @@ class Renewer:
                         due[take] = now + min(take.lease / 6, patience)
                         if now < take.timeout_at + take.lease:
                             self._send(take, [take.extension()])
-                        else:  # the end of the lease would leave no reason
+                        elif self._send(take, take.failures()):  # an expiry would leave no reason
                             due[take] = FOREVER
-                            self._send(take, take.failures())
         except (DongtingError, OSError) as error:
             log.warning("leases are not extended while the event loop is blocked: %r", error)
         finally:
             if self._runner:
                 self._runner.stop()
 
-    def _send(self, take: Take, requests: List[Request[Any]]) -> None:
-        """The store learns of a lost job by itself, once its loop runs again."""
+    def _send(self, take: Take, requests: List[Request[Any]]) -> bool:
+        """Were all answered? The store learns of a lost job by itself, once its loop runs again."""
         if not self._runner:
             self._runner = self._connect()
             self._runner.start()
         engine = self._runner.engine
-        for request in requests:
-            self._runner.wait(engine.ask(request, Options(take.options.timeout)))
+        options = Options(take.options.timeout)
+        replies = [self._runner.wait(engine.ask(request, options)) for request in requests]
+        return not any(map(is_outage, replies))

@@ -1,0 +1,44 @@
+// The renewer's thread, beside a client that loses its first request.
+
+import assert from 'node:assert/strict';
+import { on } from 'node:events';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Worker } from 'node:worker_threads';
+
+const STAND_INS = {
+  'package.json': '{"type": "module"}',
+  'protocol.js': '',
+  'wire.js': 'export const encode = (body) => body;',
+  'client.js': `
+    import { parentPort } from 'node:worker_threads';
+    let count = 0;
+    export class Client {
+      async request({ body }) {
+        if (count++ === 0) throw new Error('timed out');
+        parentPort.postMessage(body);
+        return { code: 0 };
+      }
+    }`,
+};
+
+test('the failure of a blocked job is sent until it is answered', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'renewer-'));
+  const file = join(folder, 'renewer_thread.js');
+  cpSync(new URL('../src/renewer_thread.js', import.meta.url), file);
+  for (const [name, text] of Object.entries(STAND_INS)) writeFileSync(join(folder, name), text);
+  const thread = new Worker(file, { workerData: { ttl: 6 } });
+  thread.postMessage({ id: 0, lease: { path: 'q', lease: 6, until: 0, started: [7, 8] } });
+  const failed = new Set();
+  try {
+    for await (const [body] of on(thread, 'message')) {
+      if (body && failed.add(body[3]).has(8)) break;
+    }
+  } finally {
+    await thread.terminate();
+    rmSync(folder, { recursive: true });
+  }
+  assert.deepEqual([...failed], [7, 8]);
+});
