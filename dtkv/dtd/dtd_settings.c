@@ -10,6 +10,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/dtd/dtd_pipeline.h"
 #include "dtkv/node/node_file.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -347,6 +348,7 @@ void dtd_settings_reload (dtd_settings_t *self)
     if (rc != 0) {
         dt_log_error (self->env, "dtd", "%s; the node keeps its current settings", why.text);
     } else {
+        dtd_pipeline_warn (read.node.backup_upload, self->env);
         s_take (self, &read.texts);
         s_settle (self);
     }
