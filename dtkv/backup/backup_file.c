@@ -301,6 +301,8 @@ static const struct {
     {0, "\x28\xb5\x2f\xfd", s_compressed}, // zstd
     {0, "\3757zXZ", s_compressed},         // xz
     {0, "BZh", s_compressed},              // bzip2
+    {0, "\x04\x22\x4d\x18", s_compressed}, // lz4
+    {0, "PK\3\4", "it is a zip archive; unpack it first"},
 };
 
 const char *backup_file_advice (const char *path)

@@ -11,7 +11,10 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 
-enum { BLOCK_BYTES = BACKUP_TAR_BLOCK_BYTES, PIECE_BYTES = 256 * 1024, GNU_LONG_NAME = 'L' };
+enum { BLOCK_BYTES = BACKUP_TAR_BLOCK_BYTES, PIECE_BYTES = 256 * 1024 };
+
+// Types of members that tar.h lacks.
+enum { GNU_LONG_NAME = 'L', GNU_LONG_LINK = 'K', GNU_SPARSE = 'S', PAX_RECORDS = 'x' };
 
 // [POSIX pax, ustar Interchange Format]
 typedef struct {
@@ -65,7 +68,9 @@ static uint64_t s_number (const char *field, size_t bytes)
 bool backup_tar_is_start (const uint8_t *data, size_t bytes)
 {
     const s_header_t *header = (const s_header_t *) data;
-    return bytes >= BLOCK_BYTES && memcmp (header->magic, TMAGIC, strlen (TMAGIC)) == 0 &&
+    return bytes >= BLOCK_BYTES &&
+           (memcmp (header->magic, TMAGIC, strlen (TMAGIC)) == 0 ||
+            memcmp (header->magic, s_zeros, TMAGLEN) == 0) && // The v7 format has none.
            s_number (header->checksum, sizeof header->checksum) == s_checksum (*header);
 }
 
@@ -143,10 +148,17 @@ int backup_tar_write (const char *directory, const dt_env_t *env, backup_bytes_f
 
 // --- reading -------------------------------------------------------------------------------------
 
+// What extended headers say about the member that follows them.
+typedef struct {
+    backup_name_t name;
+    uint64_t bytes; // 0: as in its own header.
+    bool has_name, is_sparse;
+} s_member_t;
+
 typedef struct {
     const backup_tar_reader_t *reader;
     backup_why_t *why;
-    bool has_long_name; // `piece` has the path of the next member.
+    s_member_t next;
     bool has_manifest;
     uint8_t piece[PIECE_BYTES + 1];
 } s_reading_t;
@@ -160,37 +172,105 @@ static int s_read (s_reading_t *self, void *data, size_t bytes)
                                             "the tar stream ends too early, so it is incomplete");
 }
 
-static int s_read_member (s_reading_t *self, const s_header_t *header)
+static int s_refuse (const s_reading_t *self, const char *what)
 {
-    const backup_tar_reader_t *reader = self->reader;
-    char *path = (char *) self->piece;
-    if (!self->has_long_name) {
-        (void) snprintf (path, PIECE_BYTES, "%.*s", (int) sizeof header->name, header->name);
-    }
+    return backup_why (self->why, DT_ERR_CORRUPT,
+                       "the tar stream has %s; unpack it with tar, and give the directory", what);
+}
+
+static void s_set_name (s_member_t *member, const char *path)
+{
     const char *slash = strrchr (path, '/');
-    const backup_name_t name = backup_name_parse (slash ? slash + 1 : path);
-    const bool is_wanted = header->type == REGTYPE && name.kind != BACKUP_NAME_OTHER;
-    self->has_manifest |= is_wanted && name.kind == BACKUP_NAME_MANIFEST;
-    self->has_long_name = header->type == GNU_LONG_NAME;
-    int rc = is_wanted ? reader->begin (reader->context, &name) : 0;
-    for (uint64_t left = s_number (header->size, sizeof header->size); rc == 0 && left > 0;) {
+    member->name = backup_name_parse (slash ? slash + 1 : path);
+    member->has_name = true;
+}
+
+// A record is "LENGTH KEY=VALUE\n", and its length includes all of that. A zero follows the last one.
+static bool s_parse_records (s_member_t *member, char *at, size_t left)
+{
+    while (left > 0) {
+        char *key;
+        const size_t bytes = strtoul (at, &key, 10);
+        if (bytes > left || at + bytes <= key || at[bytes - 1] != '\n') {
+            return false;
+        }
+        at[bytes - 1] = 0;
+        char *value = key;
+        (void) strsep (&value, "=");
+        if (value && (strcmp (key, " path") == 0 || strcmp (key, " GNU.sparse.name") == 0)) {
+            s_set_name (member, value);
+        } else if (value && strcmp (key, " size") == 0) {
+            member->bytes = strtoull (value, NULL, 10);
+        }
+        member->is_sparse |= strstr (key, "GNU.sparse.") != NULL;
+        at += bytes;
+        left -= bytes;
+    }
+    return true;
+}
+
+// The last piece stays in `piece`, followed by a zero.
+static int s_read_content (s_reading_t *self, uint64_t left, bool is_wanted)
+{
+    int rc = 0;
+    while (rc == 0 && left > 0) {
         const size_t bytes = left < PIECE_BYTES ? left : PIECE_BYTES;
         rc = s_read (self, self->piece, bytes + s_padding (bytes));
-        rc = rc || !is_wanted ? rc : reader->write (reader->context, self->piece, bytes);
+        rc =
+            rc || !is_wanted ? rc : self->reader->write (self->reader->context, self->piece, bytes);
         self->piece[bytes] = 0;
         left -= bytes;
     }
     return rc;
 }
 
+static int s_read_extension (s_reading_t *self, char type, uint64_t bytes)
+{
+    char *text = (char *) self->piece;
+    const int rc = s_read_content (self, bytes, false);
+    if (rc == 0 && type == GNU_LONG_NAME) {
+        s_set_name (&self->next, text);
+    } else if (rc == 0 && type == PAX_RECORDS &&
+               (bytes > PIECE_BYTES || !s_parse_records (&self->next, text, bytes))) {
+        return s_refuse (self, "an extended header that cannot be read");
+    }
+    return rc;
+}
+
+static int s_read_member (s_reading_t *self, const s_header_t *header)
+{
+    const char type = header->type;
+    const uint64_t bytes = s_number (header->size, sizeof header->size);
+    if (type == PAX_RECORDS || type == GNU_LONG_NAME || type == GNU_LONG_LINK) {
+        return s_read_extension (self, type, bytes);
+    }
+    s_member_t member = self->next;
+    self->next = (s_member_t){0};
+    if (!member.has_name) {
+        char path[sizeof header->name + 1] = "";
+        s_set_name (&member, memcpy (path, header->name, sizeof header->name));
+    }
+    const bool is_ours = member.name.kind != BACKUP_NAME_OTHER;
+    if (is_ours && (member.is_sparse || type == GNU_SPARSE || type == SYMTYPE)) {
+        return s_refuse (self, type == SYMTYPE ? "a symbolic link" : "a sparse file");
+    }
+    const bool is_wanted = is_ours && (type == REGTYPE || type == AREGTYPE || type == CONTTYPE);
+    self->has_manifest |= is_wanted && member.name.kind == BACKUP_NAME_MANIFEST;
+    const int rc = is_wanted ? self->reader->begin (self->reader->context, &member.name) : 0;
+    return rc || type == DIRTYPE
+               ? rc
+               : s_read_content (self, member.bytes ? member.bytes : bytes, is_wanted);
+}
+
 // After the first block of zeros. Other writers pad the archive with more of them.
 static int s_read_end (s_reading_t *self)
 {
     size_t got = BLOCK_BYTES;
-    int rc = self->has_manifest ? s_read (self, self->piece, got)
-                                : backup_why (self->why, DT_ERR_CORRUPT,
-                                              "the tar stream has no " BACKUP_MANIFEST_NAME
-                                              ", so it is not a backup");
+    int rc = self->has_manifest
+                 ? s_read (self, self->piece, got)
+                 : backup_why (self->why, DT_ERR_CORRUPT,
+                               "the tar stream has no " BACKUP_MANIFEST_NAME
+                               ", so it is not a backup; if it contains one, unpack it first");
     while (rc == 0 && got > 0) {
         rc = memcmp (self->piece, s_zeros, got) == 0
                  ? self->reader->read (self->reader->context, self->piece, &got)
@@ -210,8 +290,8 @@ int backup_tar_read (const backup_tar_reader_t *reader, backup_why_t *why)
         rc = backup_tar_is_start ((const uint8_t *) &header, sizeof header)
                  ? s_read_member (self, &header)
                  : backup_why (why, DT_ERR_CORRUPT,
-                               "this is not a tar stream, or it is damaged; if it is compressed, "
-                               "decompress it first");
+                               "this cannot be read as a tar stream; if it is compressed or in "
+                               "another format, decompress or unpack it first");
         rc = rc ? rc : s_read (self, &header, sizeof header);
     }
     rc = rc ? rc : s_read_end (self);

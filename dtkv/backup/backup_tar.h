@@ -1,8 +1,8 @@
 // backup_tar - the files of a backup directory as one tar stream (ADR 0127).
 //
 // The writer puts the manifest last, and nothing after the two blocks that end the archive. The reader
-// needs both, so a stream that lacks even its last byte is refused. It also takes what GNU tar makes of a
-// backup directory. It ignores paths, owners and links, and passes on only the names that a backup has.
+// needs both, so a stream that lacks even its last byte is refused. It also takes the v7, ustar, GNU
+// and pax formats. It ignores paths, owners and hard links, and passes on only the names that a backup has.
 
 #ifndef BACKUP_TAR_H
 #define BACKUP_TAR_H

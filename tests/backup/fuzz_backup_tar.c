@@ -45,7 +45,7 @@ static int s_write (void *context, const void *data, size_t bytes)
 static void s_mend_checksum (uint8_t *header)
 {
     enum { CHECKSUM = 148, MAGIC = 257 };
-    if (header[MAGIC] == 'u') {
+    if (header[MAGIC] == 'u' || header[CHECKSUM] == '0') {
         unsigned sum = 0;
         memset (header + CHECKSUM, ' ', 8);
         for (int i = 0; i < BACKUP_TAR_BLOCK_BYTES; i++) {

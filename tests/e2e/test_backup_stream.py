@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import gzip
 import os
 import re
 import shutil
+import signal
 import subprocess
+import tarfile
 from pathlib import Path
 
 import lib
@@ -71,6 +74,50 @@ def test_tar_reads_our_stream_and_we_read_its_own(workspace):
     Path(folder, "notes.txt").write_text("mine")
     for flags in [folder], ["--format=posix", "-C", folder, "."]:
         node.ctl("backup", "verify", "-", stdin=lib.run(["tar", "-c", *flags]).out)
+
+
+def test_archives_of_other_programs_are_read_or_to_be_unpacked(workspace: lib.Workspace) -> None:
+    node, folder = filled(workspace), workspace.directory("backup")
+    node.ctl("backup", "save", folder)
+    Path(folder, "._manifest.json").write_text("from macOS")
+    archive = os.path.join(workspace.path, "b.tar")
+    for form in tarfile.USTAR_FORMAT, tarfile.GNU_FORMAT, tarfile.PAX_FORMAT:
+        with tarfile.open(archive, "w", format=form, pax_headers={"comment": "all"}) as packed:
+            for file in Path(folder), *sorted(Path(folder).iterdir(), reverse=True):
+                packed.add(file, f"./{'é' * 70}/{file.name}", recursive=False)
+        node.ctl("backup", "verify", archive)
+    dtd = [workspace.program("dtd"), "--data-dir"]
+    lib.run([*dtd, f"{workspace.path}/new", "--restore", archive])
+    old = lib.run(["tar", "-c", "--format=v7", "-C", folder, "."]).out
+    node.ctl("backup", "verify", "-", stdin=old)
+
+    with tarfile.open(archive, "w") as packed:
+        sparse = tarfile.TarInfo("other")
+        sparse.pax_headers = {"GNU.sparse.name": "group-1.snapshot"}
+        packed.addfile(sparse)
+    zipped = shutil.make_archive(archive, "zip", folder)
+    verify = [workspace.program("dtctl"), "backup", "verify"]
+    for name in archive, zipped, workspace.file("b.tgz", gzip.compress(old)):
+        for command in verify, [*dtd, f"{workspace.path}/refused", "--restore"]:
+            for source in name, "-":
+                ran = lib.run([*command, source], stdin=Path(name).read_bytes(), code=None)
+                check(ran.code and re.search("unpack|decompress", ran.err), ran.err)
+                check("damaged" not in ran.err, ran.err)
+
+
+def test_a_pipeline_without_pipefail_gets_a_warning(workspace: lib.Workspace) -> None:
+    risky = ["a|b", "a || b | c", "/bin/sh -ec 'a | b'", "bash -o pipefail -c a | b"]
+    risky += ["a | b # pipefail", 'ssh far "a | b"', r"a \' | b", "a | b; set -o pipefail"]
+    safe = ["a || b", "a '|' \"|\" \\|", "a >| b", "a # b | c", "up.sh -c 'a|b'", "a '", "a \\"]
+    safe += ["bash -euo pipefail -c 'a | b'", "bash -c 'set -o pipefail; a | b'", "sh up 'a|b'"]
+    folder = workspace.directory("backups")
+    dtd = [workspace.program("dtd"), "--check-config", "--backup-dir", folder, "--backup-upload"]
+    for command in risky + safe:
+        check_equal("pipefail" in lib.run([*dtd, command]).err, command in risky, command)
+    node = workspace.node(backup_dir=folder, backup_upload="cat | wc")
+    node.wait_log("has a pipeline")
+    node.process.send_signal(signal.SIGHUP)
+    until(lambda: node.log().count("has a pipeline") == 2, "a reload warns too")
 
 
 def test_a_job_needs_only_the_permission_backup(workspace):

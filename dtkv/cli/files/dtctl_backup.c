@@ -261,10 +261,11 @@ int dtctl_backup_open (dtctl_t *self, const char *name, bool is_file, const dt_e
     struct stat status;
     if (!is_file && stat (name, &status) == 0 && !S_ISDIR (status.st_mode) &&
         !backup_spool_is_needed (name)) {
-        dt_log_error (env, BACKUP_LOG_PART,
-                      "%s is not a directory. For a snapshot file, use dtctl snapshot status or "
-                      "dtctl snapshot restore. Decompress a compressed tar file first",
-                      name);
+        dt_log_error (
+            env, BACKUP_LOG_PART,
+            "%s is not a directory. For a snapshot file, use dtctl snapshot status or "
+            "dtctl snapshot restore. Decompress a compressed tar file first, or unpack it",
+            name);
         return DTCTL_EXIT_ERROR;
     }
     const backup_reader_options_t options = {

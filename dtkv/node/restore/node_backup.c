@@ -641,13 +641,13 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, vfs_t *t
     } else {
         topic_check_directory_of (path, &self->topics_path);
     }
-    int rc = vfs_posix_new (directory ? path : ".", env, &vfs);
+    const char *advice = backup_file_advice (path);
+    int rc = advice ? DT_ERR_CORRUPT : vfs_posix_new (directory ? path : ".", env, &vfs);
     if (rc == 0) {
         rc = directory
                  ? s_load_directory (self, config, group_id, salvage, env, vfs_posix_vfs (vfs))
                  : s_load_file (self, config, path, env, vfs_posix_vfs (vfs));
     }
-    const char *advice = rc == DT_ERR_CORRUPT ? backup_file_advice (path) : NULL;
     if (advice) {
         dt_log_error (env, s_part, "%s cannot be used: %s", path, advice);
     } else if (rc != 0 && rc != DT_ERR_INVALID) {
