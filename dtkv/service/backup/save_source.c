@@ -132,10 +132,11 @@ static void s_note_covered_nodes (const save_source_t *self)
         }
     }
     dt_buffer_append (&ids, "", 1);
-    save_note (self,
-               "there is no catalog, so groups on other nodes are missed unless --endpoint lists "
-               "those nodes. The backup covers these nodes: %s",
-               (const char *) ids.data);
+    save_note (
+        self,
+        "this cluster has no catalog that lists its nodes. If a node is missing here, add it "
+        "to --endpoint to save its groups too. The backup covers these nodes: %s",
+        (const char *) ids.data);
     dt_buffer_deinit (&ids);
 }
 
