@@ -429,6 +429,8 @@ def test_backup(workspace):
         nodes = cluster(page)
         page.shell("dtctl put -p app.db.host db1; dtctl topic add jobs.resize")
         page.placeholders["PUBLIC-KEY"] = public_key_in(page.run("key new"))
+        page.before("--removed")
+        page.placeholders["811"] = int(index_in(page.shell("dtctl rm -ry app"))) - 1
         page.before("--dry-run", "rm -r monday; dtctl backup save monday; dtctl rm app.db.host")
         page.confirm("jobs.resize")
         page.before("revive", "dtctl get app.db.host")

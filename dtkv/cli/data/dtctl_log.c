@@ -1,11 +1,13 @@
-// dtctl_log - the command log: who changed what in a subtree that keeps versions.
+// dtctl_log - the command log: who changed what in a subtree that keeps versions, or what was removed.
 
 #include <inttypes.h>
 
+#include "base/dt_escape.h"
 #include "dtkv/cli/data/dtctl_versions.h"
 #include "dtkv/cli/dtctl_caller.h"
 #include "dtkv/cli/dtctl_command.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/service/tree/document_removals.h"
 #include "dtkv/service/tree/document_typed_log.h"
 
 static const char *const s_kinds[] = {"absent", "key", "directory", "erased", "unknown"};
@@ -179,11 +181,51 @@ static bool s_print (void *user, const dt_version_t *version, document_retype_t 
     return true;
 }
 
+// The command can be pasted into a shell, whatever bytes the path has.
+static void s_print_undo (dtctl_output_t *out, dt_bytes_t path, uint64_t index)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+    dt_buffer_t escaped = {0};
+    dt_escape (&escaped, path.data, path.bytes, "\\'");
+    dt_buffer_append (&escaped, "", 1);
+    const char *text = (const char *) escaped.data;
+    const char *quote = text[strspn (text, plain)] ? "'" : "";
+    dtctl_output_simple (out, "    dtctl revert %s%s%s%s%s %" PRIu64 "\n",
+                         *text == '-' ? "-- " : "", strchr (text, '\\') ? "$" : "", quote, text,
+                         quote, index);
+    dt_buffer_deinit (&escaped);
+}
+
+static bool s_print_removal (void *user, const document_removal_t *removal)
+{
+    s_log_t *self = user;
+    dtctl_output_t *out = self->out;
+    const dt_bytes_t path = removal->path.bytes ? removal->path : dt_text (".");
+    dtctl_output_simple (out, "index %" PRIu64 " removed %" PRIu64 " %s%s. To undo it%s:\n",
+                         removal->index, removal->count, removal->count == 1 ? "entry" : "entries",
+                         removal->has_mounts ? " and what was mounted there" : "",
+                         removal->has_changed ? ", and also ALL LATER WRITES at this path" : "");
+    s_print_undo (out, path, removal->index - 1);
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "index", removal->index);
+    dtctl_output_bytes (out, "path", path.data, path.bytes);
+    dtctl_output_number (out, "removed", removal->count);
+    dtctl_output_number (out, "revert_to", removal->index - 1);
+    dtctl_output_bool (out, "changed_since", removal->has_changed);
+    dtctl_output_end (out);
+    dtctl_output_flush (out);
+    return --self->writes_left > 0 && !dtctl_output_is_unread (out);
+}
+
 static int dtctl_log (dtctl_t *self)
 {
     s_log_t log = {.out = self->out,
                    .has_values = !dtctl_args_has (&self->args, "keys-only"),
                    .writes_left = UINT64_MAX};
+    const bool wants_removals = dtctl_args_has (&self->args, "removed");
+    if (wants_removals && self->args.arguments_count > 1) {
+        return dtctl_usage (self, "--removed takes no index");
+    }
     dt_versions_cursor_t cursor = {0};
     dt_bytes_t path = {0};
     int rc = dtctl_take_number (self, "count", UINT64_MAX, &log.writes_left);
@@ -194,6 +236,10 @@ static int dtctl_log (dtctl_t *self)
     rc = rc == 0 ? dtctl_connect (self) : rc;
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], true, &path) : rc;
     dtctl_caller_t caller = dtctl_caller (self);
+    if (rc == 0 && wants_removals) {
+        return log.writes_left ? document_removals_each (&caller.base, path, s_print_removal, &log)
+                               : 0;
+    }
     caller.base.reveals = dtctl_reveals (self);
     document_typed_log_t pages = {{&caller.base, path, .cursor = cursor}, s_print, .user = &log};
     for (bool more = true; rc == 0 && more;) {
@@ -201,6 +247,9 @@ static int dtctl_log (dtctl_t *self)
         more = pages.log.has_more && !dtctl_output_is_unread (self->out);
     }
     s_end_write (&log);
+    if (rc == DTCTL_EXIT_NOT_FOUND) {
+        dtctl_complain ("log: to find a recent removal without versions, add --removed");
+    }
     if (rc == 0 && log.index == 0 && log.writes_left > 0) {
         dtctl_complain ("log: no changes are kept at this path%s",
                         self->args.arguments_count > 1 ? " up to this index" : "");
@@ -213,6 +262,7 @@ static int dtctl_log (dtctl_t *self)
 static const dtctl_flag_t s_log_flags[] = {
     {"count", 'n', "NUMBER", "show only this many writes", false},
     {"keys-only", 0, NULL, "do not show values", false},
+    {"removed", 0, NULL, "find recent removals, and show how to undo them; needs no versions", false},
     DTCTL_FLAG_REVEAL,
     {0},
 };
@@ -223,6 +273,10 @@ const dtctl_command_t dtctl_command_log = {
     "first, or the newest one up to INDEX. Each change is shown as + (created), - (removed) or\n"
     "~ (changed), with the old and the new value.\n"
     "\n"
-    "  dtctl log app.db -n 5\n",
+    "With --removed, log searches the node's history instead, and prints a dtctl revert command for\n"
+    "each removal. Subtrees mounted below PATH come last. The exit code is 3 if it finds none.\n"
+    "\n"
+    "  dtctl log app.db -n 5\n"
+    "  dtctl log app.db --removed\n",
     s_log_flags, 1, 2, dtctl_log};
 // clang-format on

@@ -76,6 +76,12 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     (void) document_revert_say_lost (revert);
     uint64_t index;
     rc = document_revert_send (revert, is_dry_run, &index);
+    if (rc == DTCTL_EXIT_LIMIT) {
+        dtctl_complain ("revert: if this is too much for one write, revert it in parts. First make "
+                        "the history last, with dtctl group set GROUP history-bytes-max=256MiB. If "
+                        "PATH is gone, run dtctl mkdir -p PATH. Then revert each child that dtctl "
+                        "diff -k PATH INDEX lists to the same index");
+    }
     if (rc != 0) {
         return rc;
     }
@@ -127,12 +133,13 @@ static const dtctl_flag_t s_revert_flags[] = {
 const dtctl_command_t dtctl_command_revert = {
     "revert", DTCTL_SECTION_HISTORY, "PATH INDEX", "roll a subtree back to its state at an earlier index",
     "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
-    "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
-    "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
-    "history. You can undo a revert with another revert.\n"
+    "exit code is 4. A rollback of more than 200000 keys or 8 MiB fails with exit code 8.\n"
+    "Without versions or --message, one that brings back no removed key must fit in a transaction.\n"
+    "Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
+    "history. You can undo a revert with another revert. dtctl log --removed finds a removal.\n"
     "Subtrees mounted below PATH are reverted too. The exit code is 1 if one is left out.\n"
     "If newer keys may have been moved out of that one, nothing is written and the exit code is 4.\n"
-    "In a subtree that keeps versions, INDEX can be any kept index, and the limit is 200000 keys.\n"
+    "In a subtree that keeps versions, INDEX can be any kept index.\n"
     "Topics, their consumers, timers and producers, and the directories above them stay as they are.\n"
     "\n"
     "  dtctl revert -n app 1234           show what would change\n"

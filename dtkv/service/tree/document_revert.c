@@ -4,7 +4,7 @@
 // makes the whole fail.
 //
 // The kept versions are asked first, and then the history. A patch takes the place of the transaction
-// if there is a message, or if the path keeps versions and the revert is too large for a transaction.
+// if there is a message, or if the revert is too large for a transaction.
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -448,6 +448,17 @@ static int s_place_undo (document_revert_t *self)
                : s_find_stamp (self, document_directory (document_prefix (path)), &is_found);
 }
 
+// Without versions, a large revert might not be reversible itself, so it must bring something back.
+static bool s_may_patch (const document_revert_t *self)
+{
+    for (size_t i = 0; !self->keeps_versions && i < self->count; i++) {
+        if (self->changes[i].present.kind == DT_STATE_ABSENT) {
+            return document_node_keeps_types (self->caller, self->caller->group);
+        }
+    }
+    return self->keeps_versions;
+}
+
 int document_revert_plan (document_revert_t *self)
 {
     service_caller_t *caller = self->caller;
@@ -458,7 +469,7 @@ int document_revert_plan (document_revert_t *self)
     }
     if (self->patch.message.bytes == 0) {
         const int rc = s_collect_at_once (self);
-        if (rc != 0 || !self->keeps_versions || self->steps <= caller->limits.batch_items_max) {
+        if (rc != 0 || self->steps <= caller->limits.batch_items_max || !s_may_patch (self)) {
             return rc;
         }
     }
