@@ -221,7 +221,6 @@ static void s_read_mounts (cluster_replica_t *replica, const dtkv_mounts_t *moun
     replica->mounts = written;
 }
 
-// On the thread of the state machine.
 // Rounded down, so that small groups have nothing to report.
 static uint64_t s_overhead_bytes (const dtkv_store_t *store)
 {
@@ -230,6 +229,7 @@ static uint64_t s_overhead_bytes (const dtkv_store_t *store)
     return memory > bytes ? (memory - bytes) / UNIT_BYTES * UNIT_BYTES : 0;
 }
 
+// On the thread of the state machine.
 static void s_visit_machine (void *argument, const raft_inspected_t *seen)
 {
     s_scan_t *scan = argument;
