@@ -13,10 +13,10 @@ dt_library (dt_config
 
 # Separate, so that a node does not link libjq.
 dt_need_plain (JQ jq jq.h)
-find_path (MUSTACHE_INCLUDE_DIR kainjow/mustache.hpp)
-if (NOT MUSTACHE_INCLUDE_DIR)
+find_path (DT_MUSTACHE_INCLUDE mustache.hpp PATH_SUFFIXES kainjow)
+if (NOT DT_MUSTACHE_INCLUDE)
     dt_give_up (kainjow/mustache.hpp)
 endif ()
 dt_library (dt_template SOURCES config_jq.c config_jq_source.cpp config_jq_value.c config_template.cpp
             LINK dt_config ${DT_JQ_LIBRARY} m)
-target_include_directories (dt_template SYSTEM PRIVATE ${DT_JQ_INCLUDE} ${MUSTACHE_INCLUDE_DIR})
+target_include_directories (dt_template SYSTEM PRIVATE ${DT_JQ_INCLUDE} ${DT_MUSTACHE_INCLUDE})

@@ -10,7 +10,7 @@
 #include <algorithm>
 #include <cstring>
 #include <deque>
-#include <kainjow/mustache.hpp>
+#include <mustache.hpp>
 #include <memory>
 #include <string_view>
 

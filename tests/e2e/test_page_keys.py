@@ -82,5 +82,12 @@ def test_types_renames_and_line_endings_in_the_keys_view(workspace: lib.Workspac
     lib.run(["node", script, chromium, address, writer], wait_s=180)
 
 
+def test_values_are_edited_without_codemirror(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    address = node.wait_log(r"console at (http://\S+/)").group(1)
+    lib.run(["node", os.path.join(lib.ROOT, "tests/console/plain_editor.js"), chromium, address])
+
+
 if __name__ == "__main__":
     lib.main(globals())
