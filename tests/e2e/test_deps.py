@@ -2,6 +2,8 @@
 
 import os
 import pathlib
+import re
+import shutil
 
 import lib
 from lib import check, check_equal
@@ -36,6 +38,35 @@ def test_a_failure_shows_its_cause_and_names_the_log(workspace):
     said = deps(workspace, "E: No space left on device").err
     check("E: No space left on device" in said and "pmstatus" not in said, said)
     check("Unpacking 1\n" in pathlib.Path(said.split()[-1]).read_text(), "the log has everything")
+
+
+def test_without_dpkg_or_root_the_libraries_themselves_count(workspace):
+    user = {**TOOLS, "id": "echo 1000", "apt-get": "exit 100"}
+    systems = {"other": {}, "no-sudo": user, "refused": {**user, "sudo": "exit 1"}}
+    for system, tools in systems.items():
+        tools = {**tools, **dict.fromkeys(("cc", "c++", "cmake", "ninja", "python3"), "")}
+        tools["pkg-config"] = 'case " $LACKS " in *" $2 "*) exit 1 ;; esac'
+        for name, script in tools.items():
+            os.chmod(workspace.file(f"{system}/{name}", f"#!/bin/sh\n{script}\n"), 0o755)
+        path = workspace.directory(system)
+        for name in "dirname", "realpath":
+            os.symlink(shutil.which(name), f"{path}/{name}")
+        command = ["env", "-i", f"PATH={path}", "LACKS=libcurl", f"{lib.ROOT}/scripts/deps"]
+        check("only dtetcd" in lib.run(command).err, "a note on what is left out")
+        os.remove(f"{path}/ninja")
+        command[3] = "LACKS=libczmq liburing"
+        said = lib.run(command, code=1).err
+        named = [line.split()[1] for line in said.splitlines() if "Debian:" in line]
+        check_equal(named, ["ninja", "libczmq", "liburing", "protoc-c"], system)
+
+
+def test_every_module_that_cmake_needs_is_probed(_workspace):
+    root = pathlib.Path(lib.ROOT)
+    probed = (root / "scripts/deps-probe.sh").read_text().split()
+    for folder in "base", "actors", "storage", "transport", "raft", "dtkv":
+        for file in (root / folder).rglob("CMakeLists.txt"):
+            for name in re.findall(r"dt_need(?: \(|_plain \(\w+ )\w+ ([^ )]+)", file.read_text()):
+                check(name in probed, f"{name} of {file}")
 
 
 if __name__ == "__main__":
