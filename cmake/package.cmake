@@ -21,6 +21,11 @@ foreach (page IN LISTS pages)
     install (FILES ${page} COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}/${folder})
 endforeach ()
 
+# What scripts/package adds to the programs in the portable archive.
+add_executable (archive_launcher EXCLUDE_FROM_ALL cmake/archive/archive_launcher.c)
+target_link_options (archive_launcher PRIVATE -static)
+add_library (dongting-archive SHARED EXCLUDE_FROM_ALL cmake/archive/archive_host.c)
+
 # Packages for Debian of what is installed: cpack --config build/release/CPackConfig.cmake
 # debhelper makes them, by the rules in cmake/debian.
 set (place ${PROJECT_BINARY_DIR}/package)

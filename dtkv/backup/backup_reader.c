@@ -299,9 +299,10 @@ static int s_open_snapshot (backup_reader_t *self)
     struct stat status;
     const bool is_pipe = strcmp (options->file, "-") == 0 ||
                          (stat (options->file, &status) == 0 && S_ISFIFO (status.st_mode));
-    const int rc = is_pipe ? backup_spool_open (&self->spool, options->file, "/tmp", options->env,
-                                                options->is_interrupted)
-                           : 0;
+    const int rc =
+        is_pipe ? backup_spool_open (&self->spool, options->file, backup_spool_writable ("/tmp"),
+                                     options->env, options->is_interrupted)
+                : 0;
     if (rc == 0 && self->spool.is_directory) {
         dt_log_error (options->env, BACKUP_LOG_PART,
                       "%s is a whole backup; use dtctl backup verify or dtctl backup restore",

@@ -167,11 +167,22 @@ int backup_spool_open (backup_spool_t *self, const char *backup, const char *dir
     return rc;
 }
 
+const char *backup_spool_writable (const char *usual)
+{
+    const char *const choices[] = {usual, getenv ("TMPDIR"), "/var/tmp", "/tmp", ".", "/dev/shm"};
+    for (size_t i = 0; i < sizeof choices / sizeof *choices; i++) {
+        if (choices[i] && access (choices[i], W_OK | X_OK) == 0) {
+            return choices[i];
+        }
+    }
+    return usual;
+}
+
 // /tmp is often held in memory.
 int backup_spool_open_directory (backup_spool_t *self, const dt_env_t *env)
 {
     const char *parent = getenv ("TMPDIR");
-    parent = parent && *parent ? parent : "/var/tmp";
+    parent = parent && *parent ? parent : backup_spool_writable ("/var/tmp");
     snprintf (self->path, sizeof self->path, "%s/dongting-backup-XXXXXX", parent);
     self->is_directory = mkdtemp (self->path) != NULL;
     self->fd = self->is_directory ? open (self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;

@@ -25,6 +25,9 @@ bool backup_spool_is_needed (const char *backup);
 int backup_spool_open (backup_spool_t *self, const char *backup, const char *directory,
                        const dt_env_t *env, bool (*is_interrupted) (void));
 
+// The directory `usual`, or another one for temporary files if `usual` is missing or read-only.
+const char *backup_spool_writable (const char *usual);
+
 // Make an empty directory in $TMPDIR or /var/tmp. Close it in any case.
 int backup_spool_open_directory (backup_spool_t *self, const dt_env_t *env);
 

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/dt_archive.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/zones/node_tzif.h"
 
@@ -67,16 +68,29 @@ static void s_refresh (s_file_t *file, const char *path, const struct stat *stat
     (void) fclose (stream);
 }
 
+static bool s_find_in (const char *directory, const char *name, char *path, struct stat *status)
+{
+    return snprintf (path, PATH_MAX, "%s/%s", directory, name) < PATH_MAX &&
+           stat (path, status) == 0 && S_ISREG (status->st_mode);
+}
+
+static bool s_find (const char *name, char *path, struct stat *status)
+{
+    const char *given = getenv ("TZDIR");
+    if (given && *given == '/') {
+        return s_find_in (given, name, path, status);
+    }
+    return s_find_in ("/usr/share/zoneinfo", name, path, status) ||
+           (dt_archive_zones && s_find_in (dt_archive_zones (), name, path, status));
+}
+
 bool node_zones_read (void *argument, const char *name, int64_t from_s, int64_t to_s,
                       dtkv_zone_t *zone)
 {
     (void) argument;
-    const char *given = getenv ("TZDIR");
-    const char *directory = given && *given == '/' ? given : "/usr/share/zoneinfo";
     char path[PATH_MAX];
     struct stat status;
-    if (!s_is_name (name) || snprintf (path, sizeof path, "%s/%s", directory, name) >= PATH_MAX ||
-        stat (path, &status) != 0 || !S_ISREG (status.st_mode)) {
+    if (!s_is_name (name) || !s_find (name, path, &status)) {
         return false;
     }
     pthread_mutex_lock (&s_lock);

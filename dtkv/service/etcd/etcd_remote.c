@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/dt_archive.h"
 #include "base/dt_assert.h"
 #include "base/dt_buffer.h"
 #include "base/dt_memory.h"
@@ -359,6 +360,8 @@ static void s_prepare (s_exchange_t *self, uint32_t timeout_ms)
         curl->easy_setopt (self->easy, CURLOPT_CAINFO, owner->options.ca);
         // libcurl would otherwise also trust the system's directory of authorities.
         curl->easy_setopt (self->easy, CURLOPT_CAPATH, (char *) NULL);
+    } else if (dt_archive_certificates) {
+        curl->easy_setopt (self->easy, CURLOPT_CAINFO, dt_archive_certificates ());
     }
     if (owner->options.cert) {
         curl->easy_setopt (self->easy, CURLOPT_SSLCERT, owner->options.cert);
