@@ -105,7 +105,7 @@ static bool s_has_settled (void *context)
         const cluster_summary_t summary = node_cluster_summary (self->node);
         const bool is_alone = summary.generation == 0 && !self->config->join &&
                               self->config->members->nodes_count <= 1;
-        has_settled = is_alone || summary.reconciler != 0;
+        has_settled = is_alone || (summary.reconciler != 0 && !summary.rejoin_wait);
     }
     pthread_mutex_unlock (&self->node_lock);
     return has_settled;

@@ -124,6 +124,8 @@ def test_bad_input_writes_nothing(workspace):
         ("a localhost", "loopback"),
         ("admin", "administrator's folder"),
         ("a --backup-dir /tmp/b", "cannot keep files"),
+        ("a --backup-dir /var/lib/dongting/node/b", "cannot keep files"),
+        ("a --backup-dir /b --backup-every 6", "with a unit"),
         ("a --backup-every 1h", "needs --backup-dir"),
         ("a --etcd --etcd-port 9333", "node's ports"),
         ("a --etcd --cert a.crt --cert-key a.key", "--client-ca"),

@@ -61,11 +61,15 @@ def test_from_the_archive(workspace):
             if step.startswith(("scp", "ssh")):
                 shell(step)
         shell(f"{ADMIN.replace('1m', '10s')} get k", 6)
+        for name in hosts.NAMES:  # The hosts are set up again, without their volumes.
+            shell(f"ssh {name} 'rm -r /etc/dongting; sh {name}/install'")
+        shell(f"{ADMIN.replace('1m', '10s')} get k", 6)
         for name in hosts.NAMES[:2]:
             shell(f"ssh {name} 'mv -T /volume /var/lib/dongting/node; systemctl restart dongting'")
         check_equal(shell(f"{ADMIN} get k").text, "kept")
         until(lambda: "1000003" in shell(f"{ADMIN} members").text, "db3 rejoins", 90, period_s=1)
         until(lambda: shell(f"{ADMIN} cluster", None).code == 0, "all is well", 90, period_s=1)
+        check("alarm" not in Path(workspace.path, "db3.log").read_text(), "no false alarm")
 
 
 def test_from_the_packages(workspace):

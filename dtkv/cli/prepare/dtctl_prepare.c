@@ -140,8 +140,9 @@ static int s_take_ports (dtctl_t *self, dtctl_blueprint_t *blueprint)
 // The unit makes these folders read-only, or discards them when the service stops.
 static bool s_suits_service (const char *path)
 {
-    static const char *const unfit[] = {"/tmp",  "/var/tmp", "/run", "/home",
-                                        "/root", "/usr",     "/etc", "/boot"};
+    static const char *const unfit[] = {"/tmp",  "/var/tmp", "/run",
+                                        "/home", "/root",    "/usr",
+                                        "/etc",  "/boot",    "/var/lib/dongting/node"};
     for (size_t i = 0; i < sizeof unfit / sizeof *unfit; i++) {
         const size_t bytes = strlen (unfit[i]);
         if (strncmp (path, unfit[i], bytes) == 0 && (path[bytes] == '/' || !path[bytes])) {
@@ -165,8 +166,9 @@ static int s_take_backups (dtctl_t *self, dtctl_blueprint_t *blueprint)
                             path);
     }
     uint64_t every_ms = 0;
-    if (every && (dt_quantity_duration (every, &every_ms) != 0 || every_ms < 1000)) {
-        return dtctl_usage (self, "--backup-every needs a duration such as 6h or 1d");
+    if (every && (dt_quantity_duration (every, &every_ms) != 0 || every_ms < 1000 ||
+                  !strpbrk (every, "smhd"))) {
+        return dtctl_usage (self, "--backup-every needs a duration with a unit, such as 6h or 1d");
     }
     return 0;
 }
@@ -254,7 +256,6 @@ static void s_write_host (s_work_t *self, size_t host, int *error)
     const dtctl_blueprint_t *blueprint = &self->blueprint;
     const char *folder = blueprint->hosts[host];
     dt_buffer_t *text = &self->text;
-    s_write (self, folder, "create-permit", text, error);
     dtctl_blueprint_write_node (blueprint, host, text);
     s_write (self, folder, "dtd.zpl", text, error);
     key_file_format (&self->cluster, text);
@@ -270,7 +271,9 @@ static void s_write_host (s_work_t *self, size_t host, int *error)
             s_write (self, folder, s_pems[kind].file, &self->pems[host][kind], error);
         }
     }
-    if (!blueprint->is_in_place) {
+    if (blueprint->is_in_place) {
+        s_write (self, folder, "create-permit", text, error);
+    } else {
         dt_buffer_printf (text, "%s", dtctl_install_script);
         s_write (self, folder, "install", text, error);
     }
@@ -310,15 +313,21 @@ static void s_report (const s_work_t *self)
     dtctl_output_simple (out, "\nCopy each folder to its host, and run this there:\n");
     dtctl_output_simple (out, blueprint->is_in_place
                                   ? "    cd FOLDER && dtd --config dtd.zpl\n"
-                                  : "    sudo sh FOLDER/install ARCHIVE-OR-PACKAGES\n");
+                                  : "    sudo sh FOLDER/install --create FILES\nFILES are the "
+                                    "archive or the packages.\n");
     if (blueprint->is_in_place && blueprint->gateway_port != 0) {
-        dtctl_output_simple (out, "    cd FOLDER && dtetcd --config dtetcd.zpl\n");
+        dtctl_output_simple (out,
+                             "And for its gateway:\n    cd FOLDER && dtetcd --config dtetcd.zpl\n");
     }
     dtctl_output_simple (out,
                          "When all nodes run, check the cluster:\n    dtctl --key "
                          "%s/admin/admin.key --timeout 1m cluster\n",
                          self->directory);
     dtctl_output_flush (out);
+    if (blueprint->is_in_place) {
+        dtctl_complain ("note: delete create-permit in any copies of the folders that you keep, or "
+                        "they could create the cluster again");
+    }
     if (blueprint->hosts_count < 3) {
         dtctl_complain ("note: with fewer than three hosts, the cluster stops if one fails");
     }
@@ -392,8 +401,8 @@ const dtctl_command_t dtctl_command_prepare = {
     "write the configuration and keys of a new cluster",
     "Writes a folder for each host, and the folder admin with the administrator's key. It contacts no\n"
     "host and overwrites nothing. A HOST is a name or IP address that all nodes and clients can reach.\n"
-    "Copy each folder to its host, and run its script `install` there as root. The cluster is encrypted,\n"
-    "has access rules from its first request on, and is created only once.\n"
+    "Copy each folder to its host, and run its script `install` there as the output says. The cluster is\n"
+    "encrypted, has access rules from its first request on, and is created only once.\n"
     "\n"
     "  dtctl prepare db1 db2 db3\n"
     "  dtctl prepare db1 db2 db3 --etcd --cert '{host}.crt' --cert-key '{host}.key' --client-ca ca.crt\n",

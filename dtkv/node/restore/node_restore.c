@@ -415,7 +415,8 @@ static int s_check_cluster (restore_t *self)
             self->env, s_part,
             "the backup is from cluster %" PRIu64
             "; give the restored cluster another number with --cluster-id, so that running nodes "
-            "of the old cluster cannot mistake the restored cluster for their own",
+            "of the old cluster cannot mistake the restored cluster for their own. If the "
+            "node has a configuration file, change cluster-id there instead",
             self->backup.cluster_id);
         return DT_ERR_INVALID;
     }
