@@ -62,7 +62,8 @@ int fiber_disk_uring_fd (const fiber_disk_uring_t *self);
 
 typedef struct fiber_disk_helpers fiber_disk_helpers_t;
 
-enum { FIBER_DISK_HELPERS_MAX = 8 }; // threads of one disk
+// Threads of one disk. Where they also do the writing, each write in flight needs one.
+enum { FIBER_DISK_HELPERS_FOR_CALLS = 8, FIBER_DISK_HELPERS_MAX = 32 };
 
 // Helper threads, made when they are needed. When the first completion piles up, they add to the
 // eventfd wake_fd (borrowed).

@@ -29,6 +29,7 @@ typedef struct {
     s_list_t fresh;      // not flushed yet
     s_list_t queued;     // lock
     unsigned idle;       // lock: threads that will take one of them
+    bool transfers;      // It has been given more than calls.
     unsigned thread_count;
     pthread_t threads[FIBER_DISK_HELPERS_MAX];
 } s_disk_t;
@@ -223,6 +224,7 @@ void fiber_disk_helpers_queue (fiber_disk_helpers_t *self, fiber_disk_op_t *op, 
 {
     s_disk_t *disk = s_disk_of (self, device);
     op->pending = 1;
+    disk->transfers |= op->kind != FIBER_DISK_CALL;
     s_append (&disk->fresh, op);
     self->any_fresh = true;
 }
@@ -237,7 +239,8 @@ static void s_flush (s_disk_t *disk)
     for (unsigned i = 0; i < idle && i < waiting; i++) {
         pthread_cond_signal (&disk->work);
     }
-    for (; idle < waiting && disk->thread_count < FIBER_DISK_HELPERS_MAX; idle++) {
+    const unsigned most = disk->transfers ? FIBER_DISK_HELPERS_MAX : FIBER_DISK_HELPERS_FOR_CALLS;
+    for (; idle < waiting && disk->thread_count < most; idle++) {
         s_add_thread (disk);
     }
 }

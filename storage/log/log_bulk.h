@@ -10,6 +10,7 @@
 // The change of metadata is cheap for a large flush and expensive for a small one. A log is *in
 // bulk* while large flushes of long records dominate, and only then are its spares cleared. If
 // small flushes follow in a segment that was cleared, the log fills the space just ahead of them.
+// Short records need zeros only in new files, so they count only on a quick disk (ADR 0166).
 // Recovery reads zeros in both cases, and need not know which way was taken. Pure: no I/O.
 
 #ifndef LOG_BULK_H
@@ -25,7 +26,11 @@ typedef struct {
     uint64_t credit_bytes;  // Large flushes add the zeros that they would save, others subtract.
     uint64_t small_flushes; // How many flushes there were since the last large one.
     uint64_t small_bytes;   // The total size of those flushes.
+    uint32_t quick_left;    // For so many more flushes, the disk counts as quick.
 } log_bulk_t;
+
+// A flush has ended after this time.
+void log_bulk_note_time (log_bulk_t *self, int64_t taken_ns);
 
 // Count a flush of `bytes`, of which `mute_bytes` may leave mute sectors.
 void log_bulk_note (log_bulk_t *self, uint64_t bytes, uint64_t mute_bytes);

@@ -142,6 +142,24 @@ static void s_encode (log_store_t *self, log_write_buffer_t *buffer, log_extent_
     extent->chain = self->chain;
 }
 
+static void s_encode_marker (log_store_t *self, log_write_buffer_t *buffer)
+{
+    log_entry_t marker = {
+        .index = self->last_index,
+        .term = self->last_term,
+        .type = LOG_RECORD_MARKER,
+    };
+    s_encode (self, buffer, &buffer->extents[buffer->extent_count - 1], &marker);
+}
+
+void log_store_add_marker (log_store_t *self, log_write_buffer_t *buffer)
+{
+    self->plan_offset = log_align (self->plan_offset, LOG_FLUSH_ALIGN);
+    dt_assert (self->plan_offset + LOG_FLUSH_ALIGN <= self->plan_limit);
+    s_encode_marker (self, buffer);
+    log_store_end_extent (self, buffer);
+}
+
 void log_store_end_extent (log_store_t *self, log_write_buffer_t *buffer)
 {
     if (buffer->extent_count == 0) {
@@ -152,12 +170,7 @@ void log_store_end_extent (log_store_t *self, log_write_buffer_t *buffer)
                 self->plan_offset % LOG_FLUSH_ALIGN != 0;
     if (rest && self->plan_offset + LOG_RECORD_HEADER_BYTES <= self->plan_limit) {
         // Only the rest of a record is in the last sector, and it may be zeros.
-        log_entry_t marker = {
-            .index = self->last_index,
-            .term = self->last_term,
-            .type = LOG_RECORD_MARKER,
-        };
-        s_encode (self, buffer, extent, &marker);
+        s_encode_marker (self, buffer);
     }
     size_t pad = log_align (buffer->bytes.bytes, LOG_FLUSH_ALIGN) - buffer->bytes.bytes;
     memset (s_reserve (self, &buffer->bytes, pad), 0, pad);

@@ -13,6 +13,8 @@ enum { SMALL_WRITE_BYTES = 32 * 1024, SMALL_WRITES_MAX = 16 };
 
 enum { PART_BYTES_MIN = 256 * 1024, PART_DOUBLINGS_MAX = 4 }; // See log_progress_t.
 
+enum { PAD_CREDIT_MAX = 64 * 1024 };
+
 enum { BLOCK_BYTES = 4096 }; // File systems mark whole blocks as written.
 
 // --- segments ------------------------------------------------------------------------------------
@@ -68,8 +70,6 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
     segment->end_offset = LOG_SEGMENT_HEADER_BYTES;
     segment->end_chain = roll->prev_chain;
     segment->file_bytes = spare.bytes;
-    // What the log leaves unused of a cleared file must be filled before small flushes reuse it.
-    segment->mute = spare.is_cleared ? LOG_PARTS_ALL : 0;
     segment->file = spare.file;
     char from[LOG_PATH_BYTES];
     char to[LOG_PATH_BYTES];
@@ -196,6 +196,46 @@ static int s_fill_ahead (log_store_t *self, const log_extent_t *extent)
     self->filled_to = to;
     log_progress_tell (&self->progress);
     return rc ? log_store_fail (self, rc, "filling a segment with zeros") : self->failed;
+}
+
+// --- sectors of more than 512 bytes (ADR 0166) ---------------------------------------------------
+
+// Only flushes of a sector or more earn padding, so that a log of single small writes does not grow.
+static uint64_t s_pad_credit (log_store_t *self, uint32_t sector)
+{
+    const size_t bytes = log_store_active (self)->bytes.bytes;
+    const uint64_t credit = self->pad_credit + (bytes >= sector ? bytes / 2 : 0);
+    return credit < PAD_CREDIT_MAX ? credit : PAD_CREDIT_MAX;
+}
+
+// Whether the next flush will be padded to the end of a sector. It may need one marker anyway.
+static bool s_will_pad (log_store_t *self, uint32_t sector)
+{
+    return sector > LOG_FLUSH_ALIGN && !self->is_short && s_pad_credit (self, sector) >= sector &&
+           log_align (self->plan_offset + LOG_RECORD_HEADER_BYTES, sector) <= self->plan_limit;
+}
+
+static void s_end_buffer (log_store_t *self, log_write_buffer_t *buffer)
+{
+    const uint32_t sector = vfs_overlaps (log_store_current (self)->file);
+    const bool pads = s_will_pad (self, sector);
+    self->pad_credit = sector > LOG_FLUSH_ALIGN ? s_pad_credit (self, sector) : 0;
+    log_store_end_extent (self, buffer);
+    while (pads && log_align (self->plan_offset, LOG_FLUSH_ALIGN) % sector != 0) {
+        log_store_add_marker (self, buffer);
+        self->pad_credit -= LOG_FLUSH_ALIGN;
+    }
+}
+
+// Whether the next flush and those in progress all consist of whole sectors.
+static bool s_can_overlap (log_store_t *self)
+{
+    const uint32_t sector = vfs_overlaps (log_store_current (self)->file);
+    if (sector <= LOG_FLUSH_ALIGN) {
+        return sector > 0;
+    }
+    return self->buffers[self->oldest].extents[0].file_offset % sector == 0 &&
+           log_store_active (self)->extents[0].file_offset % sector == 0 && s_will_pad (self, sector);
 }
 
 // --- flushing ------------------------------------------------------------------------------------
@@ -325,11 +365,14 @@ static int s_write_active (log_store_t *self)
     if (buffer->extent_count == 0) {
         return 0;
     }
-    log_store_end_extent (self, buffer);
+    s_end_buffer (self, buffer);
     buffer->rolls = buffer->extent_count > 1 || buffer->extents[0].begins_segment;
     self->closed++;
     s_note_flush (self, buffer);
-    return s_write_buffer (self, buffer);
+    const int64_t began_ns = self->env->now_ns (self->env);
+    const int rc = s_write_buffer (self, buffer);
+    log_bulk_note_time (&self->bulk, self->env->now_ns (self->env) - began_ns);
+    return rc;
 }
 
 int log_store_flush_buffers (log_store_t *self)
@@ -360,10 +403,9 @@ bool log_store_can_flush (log_store_t *self)
         return !self->writing;
     }
     const log_write_buffer_t *active = log_store_active (self);
-    const vfs_file_t *file = log_store_current (self)->file;
     return self->closed < LOG_FLIGHTS_MAX && self->failed == 0 && !self->filling &&
            !self->buffers[self->oldest].rolls && active->extent_count == 1 &&
-           !active->extents[0].begins_segment && file->ops->overlaps && file->ops->overlaps (file);
+           !active->extents[0].begins_segment && s_can_overlap (self);
 }
 
 int log_store_flush (log_store_t *self, uint64_t *durable_index)

@@ -82,6 +82,7 @@ struct log_store {
     uint64_t proven;        // highest synced_index on the disk
     uint64_t plan_seq;      // where the next record will stand
     uint64_t plan_offset;
+    uint64_t pad_credit;                     // Bytes that padding to large sectors may still take.
     uint64_t plan_limit;                     // of that segment
     uint64_t next_seq;                       // above every segment number used or planned
     size_t planned_rolls;                    // segments planned and not created yet
@@ -123,6 +124,9 @@ void log_store_encode (log_store_t *self, const log_entry_t *entry);
 
 // End the last extent of a buffer, if there is one: fill its last sector.
 void log_store_end_extent (log_store_t *self, log_write_buffer_t *buffer);
+
+// Make a buffer that has been ended longer by LOG_FLUSH_ALIGN, as a flush of only a marker would.
+void log_store_add_marker (log_store_t *self, log_write_buffer_t *buffer);
 
 // Write the buffers, whatever they hold. Nothing else may be on its way.
 int log_store_flush_buffers (log_store_t *self);

@@ -50,6 +50,11 @@ int log_store_drop (log_store_t *self, log_segment_t **dead, size_t count)
         uint64_t number = 0;
         bool whole = dead[i]->file_bytes == dead[i]->header.segment_bytes;
         log_parts_t mute = whole ? dead[i]->mute : LOG_PARTS_ALL;
+        // What the log has left unused of a cleared file must be filled before small flushes reuse it.
+        const uint32_t bytes = dead[i]->header.segment_bytes;
+        if (dead[i]->header.flags & LOG_SEGMENT_CLEARED) {
+            mute |= log_parts_of (bytes, dead[i]->end_offset, bytes);
+        }
         if (rc || dead[i]->pins > 0) {
             s_keep_for_readers (self, dead[i]);
             continue;

@@ -63,9 +63,9 @@ typedef struct {
     // Write these bytes and make them durable, in one trip. Earlier writes of the file need a sync
     // of their own.
     int (*write_sync) (vfs_file_t *file, const void *buffer, size_t bytes, uint64_t offset);
-    // May a write_sync begin while another one of this file is on its way? True: each makes its own
-    // bytes durable and reports its own errors. NULL: never.
-    bool (*overlaps) (const vfs_file_t *file);
+    // The size of a sector, from 512 to 4096, if write_syncs of whole sectors may overlap: each then
+    // makes its own bytes durable and reports its own errors. 0 or NULL: no write_syncs may overlap.
+    uint32_t (*overlaps) (const vfs_file_t *file);
     int (*size) (vfs_file_t *file, uint64_t *bytes);
     int (*truncate) (vfs_file_t *file, uint64_t bytes);
     // Reserve real blocks (posix_fallocate) for [0, bytes) without changing content.
@@ -85,6 +85,11 @@ struct vfs {
 struct vfs_file {
     const vfs_ops_t *ops;
 };
+
+static inline uint32_t vfs_overlaps (const vfs_file_t *file)
+{
+    return file && file->ops->overlaps ? file->ops->overlaps (file) : 0;
+}
 
 static inline bool vfs_is_lost (vfs_t *self, const char *path, vfs_file_t *file)
 {

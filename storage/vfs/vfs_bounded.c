@@ -303,10 +303,9 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
     return rc;
 }
 
-static bool s_overlaps (const vfs_file_t *base)
+static uint32_t s_overlaps (const vfs_file_t *base)
 {
-    const vfs_file_t *inner = ((const s_file_t *) base)->inner;
-    return inner && inner->ops->overlaps && inner->ops->overlaps (inner);
+    return vfs_overlaps (((const s_file_t *) base)->inner);
 }
 
 static int s_size (vfs_file_t *base, uint64_t *bytes)

@@ -622,21 +622,23 @@ int vfs_posix_file_open_direct (const vfs_file_t *file, int flags)
     return open (path, (flags & VFS_WRITE ? O_WRONLY | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
 }
 
-bool vfs_posix_file_is_direct (const vfs_file_t *file)
+uint32_t vfs_posix_file_direct_bytes (const vfs_file_t *file)
 {
     int fd = vfs_posix_file_descriptor (file);
     struct statfs fs;
     if (fstatfs (fd, &fs) != 0 || (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC)) {
-        return false;
+        return 0;
     }
 #ifdef STATX_DIOALIGN // Linux 6.1; 0: not for this file, as with data=journal
     struct statx st;
-    return statx (fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) == 0 &&
-           (st.stx_mask & STATX_DIOALIGN) != 0 && st.stx_dio_offset_align > 0 &&
-           st.stx_dio_offset_align <= VFS_POSIX_SECTOR_BYTES &&
-           st.stx_dio_mem_align <= VFS_POSIX_SECTOR_BYTES;
+    if (statx (fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) != 0 || !(st.stx_mask & STATX_DIOALIGN)) {
+        return 0;
+    }
+    const uint32_t bytes = st.stx_dio_offset_align;
+    const bool suits = bytes >= VFS_POSIX_SECTOR_BYTES && bytes <= 4096;
+    return suits && st.stx_dio_mem_align <= bytes ? bytes : 0;
 #else
-    return false;
+    return 0;
 #endif
 }
 

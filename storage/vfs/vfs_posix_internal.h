@@ -16,8 +16,8 @@ int vfs_posix_file_descriptor (const vfs_file_t *file);
 int vfs_posix_file_open_direct (const vfs_file_t *file, int flags);
 
 // Do such writes go straight to the device, sector by sector? Some file systems accept O_DIRECT and
-// use the page cache all the same. False: they do, or it is not known.
-bool vfs_posix_file_is_direct (const vfs_file_t *file);
+// use the page cache all the same. Returns the size of a sector, or 0 if they do or it is not known.
+uint32_t vfs_posix_file_direct_bytes (const vfs_file_t *file);
 
 // Open a directory, given by the first so many bytes of a path, as nothing but a place (O_PATH), if
 // that needs no disk; to be closed by the caller. -1: it does, or cannot be done.

@@ -116,6 +116,9 @@ void vfs_sim_set_faults (vfs_sim_disk_t *self, const vfs_sim_faults_t *faults);
 // Do write_syncs go through the page cache? To be decided before the disk is used.
 void vfs_sim_set_buffered (vfs_sim_disk_t *self, bool buffered);
 
+// Direct writes must be multiples of this. The seed chooses 512 or 4096, and vfs_sim_set_buffered 512.
+void vfs_sim_set_direct_bytes (vfs_sim_disk_t *self, uint32_t bytes);
+
 // Fail the nth (from 1) operation of this kind from now on with rc, once. 0: forget the plan. A
 // failed sync leaves its pages clean, a failed write may be there in part.
 void vfs_sim_fail_at (vfs_sim_disk_t *self, vfs_sim_op_t op, uint64_t nth, int rc);

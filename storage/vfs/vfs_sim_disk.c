@@ -53,6 +53,7 @@ vfs_sim_disk_t *vfs_sim_disk_new (uint64_t seed, const dt_env_t *env)
     dt_random_t kind;
     dt_random_init_stream (&kind, seed, "disk.kind");
     self->buffered = dt_random_chance (&kind, 1, 4);
+    self->direct_bytes = dt_random_chance (&kind, 1, 4) ? 4096 : VFS_SIM_SECTOR_BYTES;
     sim_node_new (self, true);
     return self;
 }
@@ -94,6 +95,7 @@ vfs_sim_disk_t *vfs_sim_disk_clone (const vfs_sim_disk_t *self, uint64_t seed)
     vfs_sim_disk_t *copy = dt_zalloc (1, sizeof *copy);
     copy->env = self->env;
     copy->faults = self->faults;
+    copy->direct_bytes = self->direct_bytes;
     copy->buffered = self->buffered;
     copy->used_pages = self->used_pages;
     s_seed (copy, seed);
@@ -176,6 +178,12 @@ void vfs_sim_set_faults (vfs_sim_disk_t *self, const vfs_sim_faults_t *faults)
 void vfs_sim_set_buffered (vfs_sim_disk_t *self, bool buffered)
 {
     self->buffered = buffered;
+    self->direct_bytes = VFS_SIM_SECTOR_BYTES;
+}
+
+void vfs_sim_set_direct_bytes (vfs_sim_disk_t *self, uint32_t bytes)
+{
+    self->direct_bytes = bytes;
 }
 
 void vfs_sim_fail_at (vfs_sim_disk_t *self, vfs_sim_op_t op, uint64_t nth, int rc)

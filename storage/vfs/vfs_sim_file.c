@@ -200,7 +200,7 @@ int sim_file_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
 {
     sim_file_t *file = sim_file_of (base);
     dt_assert (file->writable);
-    if (!file->mount->disk->buffered && (bytes | offset) % VFS_SIM_SECTOR_BYTES == 0) {
+    if (!file->mount->disk->buffered && (bytes | offset) % file->mount->disk->direct_bytes == 0) {
         return s_write_and_sync (file, buffer, bytes, offset,
                                  (sim_range_t){offset, offset + bytes});
     }
@@ -212,9 +212,10 @@ int sim_file_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
     return rc;
 }
 
-bool sim_file_overlaps (const vfs_file_t *base)
+uint32_t sim_file_overlaps (const vfs_file_t *base)
 {
-    return !((const sim_file_t *) base)->mount->disk->buffered;
+    const vfs_sim_disk_t *disk = ((const sim_file_t *) base)->mount->disk;
+    return disk->buffered ? 0 : disk->direct_bytes;
 }
 
 int sim_file_size (vfs_file_t *base, uint64_t *bytes)

@@ -94,6 +94,7 @@ struct vfs_sim_disk {
     dt_random_t random_fault;
     dt_random_t random_order; // effect before or after the delay
     vfs_sim_faults_t faults;
+    uint32_t direct_bytes; // Other writes than multiples of this go through the page cache.
     bool buffered; // every write goes through the page cache
     vfs_sim_counters_t counters;
     sim_plan_t plans[VFS_SIM_OPS];
@@ -259,7 +260,7 @@ int sim_file_read (vfs_file_t *base, void *buffer, size_t bytes, uint64_t offset
 int sim_file_write (vfs_file_t *base, const void *buffer, size_t bytes, uint64_t offset);
 int sim_file_sync (vfs_file_t *base);
 int sim_file_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uint64_t offset);
-bool sim_file_overlaps (const vfs_file_t *base);
+uint32_t sim_file_overlaps (const vfs_file_t *base);
 int sim_file_size (vfs_file_t *base, uint64_t *bytes);
 int sim_file_truncate (vfs_file_t *base, uint64_t bytes);
 int sim_file_allocate (vfs_file_t *base, uint64_t bytes);

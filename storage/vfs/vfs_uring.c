@@ -47,7 +47,7 @@ typedef struct {
     open_files_disk_t *disk; // where it counts as open
     vfs_file_t *posix;       // owned
     int direct;              // descriptor for aligned write_syncs; -1: not possible
-    bool is_direct;          // aligned write_syncs never go through the page cache
+    uint32_t sector_bytes;   // Not 0 if aligned write_syncs never go through the page cache.
     bool reads_direct;       // `direct` is for aligned reads instead.
 } uring_file_t;
 
@@ -77,7 +77,7 @@ typedef struct {
     void *argument;
     vfs_file_t *opened; // result of open
     int direct;         // result of open, and for close: -1 or a descriptor
-    bool is_direct;     // result of open
+    uint32_t sector;    // result of open
     uint64_t number;    // result of size, free_bytes
     int rc;
 } s_call_t;
@@ -89,7 +89,7 @@ static void s_do_open (void *argument)
     call->direct = -1;
     if (call->rc == 0 && (call->flags & (VFS_WRITE | VFS_UNCACHED))) {
         call->direct = vfs_posix_file_open_direct (call->opened, call->flags);
-        call->is_direct = call->direct >= 0 && vfs_posix_file_is_direct (call->opened);
+        call->sector = call->direct >= 0 ? vfs_posix_file_direct_bytes (call->opened) : 0;
     }
 }
 
@@ -265,8 +265,8 @@ static int s_open (vfs_t *vfs, const char *path, int flags, vfs_file_t **file)
         made->disk = disk;
         made->posix = call.opened;
         made->direct = call.direct;
-        made->is_direct = call.is_direct;
-        made->reads_direct = call.is_direct && !(flags & VFS_WRITE);
+        made->sector_bytes = call.sector;
+        made->reads_direct = call.sector > 0 && !(flags & VFS_WRITE);
         *file = &made->file;
     }
     return rc;
@@ -392,9 +392,10 @@ static int s_result (const uring_file_t *file, int result, const char *call)
     return result < 0 ? vfs_posix_file_error (file->posix, -result, call) : 0;
 }
 
-static bool s_is_aligned (const void *buffer, size_t bytes, uint64_t offset)
+static bool s_is_aligned (const uring_file_t *file, const void *buffer, size_t bytes, uint64_t offset)
 {
-    return ((uintptr_t) buffer | bytes | offset) % VFS_POSIX_SECTOR_BYTES == 0;
+    const uint32_t sector = file->sector_bytes ? file->sector_bytes : VFS_POSIX_SECTOR_BYTES;
+    return ((uintptr_t) buffer | bytes | offset) % sector == 0;
 }
 
 static int s_read (vfs_file_t *base, void *buffer, size_t bytes, uint64_t offset, size_t *got)
@@ -402,8 +403,8 @@ static int s_read (vfs_file_t *base, void *buffer, size_t bytes, uint64_t offset
     uring_file_t *file = s_file (base);
     size_t done = 0;
     while (done < bytes) {
-        const bool is_direct = file->reads_direct &&
-                               s_is_aligned ((uint8_t *) buffer + done, bytes - done, offset + done);
+        const bool is_direct = file->reads_direct && s_is_aligned (file, (uint8_t *) buffer + done,
+                                                                   bytes - done, offset + done);
         int fd = is_direct ? file->direct : vfs_posix_file_descriptor (file->posix);
         ssize_t n = fiber_disk_read (file->owner->backend, fd, (uint8_t *) buffer + done,
                                      bytes - done, offset + done);
@@ -454,7 +455,7 @@ static bool s_write_direct (uring_file_t *file, const void *buffer, size_t bytes
     while (done < bytes) {
         ssize_t n = fiber_disk_write (file->owner->backend, file->direct,
                                       (const uint8_t *) buffer + done, bytes - done, offset + done);
-        if (n == -EINVAL && done == 0 && !file->is_direct) {
+        if (n == -EINVAL && done == 0 && file->sector_bytes == 0) {
             // Sectors are larger here, or the memory does not suit the device.
             close (file->direct);
             file->direct = -1;
@@ -472,16 +473,17 @@ static bool s_write_direct (uring_file_t *file, const void *buffer, size_t bytes
 
 // Two writes through the page cache share one descriptor, and with it the place where the kernel
 // keeps an error: the sync of one may be told what happened to the other, and that one nothing.
-static bool s_overlaps (const vfs_file_t *base)
+static uint32_t s_overlaps (const vfs_file_t *base)
 {
-    return ((const uring_file_t *) base)->is_direct;
+    return ((const uring_file_t *) base)->sector_bytes;
 }
 
 static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uint64_t offset)
 {
     uring_file_t *file = s_file (base);
     int rc;
-    if (s_is_aligned (buffer, bytes, offset) && s_write_direct (file, buffer, bytes, offset, &rc)) {
+    if (s_is_aligned (file, buffer, bytes, offset) &&
+        s_write_direct (file, buffer, bytes, offset, &rc)) {
         return rc;
     }
     int fd = vfs_posix_file_descriptor (file->posix);

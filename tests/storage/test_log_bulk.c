@@ -111,11 +111,34 @@ START_TEST (a_disk_that_is_short_of_space_is_filled)
 }
 END_TEST
 
-START_TEST (small_flushes_and_short_records_never_cause_clearing)
+START_TEST (large_flushes_of_short_records_clear_new_files_and_keep_used_ones)
+{
+    log_harness_open (&h);
+    s_write_segments (6, 1000, 300);
+    ck_assert (s_is_cleared ());
+    s_write_segments (2, 1000, 300);
+    log_harness_check_sectors (&h);
+    ck_assert_uint_eq (s_current ()->mute, 0);
+}
+END_TEST
+
+START_TEST (short_records_cause_no_clearing_on_a_slow_disk)
+{
+    log_bulk_t bulk = {.large_bytes = LOG_BULK_LARGE_BYTES};
+    for (int64_t ms = 1; ms <= 2; ms++) {
+        for (int i = 0; i < 300; i++) {
+            log_bulk_note (&bulk, 200000, 0);
+            log_bulk_note_time (&bulk, ms * 1000000);
+        }
+        ck_assert_int_eq (log_bulk_is_on (&bulk), ms == 1);
+    }
+}
+END_TEST
+
+START_TEST (small_flushes_never_cause_clearing)
 {
     log_harness_open (&h);
     s_write_segments (7, 1, 20000);
-    s_write_segments (3, 1000, 300);
     ck_assert_uint_eq (h.fault.calls[VFS_FAULT_CLEAR], 0);
 }
 END_TEST
@@ -285,7 +308,9 @@ int main (void)
     tcase_add_test (tcase, large_values_are_written_once);
     tcase_add_test (tcase, a_disk_that_cannot_clear_is_filled_and_asked_only_once);
     tcase_add_test (tcase, a_disk_that_is_short_of_space_is_filled);
-    tcase_add_test (tcase, small_flushes_and_short_records_never_cause_clearing);
+    tcase_add_test (tcase, large_flushes_of_short_records_clear_new_files_and_keep_used_ones);
+    tcase_add_test (tcase, short_records_cause_no_clearing_on_a_slow_disk);
+    tcase_add_test (tcase, small_flushes_never_cause_clearing);
     tcase_add_loop_test (tcase, small_flushes_after_large_ones_go_to_filled_space, 0, 2);
     tcase_add_test (tcase, a_few_small_flushes_between_large_ones_cost_no_zeros);
     tcase_add_test (tcase, zeros_ahead_never_overwrite_a_later_flush);

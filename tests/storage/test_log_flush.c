@@ -130,6 +130,34 @@ START_TEST (hole_before_a_whole_write_ends_the_log)
 }
 END_TEST
 
+START_TEST (large_sectors_are_padded_so_that_writes_overlap)
+{
+    s_open_with_ten (false);
+    vfs_sim_set_direct_bytes (h.disk, 4096);
+    log_harness_append (&h, 80, 1, 300);
+    ck_assert (!s_flush_twice (20).can_flush); // The first one begins within a sector.
+    ck_assert (s_flush_twice (20).can_flush);
+    log_harness_crash (&h);
+    log_harness_open (&h);
+    ck_assert_uint_eq (log_store_last (h.store), 135);
+    log_harness_verify (&h);
+}
+END_TEST
+
+START_TEST (single_small_writes_take_no_more_space_on_large_sectors)
+{
+    s_open_with_ten (false);
+    log_harness_flush (&h);
+    vfs_sim_set_direct_bytes (h.disk, 4096);
+    const uint64_t before = vfs_sim_counters (h.disk)->bytes_written;
+    for (int i = 0; i < 50; i++) {
+        log_harness_append (&h, 1, 1, 300);
+        log_harness_flush (&h);
+    }
+    ck_assert_uint_eq ((vfs_sim_counters (h.disk)->bytes_written - before) / 50, 512);
+}
+END_TEST
+
 START_TEST (writes_do_not_overlap_in_the_page_cache)
 {
     s_open_with_ten (true);
@@ -496,6 +524,8 @@ int main (void)
     tcase_add_test (tcase, second_write_counts_only_when_the_first_has_ended);
     tcase_add_test (tcase, second_write_never_counts_when_the_first_fails);
     tcase_add_test (tcase, hole_before_a_whole_write_ends_the_log);
+    tcase_add_test (tcase, large_sectors_are_padded_so_that_writes_overlap);
+    tcase_add_test (tcase, single_small_writes_take_no_more_space_on_large_sectors);
     tcase_add_test (tcase, writes_do_not_overlap_in_the_page_cache);
     tcase_add_test (tcase, writes_do_not_overlap_where_a_segment_begins);
     tcase_add_test (tcase, segment_that_is_dropped_while_it_is_sealed_goes_afterwards);

@@ -389,7 +389,7 @@ static int s_survivals (bool buffered)
         memset (sector, 'x', sizeof sector);
         ck_assert_int_eq (file->ops->write (file, sector, sizeof sector, 0), 0);
         ck_assert_int_eq (file->ops->write_sync (file, sector, sizeof sector, sizeof sector), 0);
-        ck_assert_int_eq (file->ops->overlaps (file), !buffered);
+        ck_assert_int_eq (file->ops->overlaps (file), buffered ? 0 : VFS_SIM_SECTOR_BYTES);
         disk_test_crash ();
         char data[8192];
         disk_test_read_all ("f", data, sizeof data);

@@ -156,10 +156,10 @@ static int s_write_sync (vfs_file_t *base, const void *buffer, size_t bytes, uin
     return file->below->ops->write_sync (file->below, buffer, bytes, offset);
 }
 
-static bool s_overlaps (const vfs_file_t *base)
+static uint32_t s_overlaps (const vfs_file_t *base)
 {
     const vfs_file_t *below = ((const fault_file_t *) base)->below;
-    return below->ops->overlaps && below->ops->overlaps (below);
+    return vfs_overlaps (below);
 }
 
 static int s_size (vfs_file_t *base, uint64_t *bytes)
