@@ -10,8 +10,8 @@
 #include <algorithm>
 #include <cstring>
 #include <deque>
-#include <mustache.hpp>
 #include <memory>
+#include <mustache.hpp>
 #include <string_view>
 
 extern "C" {

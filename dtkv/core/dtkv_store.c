@@ -466,6 +466,7 @@ void dtkv_store_skip (dtkv_store_t *self, uint64_t last, uint64_t next)
 void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, size_t count)
 {
     uint32_t hashes[FORESEEN_MAX];
+    size_t paths = 0;
     count = count < FORESEEN_MAX ? count : FORESEEN_MAX;
     for (size_t i = 0; i < count; i++) {
         // Most bodies begin with the path.
@@ -474,12 +475,12 @@ void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, si
         msgpack_cursor_array (&cursor);
         bool begins = coming[i].operation != DTKV_CROSS && msgpack_cursor_has_bytes (&cursor);
         msgpack_slice_t path = begins ? msgpack_cursor_bytes (&cursor) : (msgpack_slice_t){0};
-        hashes[i] = path.bytes ? dtkv_tree_foresee (&self->tree, path.data, path.bytes) : 0;
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (hashes[i]) {
-            dtkv_tree_foresee_node (&self->tree, hashes[i]);
+        if (path.bytes) {
+            hashes[paths++] = dtkv_tree_hash (&self->tree, path.data, path.bytes);
         }
+    }
+    if (paths > 0) {
+        dtkv_tree_foresee (&self->tree, hashes, paths);
     }
 }
 

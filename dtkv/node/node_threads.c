@@ -6,6 +6,8 @@
 enum {
     COMPACT_PROCESSORS_MAX = 4,
     LANES_AUTO_MAX = 32,
+    LANES_FOR_FEW = 4,
+    LANE_GROUPS = 8,
     IO_PROCESSORS = 4, // for each thread of libzmq that serves clients
     IO_AUTO_MAX = 8,
     LANE_DESCRIPTORS = 16, // its ring, and sockets to it; beside a pair for each front
@@ -24,7 +26,9 @@ static node_threads_t s_by_processors (size_t processors, size_t groups)
     if (groups == 1) {
         return (node_threads_t){.spread = true, .lanes = 1};
     }
-    size_t lanes = processors / 2;
+    // A lane with few groups wakes up for every batch, and the processors may be shared with others.
+    size_t lanes = groups / LANE_GROUPS > LANES_FOR_FEW ? groups / LANE_GROUPS : LANES_FOR_FEW;
+    lanes = lanes < processors / 2 ? lanes : processors / 2;
     return (node_threads_t){.lanes = lanes < LANES_AUTO_MAX ? lanes : LANES_AUTO_MAX};
 }
 

@@ -36,6 +36,8 @@ def test_many_processors_and_groups_work_with_few_files(workspace):
     node = workspace.node(groups=GROUPS)
     node.ctl("--group", "30", "put", "a", "b")
     check_equal(node.ctl("--group", "30", "get", "a").text.strip(), "b")
+    node.restart(groups="1-256")
+    check("starts fewer threads" in node.log(node.log_start), "the warning")
     node.stop()
     check("ulimit -n" in refusal(workspace, placement=32), "the advice")
 

@@ -39,6 +39,8 @@ START_TEST (with_more_one_group_is_spread_and_many_have_lanes)
         ck_assert_uint_le (threads.fronts, NETS_MAX);
         ck_assert_uint_le (threads.lanes + threads.fronts + 1, processors + 1);
     }
+    ck_assert_uint_eq (s_by (NODE_PLACEMENT_AUTO, 64, 30).lanes, 4);
+    ck_assert_uint_eq (s_by (NODE_PLACEMENT_AUTO, 64, 300).lanes, 32);
 }
 END_TEST
 

@@ -14,7 +14,7 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_types.h"
 
-enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
+enum { FORESEEN_LINES = 7 }; // of a node: it and a value of 256 bytes
 enum {
     LARGE_REMOVAL = 32, // A range of fewer values is removed more quickly one by one.
     DEFERRED_REMOVAL = 8192,
@@ -97,18 +97,15 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     *self = (dtkv_tree_t){0};
 }
 
-uint32_t dtkv_tree_foresee (const dtkv_tree_t *self, const uint8_t *path, size_t bytes)
+// Each step is done for all paths before the next, so that their cache misses overlap.
+void dtkv_tree_foresee (const dtkv_tree_t *self, const uint32_t *hashes, size_t count)
 {
-    uint32_t hash = s_hash (self, path, bytes);
-    dtkv_table_prefetch (&self->table, hash);
-    return hash;
-}
-
-void dtkv_tree_foresee_node (const dtkv_tree_t *self, uint32_t hash)
-{
-    const char *node = (const char *) dtkv_table_guess (&self->table, hash);
-    for (int i = 0; node && i < FORESEEN_LINES; i++) {
-        __builtin_prefetch (node + i * 64);
+    dtkv_table_prefetch_many (&self->table, hashes, count);
+    for (size_t i = 0; i < count; i++) {
+        const char *node = (const char *) dtkv_table_guess (&self->table, hashes[i]);
+        for (int line = 0; node && line < FORESEEN_LINES; line++) {
+            __builtin_prefetch (node + line * 64);
+        }
     }
 }
 

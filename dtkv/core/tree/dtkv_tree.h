@@ -134,10 +134,8 @@ static inline uint64_t dtkv_tree_nodes (const dtkv_tree_t *self)
 // The hash under which the table has the node at a path.
 uint32_t dtkv_tree_hash (const dtkv_tree_t *self, const uint8_t *path, size_t bytes);
 
-// Bring into the cache what finding a path, and then using its node, will touch: first where it
-// stands in the table; a little later, with what that returned, the node.
-uint32_t dtkv_tree_foresee (const dtkv_tree_t *self, const uint8_t *path, size_t bytes);
-void dtkv_tree_foresee_node (const dtkv_tree_t *self, uint32_t hash);
+// Bring into the cache what finding the paths with these hashes, and using their nodes, will touch.
+void dtkv_tree_foresee (const dtkv_tree_t *self, const uint32_t *hashes, size_t count);
 
 // The node at a path; NULL if there is none. The bytes need not be a well-formed path.
 dtkv_node_t *dtkv_tree_find (const dtkv_tree_t *self, const uint8_t *path, size_t bytes);
