@@ -18,9 +18,9 @@ BOOT = r"""
     sed "s/.* $1\$/127.0.1.1 $1/" /mnt/hosts > /etc/hosts
     rm -rf /etc/systemd/system /usr/lib/systemd/system /usr/lib/systemd/system-generators
     rm -f /usr/local/bin/dt* /usr/bin/dt{d,ctl,etcd}
-    mkdir -p /etc/systemd/system /usr/lib/systemd/system
+    mkdir -p /etc/systemd/system/service.d /usr/lib/systemd/system
     for target in sysinit basic multi-user; do echo '[Unit]' > /usr/lib/systemd/system/$target.target; done
-    printf '[Manager]\nDefaultStandardOutput=append:/mnt/%s.log\n' "$1" > /etc/systemd/system.conf
+    printf '[Service]\nStandardOutput=append:/mnt/%s.log\n' "$1" > /etc/systemd/system/service.d/log.conf
     echo 'APT::Install-Recommends false;' > /etc/apt/apt.conf.d/offline
     mount --bind -o ro /proc/sys /proc/sys
     mount -t sysfs -o ro sysfs /sys
