@@ -41,36 +41,36 @@ def table(head: tuple[str, ...], rows: list[tuple[str, ...]]) -> str:
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:]])
 
 
-def cost(turn: Turn) -> str:
-    return "+".join(number(us) for us in (turn.servers_us, turn.client_us) if us)
+def figure(value: float, digits: int = 2) -> str:
+    return "not counted" if math.isnan(value) else number(value, digits) if value else ""
 
 
 def costs_table(comparisons: list[Comparison]) -> str:
     rows = []
     for each in comparisons:
         both = median(each.ours), median(each.theirs)
-        rates, calls, switches = (
-            " / ".join(number(getattr(turn, field), 3) for turn in both)
-            for field in ("per_second", "system_calls", "switches")
+        ratios = (number(each.ratios(field)[1]) for field in ("per_second", "servers_us"))
+        counts = (
+            figure(getattr(turn, field)) for field in ("system_calls", "switches") for turn in both
         )
-        if math.isnan(both[0].system_calls):
-            calls = "not counted"
-        rates += f": **{number(each.ratios()[1])}**"
-        times = f"{' / '.join(map(cost, both))}: **{number(each.ratios('servers_us')[1], 3)}**"
-        rows.append((each.work, each.other, rates, times, calls, switches))
-    head = ("work", "compared with", "per second", "µs", "system calls", "context switches")
-    return table(head, rows)
+        rows.append((each.work, each.other, *ratios, *counts))
+    counted = ("system calls", "the other's", "context switches", "the other's")
+    return table(("work", "compared with", "ratio of rates", "ratio of µs", *counted), rows)
 
 
 def comparison_table(comparisons: list[Comparison], has_costs: bool = True) -> str:
+    """A second comparison of the same work does not repeat Dongting's figures."""
     rows = []
-    for each in comparisons:
-        ours, theirs = median(each.ours), median(each.theirs)
-        rates = number(ours.per_second, 3), each.other, number(each.ratios()[1])
-        rows.append((each.work, *rates, cost(ours), cost(theirs)))
-    head = ("work", "Dongting, per second", "compared with", "ratio", "µs", "the other's µs")
-    width = 6 if has_costs else 4
-    return table(head[:width], [row[:width] for row in rows])
+    for before, each in zip([None, *comparisons], comparisons):
+        is_second = before and before.work == each.work
+        ours, theirs = Turn(0, 0, 0, 0) if is_second else median(each.ours), median(each.theirs)
+        rates = figure(ours.per_second, 3), each.other, number(each.ratios()[1])
+        costs = map(figure, (ours.servers_us, theirs.servers_us, ours.client_us, theirs.client_us))
+        rows.append(("the same" if is_second else each.work, *rates, *costs))
+    head = ("work", "Dongting, per second", "compared with", "ratio")
+    if has_costs:
+        head += ("servers' µs", "the other's", "client's µs", "the other's")
+    return table(head, [row[: len(head)] for row in rows])
 
 
 def fill(page: Path, name: str, text: str) -> None:

@@ -44,6 +44,7 @@ class Turn(NamedTuple):
 
 
 Load = Callable[[Plan], Turn]
+Via = Callable[[str, int], int]  # From a server's name and peer port to the port of a proxy.
 
 
 class System(NamedTuple):
@@ -87,12 +88,20 @@ class System(NamedTuple):
 
 
 def dongting(
-    workspace: lib.Workspace, nodes: int, is_encrypted: bool, keys: int, placement: str = "compact"
+    workspace: lib.Workspace,
+    nodes: int,
+    is_encrypted: bool,
+    keys: int,
+    placement: str = "compact",
+    via: Via | None = None,
 ) -> System:
     """The leader's address comes first. An encrypted cluster has access rules too."""
     settings = {"placement": placement, "heartbeat": "100ms"}  # Tests halve this default.
     if is_encrypted:
         guarded = Guarded(workspace, nodes, **settings)
+        for node in guarded.cluster.nodes.values() if via else ():
+            port = via(node.name, int(node.settings["replicate"].rsplit(":", 1)[1]))
+            node.restart(advertise_peer=f"tcp://127.0.0.1:{port}")
         cluster, leader, ctl = guarded.cluster, guarded.leader(), guarded.admin
         key = guarded.add("program", "all .")
     else:
@@ -148,17 +157,24 @@ def gateway(workspace: lib.Workspace, ours: System) -> System:
     return ours._replace(address=server.address, pids=[*ours.pids, server.process.pid])
 
 
-def etcd(workspace: lib.Workspace, keys: int) -> System:
+def etcd(workspace: lib.Workspace, keys: int, via: Via = lambda _, port: port) -> System:
     """Three members. Clients go to the leader, as ours do."""
     members = [etcd_lib.Etcd(workspace, f"etcd{number}") for number in range(3)]
-    everybody = ",".join(f"{each.name}=http://127.0.0.1:{each.peer}" for each in members)
+    urls = {each.name: f"http://127.0.0.1:{via(each.name, each.peer)}" for each in members}
+    everybody = ",".join(f"{name}={url}" for name, url in urls.items())
     for each in members:
-        each.flags = ("--initial-cluster", everybody)
+        each.flags = (
+            "--initial-cluster",
+            everybody,
+            "--initial-advertise-peer-urls",
+            urls[each.name],
+        )
     with ThreadPoolExecutor(3) as pool:
         list(pool.map(etcd_lib.Etcd.start, members))
     states = {each.address: each.call("/v3/maintenance/status", {}) for each in members}
     (leader,) = (at for at, each in states.items() if each["leader"] == each["header"]["member_id"])
     name = f"etcd {states[leader]['version']}"
+    members.sort(key=lambda each: each.address != leader)
     pids = [each.process.pid for each in members]
     system = System(name, leader, pids, workspace.build, "etcd", keys=keys)
     program = etcd_lib.go_program(workspace, "dtkv/etcd/bench")
@@ -191,13 +207,13 @@ def dtbench_turn(found: dict, used: Usage, operations: float) -> Turn:
     return Turn(rate, *used.per(operations), found["bench_cpu"] * 1e6 / rate, *latencies)
 
 
-def dtbench(system: System, *flags: object) -> Load:
+def dtbench(system: System, *flags: object, warmup: float = WARMUP) -> Load:
     """The C library, on random keys."""
 
     def load(plan: Plan) -> Turn:
-        times = ("--duration", plan.seconds, "--warmup", plan.seconds * WARMUP)
+        times = ("--duration", plan.seconds, "--warmup", plan.seconds * warmup)
         (found,), used = system.run(plan, *dtbench_command(system), "--no-preload", *flags, *times)
-        return dtbench_turn(found, used, found["requests"] * (1 + WARMUP))
+        return dtbench_turn(found, used, found["requests"] * (1 + warmup))
 
     return load
 

@@ -146,8 +146,7 @@ def test_bench_topics(workspace):
 
 def test_bench_report(workspace):
     short = ("--turns", "1", "--seconds", "0.1", "--keys", "1000")
-    pair = rf"{NUMBER} / {NUMBER}"
-    costs = rf"\| {pair}: .*\*\* \| ({pair}|not counted) \| {pair} \|$"
+    costs = rf"^\| \D[^|]*\|[^|]+\|( ({NUMBER}|not counted) \|){{6}}$"
     beside = ("--rows", "floor-put", "--beside", workspace.build)
     text = output_of(workspace, "bench-report", *short, *beside)
     check_lines(text, costs, 3)
@@ -167,11 +166,16 @@ def test_bench_report(workspace):
         pages.append(Path(workspace.file(name, "".join(places))))
     output_of(workspace, "bench-report", *short, "--write", workspace.path)
     for page, rows in zip(pages, (9, 28)):
-        check_lines(page.read_text(), r"\| [1-9][\d,.]* \| (etcd|NATS|Redis) ", rows)
+        check_lines(
+            page.read_text(),
+            r"\| ([1-9][\d,.]*)? \| (etcd|NATS|Redis) [^|]+\| [\d.]+ \|($|([^|]+\|){4}$)",
+            rows,
+        )
         check_lines(page.read_text(), r"-->\n+<!-- end", 0)
     check_equal(len(list(pages[1].parent.glob("*.png"))), 2, "charts")
     check_lines(pages[1].read_text(), costs, 13)
-    check_lines(pages[1].read_text(), rf"^\| [^|]+( \| {NUMBER}){{3}} \|", 7)
+    check_lines(pages[1].read_text(), rf"^\| \D[^|]+( \| {NUMBER}){{3}} \|", 7)
+    check_lines(pages[1].read_text(), r"\| Dongting \| [1-9]", 18)
 
 
 def test_bench_watches(workspace):
