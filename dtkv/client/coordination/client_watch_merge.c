@@ -286,16 +286,15 @@ static void s_release (client_merge_t *self)
 
 // --- gathering -----------------------------------------------------------------------------------
 
-// Mark the lanes that may still bring a missing entry, and return whether there is one. If its group has no
-// lane, another lane may have a handover to that group on its way.
-static bool s_await (client_merge_t *self, const client_missing_t *entry)
+// An entry that its group's lane does not bring may be in a part that another lane has yet to hand over.
+// Mark those lanes, and return whether there is one.
+static bool s_await_handover (client_merge_t *self, const client_missing_t *entry)
 {
-    client_merge_lane_t *own = entry->group != 0 ? s_lane (self, entry->group) : NULL;
     bool may_come = false;
     for (client_merge_lane_t *lane = self->lanes; lane; lane = lane->next) {
-        if (own ? lane == own && !s_is_settled (lane, entry->ticket)
-                : (entry->group == 0 || lane->group != entry->source) &&
-                      !s_is_settled (lane, lane->horizon)) {
+        const bool is_other =
+            entry->group == 0 || (lane->group != entry->source && lane->group != entry->group);
+        if (is_other && !(entry->is_sought && s_is_settled (lane, lane->horizon))) {
             lane->is_awaited = may_come = true;
         }
     }
@@ -341,13 +340,16 @@ static bool s_lacks_entries (client_merge_t *self)
         lane->is_awaited = false;
     }
     for (size_t i = 0; i < count; i++) {
-        const bool has_lane = missing[i].group != 0 && s_lane (self, missing[i].group);
-        const bool is_new = !has_lane && !missing[i].is_sought;
-        if (is_new || s_await (self, &missing[i])) {
-            must_seek |= is_new;
-            is_seeking |= !has_lane && !is_new;
-            missing[kept++] = missing[i];
+        client_merge_lane_t *own = missing[i].group != 0 ? s_lane (self, missing[i].group) : NULL;
+        if (own && !s_is_settled (own, missing[i].ticket)) {
+            own->is_awaited = true;
+        } else if (s_await_handover (self, &missing[i])) {
+            must_seek |= !missing[i].is_sought;
+            is_seeking |= missing[i].is_sought;
+        } else {
+            continue;
         }
+        missing[kept++] = missing[i];
     }
     self->gather.missing.bytes = kept * sizeof *missing;
     if (must_seek && !is_seeking) {

@@ -269,15 +269,13 @@ export class Merge {
   }
 
   /**
-   * The lanes that may still bring an entry. If its group has none, another may have a handover on its way.
+   * The lanes that may still hand a part over to the group of an entry that its own lane does not bring.
    * @param {Missing} entry
    */
-  #bringers({ group, ticket, source }) {
-    const own = group ? this.lanes.get(group) : undefined;
-    if (own) return own.hasSettled(ticket) ? [] : [own];
-    return [...this.lanes.values()].filter(
-      (lane) => lane.group !== source && !lane.hasSettled(lane.horizon),
-    );
+  #givers({ group, source, isSought }) {
+    return [...this.lanes.values()]
+      .filter((lane) => !group || (lane.group !== source && lane.group !== group))
+      .filter((lane) => !(isSought && lane.hasSettled(lane.horizon)));
   }
 
   /**
@@ -288,15 +286,16 @@ export class Merge {
     let [isSeeking, mustSeek] = [false, false];
     this.#awaited = new Set();
     for (const [key, entry] of gathering.missing) {
-      const hasLane = entry.group !== 0 && this.lanes.has(entry.group);
-      if (!hasLane && !entry.isSought) {
-        mustSeek = true;
+      const own = entry.group ? this.lanes.get(entry.group) : undefined;
+      if (own && !own.hasSettled(entry.ticket)) {
+        this.#awaited.add(own);
         continue;
       }
-      const lanes = this.#bringers(entry);
+      const lanes = this.#givers(entry);
       for (const lane of lanes) this.#awaited.add(lane);
       if (!lanes.length) gathering.missing.delete(key);
-      else if (!hasLane) isSeeking = true;
+      else if (entry.isSought) isSeeking = true;
+      else mustSeek = true;
     }
     if (mustSeek && !isSeeking) {
       // New streams say what the present is.

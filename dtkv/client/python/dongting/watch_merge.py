@@ -238,27 +238,28 @@ class Merge:
             self._stop(lane, *piece.stop)
         return piece
 
-    def _bringers(self, entry: Entry, source: Optional[int]) -> List[Lane]:
-        """The lanes that may still bring an entry. If its group has none, another may have a handover on its way."""
-        group, ticket = entry
-        if group and group in self.lanes:
-            return [] if self.lanes[group].has_settled(ticket) else [self.lanes[group]]
-        lanes = (lane for lane in self.lanes.values() if lane.group != source)
-        return [lane for lane in lanes if not lane.has_settled(lane.horizon)]
+    def _givers(self, group: int, source: Optional[int], is_sought: bool) -> List[Lane]:
+        """The lanes that may still hand a part over to a group, whose own lane does not bring an entry."""
+        lanes = (
+            lane for lane in self.lanes.values() if not group or lane.group not in (source, group)
+        )
+        return [lane for lane in lanes if not (is_sought and lane.has_settled(lane.horizon))]
 
     def _lacks_entries(self, gathering: Gathering) -> bool:
         """Forget the missing entries that will not come, and find the lanes that the others need."""
         awaited: List[Lane] = []
         is_seeking = must_seek = False
         for entry, source in list(gathering.missing.items()):
-            has_lane = entry[0] != 0 and entry[0] in self.lanes
-            if not has_lane and entry not in gathering.sought:
-                must_seek = True
-            elif lanes := self._bringers(entry, source):
-                awaited += (lane for lane in lanes if lane not in awaited)
-                is_seeking |= not has_lane
+            group, ticket = entry
+            is_sought = entry in gathering.sought
+            if group and group in self.lanes and not self.lanes[group].has_settled(ticket):
+                lanes = [self.lanes[group]]
+            elif lanes := self._givers(group, source, is_sought):
+                must_seek |= not is_sought
+                is_seeking |= is_sought
             else:
                 del gathering.missing[entry]
+            awaited += (lane for lane in lanes if lane not in awaited)
         if must_seek and not is_seeking:  # New streams say what the present is.
             gathering.sought = set(gathering.missing)
             self._reopen(self._close(set(self.lanes)))
