@@ -158,6 +158,7 @@ static int64_t s_act (void *argument)
 static void s_await_call (sim_moves_t *self, sim_moves_client_t *client)
 {
     sim_moves_call_t *call = &client->call;
+    call->is_patient = call->began_ns == sim_cluster_now_ns (self->cluster);
     sim_wait_t wait = sim_wait_begin (self->cluster, REST_WITHIN_S);
     while (sim_is_fine (self) && call->operation != 0) {
         sim_wait_step (&wait, MS (2), "group %u does not answer %s", call->group,

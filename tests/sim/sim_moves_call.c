@@ -118,8 +118,11 @@ void sim_moves_call_attempt (sim_moves_t *self, sim_moves_client_t *client)
 {
     sim_moves_call_t *call = &client->call;
     uint32_t node = s_choose_node (self, client);
+    const int64_t now_ns = sim_cluster_now_ns (self->cluster);
+    const int64_t age_ns = now_ns - call->began_ns;
+    const bool backs_off = call->is_patient && age_ns > MS (ANSWER_WITHIN_MS);
     client->next_ns = sim_cluster_node_up (&self->cluster->nodes[node - 1])
-                          ? sim_cluster_now_ns (self->cluster) + MS (ANSWER_WITHIN_MS)
+                          ? now_ns + (backs_off ? age_ns : MS (ANSWER_WITHIN_MS))
                           : sim_moves_within (self, MS (RETRY_WITHIN_MS));
     protocol_request_t request = {.operation = call->operation,
                                   .group = call->group,

@@ -110,8 +110,9 @@ typedef struct {
     uint64_t floor;           // The subtree's count or token when the call began.
     uint64_t index;           // The subtree's index when the call began.
     int64_t began_ns;
-    uint64_t seq; // Of the write in the session of `group`; 0 before the first attempt there.
-    uint64_t id;  // Of the latest attempt. Replies to earlier ones count as lost.
+    bool is_patient; // It meets no faults, but maybe thin links: it backs off as the libraries do.
+    uint64_t seq;    // Of the write in the session of `group`; 0 before the first attempt there.
+    uint64_t id;     // Of the latest attempt. Replies to earlier ones count as lost.
 } sim_moves_call_t;
 
 // A client has one call open at a time.
