@@ -1,4 +1,4 @@
-// A preloaded library that imitates a large host: 64 processors, and with FAKE_FILES that limit on open files.
+// A preloaded library that imitates a large host: 64 processors, and the limits FAKE_FILES and FAKE_TASKS.
 
 #include <sched.h>
 #include <stdlib.h>
@@ -18,9 +18,9 @@ int sched_getaffinity (pid_t pid, size_t bytes, cpu_set_t *set)
 int getrlimit (__rlimit_resource_t resource, struct rlimit *limit)
 {
     const int rc = prlimit (0, resource, NULL, limit);
-    const char *files = getenv ("FAKE_FILES");
-    if (resource == RLIMIT_NOFILE && files) {
-        limit->rlim_cur = limit->rlim_max = strtoul (files, NULL, 10);
+    const char *fake = getenv (resource == RLIMIT_NOFILE ? "FAKE_FILES" : "FAKE_TASKS");
+    if ((resource == RLIMIT_NOFILE || resource == RLIMIT_NPROC) && fake) {
+        limit->rlim_cur = limit->rlim_max = strtoul (fake, NULL, 10);
     }
     return rc;
 }

@@ -62,8 +62,12 @@ int fiber_disk_uring_fd (const fiber_disk_uring_t *self);
 
 typedef struct fiber_disk_helpers fiber_disk_helpers_t;
 
-// Threads of one disk. Where they also do the writing, each write in flight needs one.
-enum { FIBER_DISK_HELPERS_FOR_CALLS = 8, FIBER_DISK_HELPERS_MAX = 32 };
+enum { FIBER_DISK_HELPERS_MAX = 8 }; // threads of one disk
+
+// Where the threads also do the writing, each write in flight needs one. After this call, such disks
+// can get so many more, counted over the whole process.
+enum { FIBER_DISK_HELPERS_EXTRA = 24 };
+void fiber_disk_helpers_allow_extra (void);
 
 // Helper threads, made when they are needed. When the first completion piles up, they add to the
 // eventfd wake_fd (borrowed).

@@ -31,7 +31,7 @@ typedef struct {
     unsigned idle;       // lock: threads that will take one of them
     bool transfers;      // It has been given more than calls.
     unsigned thread_count;
-    pthread_t threads[FIBER_DISK_HELPERS_MAX];
+    pthread_t threads[FIBER_DISK_HELPERS_MAX + FIBER_DISK_HELPERS_EXTRA];
 } s_disk_t;
 
 struct fiber_disk_helpers {
@@ -44,6 +44,14 @@ struct fiber_disk_helpers {
     bool ending;          // lock
     atomic_bool any_done; // done is not empty
 };
+
+static atomic_bool s_allows_extra;
+static atomic_uint s_extra_count;
+
+void fiber_disk_helpers_allow_extra (void)
+{
+    s_allows_extra = true;
+}
 
 static void s_append (s_list_t *self, fiber_disk_op_t *op)
 {
@@ -151,20 +159,36 @@ static void *s_main (void *argument)
     return NULL;
 }
 
-static void s_add_thread (s_disk_t *disk)
+static bool s_take_extra (void)
 {
+    unsigned count = s_extra_count;
+    return s_allows_extra && count < FIBER_DISK_HELPERS_EXTRA &&
+           atomic_compare_exchange_strong (&s_extra_count, &count, count + 1);
+}
+
+static bool s_add_thread (s_disk_t *disk)
+{
+    const bool is_extra = disk->thread_count >= FIBER_DISK_HELPERS_MAX;
+    if (is_extra && !(disk->transfers && s_take_extra ())) {
+        return false;
+    }
     // Signals are for the thread that waits for them.
     sigset_t all, before;
     sigfillset (&all);
     pthread_sigmask (SIG_SETMASK, &all, &before);
     int rc = pthread_create (&disk->threads[disk->thread_count], NULL, s_main, disk);
     pthread_sigmask (SIG_SETMASK, &before, NULL);
-    if (rc != 0) {
-        dt_assert (disk->thread_count > 0); // else the others do it all
-        return;
+    if (rc != 0 && disk->thread_count == 0) {
+        dt_assert_fail ("cannot start a disk thread; raise the limit (ulimit -u, TasksMax=)",
+                        __FILE__, __LINE__, __func__);
+    }
+    if (rc != 0) { // The others do it all.
+        s_extra_count -= is_extra;
+        return false;
     }
     pthread_setname_np (disk->threads[disk->thread_count], "disk");
     disk->thread_count++;
+    return true;
 }
 
 static s_disk_t *s_disk_of (fiber_disk_helpers_t *self, uint64_t device)
@@ -211,6 +235,7 @@ void fiber_disk_helpers_destroy (fiber_disk_helpers_t **self_p)
         s_disk_t *disk = self->disks[i];
         for (unsigned j = 0; j < disk->thread_count; j++) {
             pthread_join (disk->threads[j], NULL);
+            s_extra_count -= j >= FIBER_DISK_HELPERS_MAX;
         }
         pthread_cond_destroy (&disk->work);
         free (disk);
@@ -239,9 +264,8 @@ static void s_flush (s_disk_t *disk)
     for (unsigned i = 0; i < idle && i < waiting; i++) {
         pthread_cond_signal (&disk->work);
     }
-    const unsigned most = disk->transfers ? FIBER_DISK_HELPERS_MAX : FIBER_DISK_HELPERS_FOR_CALLS;
-    for (; idle < waiting && disk->thread_count < most; idle++) {
-        s_add_thread (disk);
+    while (idle < waiting && s_add_thread (disk)) {
+        idle++;
     }
 }
 

@@ -2,7 +2,6 @@
 
 #include "dtkv/node/node.h"
 
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,9 +16,8 @@
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/machine/watch_memory.h"
-#include "dtkv/node/node_cgroup.h"
-#include "dtkv/node/node_descriptors.h"
 #include "dtkv/node/node_factory.h"
+#include "dtkv/node/node_fit.h"
 #include "dtkv/node/node_fork.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_guest.h"
@@ -210,48 +208,6 @@ static void s_on_wrong_directory (void *argument, uint32_t witness_id)
 }
 
 // --- the node ------------------------------------------------------------------------------------
-
-// Those this process may use: its affinity mask, or fewer if a CPU quota says so.
-static size_t s_processors (void)
-{
-    cpu_set_t set;
-    size_t count = sched_getaffinity (0, sizeof set, &set) == 0
-                       ? (size_t) CPU_COUNT (&set)
-                       : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
-    uint64_t quota = node_cgroup_processors ("");
-    return quota < count ? (size_t) quota : count;
-}
-
-static int s_choose_threads (const node_t *self, node_threads_t *threads, const char **why)
-{
-    const node_config_t *config = self->config;
-    const size_t processors = s_processors ();
-    const uint64_t left = node_descriptors_left (config->adjusts_process);
-    const node_threads_t wanted = node_threads (config, processors, self->groups.count);
-    *threads = node_threads_within (config, processors, self->groups.count, left);
-    // A relay passes its connections to a single port.
-    if (!node_ports_share (config->service) || config->allow_plain != NODE_PLAIN_NONE) {
-        threads->fronts = 1;
-    }
-    const uint64_t least = node_threads_descriptors_least (threads);
-    const uint64_t needed = least + least / 7; // dtd holds back an eighth of the limit.
-    if (needed > left) {
-        dt_log_error (self->env, s_part,
-                      "the node's threads need %llu file descriptors, but the process can open only "
-                      "%llu more; raise the limit (ulimit -n, LimitNOFILE=), or lower placement",
-                      (unsigned long long) needed, (unsigned long long) left);
-        *why = "the limit on open files is too low (ulimit -n)";
-        return DT_ERR_IO;
-    }
-    if (threads->lanes < wanted.lanes || threads->spread != wanted.spread) {
-        dt_log_warn (self->env, s_part,
-                     "the limit on open files is too low to use all %zu processors, so the node "
-                     "starts fewer threads; raise it (ulimit -n, LimitNOFILE=)",
-                     processors);
-    }
-    threads->spare_descriptors = left - least;
-    return 0;
-}
 
 static node_factory_t s_factory (node_t *self)
 {
@@ -445,7 +401,7 @@ static int s_start (node_t *self, const char **why)
         *why = rc ? "the audit file cannot be used" : NULL;
     }
     node_threads_t threads = {0};
-    rc = rc ? rc : s_choose_threads (self, &threads, why);
+    rc = rc ? rc : node_fit_threads (self->config, self->env, self->groups.count, &threads, why);
     if (rc == 0) {
         const uint64_t connection_bytes = node_ports_connection_bytes (self->config, &threads);
         self->shares = node_shares_new (&(node_shares_options_t){

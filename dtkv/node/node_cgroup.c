@@ -76,6 +76,11 @@ static uint64_t s_processors_v2 (const char *directory)
                          s_read_number (directory, "cpu.max", 1));
 }
 
+static uint64_t s_tasks (const char *directory)
+{
+    return s_read_number (directory, "pids.max", 0);
+}
+
 // --- finding the groups --------------------------------------------------------------------------
 
 // Whether a list such as "cpu,cpuacct" has a name. Only the empty list has the empty name.
@@ -188,4 +193,10 @@ uint64_t node_cgroup_processors (const char *root)
 {
     return s_least (s_of_hierarchy (&(s_hierarchy_t){"cpu", s_processors_v1}, root),
                     s_of_hierarchy (&(s_hierarchy_t){"", s_processors_v2}, root));
+}
+
+uint64_t node_cgroup_tasks (const char *root)
+{
+    return s_least (s_of_hierarchy (&(s_hierarchy_t){"pids", s_tasks}, root),
+                    s_of_hierarchy (&(s_hierarchy_t){"", s_tasks}, root));
 }

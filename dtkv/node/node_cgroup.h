@@ -16,4 +16,7 @@ uint64_t node_cgroup_memory (const char *root);
 // The CPU quota in processors, rounded up: at least 1.
 uint64_t node_cgroup_processors (const char *root);
 
+// The most threads and processes.
+uint64_t node_cgroup_tasks (const char *root);
+
 #endif // NODE_CGROUP_H

@@ -101,9 +101,9 @@ class Lasting:
                 *cells(run.turn),
                 number(run.turn.servers_us),
                 number(run.written, 3),
-                str(run.snapshots or ""),
+                "not counted" if build == ETCD else str(run.snapshots),
             )
-            for (keys, _), run in zip(cases, found)
+            for (keys, build), run in zip(cases, found)
         ]
         head = (
             "keys",

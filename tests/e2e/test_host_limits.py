@@ -1,6 +1,7 @@
 """A node on hosts whose limits are very high or very low."""
 
 import socket
+from pathlib import Path
 
 import lib
 from lib import check, check_equal
@@ -40,6 +41,18 @@ def test_many_processors_and_groups_work_with_few_files(workspace):
     check("starts fewer threads" in node.log(node.log_start), "the warning")
     node.stop()
     check("ulimit -n" in refusal(workspace, placement=32), "the advice")
+
+
+def test_disks_get_extra_threads_only_under_an_ample_limit(workspace):
+    counts = []
+    for limit in 1023, 1024:
+        imitate(workspace, f"FAKE_TASKS={limit}")
+        node = workspace.node(groups="1-100", placement="compact", disk="thread")
+        node.ctl("--group", "100", "put", "a", "b")
+        names = Path(f"/proc/{node.process.pid}/task").glob("*/comm")
+        counts.append(sum(name.read_text() == "disk\n" for name in names))
+        node.stop()
+    check(counts[0] <= 24 < counts[1] <= 48, f"disk threads: {counts}")
 
 
 if __name__ == "__main__":

@@ -69,6 +69,16 @@ START_TEST (the_older_groups_are_understood_from_inside_a_container)
 }
 END_TEST
 
+START_TEST (a_limit_on_tasks_is_found)
+{
+    s_write ("/proc/self/cgroup", "0::/pod/box\n");
+    s_write ("/sys/fs/cgroup/pod/box/pids.max", "max\n");
+    ck_assert_uint_eq (node_cgroup_tasks (s_root), NODE_CGROUP_UNLIMITED);
+    s_write ("/sys/fs/cgroup/pod/pids.max", "100\n");
+    ck_assert_uint_eq (node_cgroup_tasks (s_root), 100);
+}
+END_TEST
+
 START_TEST (memory_high_is_a_limit)
 {
     s_write ("/proc/meminfo", "MemTotal: 1024 kB\n");
@@ -209,6 +219,7 @@ int main (void)
     tcase_add_test (tests, the_least_limit_of_the_groups_around_counts);
     tcase_add_test (tests, the_older_groups_are_understood_from_inside_a_container);
     tcase_add_test (tests, memory_high_is_a_limit);
+    tcase_add_test (tests, a_limit_on_tasks_is_found);
     tcase_add_test (tests, the_lowest_cpu_quota_counts_rounded_up);
     tcase_add_test (tests, a_cpu_quota_of_version_1_is_found_wherever_it_is_mounted);
     tcase_add_test (tests, what_is_not_known_is_no_limit);
