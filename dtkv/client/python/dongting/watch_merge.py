@@ -16,7 +16,7 @@ from itertools import groupby
 from typing import Any, Deque, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple
 
 from .watch_cursor import Part, Parts, Position
-from .watch_gather import Entry, Gathering, Settled, Tie
+from .watch_gather import Gathering, Settled, Tie
 
 FINDING, LOADING, LIVE = range(3)  # the groups are being found; so is their state; changes flow
 WRITES, STATE, STATE_END = range(3)
