@@ -29,4 +29,6 @@ list (JOIN DT_REASONS "\n" DT_REASONS)
 # Others find it by its path, and as applications do by its name.
 configure_file (${PROJECT_SOURCE_DIR}/dtkv/client/dt_client_types.h.in
                 ${PROJECT_BINARY_DIR}/include/dtkv/client/dt_client_types.h @ONLY)
-include_directories (${PROJECT_BINARY_DIR}/include ${PROJECT_BINARY_DIR}/include/dtkv/client)
+if (NOT CMAKE_SCRIPT_MODE_FILE) # scripts/make-site needs only the header.
+    include_directories (${PROJECT_BINARY_DIR}/include ${PROJECT_BINARY_DIR}/include/dtkv/client)
+endif ()
