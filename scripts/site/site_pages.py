@@ -119,11 +119,7 @@ def collect(root: Path, pages: Path) -> list[Any]:
 def embed_search(site: Path) -> None:
     """Write the script that theme/offline.js needs. Users' pages rank before all others."""
     index = json.loads((site / "search/search_index.json").read_bytes())
-    places = {entry["location"] for entry in index["docs"]}
-    divided = {place.partition("#")[0] for place in places if "#" in place}
     for entry in index["docs"]:
-        if entry["location"] in divided:  # Its sections repeat the text, and indexing takes time.
-            entry["text"] = entry["text"][:1000]
         is_for_users = re.match(r"docs/(start|use|operate|reference)/", entry["location"])
         entry["boost"] = 3 if is_for_users else 1
     (worker,) = site.glob("assets/javascripts/workers/search*.js")

@@ -22,7 +22,7 @@ try {
   await page.getByRole('heading', { name: 'Operating Dongting' }).waitFor();
   await page.waitForLoadState();
   await page.getByPlaceholder('Search').pressSequentially('dt_client_read_at');
-  await page.locator('.md-search-result a[href$="dt_client_read_at"]').click();
+  await page.locator('.md-search-result a[href$="-dt_client_read_at"]').click();
   await page.locator('article p', { hasText: 'Choose the node that serves' }).first().waitFor();
   assert.match(page.url(), /dt_client\.h\.html/);
   assert.deepEqual(faults, []);
