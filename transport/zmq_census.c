@@ -299,7 +299,8 @@ static void s_close_revoked (zmq_census_t *self)
             client_accounts_usage (self->accounts, connection->account, pool);
         if (client_accounts_total (self->accounts, pool) > s_size (self, pool, 0) / 2 ||
             usage.used >= usage.limit) {
-            s_close (self, connection, "its client key was revoked, and connections are scarce");
+            s_close (self, connection,
+                     "its client key was revoked, and the node is near its connection limit");
         }
     }
 }

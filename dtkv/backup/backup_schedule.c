@@ -192,7 +192,7 @@ static int64_t s_persist (backup_schedule_t *self, backup_schedule_state_t *stat
         }
         if (*self->options.is_stopping) {
             dt_log_info (self->env, BACKUP_LOG_PART,
-                         "the backup is given up: the node is stopping");
+                         "the backup is cancelled: the node is stopping");
             return -1;
         }
         pause_ms = pause_ms < longest_ms ? pause_ms : longest_ms;

@@ -58,8 +58,8 @@ bool dtctl_level_warn_of_delay (dtctl_t *self, uint32_t group)
     const bool is_delay = level > 0 && level < DT_LEVEL_WALL_TIME;
     if (is_delay) {
         dtctl_complain ("warning: the topic's group is below feature level %d, so the time of day "
-                        "was stored as a delay, which an outage makes late. Upgrade all nodes, run "
-                        "dtctl level raise, and then set or move the timer again",
+                        "was stored as a delay, which fires late after an outage. Upgrade all "
+                        "nodes, run dtctl level raise, and then set or move the timer again",
                         DT_LEVEL_WALL_TIME);
     }
     return is_delay;

@@ -36,8 +36,7 @@ net_answer_t cross_explain (uint32_t group, const protocol_reply_t *reply,
 
 net_answer_t cross_explain_timeout (uint32_t group, bool is_queued, char text[CROSS_TEXT_BYTES])
 {
-    snprintf (text, CROSS_TEXT_BYTES,
-              "the request has waited in vain for %s %" PRIu32 "; try again",
+    snprintf (text, CROSS_TEXT_BYTES, "the request timed out waiting for %s %" PRIu32 "; try again",
               is_queued ? "other transactions in group" : "group", group);
     return (net_answer_t){.code = DT_ERR_BUSY, .text = text};
 }

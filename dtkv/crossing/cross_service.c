@@ -80,7 +80,7 @@ static void s_settle (void *argument)
     static const net_answer_t stopping = {.code = DT_ERR_STOPPING, .text = "this node is stopping"};
     static const net_answer_t late = {
         .code = DT_ERR_BUSY,
-        .text = "the request has waited in vain behind other requests across groups; try again"};
+        .text = "the request timed out in the queue of requests that span groups; try again"};
     cross_service_t *self = argument;
     const group_service_t *service = &self->service;
     const int64_t now_ns = service->is_stopping ? INT64_MAX : service->env->now_ns (service->env);

@@ -44,7 +44,7 @@ int dtd_first_rules_check (const node_config_t *config, node_complaint_t *why)
     rc = rc ? rc : s_read_key ("initial-gateway", config->initial_gateway, &gateway, why);
     if (rc == 0 && memcmp (&admin, &gateway, sizeof admin) == 0) {
         return node_complain (
-            why, "initial-gateway: give the gateway another key than the administrator");
+            why, "initial-gateway: the gateway and the administrator need different client keys");
     }
     return rc;
 }

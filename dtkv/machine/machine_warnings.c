@@ -104,8 +104,8 @@ void machine_warnings_see (machine_warnings_t *self, dtkv_store_t *store, const 
         }
         if (fallbacks & DTKV_FALLBACK_DELAY) {
             s_warn_of_level (self, DT_LEVEL_WALL_TIME,
-                             "a timer for a time of day was stored as a delay, which an outage "
-                             "makes late");
+                             "a timer for a time of day was stored as a delay, which fires late "
+                             "after an outage");
         }
     }
 }

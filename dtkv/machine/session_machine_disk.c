@@ -165,8 +165,8 @@ static int s_open_files (session_machine_t *self, dt_buffer_t *token)
     }
     if (token->bytes > 0 && disk->files.is_unfinished) {
         return s_fail (self, "open",
-                       "it has found a token although the directory was empty; a machine must keep "
-                       "all its state there");
+                       "`open` returned a token although the directory was empty; a machine must "
+                       "keep all its state there");
     }
     self->is_unusable = false;
     return 0;
@@ -192,8 +192,9 @@ static int s_set_aside (session_machine_t *self, const char *why)
 {
     session_disk_t *disk = self->disk;
     dt_log_warn (disk->env, s_part,
-                 "group %" PRIu32 " rebuilds its state from snapshots and the log, because %s. The "
-                 "old files are kept in %s/.old; delete them when the group is well",
+                 "group %" PRIu32
+                 " rebuilds its state from snapshots and the log, because %s. The old files are "
+                 "kept in %s/.old; delete them when the group is healthy",
                  disk->identity.group_id, why, s_directory (disk));
     s_close (&self->machine);
     session_machine_adopt (self, dtkv_store_new (&self->options));

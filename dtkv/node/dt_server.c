@@ -76,7 +76,7 @@ static int s_read_settings (dt_server_t *self, const dt_server_options_t *option
     }
     const node_config_t *config = &self->config;
     if (rc == 0 && (*config->create_permit || *config->initial_admin || *config->initial_gateway)) {
-        rc = node_complain (why, "only the program dtd follows create-permit, initial-admin and "
+        rc = node_complain (why, "only the program dtd supports create-permit, initial-admin and "
                                  "initial-gateway; use `join` and `dtctl access init` instead");
     }
     return rc;

@@ -143,9 +143,9 @@ static node_pools_t s_bound_memory (node_t *self, uint64_t connection_bytes)
     const uint64_t share = protocol_ledger_share (PROTOCOL_POOL_CONNECTIONS, connections, 0, 0);
     if (share < self->config->max_clients) {
         dt_log_warn (self->env, s_part,
-                     "the memory beside memory-max is enough for %llu connections, and for %llu of "
-                     "one principal, but max-clients is %llu; give the node more memory, or lower "
-                     "max-clients",
+                     "the memory that remains after memory-max is enough for %llu connections, and "
+                     "for %llu of one principal, but max-clients is %llu; give the node more "
+                     "memory, or lower max-clients",
                      (unsigned long long) connections, (unsigned long long) share,
                      (unsigned long long) self->config->max_clients);
     }

@@ -36,7 +36,7 @@ static bool s_is_among (const char *name, const char *const *beginnings)
 static const char *s_why_unused (const node_config_t *config, const char *name)
 {
     if (s_is_among (name, s_of_program)) {
-        return "only the program dtd follows it";
+        return "only the program dtd uses it";
     }
     if (!node_store.new_tree && s_is_among (name, s_of_store)) {
         return "libdongting-engine has no store";

@@ -132,7 +132,7 @@ void cluster_actor_found (cluster_actor_t *self, const cluster_catalog_t *known)
     self->hasty_since_ns = 0;
     self->next_founding_ns = fiber_now_ns () + ATTEMPT_NS;
     if (rc != 0) {
-        dt_log_info (self->env, CLUSTER_LOG_PART, "the catalog could not be founded yet: %s",
+        dt_log_info (self->env, CLUSTER_LOG_PART, "the catalog could not be created yet: %s",
                      dt_error_text (rc));
     }
 }
@@ -236,7 +236,7 @@ void cluster_actor_on_rebuild (cluster_actor_t *self, const raft_call_asked_t *a
         return;
     }
     if (self->is_founding) {
-        cluster_actor_refuse (reply, DT_ERR_CHANGE_BUSY, "this node is already making a catalog");
+        cluster_actor_refuse (reply, DT_ERR_CHANGE_BUSY, "this node is already creating a catalog");
         return;
     }
     self->is_founding = true;

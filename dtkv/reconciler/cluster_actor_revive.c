@@ -120,7 +120,7 @@ static const char *s_doubt (int code)
 {
     switch (code) {
     case DT_ERR_UNKNOWN_OPERATION:
-        return "runs an older version; upgrade it, or stop it to go on without its replica";
+        return "runs an older version; upgrade it, or stop it to continue without its replica";
     case DT_ERR_DENIED:
         return "does not take requests from this node; ask another node, or stop that one";
     case DT_ERR_NOT_READY:

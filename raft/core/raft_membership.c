@@ -449,7 +449,7 @@ static bool s_has_new_directories (raft_core_t *self, const raft_config_t *confi
     if (!news || all) {
         return news;
     }
-    raft_sleep_wake (self, "data directories have yet to be recorded");
+    raft_sleep_wake (self, "the group has not yet recorded its members' data directories");
     int64_t timeouts =
         raft_level_is_founding (self) ? FOUNDERS_AFTER_TIMEOUTS : DIRECTORIES_AFTER_TIMEOUTS;
     return self->now_ns - self->lead.since_ns > timeouts * raft_core_promise_ns (self);

@@ -94,9 +94,10 @@ bool disk_reserve_give (disk_reserve_t *self, vfs_t *vfs)
         after = IS_SHORT | (before & WHOLE ? GIVING : 0);
     } while (!atomic_compare_exchange_weak (&self->state, &before, after));
     if (!(before & IS_SHORT)) {
-        dt_log_warn (self->options.env, "disk",
-                     "no space left on the disk: writes are refused, except removals and small "
-                     "writes; reads continue; free some space on the disk");
+        dt_log_warn (
+            self->options.env, "disk",
+            "no space left on the disk: writes are refused, except removals and a few others such "
+            "as locks and sessions; reads continue; free some space on the disk");
     }
     if (!(before & WHOLE)) {
         return false;

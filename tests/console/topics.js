@@ -27,6 +27,8 @@ async function goTo(start) {
   await button('Go').click();
 }
 
+await page.goto(address);
+await see('This is a single node, so its data is not replicated.');
 await page.goto(`${address}#/keys/jobs/`);
 await button('Remove directory').click();
 await see('it contains the topic jobs.resize');

@@ -56,8 +56,9 @@ static int s_abandon (dtctl_t *self, admin_work_t *work)
     for (size_t i = 0; rc == 0 && group && i < reconciler.catalog.nodes_count; i++) {
         const uint32_t id = reconciler.catalog.nodes[i].id;
         if (cluster_group_has (group, id)) {
-            admin_work_show (work, id, work->is_dry_run ? "would be given up" : "is given up",
-                             "the node stops its replica once it hears of this, and keeps the files");
+            admin_work_show (
+                work, id, work->is_dry_run ? "would be given up" : "is given up",
+                "the node stops its replica when it learns of the removal, and keeps the files");
         }
     }
     admin_reconciler_deinit (&reconciler);

@@ -73,7 +73,7 @@ static int s_complain (void *context, const admin_quotas_failure_t *failure)
         return DTCTL_EXIT_ERROR;
     }
     if (failure->code == DT_UNKNOWN_GROUP && failure->group == 0 && !failure->result) {
-        dtctl_complain ("quota: mounted groups are left out, because no node told the number of "
+        dtctl_complain ("quota: mounted groups are left out, because no node reported the id of "
                         "the first group; name it with --group");
         return DTCTL_EXIT_UNAVAILABLE;
     }

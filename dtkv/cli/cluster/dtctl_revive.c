@@ -69,7 +69,7 @@ static void s_describe_halves (const admin_revivals_t *work, const admin_revival
     dt_buffer_t partners = {0};
     s_list_partners (work, item->request.group, ", ", &partners);
     if (partners.bytes > 0) {
-        dt_buffer_printf (text, "  may be torn: its transactions across groups ");
+        dt_buffer_printf (text, "  may be partly applied: its transactions across groups ");
         if (item->revived.last_wall_ms != 0) {
             dt_buffer_printf (text, "since ");
             dtctl_text_time (text, item->revived.last_wall_ms);

@@ -128,12 +128,13 @@ static int s_end (dtctl_t *self)
         return dtctl_usage (self, "'%s' is not the id of a transaction, which has %d hex digits",
                             text, ID_DIGITS);
     }
-    dtctl_complain ("warning: only the home knows whether this transaction has committed. If it "
-                    "has decided otherwise, the transaction stays partly applied, even if the "
-                    "home returns");
-    if (!dtctl_args_has (&self->args, "yes") && !dtctl_confirm ("is its home lost for good?")) {
-        dtctl_complain (
-            "nothing was changed; give --yes to confirm that its home is lost for good");
+    dtctl_complain ("warning: only the home group, which decides this transaction, knows whether "
+                    "it has committed. If your choice differs, the transaction stays partly "
+                    "applied, even if that group returns");
+    if (!dtctl_args_has (&self->args, "yes") &&
+        !dtctl_confirm ("is its home group permanently lost?")) {
+        dtctl_complain ("nothing was changed; give --yes to confirm that the transaction's home "
+                        "group is permanently lost");
         return DTCTL_EXIT_USAGE;
     }
     const int rc = dtctl_connect (self);

@@ -77,10 +77,11 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     uint64_t index;
     rc = document_revert_send (revert, is_dry_run, &index);
     if (rc == DTCTL_EXIT_LIMIT) {
-        dtctl_complain ("revert: if this is too much for one write, revert it in parts. First make "
-                        "the history last, with dtctl group set GROUP history-bytes-max=256MiB. If "
-                        "PATH is gone, run dtctl mkdir -p PATH. Then revert each child that dtctl "
-                        "diff -k PATH INDEX lists to the same index");
+        dtctl_complain (
+            "revert: if this is too much for one write, revert it in parts. First enlarge the "
+            "history so that it keeps that index, with dtctl group set GROUP "
+            "history-bytes-max=256MiB. If PATH is gone, run dtctl mkdir -p PATH. Then revert each "
+            "child that dtctl diff -k PATH INDEX lists to the same index");
     }
     if (rc != 0) {
         return rc;

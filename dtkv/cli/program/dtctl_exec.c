@@ -138,7 +138,7 @@ static void s_note_change (s_exec_t *self, const dtctl_environment_t *next)
                        dtctl_feed_changed_ms (self->feed), dtctl_now_ms ());
     if (!was_waiting && self->echo.quiet_ms >= S_REPORTED_MS && !self->echo.is_urgent) {
         dtctl_complain (
-            "%s may be registering itself as %.*s, so its restart waits for %.0f s without "
+            "%s may be registering itself as %.*s, so it is restarted only after %.0f s without "
             "such changes; to decide this yourself, give --temporary ignore or follow",
             self->ctl->args.arguments[0], (int) self->cause.bytes, (char *) self->cause.data,
             self->echo.quiet_ms / 1000.0);

@@ -53,7 +53,8 @@ static int s_take_optional (dtctl_layers_t *self, dtctl_t *ctl, const char *flag
         optional += !self->items[i].is_optional;
         self->items[i].is_optional = true;
     }
-    return optional < self->count ? 0 : dtctl_usage (ctl, "one layer must not be --optional");
+    return optional < self->count ? 0
+                                  : dtctl_usage (ctl, "at least one layer must not be --optional");
 }
 
 int dtctl_layers_init (dtctl_layers_t *self, dtctl_t *ctl, const char *flag)
@@ -165,10 +166,9 @@ static bool s_are_present (dtctl_layers_t *self, dt_mirror_status_t *status)
                  : !layer->is_optional) {
             self->shown = layer->shown;
             return s_refuse (status, DT_MIRROR_INVALID, root ? DT_MALFORMED : DT_NOT_FOUND,
-                             root ? "a layer must be a directory"
-                             : self->count > 1
-                                 ? "it does not exist; if it need not, give --optional"
-                                 : "it does not exist");
+                             root              ? "a layer must be a directory"
+                             : self->count > 1 ? "it does not exist; to allow that, give --optional"
+                                               : "it does not exist");
         }
     }
     return true;

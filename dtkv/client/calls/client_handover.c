@@ -119,8 +119,8 @@ void client_handover_separate (const client_handover_t *self, uint64_t from_inde
     }
     snprintf (warning, CLIENT_HANDOVER_WARNING_BYTES,
               "groups %" PRIu32 " and %" PRIu32
-              " count the same indexes, so diff, revert and watch may take "
-              "one for the other. To prevent that, run dtctl --group %" PRIu32
-              " raise-index %" PRIu64 ", which discards that group's history",
+              " count the same indexes, so diff, revert and watch may confuse the two groups' "
+              "indexes. To prevent that, run dtctl --group %" PRIu32 " raise-index %" PRIu64
+              ", which discards that group's history",
               self->from, self->to, self->to, index);
 }

@@ -132,8 +132,8 @@ static void s_refer (s_walk_t *self)
         s_write_bytes (&self->queue, path);
     }
     if (self->cursor.rc != 0 && self->code == 0) {
-        s_fail (self, DT_MALFORMED, s_view (&self->path), "has got an answer that cannot be read",
-                dt_bytes (NULL, 0));
+        s_fail (self, DT_MALFORMED, s_view (&self->path),
+                "got a reply from the node that cannot be parsed", dt_bytes (NULL, 0));
     }
 }
 

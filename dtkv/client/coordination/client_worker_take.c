@@ -115,9 +115,9 @@ int client_worker_ack_and_take (dt_worker_t *self, const dt_settle_t *settle, co
         dt_result_free (&reply);
         if (dt_client_take_end (client, &self->queue, taken.token, &self->options, &reply) ||
             !dt_result_count (reply, &released) || released == 0) {
-            client_worker_notify (
-                self, DT_NOTICE_UNSETTLED, taken.count,
-                "the next jobs could not be given back, so they may lose an attempt");
+            client_worker_notify (self, DT_NOTICE_UNSETTLED, taken.count,
+                                  "the prefetched jobs could not be returned to the queue, so they "
+                                  "may lose an attempt");
         }
     }
     dt_result_free (&reply);

@@ -56,7 +56,7 @@ static bool s_meets_condition (console_call_t *call, const document_stored_t *st
         console_answer_empty (call, 304);
     } else if (verdict == CONSOLE_FAILS) {
         console_refuse (call, 412, DT_CAS_MISMATCH,
-                        "the subtree is not as If-Match or If-None-Match requires");
+                        "the subtree does not meet the condition in If-Match or If-None-Match");
     }
     return verdict == CONSOLE_HOLDS;
 }

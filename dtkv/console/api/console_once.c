@@ -45,8 +45,8 @@ bool console_once_begin (console_call_t *call)
         return true;
     }
     if (marker->path.bytes == 0 || marker->sequence == 0) {
-        return console_invalid (call, "give both once, the path of your client's marker, and "
-                                      "sequence, which counts its requests from 1");
+        return console_invalid (call, "give both `once` (the path of your client's marker key) and "
+                                      "`sequence` (the request's number, starting at 1)");
     }
     if (marker->ttl_ms < TXN_MARKER_TTL_MS_MIN) {
         return console_invalid (call, "once_ttl_ms must be at least %d", TXN_MARKER_TTL_MS_MIN);
@@ -137,7 +137,7 @@ void console_once_answer_repeated (console_call_t *call, txn_mark_kind_t kind, u
 static void s_blame_marker (console_call_t *call)
 {
     console_error_field (call, "hint",
-                         json_string ("the marker that once names cannot be used; it needs the "
+                         json_string ("the marker key in `once` cannot be used; it needs the "
                                       "permissions read and write, and space in its quota"));
 }
 
@@ -157,9 +157,10 @@ static void s_answer_found (console_call_t *call, s_found_t found)
     } else if (found.number == TXN_NOT_A_MARKER) {
         call->once.stage = CONSOLE_ONCE_UNUSABLE;
         console_refuse (call, 409, DT_CAS_MISMATCH,
-                        "the key that once names is not a numbered marker; choose a new path");
+                        "the key in `once` is not a numbered marker; choose a new path");
     } else if (found.number == TXN_NUMBER_TAKEN) {
-        console_error_field (call, "text", json_string ("the sequence number is not new"));
+        console_error_field (call, "text",
+                             json_string ("the sequence number has already been used"));
         console_error_field (call, "outcome", json_string ("unknown"));
         console_refuse (call, 409, DT_OUT_OF_SEQUENCE,
                         "another request has used this sequence number or a later one; give each "

@@ -67,10 +67,10 @@ static void s_end_in_background (const s_poll_t *self)
 static void s_note_end (s_poll_t *self, int code)
 {
     if (code != DT_SUCCESS && code != DT_NOT_HELD && code != DT_NOT_FOUND) {
-        dt_log_warn (
-            self->call->env, "http",
-            "cannot end a worker's take (%s); any jobs that it has return after their lease",
-            dt_code_name (code));
+        dt_log_warn (self->call->env, "http",
+                     "cannot cancel a worker's request for jobs (%s); any jobs that it holds "
+                     "return to the queue when their lease expires",
+                     dt_code_name (code));
         s_end_in_background (self); // The attempt may have been short, because the answer was due.
     }
     self->taken.token = 0;

@@ -115,8 +115,8 @@ static void s_answer_marked (console_call_t *call, const txn_t *txn, const dt_no
 {
     if (!txn_is_name (marker->value, txn->once.value)) {
         console_refuse (call, 409, DT_CAS_MISMATCH,
-                        "the key that once names exists, but was not written by this transaction; "
-                        "give each transaction a new path, and repeat it unchanged");
+                        "the key in `once` exists, but was not written by this transaction; give "
+                        "each transaction a new path, and repeat it unchanged");
         return;
     }
     console_once_answer_repeated (call, txn_mark_of (txn, TXN_THEN), marker->meta.modify_index);
@@ -165,8 +165,10 @@ static void s_commit (console_call_t *call, console_caller_t *caller, txn_t *txn
         if (culprit) {
             console_error_field (call, "operation", console_json_number (culprit->line - 1));
         } else if (txn->once.path.bytes > 0) {
-            console_error_field (call, "hint",
-                                 json_string ("the marker that once names may be the cause"));
+            console_error_field (
+                call, "hint",
+                json_string (
+                    "the marker key in `once` may be the cause; check its permissions and quota"));
         }
         if (txn->has_else) {
             console_error_field (call, "branch", json_string (results.holds ? "then" : "else"));

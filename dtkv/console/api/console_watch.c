@@ -152,9 +152,9 @@ static bool s_check_cluster (console_call_t *call, console_watching_t *watching)
     watching->is_lost = named && strcmp (console_path_word (&word, named), watching->cluster) != 0;
     return !watching->is_lost || !console_watch_is_poll (call) ||
            console_refuse (call, 410, DT_COMPACTED,
-                           "the poll names another cluster, so this one may have been rebuilt or "
-                           "restored; poll again with initial and without after and cluster, to "
-                           "get the current state");
+                           "the parameter `cluster` names another cluster, so this one may have "
+                           "been rebuilt or restored; poll again with initial and without after "
+                           "and cluster, to get the current state");
 }
 
 static bool s_is_outage (int code)

@@ -20,14 +20,17 @@ const some = (number, noun) => `${count(number)} ${noun}${number === 1 ? '' : 's
 /** @param {string | null} text */
 const told = (text) => (text === null ? '' : stored(text));
 
-/** @param {any} health */
-function outlook({ failures_tolerated: tolerated, weakest_group: weakest, groups }) {
+/** @param {any} health @param {any[]} nodes */
+function outlook({ failures_tolerated: tolerated, weakest_group: weakest, groups }, nodes) {
   if (tolerated === null) {
     return groups === 0
       ? 'No group was found.'
       : 'It is not known how many nodes may still fail, because nodes that do not answer may have other groups.';
   }
   if (tolerated < 0) return `Group ${weakest} has lost its quorum.`;
+  if (nodes.filter((node) => node.state !== 'removed').length === 1) {
+    return 'This is a single node, so its data is not replicated. Three nodes would survive the failure of one.';
+  }
   if (tolerated === 0) return `No more nodes may fail: group ${weakest} could lose its quorum.`;
   return `${some(tolerated, 'more node')} may fail without any group losing its quorum.`;
 }
@@ -51,7 +54,7 @@ export const unknownVerdict = (reason) =>
   );
 
 /** @param {any} overview */
-export function verdict({ health, catalog }) {
+export function verdict({ health, catalog, nodes }) {
   const facts = [
     some(health.groups, 'group'),
     health.groups_unavailable && `${count(health.groups_unavailable)} unavailable`,
@@ -68,7 +71,7 @@ export function verdict({ health, catalog }) {
   };
   const [headline, explanation] = totalOutage(health) ?? [
     headlines[health.verdict],
-    outlook(health),
+    outlook(health, nodes),
   ];
   return [
     h(

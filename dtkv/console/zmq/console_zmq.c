@@ -176,7 +176,8 @@ static void s_answer (http_request_t *request, http_answer_t *answer)
     *answer = (http_answer_t){0};
     const size_t bytes = self->answer.body.bytes;
     if (self->is_evicted) {
-        s_set_error (self, DT_BUSY, "too many requests wait for the check of their tokens");
+        s_set_error (self, DT_BUSY,
+                     "too many requests are waiting for their tokens to be verified; try again");
     } else if (bytes > LOOP_BYTES && !http_share_stretches (request->owner, pool, bytes)) {
         s_shorten (self);
     } else if (bytes > LOOP_BYTES) {

@@ -328,8 +328,8 @@ static void s_forgo_types (restore_t *self, const restore_part_t *part, const re
         service_note_at (
             self->caller, restore_bytes (&part->path),
             code == DT_DENIED
-                ? "has another type than in the backup, because you may not write %types"
-                : "has another type than in the backup, because %types would exceed a quota");
+                ? "has a different type than in the backup, because you may not write %types"
+                : "has a different type than in the backup, because %types would exceed a quota");
     }
 }
 

@@ -89,10 +89,11 @@ static bool s_tell_origin (service_caller_t *caller, uint32_t id, const admin_no
 static bool s_tell_settings (service_caller_t *caller, uint32_t id, const admin_node_t *state)
 {
     if (state->setting_alarms[0]) {
-        service_warn (caller,
-                      "alarm: node %u serves, but fails to do what these settings ask for: %s. "
-                      "Its log says why, and it recovers by itself once the cause is gone",
-                      id, state->setting_alarms);
+        service_warn (
+            caller,
+            "alarm: node %u serves clients, but the features with these settings are not working: "
+            "%s. Its log says why, and it recovers by itself once the cause is gone",
+            id, state->setting_alarms);
     }
     return state->setting_alarms[0];
 }
@@ -250,11 +251,10 @@ static bool s_tell_quorums (service_caller_t *caller, const cluster_catalog_t *c
     }
     if (groups.count > 0) {
         service_warn (caller,
-                      "too few voters of %s have a replica. Mend any other groups first, then "
-                      "run dtctl group "
-                      "revive %" PRIu32
-                      "%s and member add, but do not remove any node. If the revival finds "
-                      "no replica, stop all nodes and restore the backup on each of them",
+                      "too few voters of %s have a replica. Repair any other groups first, then "
+                      "run dtctl group revive %" PRIu32
+                      "%s and member add, but do not remove any node. If the revival finds no "
+                      "replica, stop all nodes and restore the backup on each of them",
                       service_ids_text (&groups, "group"), groups.ids[0],
                       groups.count > 1 ? " (for each group)" : "");
     }

@@ -230,11 +230,10 @@ static void s_search (s_check_t *self)
                           ? "If a group is down, start it before the revival. If you cannot, run"
                           : "If a group is down, start it, and run");
     } else if (unread.count > 0) {
-        service_remark (
-            self->caller,
-            "note: %s could not be fully checked for subtrees that a revival or restore "
-            "has left in dispute",
-            service_ids_text (&unread, "group"));
+        service_remark (self->caller,
+                        "note: %s could not be fully checked for subtrees that a revival or "
+                        "restore has left in two groups or in none",
+                        service_ids_text (&unread, "group"));
     }
 }
 

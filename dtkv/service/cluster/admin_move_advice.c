@@ -30,11 +30,11 @@ static void s_advise (service_caller_t *caller, const cluster_subtree_t *subtree
     for (uint32_t i = 0; i < config.voters.count; i++) {
         dt_buffer_printf (&voters, "%s%" PRIu32, i > 0 ? "," : "", config.voters.ids[i]);
     }
-    service_warn (caller,
-                  "group %" PRIu32 " would come twice on the way to a key, because group %" PRIu32
-                  " mounts group %" PRIu32 " at %.*s",
-                  subtree->target, mount->parent, mount->group, (int) mount->path_bytes,
-                  mount->path);
+    service_warn (
+        caller,
+        "group %" PRIu32 " would come twice in a chain of mount points, because group %" PRIu32
+        " mounts group %" PRIu32 " at %.*s",
+        subtree->target, mount->parent, mount->group, (int) mount->path_bytes, mount->path);
     service_warn (caller,
                   "to move the subtree to the same nodes, run dtctl move-subtree %.*s --to new "
                   "--voters %.*s",

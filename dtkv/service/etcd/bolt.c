@@ -43,7 +43,7 @@ static bool s_meta_is_sound (const uint8_t *meta)
 const char *bolt_open (bolt_t *self, bolt_slice_t file)
 {
     if (!bolt_has_magic (file)) {
-        return "it does not begin as a database of etcd does";
+        return "it does not have the header of an etcd database";
     }
     const uint8_t *meta = file.data + HEADER_BYTES;
     const size_t page_bytes = s_number (meta + 8, 4);

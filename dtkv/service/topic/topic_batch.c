@@ -120,7 +120,8 @@ bool topic_batch_due (const json_t *object, bool may_move, dt_due_t *due, dt_sch
     const bool repeats = json_object_get (object, "cron");
     const int times = !!json_object_get (object, "delay_ms") + !!json_object_get (object, "at_ms");
     if (repeats ? times > 0 : json_object_get (object, "zone") != NULL) {
-        return service_json_fail (problem, "cron excludes delay_ms and at_ms, and zone needs cron");
+        return service_json_fail (
+            problem, "cron cannot be combined with delay_ms or at_ms, and zone needs cron");
     }
     if (!repeats && times != 1) {
         return service_json_fail (problem, "give exactly one of delay_ms and at_ms");

@@ -169,8 +169,8 @@ static int s_each (s_reading_t self, dt_diff_range_t *range, document_diff_fn *e
         self.caller->note (self.caller, CLIENT_DIFF_UNSTEADY);
     }
     if (rc == 0 && self.lacks_clocks) {
-        self.caller->note (self.caller, "the writes of other groups are placed by their times, but "
-                                        "some voters did not report their clocks");
+        self.caller->note (self.caller, "the writes of other groups are ordered by their "
+                                        "timestamps, but some voters did not report their clocks");
     }
     document_clocks_deinit (&self.clocks);
     dt_result_free (&result);
@@ -425,11 +425,12 @@ int document_diff_each_kept (service_caller_t *caller, dt_bytes_t path, dt_versi
                      ? s_fail_lost (caller, path, diff, may_skip && !diff.reports_lost, result)
                      : caller->fail (caller, path, code, result);
             if (rc == DOCUMENT_SOME_LOST && dt_result_reason (result) == DT_REASON_FOREIGN_INDEX) {
-                service_note (caller,
-                              "index %" PRIu64
-                              " has no certain place in the log, so for other groups it "
-                              "stands for the time of the last write up to it",
-                              diff.index);
+                service_note (
+                    caller,
+                    "index %" PRIu64
+                    " cannot be ordered exactly against the writes of other groups, so those "
+                    "groups are read at the time of the last write up to that index",
+                    diff.index);
             }
             break;
         }

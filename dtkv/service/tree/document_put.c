@@ -142,10 +142,10 @@ dt_bytes_t document_put_value (document_lookup_t *lookup, dt_bytes_t path, dt_by
     s_note_repeat (lookup, path);
     if (protocol_traits_marks (traits) & PROTOCOL_MARK_BARE && value.bytes > 0 &&
         memchr (value.data, '$', value.bytes)) {
-        service_note_at (lookup->caller, path,
-                         "held a value for its file's reader to interpret, so a shell or PHP will "
-                         "expand the new one's $ too; if it is text, use dtctl put --type text "
-                         "(HTTP: type)");
+        service_note_at (
+            lookup->caller, path,
+            "held a value that is exported without escaping, so a shell or PHP will expand the $ "
+            "in the new value too; if it is text, use dtctl put --type text (HTTP: type)");
     }
     const protocol_type_t type = protocol_traits_type (traits);
     const dt_bytes_t plain = s_plain (type, value);
@@ -213,8 +213,9 @@ int document_choice_value (const document_choice_t *self, service_caller_t *call
         }
         const dt_bytes_t converted = dt_bytes (buffer->data, buffer->bytes);
         if (!s_is_same (converted, *value)) {
-            service_note_at (caller, path,
-                             "gets the value converted to the chosen type, not as it was spelled");
+            service_note_at (
+                caller, path,
+                "gets the value converted to the chosen type, so its spelling has changed");
         }
         *value = converted;
     }

@@ -130,7 +130,7 @@ static json_t *s_find_former_marks (const document_revert_t *self)
         if (past.is_blind || past.lacks_marks) {
             service_note_at (
                 self->caller, self->options.path,
-                "has a past whose secret marks cannot be read; mark restored secrets again");
+                "may have had secret marks, which cannot be read; mark restored secrets again");
             break;
         }
         const dt_bytes_t mark = dt_bytes (past.mark.data, past.mark.bytes);
@@ -163,8 +163,9 @@ static void s_restore_marks (const document_revert_t *self, json_t *marks)
         }
     }
     if (missing && !document_marks_write (self->caller, missing, true)) {
-        service_note_at (self->caller, self->options.path,
-                         "has got back a secret whose mark could not be written; mark it again");
+        service_note_at (
+            self->caller, self->options.path,
+            "was restored with a secret value, but its mark could not be written; mark it again");
     }
     json_decref (missing);
     document_secrets_deinit (&present);

@@ -304,7 +304,7 @@ static int s_merge_order (s_merge_t *self)
     if (is_undo && self->is_reordered && document_types_are_reordered (&self->after, &self->now)) {
         return service_refuse_at (self->revert->caller, SERVICE_IN_THE_WAY,
                                   document_directory (self->prefix),
-                                  "was put in another order again; undo the later changes first");
+                                  "was reordered by a later write; undo the later changes first");
     }
     document_types_merge_order (&self->now, &self->before, s_takes_place, self);
     return 0;
@@ -610,7 +610,7 @@ int document_revert_types_finish (document_revert_t *self)
         const bool stays = s_spare (self, &self->changes[i], &drops_mark);
         if (drops_mark && rc == 0) {
             rc = service_refuse_at (self->caller, SERVICE_TOO_BIG, self->changes[i].path,
-                                    "is too large to go back without losing a secret mark; revert "
+                                    "is too large to revert without losing a secret mark; revert "
                                     "the keys one by one, or remove the mark first");
         }
         if (stays) {

@@ -99,7 +99,7 @@ const char *txn_conflict (const txn_statement_t *item)
         return "a put can attach to a session, set a TTL or keep the TTL, but only one of them";
     }
     if (item->given & (item->given & F (CRON) ? TXN_DUE : F (ZONE))) {
-        return "cron excludes a delay and a time, and a zone needs cron";
+        return "cron cannot be combined with a delay or a time, and a zone needs cron";
     }
     return item->given & F (MESSAGES) && item->given & (F (VALUE) | F (KEY))
                ? "messages have their own values and keys; give no other value or key"

@@ -85,7 +85,7 @@ bool txn_json_read (txn_reader_t *self, json_t *root)
             if (self->txn->once.path.bytes > 0 && item.section == TXN_ELSE &&
                 item.verb >= TXN_PUT) {
                 return service_json_fail (&self->problem,
-                                          "with once, the operations of else may only read");
+                                          "with `once`, the operations in `else` may only read");
             }
         }
     }

@@ -222,7 +222,7 @@ export class Worker extends ClosingIterator {
       if (!hasEnded && !shift.late.aborted && shift.options.concurrency === undefined) {
         this.#warn(
           take,
-          `run waits for the handler of job ${job.offset} after its timeout; pass concurrency to go on without it`,
+          `run waits for the handler of job ${job.offset} after its timeout; pass concurrency to run other jobs meanwhile`,
         );
         hasEnded = await this.#endsInTime(handled, shift.late);
       }
