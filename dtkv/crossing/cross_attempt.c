@@ -39,6 +39,8 @@ static void s_start (cross_coordinator_t *self, cross_transaction_t *transaction
 
 void cross_transaction_begin (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
+    // No attempt follows one whose outcome the client has been told.
+    dt_assert (!transaction->is_answered);
     transaction->id = self->next_id++;
     transaction->phase = PREPARING;
     transaction->unanswered = 0; // A read may have given up in the middle of a round.
@@ -173,6 +175,9 @@ void cross_transaction_on_trouble (cross_coordinator_t *self, cross_transaction_
 {
     const int rc = -(int) reply->code;
     const uint32_t group = transaction->parts[at].group;
+    // Each way out of here releases the holds, so the home must not be able to commit any more.
+    dt_assert (transaction->phase != DECIDING || transaction->is_read ||
+               rc != DT_ERR_OUTCOME_UNKNOWN);
     if (at > 0 && (rc == DT_ERR_UNKNOWN_OPERATION || rc == -DTKV_CLIENT_REQ_ERROR)) {
         transaction->is_unsupported = true; // It has an old node, or no tree.
         cross_transaction_begin_again (self, transaction);

@@ -71,6 +71,7 @@ void cross_coordinator_on_heard (void *argument, const cross_heard_t *heard)
     } else if (heard->kind == DTKV_CROSS_COMMIT) {
         cross_decide_on_committed (self, transaction, at, heard);
     } else {
+        dt_assert (heard->kind == DTKV_CROSS_TOUCH);
         s_on_touched (self, &transaction->parts[at], heard);
     }
 }
@@ -124,6 +125,7 @@ static void s_tick (cross_coordinator_t *self, cross_transaction_t *transaction,
         size_t at = 0;
         while (transaction->parts[at].state != ASKED && transaction->parts[at].state != QUEUED) {
             at++;
+            dt_assert (at < transaction->count); // It waits for some group, or it would never end.
         }
         const cross_part_t *part = &transaction->parts[at];
         char text[CROSS_TEXT_BYTES];

@@ -41,6 +41,8 @@ void cross_decide (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
     dt_assert (transaction->phase == PREPARING);
     dt_assert (!transaction->is_answered);
+    dt_assert (!transaction->only_makes_way);
+    dt_assert (transaction->parts[0].state == (transaction->is_ordered ? VOTED : NEW));
     dt_assert (transaction->unanswered == 0);
     for (size_t at = 1; at < transaction->count; at++) {
         dt_assert (transaction->parts[at].state == VOTED);
@@ -88,6 +90,9 @@ void cross_decide (cross_coordinator_t *self, cross_transaction_t *transaction)
 static void s_commit (cross_coordinator_t *self, cross_transaction_t *transaction,
                       const dtkv_verdict_t *verdict)
 {
+    dt_assert (transaction->phase == DECIDING);
+    dt_assert (verdict->kind == DTKV_VERDICT_COMMITTED);
+    dt_assert (transaction->unanswered == 0);
     msgpack_cursor_t cursor = dtkv_cursor_of (verdict->list.data, verdict->list.bytes);
     while (msgpack_cursor_left (&cursor) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&cursor);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_helpers.h"
 #include "raft/core/raft_room.h"
@@ -72,11 +73,15 @@ static uint64_t s_key (uint32_t group, const dtkv_hold_t *hold)
 
 static void s_end (s_orphan_t *self)
 {
-    free (dt_by_id_take (self->open, s_key (self->group, &self->hold)));
+    const void *taken = dt_by_id_take (self->open, s_key (self->group, &self->hold));
+    dt_assert (taken == self); // Otherwise nobody would ask about this hold again.
+    free (self);
 }
 
 static void s_send (s_orphan_t *self, uint32_t group, dtkv_cross_step_t step, cross_heard_fn *fn)
 {
+    // The record of a decision goes only when all other groups have committed.
+    dt_assert (step.kind != DTKV_CROSS_FORGET || (self->unanswered == 0 && !self->has_failed));
     step.needs = RAFT_ROOM_NONE;
     step.id = self->hold.id;
     self->port->send (self->port->argument, group, &step, fn, self);
@@ -97,6 +102,8 @@ static bool s_is_listed (const s_orphan_t *self, msgpack_slice_t list)
 static void s_on_answer (void *argument, const cross_heard_t *heard)
 {
     s_orphan_t *self = argument;
+    dt_assert (self->hold.state != DTKV_HOLD_WAITING);
+    dt_assert (self->hold.state != DTKV_HOLD_DECIDED);
     const dtkv_verdict_t *verdict = heard->verdict;
     dtkv_cross_step_t step = {.kind = DTKV_CROSS_RELEASE, .ticket = self->hold.ticket};
     if (verdict && verdict->kind == DTKV_VERDICT_COMMITTED && s_is_listed (self, verdict->list)) {
@@ -116,6 +123,7 @@ static void s_on_answer (void *argument, const cross_heard_t *heard)
 static void s_on_committed (void *argument, const cross_heard_t *heard)
 {
     s_orphan_t *self = argument;
+    dt_assert (self->unanswered > 0);
     self->has_failed |=
         heard && !heard->verdict && !self->port->is_abandoned (self->port->argument, heard->group);
     if (--self->unanswered > 0) {
@@ -132,6 +140,7 @@ static void s_on_committed (void *argument, const cross_heard_t *heard)
 
 static void s_commit_others (s_orphan_t *self, msgpack_cursor_t list, msgpack_slice_t tie)
 {
+    dt_assert (self->hold.state == DTKV_HOLD_DECIDED);
     self->unanswered = 1;
     while (msgpack_cursor_left (&list) > 0) {
         const uint32_t group = (uint32_t) msgpack_cursor_uint (&list);

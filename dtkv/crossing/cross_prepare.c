@@ -48,6 +48,7 @@ void cross_prepare_part (cross_coordinator_t *self, cross_transaction_t *transac
 
 void cross_prepare_advance (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
+    dt_assert (transaction->phase == PREPARING);
     const cross_part_t *parts = transaction->parts;
     size_t next = SIZE_MAX; // The new part with the lowest group.
     for (size_t at = transaction->is_ordered ? 0 : 1; at < transaction->count; at++) {
@@ -73,6 +74,10 @@ void cross_prepare_advance (cross_coordinator_t *self, cross_transaction_t *tran
                           &transaction->outcome);
     }
     if (next != SIZE_MAX && transaction->is_ordered) {
+        // It waits only while it holds lower groups. A request that is rewritten can gain parts.
+        for (size_t at = 0; !is_spread && at < transaction->count; at++) {
+            dt_assert (parts[at].state == NEW || parts[at].group < parts[next].group);
+        }
         cross_prepare_part (self, transaction, next);
         return;
     }

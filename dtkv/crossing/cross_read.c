@@ -15,6 +15,7 @@ static void s_on_heard (void *argument, const cross_heard_t *heard);
 
 static void s_send (cross_coordinator_t *self, cross_transaction_t *read, size_t at)
 {
+    dt_assert (read->parts[at].state != ASKED);
     cross_part_t *part = &read->parts[at];
     const bool checks = read->phase == CHECKING;
     dtkv_cross_step_t step =
@@ -40,8 +41,9 @@ static void s_send (cross_coordinator_t *self, cross_transaction_t *read, size_t
 static void s_begin_round (cross_coordinator_t *self, cross_transaction_t *read,
                            cross_phase_t phase)
 {
+    // No part is checked before all have been read.
+    dt_assert (read->unanswered == 0);
     read->phase = phase;
-    read->unanswered = 0;
     read->has_conflict = read->is_too_long = false;
     for (size_t at = 0; at < read->count; at++) {
         s_send (self, read, at);
@@ -99,6 +101,8 @@ static void s_on_heard (void *argument, const cross_heard_t *heard)
     }
     const size_t at = cross_transaction_part_in (read, heard->group);
     const dtkv_verdict_t *verdict = heard->verdict;
+    dt_assert (read->phase <= CHECKING);
+    dt_assert (read->unanswered > 0);
     dt_assert (at < read->count);
     dt_assert (read->parts[at].state == ASKED);
     read->parts[at].state = VOTED;

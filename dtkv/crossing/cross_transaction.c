@@ -182,6 +182,7 @@ void cross_transaction_end (cross_coordinator_t *self, cross_transaction_t *tran
 void cross_transaction_refuse (cross_coordinator_t *self, cross_transaction_t *transaction,
                                net_answer_t answer)
 {
+    dt_assert (!transaction->is_answered);
     dt_assert (transaction->phase != COMMITTING);
     cross_transaction_release (self, transaction);
     cross_transaction_end (self, transaction, &answer);
@@ -189,7 +190,8 @@ void cross_transaction_refuse (cross_coordinator_t *self, cross_transaction_t *t
 
 void cross_transaction_postpone (cross_coordinator_t *self, cross_transaction_t *transaction)
 {
-    dt_assert (transaction->phase != COMMITTING);
+    dt_assert (transaction->phase < DECIDING); // The request will run again.
+    dt_assert (!transaction->is_answered);
     net_requests_t *request = transaction->request;
     transaction->request = NULL;
     cross_transaction_release (self, transaction);

@@ -424,6 +424,7 @@ static void s_visit_begin (void *argument, dtkv_store_t *store)
 // then repeated.
 static bool s_open_target (s_move_t *self)
 {
+    dt_assert (self->seen.attempt == self->attempt);
     self->pace = migrator_pace ();
     for (int answers = 0; answers < 2 && self->pace.latency_ns > 0;) {
         dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
@@ -442,6 +443,7 @@ static bool s_open_target (s_move_t *self)
 
 static bool s_begin_attempt (s_move_t *self)
 {
+    dt_assert (dtkv_departure_is_copying (&self->seen));
     const dt_env_t *env = self->job->migrator->service.env;
     self->attempt = env->entropy (env) | 1;
     self->has_frozen = false;
@@ -571,6 +573,7 @@ static bool s_send_page (s_move_t *self)
 // Change feeds refuse both of these steps with DTKV_BUSY until they are ready (dtkv_feed_span.h).
 static bool s_freeze (s_move_t *self)
 {
+    dt_assert (!self->has_frozen);
     int code;
     while ((code = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE})) == DTKV_BUSY) {
         s_wait (self, "%.190s", s_reason (self, code));
@@ -587,6 +590,7 @@ static bool s_freeze (s_move_t *self)
 
 static int s_switch (s_move_t *self, uint64_t frozen_index, int64_t end_ns)
 {
+    dt_assert (frozen_index != 0);
     const dtkv_step_t step = {.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index};
     int code;
     while ((code = s_own_step (self, step)) == DTKV_BUSY && fiber_now_ns () < end_ns) {
@@ -809,6 +813,7 @@ void migrator_send_subtree (migrator_job_t *job)
         } else if (s_begin_attempt (&self)) {
             s_copy (&self);
         }
+        dt_assert (!self.has_frozen); // It has switched, or has asked for the end of its freeze.
         goes_on = s_look (&self);
         if (goes_on && self.seen.phase != PROTOCOL_SUBTREE_SWITCHED) {
             s_wait (&self, "the copy has to start again");

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/modules/migration/dtkv_migrate.h"
@@ -101,6 +102,7 @@ static bool s_ask_status (s_target_t *self, group_route_t *route, s_guests_t gue
 
 static void s_check_arrival (s_target_t *self)
 {
+    dt_assert (self->arrival.attempt != 0);
     const dtkv_arrival_t *arrival = &self->arrival;
     const group_service_t *service = &self->job->migrator->service;
     group_route_t *source = s_route (self, arrival->source);

@@ -235,6 +235,10 @@ static void s_write_tie (dtkv_crossing_t *self, const s_decision_t *decision)
 // Record the decision until the other groups have written. Returns whether one of them has not tried.
 static bool s_record (dtkv_crossing_t *self, const s_decision_t *decision)
 {
+    // No group has been told that the attempt is aborted, and it is decided only once.
+    dt_assert (self->step.since >= self->holds->fence ||
+               dt_planted (DT_PLANTED_CROSS_FENCE_IGNORED));
+    dt_assert (!dtkv_holds_find (self->holds, self->step.id));
     bool is_provisional = false;
     for (size_t part = 1; part < decision->parts; part++) {
         const dtkv_vote_t *vote = &decision->votes[part];

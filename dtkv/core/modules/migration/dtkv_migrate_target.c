@@ -80,6 +80,7 @@ static int s_open (dtkv_stepping_t *self)
         return code;
     }
     dtkv_hidden_check (tree);
+    dt_assert (migration->arrival.attempt == 0); // A source may still need the copy of another one.
     migration->is_used = true;
     migration->arrival.attempt = step->attempt;
     migration->arrival.source = step->groups.source;
