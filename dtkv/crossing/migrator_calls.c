@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "dtkv/core/modules/migration/dtkv_migration.h"
 #include "dtkv/crossing/migrator_internal.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/cluster_messages.h"
@@ -75,12 +76,54 @@ bool migrator_is_abandoned (const migrator_job_t *job, uint32_t group_id)
     return cluster && cluster_catalog_is_abandoned (&cluster->copy, group_id);
 }
 
+typedef struct {
+    dtkv_step_t step;
+    bool is_late;
+} s_opening_t;
+
+// Once a copy has pages, its ATTACH may be in the log without having been applied yet.
+static void s_visit_opening (void *argument, dtkv_store_t *store)
+{
+    s_opening_t *opening = argument;
+    const dtkv_migration_t *migration = dtkv_store_tree (store)->migration;
+    const uint64_t checked = opening->step.checked_index;
+    opening->is_late =
+        migration->arrival.pages > 0 || (checked != 0 && migration->switch_index > checked);
+}
+
+// Propose a step on this node. An OPEN that comes after its move would hide the subtree again if that
+// is empty. Replicas of all versions must apply an entry alike, so it has to stay out of the log.
+static int s_propose (migrator_t *self, const raft_call_t *call, raft_call_reply_t *reply)
+{
+    static const uint8_t empty = 0x90;
+    s_opening_t opening = {0};
+    if (dtkv_step_read (&opening.step, (msgpack_slice_t){call->body, call->bytes}) &&
+        opening.step.kind == DTKV_STEP_OPEN) {
+        raft_call_t read = *call; // After a linearizable read, this replica is up to date.
+        read.operation = PROTOCOL_SUBTREE_STATUS;
+        read.body = &empty;
+        read.bytes = 1;
+        const int rc = raft_calls_request (self->service.calls, &read, reply);
+        if (rc != 0 || reply->code != 0) {
+            return rc;
+        }
+        const migrator_job_t job = {.migrator = self, .group_id = call->group_id};
+        if (!migrator_visit (&job, s_visit_opening, &opening) || opening.is_late) {
+            dt_buffer_clear (&reply->body);
+            reply->code = DTKV_NOT_FOUND; // A source that still waits for this starts again.
+            return 0;
+        }
+    }
+    return raft_calls_request (self->service.calls, call, reply);
+}
+
 // Only a node itself can propose a step, so another node gets it as a message.
 static int s_call_node (migrator_job_t *job, raft_call_t call)
 {
     const group_service_t *service = &job->migrator->service;
     const bool is_remote = call.node_id != service->node_id;
-    const bool is_message = is_remote && call.operation == DTKV_STEP;
+    const bool is_step = call.operation == DTKV_STEP;
+    const bool is_message = is_remote && is_step;
     if (is_remote) {
         cluster_actor_want_link (service->cluster, call.node_id);
     }
@@ -88,6 +131,7 @@ static int s_call_node (migrator_job_t *job, raft_call_t call)
     call.deadline_ns = fiber_now_ns () + (CALL_NS << job->timeouts);
     call.grace_ns = CLUSTER_GRACE_NS; // A subtree may be frozen meanwhile.
     const int rc = is_message ? raft_calls_message (service->calls, &call, &job->reply)
+                   : is_step  ? s_propose (job->migrator, &call, &job->reply)
                               : raft_calls_request (service->calls, &call, &job->reply);
     if (rc != 0) {
         dt_buffer_clear (&job->reply.body);
@@ -166,7 +210,7 @@ int migrator_step (migrator_job_t *job, group_route_t *route, const dtkv_step_t 
 
 void migrator_answer (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
-    const migrator_t *self = argument;
+    migrator_t *self = argument;
     dtkv_step_t step;
     if (asked->group_id == 0 ||
         !dtkv_step_read (&step, (msgpack_slice_t){asked->body, asked->bytes})) {
@@ -179,7 +223,7 @@ void migrator_answer (void *argument, const raft_call_asked_t *asked, raft_call_
                               .body = asked->body,
                               .bytes = asked->bytes,
                               .deadline_ns = asked->deadline_ns};
-    if (raft_calls_request (self->service.calls, &call, reply) != 0) {
+    if (s_propose (self, &call, reply) != 0) {
         reply->code = DT_ERR_OUTCOME_UNKNOWN;
     }
 }

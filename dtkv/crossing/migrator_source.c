@@ -41,6 +41,7 @@ typedef struct {
     bool has_hidden;       // At the last look, the store had a hidden subtree.
     bool has_frozen;       // This job has asked for a freeze, and not for its end.
     group_route_t target;
+    uint64_t checked_index; // The target's index when it agreed to this attempt.
 
     dt_buffer_t page;                // The latest one,
     dtkv_export_progress_t progress; // and what is left after it.
@@ -359,6 +360,7 @@ static bool s_ask_target (s_move_t *self)
         if (code == 0 && (!protocol_subtree_check_read (
                               &check, (msgpack_slice_t){answer->data, answer->bytes}) ||
                           check.enclaves.bytes == 0)) {
+            self->checked_index = self->job->reply.index;
             return true;
         }
         if (code == DTKV_BAD_CHANGE && migrator_visit (self->job, s_visit_compare, self) &&
@@ -425,9 +427,14 @@ static void s_visit_begin (void *argument, dtkv_store_t *store)
 static bool s_open_target (s_move_t *self)
 {
     dt_assert (self->seen.attempt == self->attempt);
+    // A deposed leader may have made its check after the move. The log refuses this step then.
+    if (s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_THAW}) != 0) {
+        return false;
+    }
     self->pace = migrator_pace ();
     for (int answers = 0; answers < 2 && self->pace.latency_ns > 0;) {
         dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
+        open.checked_index = self->checked_index;
         open.data = (msgpack_slice_t){self->enclaves.data, self->enclaves.bytes};
         const int64_t start_ns = fiber_now_ns ();
         const int refusal = migrator_step (self->job, &self->target, &open);

@@ -306,12 +306,32 @@ void sim_net_set_out (sim_net_t *self, sim_net_connection_t *connection, const d
                           sim_net_now_ns (self) + 3 * sim_net_delay (self));
     }
     sim_net_frame_t *frame = sim_net_frame_new (self, connection, body->data, body->bytes, false);
-    if (sim_net_happens (self, faults->reorder_ppm)) {
+    if (self->detains && self->detains (connection->to, body->data, body->bytes)) {
+        self->detains = NULL;
+        self->detained = frame;
+    } else if (sim_net_happens (self, faults->reorder_ppm)) {
         sim_net_count (self, SIM_NET_FAULT_reorder);
         sim_net_schedule (frame, sim_net_now_ns (self) + 2 * sim_net_delay (self));
     } else {
         sim_net_schedule_in_order (frame);
     }
+}
+
+void sim_net_detain (sim_net_t *self, sim_net_pick_fn *fn)
+{
+    dt_assert (!self->detained);
+    self->detains = fn;
+}
+
+bool sim_net_has_detained (const sim_net_t *self)
+{
+    return self->detained != NULL;
+}
+
+void sim_net_release (sim_net_t *self)
+{
+    sim_net_schedule_in_order (self->detained);
+    self->detained = NULL;
 }
 
 void sim_net_frame_drop (sim_net_frame_t *frame, sim_net_fault_t why)
@@ -403,6 +423,7 @@ void sim_net_destroy (sim_net_t **self_p)
         return;
     }
     dt_assert (!self->ports);
+    dt_assert (!self->detained);
     sim_net_stop_flapping (self);
     for (sim_net_frame_t *frame = self->under_way.head; frame; frame = frame->next) {
         fiber_backend_sim_cancel (self->backend, frame->event);

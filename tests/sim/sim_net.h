@@ -113,6 +113,12 @@ typedef void (sim_net_watch_fn) (void *argument, uint32_t from, uint32_t to, con
                                  size_t bytes);
 void sim_net_watch (sim_net_t *self, sim_net_watch_fn *fn, void *argument);
 
+// Keep back the next frame that `fn` picks, until sim_net_release. Later frames overtake it.
+typedef bool (sim_net_pick_fn) (uint32_t to, const uint8_t *data, size_t bytes);
+void sim_net_detain (sim_net_t *self, sim_net_pick_fn *fn);
+bool sim_net_has_detained (const sim_net_t *self);
+void sim_net_release (sim_net_t *self);
+
 const sim_net_counters_t *sim_net_counters (const sim_net_t *self);
 const char *sim_net_fault_name (sim_net_fault_t fault);
 

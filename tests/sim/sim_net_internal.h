@@ -110,6 +110,9 @@ struct sim_net {
     sim_net_counters_t counters;
     sim_net_watch_fn *watch; // may be NULL
     void *watch_argument;    //
+
+    sim_net_pick_fn *detains;  // May be NULL.
+    sim_net_frame_t *detained; // Owned; or NULL.
 };
 
 // Chance: an event of so many in a million; a number below a bound (0 if that is not positive); how

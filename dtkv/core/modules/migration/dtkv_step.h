@@ -29,7 +29,8 @@ typedef enum {
 
     // In the target.
     // attempt, groups, path, data: begin an empty hidden subtree. `data` lists its enclaves, and is
-    // ignored below DT_LEVEL_CORRECTIONS.
+    // ignored below DT_LEVEL_CORRECTIONS. The store cannot tell that this step is late, so the leader
+    // does, by checked_index, before it proposes the step.
     DTKV_STEP_OPEN = 8,
     // attempt, page, source_index, source_ms, guests, data, appendix. In a last page also is_last, size
     // and appendix_digest.
@@ -62,7 +63,10 @@ typedef struct {
     uint64_t attempt;
     uint64_t page;         // From 1.
     uint64_t source_index; // The source's index when the step was made.
-    uint64_t frozen_index;
+    union {
+        uint64_t frozen_index;
+        uint64_t checked_index; // OPEN: the target's index at its check; 0 from nodes before 0.6.0.
+    };
     uint64_t source_ms; // The source's cluster time, which is never ahead of the truth.
     dtkv_used_t size;   // What the source has below the path.
     dtkv_subtree_groups_t groups;
