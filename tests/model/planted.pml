@@ -1,0 +1,51 @@
+// The planted bugs. Each names the model that must find it, and the invariant that it must break.
+//
+// A bug is a variable that probes.h sets before the search, so a model is compiled only once.
+
+#define bug(name, model, invariant) hidden byte name;
+#define planted(name) (name)
+#define left_out(name, reason)
+
+// Those of the simulator (`base/dt_planted.h`). All that begin with "cross" or "subtree" must be here.
+bug (cross_any_ticket,          commit,          at_most_once)
+bug (cross_decision_unrecorded, commit,          all_or_nothing)
+bug (cross_fence_ignored,       commit,          all_or_nothing)
+bug (cross_grants_twice,        commit,          isolated)
+bug (cross_held_expires,        commit,          isolated)
+bug (cross_holds_unsaved,       commit,          all_or_nothing)
+bug (cross_read_unchecked,      commit,          isolated)
+bug (cross_reads_unclaimed,     commit,          isolated)
+bug (cross_writes_pass,         commit,          isolated)
+bug (retry_happens_again,       commit,          at_most_once)
+bug (cross_switch_ignores,      commit_and_move, one_owner)
+bug (mount_not_checked,         move,            one_owner)
+bug (subtree_attached_early,    move,            one_owner)
+bug (subtree_cancelled_late,    move,            refusal_is_final)
+bug (subtree_changes_untracked, move,            no_write_lost)
+bug (subtree_copy_kept,         move,            every_move_ends)
+bug (subtree_deadline_kept,     move,            lifetime_is_kept)
+bug (subtree_freeze_leaks,      move,            no_write_lost)
+bug (subtree_guest_expires,     move,            lifetime_is_kept)
+bug (subtree_guest_stays,       move,            lifetime_is_kept)
+bug (subtree_holder_forgotten,  move,            every_move_ends)
+bug (subtree_not_resumed,       move,            every_move_ends)
+bug (subtree_offset_kept,       move,            in_order)
+bug (subtree_retry_redirected,  move,            at_most_once)
+bug (subtree_topic_time_kept,   move,            lifetime_is_kept)
+bug (subtree_topic_unfrozen,    move,            no_write_lost)
+bug (subtree_watch_skips,       move,            in_order)
+left_out (subtree_file_name_kept,  "it confuses files, and the models have none")
+left_out (subtree_sender_believed, "it makes replicas differ, and a group is one log here")
+
+// Only the models have these. The simulator does not run the code of markers.
+bug (decide_repeated,           commit,          all_or_nothing)
+bug (doubt_is_final,            commit,          every_hold_ends)
+bug (commit_keeps_freeze,       commit_and_move, no_write_lost)
+bug (open_unchecked,            commit_and_move, one_owner)
+bug (open_unconfirmed,          commit_and_move, one_owner)
+bug (finish_ignored,            move,            every_run_ends)
+bug (marker_forgets_order,      marker,          at_most_once)
+bug (marker_freed_in_doubt,     marker,          at_most_once)
+bug (marker_of_another,         marker,          no_write_lost)
+bug (marker_unguarded,          marker,          at_most_once)
+bug (marker_unsealed,           marker,          refusal_is_final)
