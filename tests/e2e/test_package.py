@@ -124,6 +124,7 @@ def test_the_service_may_write_where_the_manual_says(workspace: lib.Workspace) -
         f"/var/lib/{unit['StateDirectory']}",
         f"/var/log/{unit['LogsDirectory']}",
         f"/run/{unit['RuntimeDirectory']}",
+        "/var/backups/dongting",  # The installer of dtctl prepare creates it (test_prepare_hosts.py).
         *(["/var/tmp"] if unit["PrivateTmp"] == "yes" else []),
     ]
     named = set(re.findall(r"(?<![\w/])/(?:var|run)/[\w./-]*\w", lib.operations_manual()))
