@@ -13,7 +13,7 @@ foreach (row IN LISTS former_pages)
 endforeach ()
 install (DIRECTORY ${PROJECT_BINARY_DIR}/former_pages/ COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
 file (GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} base/*.md actors/*.md storage/*.md transport/*.md raft/*.md dtkv/*.md monitoring/*
-      scripts/*.md tests/*.md dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h
+      scripts/*.md tests/*.md tests/*.pml dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h
       dtkv/node/dt_*.h dtkv/console/page/openapi.yaml)
 list (FILTER pages EXCLUDE REGEX node_modules)
 foreach (page IN LISTS pages)

@@ -105,6 +105,10 @@ def collect(root: Path, pages: Path) -> list[Any]:
         {"Python": ["dtkv/client/python/README.md"]},
         {"JavaScript": ["dtkv/client/js/README.md"]},
     ]
+    further: list[Any] = [
+        {"Checked models": ["tests/model/README.md"]},
+        {"Design decisions": ["docs/adr/README.md"]},
+    ]
     return [
         {"Start": ["README.md", *book(root, "docs/README.md", "docs/start"), "CHANGELOG.md"]},
         {"Use": books["use"]},
@@ -112,7 +116,7 @@ def collect(root: Path, pages: Path) -> list[Any]:
         {"Reference": books["reference"]},
         {"Clients": clients},
         {"C headers": headers},
-        {"Internals": [*books["internals"], {"Design decisions": ["docs/adr/README.md"]}]},
+        {"Internals": books["internals"] + further},
     ]
 
 
