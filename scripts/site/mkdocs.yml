@@ -5,7 +5,9 @@ theme:
   name: material
   font: false # It would be fetched from the network.
   features: [navigation.tabs, navigation.indexes, search.highlight]
-plugins: [search]
+plugins:
+  - search:
+      separator: '[\s=,()]+' # Flags and settings keep their hyphens.
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences

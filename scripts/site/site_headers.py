@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from textwrap import dedent
 
 BOILERPLATE = re.compile(
     r"^#ifdef __cplusplus\n.*\n#endif.*\n|^#ifndef DT_PUBLIC\n.*\n#endif.*\n"
@@ -11,6 +12,10 @@ BOILERPLATE = re.compile(
 SECTION = re.compile(r"// -{3} (.*?) -*\n")
 # A comment at the margin, and the code up to the next comment or blank line outside of braces.
 ITEM = re.compile(r"((?:^//.*\n)*)((?:^(?!//).+\n|^\n(?= ))*)", re.M)
+# In a comment: an underlined title, a list item, an indented example, or a paragraph.
+PART = re.compile(
+    r"^(.+)\n-{3,}\n|^- (.*\n(?:  .*\n)*)|^( .*\n(?:\n* .*\n)*)|^((?:(?!- )\S.*\n)+)", re.M
+)
 NAMES = (
     r"^typedef [^(\n]*\(\*?(\w+)\)",
     r"^(?:DT_PUBLIC|static inline)[^(;]*?(\w+) \(",
@@ -19,15 +24,17 @@ NAMES = (
 )
 
 
+def text(lines: str) -> str:
+    special = r"(`[^`]*`)|[\\*_<>\[\]#|+&]"
+    return re.sub(special, lambda found: found[1] or "\\" + found[0], " ".join(lines.split()))
+
+
 def prose(comment: str) -> Iterator[str]:
-    for paragraph in re.split(r"\n\n+", re.sub(r"^// ?", "", comment, flags=re.M).strip("\n")):
-        if re.search(r"^( |- )", paragraph, re.M):  # An example, a list or a table.
-            yield f"```text\n{paragraph}\n```"
+    for title, item, example, lines in PART.findall(re.sub(r"^// ?", "", comment, flags=re.M)):
+        if example:
+            yield f"```text\n{dedent(example)}```"
         else:
-            special = r"(`[^`]*`)|[\\*_<>\[\]#|+&]"
-            yield re.sub(
-                special, lambda found: found[1] or "\\" + found[0], " ".join(paragraph.split())
-            )
+            yield f"## {title}" if title else f"- {text(item)}" if item else text(lines)
 
 
 def page(name: str, source: str) -> str:
@@ -41,9 +48,9 @@ def page(name: str, source: str) -> str:
             found[found.lastindex or 0] for found in re.finditer("|".join(NAMES), code, re.M)
         ]:
             blocks.append(f"{level} {', '.join(names)}")
-        elif code.startswith("enum"):
-            blocks.append(f"{level} Constants")
+        elif first := re.match(r"enum \{.*?(DT_\w+)", code, re.S):
+            blocks.append(f"{level} {first[1]}, ...")
+        blocks += prose(comment)
         if code:
             blocks.append(f"```c\n{code}```")
-        blocks += prose(comment)
     return "\n\n".join(filter(None, blocks)) + "\n"

@@ -111,7 +111,7 @@ def collect(root: Path, pages: Path) -> list[Any]:
     ]
     return [
         {"Start": ["README.md", *book(root, "docs/README.md", "docs/start"), "CHANGELOG.md"]},
-        {"Use": books["use"]},
+        {"Use": [*books["use"], {"Demos": ["demos/README.md"]}]},
         {"Operate": books["operate"]},
         {"Reference": books["reference"]},
         {"Clients": clients},
@@ -121,13 +121,8 @@ def collect(root: Path, pages: Path) -> list[Any]:
 
 
 def embed_search(site: Path) -> None:
-    """Write the script that theme/offline.js needs. Users' pages rank before all others."""
-    index = json.loads((site / "search/search_index.json").read_bytes())
-    for entry in index["docs"]:
-        is_for_users = re.match(r"docs/(start|use|operate|reference)/", entry["location"])
-        entry["boost"] = 3 if is_for_users else 1
+    """Write the script that theme/offline.js needs."""
+    index = (site / "search/search_index.json").read_text("utf-8")
     (worker,) = site.glob("assets/javascripts/workers/search*.js")
     code = json.dumps(worker.read_text("utf-8"))
-    (site / "search/search_index.js").write_text(
-        f"var __index = {json.dumps(index)}, __worker = {code};\n"
-    )
+    (site / "search/search_index.js").write_text(f"var __index = {index}, __worker = {code};\n")

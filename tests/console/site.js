@@ -25,6 +25,12 @@ try {
   await page.locator('.md-search-result a[href$="-dt_client_read_at"]').click();
   await page.locator('article p', { hasText: 'Choose the node that serves' }).first().waitFor();
   assert.match(page.url(), /dt_client\.h\.html/);
+  await page.waitForLoadState();
+  await page.getByPlaceholder('Search').pressSequentially('--catch-up-rate');
+  await page
+    .locator('.md-search-result a[href*="SETTINGS"][href*="catch-up-rate"]')
+    .first()
+    .waitFor();
   assert.deepEqual(faults, []);
 } finally {
   await browser.close();

@@ -3,10 +3,22 @@
 
 const [SEARCH_SETUP, SEARCH_RESULT] = [0, 3];
 
-window.__search = { index: Promise.resolve(window.__index) };
+const USERS_PAGE =
+  /^(index|docs\/(start|use|operate|reference)\/|dtkv\/client\/(MANUAL|python\/index|js\/index))|\/dt_\w+\.h/;
+
+window.__search = {
+  index: Promise.resolve(window.__index),
+  // What users type is text, so a hyphen or a colon is no operator.
+  transform: (query) =>
+    (query.match(/\w([^\s=,()]*\w)?/g) ?? []).join(' ').replace(/[-+:^~\\]/g, '\\$&'),
+};
 window.Worker = class extends Worker {
   constructor() {
     super(URL.createObjectURL(new Blob([window.__worker], { type: 'text/javascript' })));
+    const rank = ([{ location }]) => (USERS_PAGE.test(location) ? 0 : 1);
+    this.addEventListener('message', ({ data }) =>
+      data.data?.items?.sort((one, other) => rank(one) - rank(other)),
+    );
   }
 
   // The theme keeps only its newest message while it waits for an answer. If the first query had to
