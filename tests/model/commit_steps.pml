@@ -3,6 +3,7 @@
 // A transaction writes its key in each of its groups, on the condition that none has the key PLAIN.
 
 #define IDS (COORDINATORS * ATTEMPTS)
+#define number_is_name (step.kind == DECIDE)
 
 mtype = { PREPARE, DECIDE, COMMIT, RELEASE, ASK, DOUBT, FORGET }; // Steps.
 mtype = { YES, NO, QUEUED, BLOCKED, FENCED, COMMITTED };          // Verdicts.

@@ -4,6 +4,10 @@
 // leader loses or delays a step or a reply. `apply` runs in a d_step, where an `if` takes the first
 // branch whose guard holds.
 
+#ifndef number_is_name
+#define number_is_name false // Whether a trace shows the step's number as an mtype.
+#endif
+
 // The label `accept` makes an endless run an error (every_run_ends). So each run comes to `check_end`.
 active proctype groups () {
     bool is_late;
@@ -12,7 +16,11 @@ accept:
     :: turn ! 0
     :: atomic {
         proposed ? is_late;
-        printf ("group %d: ", step.group); printm (step.kind); printf (" (%d, %d)", step.id, step.number);
+        printf ("group %d: ", step.group); printm (step.kind); printf (" (%d, ", step.id);
+        if
+        :: number_is_name -> printm (step.number); printf (")")
+        :: else -> printf ("%d)", step.number)
+        fi;
         if
         :: !is_late && fault (" is lost") -> reply = UNKNOWN
         :: !is_late && fault (" is delayed") -> delayed[faults - 1] ! step; reply = UNKNOWN

@@ -68,7 +68,8 @@ inline apply () {
     fi
 }
 
-#define check_end() skip
+#define check_end()    skip
+#define number_is_name (step.kind == SEAL || step.kind == END)
 #include "groups.pml"
 
 // REFUSED is an error with the header Dongting-Sealed. `console_once.c: console_once_deinit`
