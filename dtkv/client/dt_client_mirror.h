@@ -58,7 +58,7 @@ typedef void (dt_mirror_callback_t) (void *user, dt_mirror_t *mirror, const dt_v
 typedef struct {
     dt_bytes_t path;                // It need not exist yet. Empty: the root.
     uint32_t group;                 // 0: the client's.
-    uint32_t stale_ms;              // Leave a node that has had no leader for so long. 0: 3000.
+    uint32_t stale_ms;              // Leave a node that has had no leader for this long. 0: 3000.
     uint64_t bytes_max;             // The most memory for one view. 0: 1 GiB.
     dt_mirror_callback_t *callback; // May be NULL.
     void *user;                     // For the callback.
@@ -114,7 +114,7 @@ DT_PUBLIC const dt_value_t *dt_value_at (const dt_value_t *self, size_t position
 // The item with a name that is not escaped, such as `nginx.conf`, or NULL.
 DT_PUBLIC const dt_value_t *dt_value_member (const dt_value_t *self, dt_bytes_t name);
 
-// The name of an item, not escaped. A zero follows it.
+// The name of an item, not escaped. A zero byte follows it.
 DT_PUBLIC dt_bytes_t dt_value_name (const dt_value_t *self);
 
 // A key's value as it is stored, whatever its type. Empty for a map, a list or NULL.

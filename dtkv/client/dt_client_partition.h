@@ -64,7 +64,7 @@ DT_PUBLIC dt_bytes_t dt_partitioned_path (const dt_partitioned_t *self, uint32_t
 // The path of a key's partition. If key.data is NULL, the partitions take turns.
 DT_PUBLIC dt_bytes_t dt_partitioned_path_for (dt_partitioned_t *self, dt_bytes_t key);
 
-// What has become of one message.
+// The outcome of publishing one message.
 typedef struct {
     int code;
     dt_outcome_t outcome;
@@ -84,9 +84,9 @@ DT_PUBLIC int dt_partitioned_producer_remove (const dt_partitioned_t *self, dt_b
                                               const dt_call_options_t *options,
                                               dt_result_t **result_p);
 
-// The same as dt_producer_open, with one sequence for all partitions. After a failure, some of them
-// may already have messages from the sequence on. Those are left out when they are published again,
-// so each number must always stand for the same message. See dt_producer_replay_until.
+// The same as dt_producer_open, with one sequence for all partitions. After a failure, some
+// partitions may already have later messages. Those are skipped when you publish them again, so
+// each number must always identify the same message. See dt_producer_replay_until.
 DT_PUBLIC int dt_partitioned_producer (const dt_partitioned_t *self, dt_bytes_t name,
                                        const dt_call_options_t *options, dt_producer_t **producer_p,
                                        dt_result_t **result_p);
@@ -100,7 +100,7 @@ DT_PUBLIC int dt_partitioned_queue_add (const dt_partitioned_t *self, dt_bytes_t
 
 // The same as dt_worker_open, for a worker that serves the partitions in turn. how->queue_id must
 // be 0. A batch comes from one partition, which job->topic names. A partition that is down gives
-// DT_NOTICE_RETRYING while the others go on. With `drain`, the worker waits for it.
+// DT_NOTICE_RETRYING while the others continue. With `drain`, the worker waits for it.
 DT_PUBLIC dt_worker_t *dt_partitioned_work (const dt_partitioned_t *self, dt_bytes_t consumer,
                                             const dt_worker_options_t *how,
                                             const dt_call_options_t *options);

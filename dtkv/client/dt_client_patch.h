@@ -25,7 +25,7 @@ typedef struct {
     dt_patch_action_t action;
     // Relative to the patch's path. Empty means that path, which can be removed only if it is a key.
     dt_bytes_t path;
-    dt_bytes_t value; // Of a put.
+    dt_bytes_t value; // The value to put.
 } dt_patch_item_t;
 
 typedef struct {
@@ -50,8 +50,9 @@ DT_PUBLIC int dt_client_patch_async (dt_client_t *self, dt_bytes_t path, const d
 DT_PUBLIC int dt_client_patch (dt_client_t *self, dt_bytes_t path, const dt_patch_t *patch,
                                const dt_call_options_t *options, dt_result_t **result_p);
 
-// What an ordinary key or directory adds to the digest of a subtree. Pass its whole path, and the node as
-// read with DT_META. For a mount point, get its path, and pass the directory that you find there.
+// What an ordinary key or directory adds to the digest of a subtree. Pass its whole path, and its
+// dt_node_t as read with DT_META. For a mount point, get its path, and pass the directory that you
+// find there.
 DT_PUBLIC uint64_t dt_patch_digest (dt_bytes_t path, const dt_node_t *node);
 
 // As dt_client_patch, with a precondition that holds across groups, in place of if_unchanged: `digest`

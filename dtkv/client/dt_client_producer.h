@@ -46,7 +46,7 @@ DT_PUBLIC dt_bytes_t dt_producer_checkpoint (const dt_producer_t *self);
 // before. They have been compared only once dt_producer_sequence has reached this number.
 DT_PUBLIC uint64_t dt_producer_replay_until (const dt_producer_t *self);
 
-// It changes each time the name is opened. In a partitioned topic, it is that of partition 0.
+// This number changes each time the name is opened. In a partitioned topic, it is that of partition 0.
 DT_PUBLIC uint64_t dt_producer_epoch (const dt_producer_t *self);
 
 // Publish 1 to batch_items_max messages together with a checkpoint. If its data is NULL, the previous
@@ -92,7 +92,7 @@ DT_PUBLIC int dt_client_producer_list (dt_client_t *self, dt_bytes_t path,
                                        dt_producer_visit_t *visit, void *user,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 
-// List one page, of the producers after the name `after`. With no bytes, it is the first page.
+// List one page of the producers after the name `after`, which is empty for the first page.
 // `items_max` 0 is the node's limit.
 DT_PUBLIC int dt_client_producer_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
                                        uint32_t items_max, const dt_call_options_t *options,

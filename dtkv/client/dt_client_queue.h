@@ -61,10 +61,10 @@ typedef struct {
 // gives a new queue the defaults.
 typedef struct {
     uint64_t lease_ms;       // How long a silent worker keeps its jobs.
-    uint64_t max_attempts;   // After so many, a job is a dead letter. 0: no limit.
+    uint64_t max_attempts;   // Attempts before a job is a dead letter. 0: no limit.
     uint64_t backoff_ms;     // The delay after the first failure. It doubles with each further one.
     uint64_t max_backoff_ms; // The longest such delay.
-    uint64_t max_open;       // No new job starts while so many are held or wait for a retry.
+    uint64_t max_open;       // No new job starts while this many are held or wait for a retry.
     uint64_t paused;         // 1: hand out no jobs.
     uint64_t order_by_key;   // 1: a job waits until the earlier jobs with its key are finished.
 } dt_queue_settings_t;
@@ -78,7 +78,7 @@ typedef struct {
 // DT_QUEUE_FLOW_UNCHANGED. A rate that is given without its period is per second.
 typedef struct {
     uint64_t fair;           // 1: the keys take turns.
-    uint64_t jitter_percent; // Each backoff is shorter by a random amount of up to so much.
+    uint64_t jitter_percent; // Shorten each backoff randomly by up to this percentage.
     uint64_t rate;           // The most jobs that start in a period. 0: no limit.
     uint64_t rate_period_ms;
     uint64_t rate_per_key; // The same for each key.
@@ -107,7 +107,7 @@ typedef struct {
     uint64_t failures;
     uint64_t missed;        // Messages that were deleted unfinished.
     uint64_t waiting_takes; // Idle workers.
-    uint64_t copied_bytes;  // Of the messages of which the queue has its own copy.
+    uint64_t copied_bytes;  // The size of the messages that the queue has copied.
     dt_blocked_t blocked;
     dt_queue_settings_t settings;
 } dt_queue_t;
@@ -178,7 +178,7 @@ DT_PUBLIC int dt_client_topic_remove (dt_client_t *self, dt_bytes_t path, uint64
 
 // Publishing -------------------------------------------------------------------------------------
 
-#define DT_HEADERS_MAX 128 // Of one message. Its key and headers may have 64 KiB together.
+#define DT_HEADERS_MAX 128 // Per message. Its key and headers may have 64 KiB together.
 
 typedef struct {
     dt_bytes_t name; // Names may repeat.
@@ -229,8 +229,8 @@ typedef struct dt_publisher dt_publisher_t;
 
 typedef struct {
     uint64_t added;     // Messages that dt_publisher_add has accepted.
-    uint64_t published; // So many of them, from the first on, have been acknowledged.
-    uint64_t uncertain; // After a failure, so many more may have been published, all or none.
+    uint64_t published; // How many of them, from the first on, are acknowledged.
+    uint64_t uncertain; // After a failure, this many more may have been published, all or none.
     uint64_t first;     // The offsets of the first and the last acknowledged message. Other
     uint64_t last;      // clients' messages may lie between them.
     const dt_result_t *failure; // NULL, or why the publisher has stopped. The publisher owns it.
@@ -269,7 +269,7 @@ typedef struct {
     uint32_t wait_ms; // With DT_FROM_OFFSET at the end, wait for a message for at most this long.
     uint64_t number;
     uint64_t topic_id;
-    uint32_t items_max; // Of one page. 0 is the node's limit.
+    uint32_t items_max; // Per page. 0 is the node's limit.
     uint32_t bytes_max; // Likewise. A page has at least one message if there is one.
 } dt_topic_read_t;
 
@@ -283,7 +283,7 @@ typedef struct {
 } dt_topic_page_t;
 
 // Read one page. The wait is cut to half of the client's attempt_timeout_ms, so that a node that
-// waits can be told from one that hangs. After an empty page, ask again.
+// waits can be distinguished from one that hangs. After an empty page, ask again.
 DT_PUBLIC int dt_client_topic_read (dt_client_t *self, dt_bytes_t path, const dt_topic_read_t *read,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 DT_PUBLIC int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path,
@@ -295,7 +295,7 @@ DT_PUBLIC int dt_client_topic_read_async (dt_client_t *self, dt_bytes_t path,
 DT_PUBLIC bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page);
 
 // Give the next message. Its bytes point into the result, and its headers are valid until the next
-// call. After false, page->messages.malformed tells a broken reply from the end.
+// call. After false, page->messages.malformed distinguishes a broken reply from the end.
 DT_PUBLIC bool dt_message_next (dt_topic_page_t *page, dt_message_t *message);
 
 // A reader fetches pages as they are needed, and gives each message once and in order, also when
@@ -311,7 +311,7 @@ typedef struct {
 typedef struct {
     uint64_t topic_id;         // 0 until the reader has found its start.
     uint64_t position;         // The offset of the next message.
-    uint64_t buffered;         // So many calls of dt_reader_next will return without asking a node.
+    uint64_t buffered;         // This many calls of dt_reader_next return without asking a node.
     uint64_t missed;           // After DT_TRIMMED: the number of messages that were deleted unread.
     const dt_result_t *result; // The last reply, or NULL. Valid until the next dt_reader_next.
 } dt_reader_progress_t;

@@ -67,7 +67,7 @@ DT_PUBLIC bool dt_result_timer_existed (const dt_result_t *result, bool *existed
 typedef struct {
     dt_bytes_t name;  // It points into the result.
     uint64_t left_ms; // Until it is due.
-    uint64_t count;   // Of its messages.
+    uint64_t count;   // The number of its messages.
     uint64_t bytes;
     uint64_t time_ms; // When it was last changed, since 1970.
 } dt_timer_t;
@@ -98,7 +98,7 @@ DT_PUBLIC int dt_client_timer_list (dt_client_t *self, dt_bytes_t path, dt_timer
                                     void *user, const dt_call_options_t *options,
                                     dt_result_t **result_p);
 
-// List one page, of the timers after the name `after`. With no bytes, it is the first page.
+// List one page of the timers after the name `after`, which is empty for the first page.
 // `items_max` 0 is the node's limit.
 DT_PUBLIC int dt_client_timer_page (dt_client_t *self, dt_bytes_t path, dt_bytes_t after,
                                     uint32_t items_max, const dt_call_options_t *options,
@@ -113,7 +113,7 @@ DT_PUBLIC bool dt_timer_next (dt_iterator_t *iterator, dt_timer_t *timer);
 typedef struct {
     dt_bytes_t
         cron; // Such as "0 9 * * mon-fri". In a result, its data is NULL unless the timer repeats.
-    dt_bytes_t zone;  // Such as "Europe/Berlin". With no bytes, it is UTC.
+    dt_bytes_t zone;  // Such as "Europe/Berlin". Empty means UTC.
     uint64_t next_ms; // Only in results: the next occurrence, since 1970; 0 if it is not known.
 } dt_schedule_t;
 

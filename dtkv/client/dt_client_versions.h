@@ -61,7 +61,7 @@ typedef enum {
 
 typedef struct {
     dt_state_kind_t kind;
-    dt_bytes_t value; // Of a key.
+    dt_bytes_t value; // Set for a key.
 } dt_state_t;
 
 // One change of one path. If `before` is unknown, it stands for a write that was too large to keep.
@@ -101,7 +101,7 @@ typedef struct {
 } dt_versions_diff_t;
 
 // Get a page of the differences between the state at an index and the present. Read it with
-// dt_result_diff. Only the present nodes have metadata. DT_COMPACTED: a needed version is not kept.
+// dt_result_diff. Only the current state has metadata. DT_COMPACTED: a needed version is not kept.
 // DT_CAS_MISMATCH: a key to undo was changed again. In both cases the result's message names the key.
 DT_PUBLIC int dt_client_versions_diff (dt_client_t *self, dt_bytes_t path, dt_versions_diff_t diff,
                                        const dt_call_options_t *options, dt_result_t **result_p);

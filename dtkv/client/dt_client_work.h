@@ -26,7 +26,7 @@ typedef struct {
     dt_bytes_t consumer; // A name of 1 to 255 bytes, without dots.
 } dt_queue_name_t;
 
-#define DT_TAKE_MAX         1000       // The jobs of one take.
+#define DT_TAKE_MAX         1000       // The most jobs in one take.
 #define DT_REASON_BYTES_MAX 256        // A longer reason is cut, and then ends in "...".
 #define DT_BACKOFF          UINT64_MAX // As the delay of a failed job: the queue's backoff.
 
@@ -52,7 +52,7 @@ typedef enum {
     DT_NOTICE_BLOCKED,   // `number` is a dt_blocked_t: the queue is paused or at a limit.
     DT_NOTICE_RETRYING,  // Requests fail with the code `number`. It is repeated once a minute.
     DT_NOTICE_UNSETTLED, // `number` jobs were left unsettled, or were lost unstarted. 0: unknown.
-    DT_NOTICE_DAMAGED,   // No replica can read a job's message. The worker goes on with others.
+    DT_NOTICE_DAMAGED,   // No replica can read a job's message. The worker takes others.
 } dt_notice_kind_t;
 
 typedef struct {
@@ -64,7 +64,7 @@ typedef struct {
 
 // A zeroed struct, or NULL, means the defaults.
 typedef struct {
-    uint32_t batch;          // Take up to so many jobs at once. 0 is 1.
+    uint32_t batch;          // Take up to this many jobs at once. 0 is 1.
     uint32_t lease_ms;       // 0: the queue's lease.
     uint64_t job_timeout_ms; // Fail a job this long after giving it. 0: never.
     uint64_t queue_id;       // Work only on this queue. With 0, a missing queue is created.
@@ -81,7 +81,7 @@ DT_PUBLIC dt_worker_t *dt_worker_open (dt_client_t *client, const dt_queue_name_
                                        const dt_call_options_t *options);
 
 // The same for several queues, which may be of different topics and groups. Each job comes from the
-// first of them that has one. A group that does not answer within a second is passed over.
+// first of them that has one. A group that does not answer within a second is skipped.
 DT_PUBLIC dt_worker_t *dt_worker_open_by_priority (dt_client_t *client,
                                                    const dt_queue_name_t *queues, uint32_t count,
                                                    const dt_worker_options_t *how,
@@ -259,7 +259,7 @@ typedef struct {
     uint64_t attempts;
     uint64_t token;
     uint64_t session_id;
-    uint64_t left_ms; // Of the lease or the delay.
+    uint64_t left_ms; // Time left of the lease or the delay.
     uint64_t time_ms; // When it was last taken or given back, since 1970.
     dt_job_state_t state;
     dt_cause_t cause;  // Why the last attempt failed.
@@ -269,7 +269,7 @@ typedef struct {
 // A zeroed struct, or NULL, lists all jobs from the first on.
 typedef struct {
     uint32_t states;    // Bits such as 1 << DT_JOB_DEAD.
-    uint32_t items_max; // Of one page. 0 is the node's limit.
+    uint32_t items_max; // Per page. 0 is the node's limit.
     uint64_t offset;
 } dt_job_list_t;
 
@@ -303,7 +303,7 @@ typedef enum {
 typedef struct {
     dt_dead_action_t action;
     uint64_t offset;
-    uint64_t count; // Of offsets from there on: at least 1, or DT_ALL_OFFSETS.
+    uint64_t count; // The number of offsets: at least 1, or DT_ALL_OFFSETS.
 } dt_dead_settle_t;
 
 // Discard or redrive the dead letters in a range of offsets. dt_result_count gives their number.
@@ -326,7 +326,7 @@ DT_PUBLIC bool dt_result_count (const dt_result_t *result, uint64_t *count);
 // A zeroed struct, or NULL, takes one job if there is one.
 typedef struct {
     uint32_t count;    // 0 is 1.
-    uint32_t wait_ms;  // If there is no job, the take stays registered for so long.
+    uint32_t wait_ms;  // If there is no job, the take stays registered for this long.
     uint32_t lease_ms; // 0: the queue's lease.
     uint64_t queue_id; // With 0, a missing queue is created.
 } dt_take_t;
@@ -352,7 +352,7 @@ DT_PUBLIC bool dt_result_taken (const dt_result_t *result, dt_taken_t *taken);
 typedef struct {
     uint64_t token;
     uint64_t offset;
-    uint32_t wait_ms; // It is cut as in dt_client_topic_read.
+    uint32_t wait_ms; // It is limited as in dt_client_topic_read.
 } dt_take_read_t;
 
 DT_PUBLIC int dt_client_take_read (dt_client_t *self, const dt_queue_name_t *queue,

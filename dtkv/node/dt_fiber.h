@@ -58,7 +58,7 @@ DT_PUBLIC int dt_fiber_spawn (dt_fiber_t **fiber_p, dt_fiber_fn *fn, void *argum
 // DT_FIBER_INTERRUPTED. dt_fiber_group_run keeps waiting. DT_FIBER_USAGE: the fiber has ended.
 DT_PUBLIC int dt_fiber_interrupt (dt_fiber_t *fiber);
 
-// In a fiber: let the others run for so long.
+// In a fiber: sleep for the given time, while other fibers run.
 DT_PUBLIC int dt_fiber_sleep (uint32_t duration_ms);
 
 // Futures and conditions belong to no group or thread. Only their waits need a fiber. Their handles

@@ -34,7 +34,7 @@ typedef struct dt_replica dt_replica_t;
 // applied it. After DT_REPLICA_OUTCOME_UNKNOWN it may have been applied, or may be applied later.
 // After ANY other error it was not applied and never will be, so it is safe to send again.
 //
-// Besides the errors below, calls return these of dt_server.h:
+// Besides the errors below, calls return these errors from dt_server.h:
 //   DT_SERVER_TIMEOUT        There was no leader in time, or a read was not answered in time.
 //   DT_SERVER_STOPPING       The node is stopping, or the group has stopped on this node.
 //   DT_SERVER_UNKNOWN_GROUP  The node does not have the group, or is no longer a member of it.
@@ -51,8 +51,9 @@ enum {
 
 #define DT_REPLICA_PAYLOAD_BYTES_MAX (4 * 1024 * 1024)
 
-// A node takes so many commands in flight, and 768 reads, with 16 MiB of payload together. Beyond that,
-// it takes requests only for groups that have few, so that a group without a leader blocks no other.
+// The most commands in flight at one node. It also accepts 768 reads, and 16 MiB of payload in
+// total. Beyond these limits, it accepts requests only for groups with few in flight, so that a
+// group without a leader does not block the others.
 #define DT_REPLICA_IN_FLIGHT_MAX 1024
 
 typedef enum {
@@ -79,14 +80,14 @@ typedef struct {
     size_t bytes; // Of data. A zero byte follows, which is not counted.
 } dt_replica_reply_t;
 
-// Get a handle for a group, which the node may also get later. Call it before dt_server_stop.
+// Get a handle for a group, even one that the node does not host yet. Call it before dt_server_stop.
 DT_PUBLIC int dt_replica_open (dt_replica_t **replica_p, dt_server_t *node, uint32_t group);
 
-// Free a handle that no other thread uses, and null the pointer. Accepts NULL. Submitted requests go
-// on. Outside callbacks and fibers, it waits for the handle's leadership callback to return.
+// Free a handle that no other thread uses, and null the pointer. Accepts NULL. Submitted requests
+// continue. Outside callbacks and fibers, it waits for the handle's leadership callback to return.
 DT_PUBLIC void dt_replica_close (dt_replica_t **replica_p);
 
-// Send a request and wait for its reply. A read that `query` answers with DT_MACHINE_LATER waits on
+// Send a request and wait for its reply. A read that `query` answers with DT_MACHINE_LATER waits
 // until its timeout. `reply` may be NULL. Otherwise it is always set, and you must free (reply->data).
 DT_PUBLIC int dt_replica_call (dt_replica_t *replica, const dt_replica_request_t *request,
                                dt_replica_reply_t *reply);
@@ -97,7 +98,7 @@ typedef void (dt_replica_done_fn) (void *argument, int error, const dt_replica_r
 // Send a request without waiting. If this returns 0, `done` is called exactly once, and otherwise
 // never. The request is in flight until `done` begins. At a leader, commands are applied in the order
 // of submission. They may overtake each other at other members, and while the leader or the access
-// rules change. Once exit has halted the node, what is in flight gets no `done`.
+// rules change. Once exit has halted the node, requests in flight get no `done`.
 DT_PUBLIC int dt_replica_submit (dt_replica_t *replica, const dt_replica_request_t *request,
                                  dt_replica_done_fn *done, void *argument);
 
@@ -109,9 +110,10 @@ DT_PUBLIC int dt_replica_catch_up (dt_replica_t *replica, uint32_t timeout_ms);
 // leaders. Each leadership in a group has a higher term than the one before.
 typedef void (dt_replica_leadership_fn) (void *argument, uint64_t term);
 
-// Have `changed` called with the present state, and then with gains and losses in turn. A stop is a
-// loss. A slow callback may miss a whole leadership, but never a loss or the latest state. This is no
-// lock: a leader that is cut off learns of its loss late. A handle takes one such callback.
+// Register `changed`. It is called with the current state, and then each time the node gains or
+// loses leadership. Stopping counts as a loss. A slow callback may miss a whole period of
+// leadership, but never a loss or the latest state. Do not use this as a lock: a leader that is cut
+// off learns of its loss late. Each handle can have one such callback.
 DT_PUBLIC int dt_replica_on_leadership (dt_replica_t *replica, dt_replica_leadership_fn *changed,
                                         void *argument);
 
@@ -132,14 +134,15 @@ DT_PUBLIC int dt_replica_set_member (dt_replica_t *replica, const char *member,
 
 typedef struct {
     uint32_t id;
-    dt_replica_role_t role; // While it changes, the old one.
+    dt_replica_role_t role; // During a change, the old role.
     const char *peer;    // Its endpoint for other nodes. Both are empty for a node that runs alone.
     const char *service; // Its endpoint for clients.
 } dt_replica_member_t;
 
-// These two tell what this node knows, and need no quorum. Call dt_replica_catch_up first to get the
-// latest. *leader is a node id, or 0 if none is known. The members come by rising id, and one
-// free (*members_p) releases them with their texts. DT_SERVER_TIMEOUT: they are not known yet.
+// These two calls report what this node knows, and need no quorum. Call dt_replica_catch_up first
+// to get the latest state. *leader is a node id, or 0 if none is known. The members are sorted by
+// id, and one free (*members_p) releases them with their strings. DT_SERVER_TIMEOUT: they are not
+// known yet.
 DT_PUBLIC int dt_replica_leader (dt_replica_t *replica, uint32_t *leader);
 DT_PUBLIC int dt_replica_members (dt_replica_t *replica, dt_replica_member_t **members_p,
                                   size_t *count);

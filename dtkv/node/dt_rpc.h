@@ -22,7 +22,8 @@
 extern "C" {
 #endif
 
-// Of a request, and of an answer. The client gets DT_ANSWER_TOO_BIG instead of a longer answer.
+// The size limit of a request or an answer. The client gets DT_ANSWER_TOO_BIG instead of a longer
+// answer.
 #define DT_RPC_BYTES_MAX (4 * 1024 * 1024)
 
 struct dt_buffer;
@@ -43,7 +44,7 @@ DT_PUBLIC int dt_rpc_register (dt_server_t *node, uint32_t number, dt_rpc_fn *ha
 
 typedef struct {
     uint32_t node_id;    // This node, or one that shares a group with it.
-    uint32_t number;     // Of the handler.
+    uint32_t number;     // The handler's number.
     const void *payload; // Borrowed until the call returns.
     size_t bytes;
     uint32_t timeout_ms; // 0 means five seconds. More than ten minutes count as ten minutes.

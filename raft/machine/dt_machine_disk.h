@@ -1,7 +1,7 @@
 // dt_machine_disk - state machines that keep their state in files, and restart without reloading it.
 //
 // Such a machine collects the changes of many entries in one transaction. About once a second, the
-// node has it commit them together with a token, which says how far the state has come. After a
+// node has it commit them together with a token, which records the position in the log. After a
 // restart the machine hands the token back, and gets only the entries that follow. Replies do not
 // wait for a commit, because the log is durable.
 //

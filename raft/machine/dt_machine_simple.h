@@ -5,7 +5,7 @@
 //
 // All rules of dt_machine.h apply. `save` and `load` hold up the machines' thread, and need memory for a
 // copy of the state. If they take more than a few milliseconds, implement dt_machine_ops_t instead.
-// A snapshot has exactly the bytes from `save`, so you can change over later.
+// A snapshot has exactly the bytes from `save`, so you can switch later.
 
 #ifndef DT_MACHINE_SIMPLE_H
 #define DT_MACHINE_SIMPLE_H
