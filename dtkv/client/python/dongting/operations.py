@@ -1251,8 +1251,8 @@ def ack(jobs: Union[Claimed, Iterable[Claimed]]) -> Request[None]:
 def open_session(number: int, ttl: Duration) -> Request[int]:
     """Open a session with an id of your choice, and return that id, which is `WISHED | number`.
 
-    The session ends after `ttl` seconds without `keep_session`. Raises SessionExists if a session with that id is
-    open. After OutcomeUnknown, that may be the session that the earlier call opened.
+    The session ends after `ttl` seconds (1 second to 100 years) without `keep_session`. Raises SessionExists if a
+    session with that id is open. After OutcomeUnknown, that may be the session that the earlier call opened.
     """
     body = [WISHED | to_number("number", number), to_ms(ttl)]
     return Request(SESSION_OPEN_AS, body, lambda reply: int(reply.body[0]), numbered=False)
