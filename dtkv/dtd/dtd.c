@@ -360,6 +360,9 @@ int main (int argc, char **argv)
     } else if (self.config.version) {
         printf ("dtd %s, protocol %d\n", NODE_VERSION, PROTOCOL_VERSION);
     } else if (self.config.print_config) {
+        // All in one write: a reader such as grep -q leaves early, and a second write would fail.
+        static char whole[64 * 1024];
+        (void) setvbuf (stdout, whole, _IOFBF, sizeof whole);
         dtd_config_remark (&self.config, &self.env);
         dtd_config_print (&self.config);
     } else if (self.config.check_config) {

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import re
+import socket
+import subprocess
 
 import lib
 from lib import check, check_equal
@@ -182,6 +184,16 @@ def test_what_is_printed_can_be_read_again(workspace: lib.Workspace) -> None:
         {name: value for name, (value, _) in again.items()},
         {name: value for name, (value, _) in first.items()},
     )
+
+
+def test_the_settings_are_printed_in_one_write(workspace: lib.Workspace) -> None:
+    """Released scripts pipe them into grep -q, with pipefail."""
+    reader, writer = socket.socketpair(type=socket.SOCK_SEQPACKET)
+    with reader:
+        with writer:
+            subprocess.run([workspace.program("dtd"), "--print-config"], stdout=writer, check=True)
+        check(b"members" in reader.recv(1 << 20), "the first write")
+        check_equal(reader.recv(1 << 20), b"", "a second write")
 
 
 def test_an_environment_shared_with_others_is_no_error(workspace: lib.Workspace) -> None:
