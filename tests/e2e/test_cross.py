@@ -7,10 +7,14 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
+import msgpack
+import zmq
+
 import lib
 from lib import Workspace, check, check_equal, until
 from helpers.console import Http
 from helpers.groups import ACCOUNTS, sharded_bank
+from operation_names import Op
 
 sys.path.insert(0, os.path.join(lib.ROOT, "dtkv/client/python"))
 
@@ -67,6 +71,23 @@ def test_a_bulk_load_takes_bounded_memory_and_one_long_request_fails_alone(
     with open(f"/proc/{node.process.pid}/status", encoding="ascii") as status:
         peak_kib = next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
     check(peak_kib < 200 * 1024, f"20 MB of requests took {peak_kib} KiB")
+
+
+def test_transactions_that_were_held_back_keep_their_timeout(workspace: Workspace) -> None:
+    """The libraries would hide a refusal, because they try again."""
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "far", "2")
+    keys = [f"{top}k{n}" for top in ("", "far.") for n in range(400)]
+    body = [[], [[Op.PUT, [key, bytes(100)]] for key in keys]]
+    unpacker, codes = msgpack.Unpacker(strict_map_key=False), []
+    with zmq.Context() as context, context.socket(zmq.DEALER) as socket:
+        socket.linger, socket.rcvtimeo = 0, 60000
+        socket.connect(node.endpoint)
+        socket.send(b"".join(msgpack.packb([n, Op.TRANSACTION, 1, 60000, body]) for n in range(20)))
+        while len(codes) < 20:
+            unpacker.feed(socket.recv())
+            codes += [reply[1] for reply in unpacker]
+    check_equal(codes, [0] * 20)
 
 
 def test_a_revert_takes_no_half_of_a_transaction_that_commits_meanwhile(

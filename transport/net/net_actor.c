@@ -40,7 +40,9 @@ static void s_stamp (net_t *self, net_served_t *group, net_requests_t *requests,
                      uint32_t timeout_ms)
 {
     int64_t now_ns = self->env->now_ns (self->env);
-    requests->deadline_ns = now_ns + (int64_t) timeout_ms * INT64_C (1000000);
+    if (timeout_ms > 0) {
+        requests->deadline_ns = now_ns + (int64_t) timeout_ms * INT64_C (1000000);
+    }
     requests->group_life = group->incarnation;
     requests->worth_ns = net_common_worth_ns (self->common, now_ns);
     requests->net = self->actor;
@@ -577,7 +579,7 @@ static void s_release_held (net_t *self, net_served_t *group, const net_refund_t
     net_windows_answered (&self->windows, key, refund, self->env->now_ns (self->env));
     for (net_requests_t *held; (held = net_windows_release (&self->windows, key));) {
         net_seal (self, group, &group->batches[WRITES]); // It may have the owner's earlier writes.
-        s_stamp (self, group, held, 0);                  // Writes do not time out.
+        s_stamp (self, group, held, 0);                  // It has its deadline already.
         if (group->closing || atomic_load_explicit (&self->draining, memory_order_relaxed)) {
             s_refuse_batch (self, held, DT_ERR_STOPPING, NULL);
         } else {

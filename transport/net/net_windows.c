@@ -153,6 +153,7 @@ static void s_hold (net_windows_t *self, net_window_t *window, const net_window_
     size_t bytes = s_request_bytes (item);
     if (requests->count == 1) {
         requests->received_ns = write->received_ns;
+        requests->deadline_ns = write->received_ns + write->request->timeout_ms * INT64_C (1000000);
         bytes += BATCH_BYTES;
     }
     window->held_bytes += bytes;
