@@ -38,8 +38,9 @@ static int s_connect (database_t *self, dt_buffer_t *token)
     if (sql_open (self->path, &self->db) ||
         s_exec (self, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA journal_mode = WAL;"
                       "PRAGMA synchronous = FULL; PRAGMA journal_size_limit = 16000000;"
-                      "CREATE TABLE IF NOT EXISTS dongting (token, digest); BEGIN") ||
-        sqlite3_prepare_v2 (self->db, "SELECT token, digest FROM dongting", -1, &select, NULL)) {
+                      "CREATE TABLE IF NOT EXISTS dongting_token (token, digest); BEGIN") ||
+        sqlite3_prepare_v2 (self->db, "SELECT token, digest FROM dongting_token", -1, &select,
+                            NULL)) {
         return s_fail (sqlite3_errmsg (self->db));
     }
     if (sqlite3_step (select) == SQLITE_ROW && token) {
@@ -60,7 +61,7 @@ static int s_commit (dt_machine_t *machine, const uint8_t *token, size_t bytes)
 {
     database_t *self = (database_t *) machine;
     sqlite3_stmt *replace;
-    const char *sql = "REPLACE INTO dongting (rowid, token, digest) VALUES (1, ?, ?)";
+    const char *sql = "REPLACE INTO dongting_token (rowid, token, digest) VALUES (1, ?, ?)";
     const bool is_stored = !sqlite3_prepare_v2 (self->db, sql, -1, &replace, NULL) &&
                            !self->is_broken &&
                            !sqlite3_bind_blob64 (replace, 1, token, bytes, SQLITE_STATIC) &&

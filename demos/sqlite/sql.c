@@ -62,8 +62,6 @@ static int s_authorize (void *unused, int action, const char *first, const char 
                action == SQLITE_CREATE_VTABLE ||
                (action == SQLITE_INSERT && s_is (database, "temp"))) {
         s_refusal = "PRAGMA, ATTACH, ANALYZE, and virtual or temporary tables are not replicated";
-    } else if (s_is (first, "dongting") || s_is (second, "dongting")) {
-        s_refusal = "the name dongting is reserved";
     } else if (action == SQLITE_READ && s_is (first, "sqlite_master") &&
                s_is (second, "rootpage")) {
         return SQLITE_IGNORE; // Pages differ between nodes.
@@ -88,12 +86,32 @@ static int s_interrupt (void *unused)
     return s_now_ms >= 0 && s_refusal;
 }
 
-// INSERT INTO ... SELECT * copies a table without asking s_authorize.
-static bool s_may_copy_local_table (const char *sql)
+// These tables differ between nodes. Natural joins and copies read them without asking s_authorize,
+// but nothing reaches them without their name.
+static bool s_names_local_table (const char *sql)
 {
-    return sqlite3_strlike ("%INTO%SELECT%*%FROM%dongting%", sql, 0) == 0 ||
-           sqlite3_strlike ("%INTO%SELECT%*%FROM%sqlite_master%", sql, 0) == 0 ||
-           sqlite3_strlike ("%INTO%SELECT%*%FROM%sqlite_schema%", sql, 0) == 0;
+    return sqlite3_strlike ("%dongting!_token%", sql, '!') == 0 ||
+           sqlite3_strlike ("%sqlite!_master%", sql, '!') == 0 ||
+           sqlite3_strlike ("%sqlite!_schema%", sql, '!') == 0;
+}
+
+// Remove extensions such as FTS, and first their functions, which use the modules' memory.
+static int s_drop_extensions (sqlite3 *db)
+{
+    enum { NAME = 0, IS_BUILT_IN = 1, ARGUMENTS = 4 };
+    char **cells;
+    int rows, columns;
+    int code = sqlite3_get_table (db, "PRAGMA function_list", &cells, &rows, &columns, NULL);
+    for (size_t i = 1; code == SQLITE_OK && i <= (size_t) rows; i++) {
+        char **row = cells + i * columns;
+        if (s_is (row[IS_BUILT_IN], "0")) {
+            code = sqlite3_create_function (db, row[NAME], (int) strtol (row[ARGUMENTS], NULL, 10),
+                                            SQLITE_UTF8, NULL, NULL, NULL, NULL);
+        }
+    }
+    sqlite3_free_table (cells);
+    return code ? code
+                : sqlite3_drop_modules (db, (const char *[]){"json_each", "json_tree", NULL});
 }
 
 int sql_open (const char *path, sqlite3 **db_p)
@@ -112,14 +130,13 @@ int sql_open (const char *path, sqlite3 **db_p)
     pthread_once (&once, s_set_up);
     const int flags = SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX;
     int code = sqlite3_open_v2 (path, db_p, flags, s_vfs.zName);
+    code = code ? code : s_drop_extensions (*db_p);
     for (size_t i = 0; code == SQLITE_OK && i < sizeof functions / sizeof *functions; i++) {
         code = sqlite3_create_function (*db_p, functions[i], -1, SQLITE_UTF8, (void *) functions[i],
                                         s_refuse_function, NULL, NULL);
     }
     if (code == SQLITE_OK) {
         sql_use_checksums (*db_p);
-        sqlite3_db_config (*db_p, SQLITE_DBCONFIG_ENABLE_FTS3_TOKENIZER, 0, NULL);
-        sqlite3_drop_modules (*db_p, (const char *[]){"json_each", "json_tree", NULL});
         sqlite3_set_authorizer (*db_p, s_authorize, NULL);
         sqlite3_update_hook (*db_p, s_on_row, NULL);
         sqlite3_progress_handler (*db_p, STEPS_AT_ONCE, s_interrupt, NULL);
@@ -130,9 +147,6 @@ int sql_open (const char *path, sqlite3 **db_p)
 // One line for each row, with a bar between columns, as the sqlite3 program prints them.
 static void s_step (sqlite3_stmt *statement, sqlite3_str *rows)
 {
-    if (s_may_copy_local_table (sqlite3_sql (statement))) {
-        s_refusal = "tables with reserved names cannot be copied";
-    }
     s_steps = 0;
     while (!s_refusal && sqlite3_step (statement) == SQLITE_ROW) {
         for (int i = 0, count = sqlite3_column_count (statement); i < count; i++) {
@@ -162,6 +176,10 @@ int sql_run (sqlite3 *db, const void *text, size_t bytes, const dt_entry_t *entr
     s_now_ms = entry ? (int64_t) entry->wall_ms : s_clock_ms ();
     s_is_query = !entry;
     s_refusal = strlen (sql) < bytes ? "the SQL has a zero byte" : NULL;
+    if (entry && s_names_local_table (sql)) {
+        s_refusal =
+            "the names dongting_token, sqlite_master and sqlite_schema are reserved for queries";
+    }
     sqlite3_set_last_insert_rowid (db, 0); // A restart would forget that of an earlier request.
     while (code == SQLITE_OK && !s_refusal && *sql) {
         sqlite3_stmt *statement;
