@@ -171,7 +171,8 @@ DT_PUBLIC void dt_server_reopen_audit (dt_server_t *node);
 // the data directory, in groups/removed-ID (with its last state in a snapshot, if one is taken as
 // dt_client_group_remove says). Waits until it is done. 0,
 // or a negative error with the reason in `error` (may be NULL). Any thread; not from the log
-// function. A state machine or a fiber gets DT_SERVER_USAGE.
+// function. A state machine or a fiber gets DT_SERVER_USAGE. A group loads its state
+// after the call has returned; dt_server_groups shows whether that has failed.
 //
 // To bring an existing group to a node, add it with its present members, and call dt_replica_set_member
 // at one of them (docs/use/SHARDS.md). If the group was removed from the node, that deletes its old data,

@@ -27,7 +27,8 @@
 //         if (dt_machine_check (&check, error, sizeof error) != 0) ...
 //
 // Link the program (not a library) with `pkg-config --libs dongting-machine-check`, or
-// find_package (dongting-node) and dongting::machine-check. It puts itself between the whole
+// find_package (dongting-node) and dongting::machine-check. For the engine, the names are
+// dongting-engine-check and dongting::engine-check. It puts itself between the whole
 // program and the C library's functions for all of the above. Outside the machine's functions, they
 // are as ever. With AddressSanitizer or valgrind, which have heaps of their own, order of addresses
 // and bytes nobody wrote are found by them or not at all.

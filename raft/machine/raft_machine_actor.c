@@ -307,7 +307,8 @@ static void s_stop (raft_machine_host_t *self, const machine_apply_t *apply, uin
         self->applied = from - 1;
         const char *why = dt_machine_failure ();
         dt_log_error (self->env, actor_name (self->actor),
-                      "the state machine cannot apply entry %llu (operation %u) and has stopped%s%s",
+                      "the state machine cannot apply entry %llu (protocol operation %u) "
+                      "and has stopped%s%s",
                       (unsigned long long) from, log_batch_entry (apply->batch, from)->operation,
                       why ? ": " : "", why ? why : "");
         raft_machine_tell_applied (self, true);
