@@ -149,7 +149,7 @@ static bool s_suits_service (const char *path)
             return false;
         }
     }
-    return *path == '/';
+    return *path == '/' && path[1];
 }
 
 static int s_take_backups (dtctl_t *self, dtctl_blueprint_t *blueprint)
