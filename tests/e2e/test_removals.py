@@ -55,6 +55,15 @@ def test_a_large_removal_is_undone_at_once_or_in_parts(workspace: Workspace) -> 
         check_equal(len(node.ctl("ls", child).lines), 5)
 
 
+def test_a_removal_is_undone_after_its_parent_has_gone_too(workspace: Workspace) -> None:
+    node = workspace.node()
+    node.ctl("put", "-p", "teams.shop.k", "v")
+    node.ctl("rm", "-ry", "teams.shop")
+    node.ctl("rm", "-ry", "teams")
+    undo(node, "teams.shop")
+    check_equal(node.ctl("get", "teams.shop.k").lines, ["v"])
+
+
 def test_a_team_undoes_its_removal_under_a_new_leader(workspace: Workspace) -> None:
     guarded = Guarded(workspace, 3)
     guarded.admin("put", "-p", "teams.a.db.k", "v")

@@ -78,10 +78,11 @@ static int s_carry_out (dtctl_t *self, document_revert_t *revert, dt_bytes_t pat
     rc = document_revert_send (revert, is_dry_run, &index);
     if (rc == DTCTL_EXIT_LIMIT) {
         dtctl_complain (
-            "revert: if this is too much for one write, revert it in parts. First enlarge the "
-            "history so that it keeps that index, with dtctl group set GROUP "
-            "history-bytes-max=256MiB. If PATH is gone, run dtctl mkdir -p PATH. Then revert each "
-            "child that dtctl diff -k PATH INDEX lists to the same index");
+            "revert: if a limit of your principal is the cause, ask an administrator to run this "
+            "command. Or revert it in parts: if PATH is gone, run dtctl mkdir -p PATH, and then "
+            "revert each child that dtctl diff -k PATH INDEX lists to the same index. Those writes "
+            "can push the index out of the history, so if history-bytes-max is below 256MiB, first "
+            "have it raised with dtctl group set");
     }
     if (rc != 0) {
         return rc;

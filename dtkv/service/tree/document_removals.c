@@ -66,6 +66,20 @@ static bool s_has_changed (s_search_t *self, const document_removal_t *removal)
            !dt_result_diff (self->result, &items, NULL) || dt_diff_item_next (&items, &item);
 }
 
+// A removal above the path counts unless the path had gone before. This group cannot tell that for a
+// path in a mounted subtree.
+static bool s_concerns (const s_search_t *self, const document_removal_t *removal)
+{
+    if (client_path_is_within (removal->path, self->path)) {
+        return true;
+    }
+    const dt_call_options_t options = self->caller->options (self->caller, 0);
+    return client_path_is_within (self->path, removal->path) &&
+           (removal->has_mounts ||
+            dt_client_get_at (self->caller->client, self->path, removal->index - 1, &options,
+                              NULL) != DT_NOT_FOUND);
+}
+
 // `first` keeps the first path, of which that of the removal is a prefix.
 static void s_add (document_removal_t *removal, dt_buffer_t *first, const dt_diff_item_t *item)
 {
@@ -105,8 +119,8 @@ static int s_examine (s_search_t *self, dt_bytes_t top, uint64_t index)
     const dt_bytes_t outer = is_removal ? s_climb (self->caller, top, index) : top;
     if (outer.bytes < top.bytes) { // That directory went too, and has been created again since.
         code = s_examine (self, outer, index);
-    } else if (is_removal && (client_path_is_within (removal.path, self->path) ||
-                              client_path_is_within (self->path, removal.path))) {
+    } else if (is_removal && s_concerns (self, &removal)) {
+        removal.path = s_climb (self->caller, removal.path, 0); // A revert needs the parent.
         removal.has_changed = s_has_changed (self, &removal);
         self->has_found = true;
         self->is_stopped = !self->each (self->user, &removal);
