@@ -311,6 +311,7 @@ static int s_restore (dtd_t *self)
         dt_env_posix_log_json (&self->env);
     }
     dtd_config_remark (&self->config, &self->env);
+    dtd_first_rules_warn_of_restore (&self->config.node, &self->env);
     int groups = node_setting_find ("groups", strlen ("groups"));
     self->config.node.restores_named_only = self->config.texts.sources[groups] == NODE_SOURCE_FLAG;
     self->config.node.restore_key_file = self->config.decrypt_with;

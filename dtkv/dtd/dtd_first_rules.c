@@ -49,6 +49,16 @@ int dtd_first_rules_check (const node_config_t *config, node_complaint_t *why)
     return rc;
 }
 
+void dtd_first_rules_warn_of_restore (const node_config_t *config, const dt_env_t *env)
+{
+    if (*config->initial_admin) {
+        dt_log_warn (env, "dtd",
+                     "if the backup has access rules, initial-admin and initial-gateway are "
+                     "ignored. If their keys are new, register them after the start, with dtctl "
+                     "access init and dtctl access add");
+    }
+}
+
 // `key_text` may be NULL.
 static void s_write_put (dt_buffer_t *body, const char *path, const char *key_text,
                          const char *grants)

@@ -70,6 +70,33 @@ def test_a_prepared_cluster_is_created_once(workspace):
     check_equal(cluster.admin("get", "k").text, "kept")
 
 
+def test_a_backup_is_restored_into_new_folders(workspace):
+    old = Prepared(workspace)
+    old.start()
+    old.admin("put", "-p", "etcd.k", "kept")
+    old.admin("backup", "save", "backup")
+    gateway = f"{old.folders[0]}/gateway.key"
+    said = dtctl(workspace, f"--key={gateway}", "backup", "save", "other", code=5).err
+    check("`backup` is enough" in said, said)
+    old.kill()
+    shutil.rmtree(old.folders[0].parent)
+    new = Prepared(workspace)
+    for folder in new.folders:
+        restore = [workspace.program("dtd"), "--config=dtd.zpl", "--restore=../../backup"]
+        check("access init" in lib.run(restore, cwd=folder).err, "it warns of the new keys")
+    new.start()
+    new.admin("get", "etcd.k", code=5)
+    logs = {each: each / "log" for each in new.folders}
+    leaders = until(
+        lambda: [each for each, log in logs.items() if "group 1: ready" in log.read_text()],
+        "a leader",
+    )
+    local = f"--endpoint=ipc://{leaders[0]}/node/admin.sock"
+    dtctl(workspace, local, "-t", "30s", "access", "init", "cluster/admin/admin.key")
+    new.admin("access", "add", "gateway", gateway)
+    check_equal(dtctl(workspace, f"--key={gateway}", "get", "etcd.k").text, "kept")
+
+
 def test_a_node_with_an_initial_administrator_never_serves_without_rules(workspace):
     dtctl(workspace, "key", "new-cluster", "cluster.key")
     keys = {
@@ -124,6 +151,7 @@ def test_bad_input_writes_nothing(workspace):
         ("a localhost", "loopback"),
         ("admin", "administrator's folder"),
         ("a --backup-dir /tmp/b", "cannot keep files"),
+        ("a --backup-dir /", "cannot keep files"),
         ("a --backup-dir /var/lib/dongting/node/b", "cannot keep files"),
         ("a --backup-dir /b --backup-every 6", "with a unit"),
         ("a --backup-every 1h", "needs --backup-dir"),

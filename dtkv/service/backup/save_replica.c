@@ -225,7 +225,9 @@ static int s_fail (const s_visit_t *self, save_fault_t fault, const char *text)
     const save_port_t *port = self->port;
     const int rc = s_error (self);
     if (port->fail && port->fail (port->context, fault, self->link, text)) {
-        return backup_why (self->why, rc, "see the message above");
+        return backup_why (self->why, rc, "see the message above%s",
+                           rc == DT_ERR_DENIED ? ". For backups, the permission `backup` is enough"
+                                               : "");
     }
     return backup_why (
         self->why, rc, "%s%s",
