@@ -32,6 +32,7 @@ struct actor_host {
     fiber_backend_real_t *backend;  // owned; NULL when borrowed
     zactor_t *thread;               // running thread; NULL before start and after join
     sem_t may_run; // Posted once, for that thread.
+    sem_t has_run; // Posted once, by that thread.
     zsock_t *pipe;                  // the thread's end of its command pipe; borrowed
     void *inbox;                    // PULL: one pointer a message, the head of a list
     s_outbox_t outbox[ACTOR_HOSTS_MAX];
@@ -302,6 +303,7 @@ static void s_host_thread (zsock_t *pipe, void *argument)
     atomic_store (&self->failure, rc);
     fiber_backend_real_unwatch_socket (self->backend, zsock_resolve (pipe));
     fiber_backend_real_unwatch_socket (self->backend, self->inbox);
+    sem_post (&self->has_run);
 }
 
 void actor_host_start (actor_host_t *self)
@@ -323,6 +325,7 @@ void actor_host_make_thread (actor_host_t *self)
 {
     if (!self->borrowed && !self->thread) {
         sem_init (&self->may_run, 0, 0);
+        sem_init (&self->has_run, 0, 0);
         self->thread = zactor_new (s_host_thread, self);
         dt_assert (self->thread);
     }
@@ -338,8 +341,11 @@ void actor_host_run (actor_host_t *self)
 
 void actor_host_join (actor_host_t *self)
 {
-    if (!self->borrowed) {
+    if (self->thread) {
         zactor_destroy (&self->thread);
+        // czmq's threads are detached, and it does not wait for one whose pipe is closed already.
+        while (sem_wait (&self->has_run) != 0) {
+        }
     }
 }
 
