@@ -7,6 +7,21 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/modules/topics/dtkv_words.h"
 
+// A large table grows in steps, because an allocator may copy all of it each time.
+static size_t s_bytes_for (size_t count)
+{
+    enum { STEP = 256 };
+    return (count < STEP ? count : (count + STEP - 1) / STEP * STEP) * sizeof (dtkv_fact_t);
+}
+
+// Make room for this number of rows, which is not 0.
+static void s_resize (dtkv_facts_t *self, size_t count)
+{
+    if (s_bytes_for (count) != s_bytes_for (self->count)) {
+        self->items = dt_realloc (self->items, s_bytes_for (count));
+    }
+}
+
 void dtkv_facts_clear (dtkv_facts_t *self)
 {
     free (self->items);
@@ -16,7 +31,7 @@ void dtkv_facts_clear (dtkv_facts_t *self)
 dtkv_facts_t dtkv_facts_copy (const dtkv_facts_t *self)
 {
     dtkv_facts_t copy = *self;
-    copy.items = self->count ? dt_memdup (self->items, self->count * sizeof *self->items) : NULL;
+    copy.items = self->count ? dt_memdup (self->items, s_bytes_for (self->count)) : NULL;
     return copy;
 }
 
@@ -54,7 +69,7 @@ void dtkv_facts_put (dtkv_facts_t *self, dtkv_fact_t row)
     if (at < self->count && self->items[at].id == row.id) {
         s_sum (self, self->items[at], -1);
     } else {
-        self->items = dt_realloc (self->items, (self->count + 1) * sizeof row);
+        s_resize (self, self->count + 1);
         memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof row);
     }
     self->items[at] = row;
@@ -67,7 +82,7 @@ static void s_shrink (dtkv_facts_t *self, size_t count)
         dt_assert (self->total == 0 && self->digest == 0);
         dtkv_facts_clear (self);
     } else if (count < self->count) {
-        self->items = dt_realloc (self->items, count * sizeof *self->items);
+        s_resize (self, count);
         self->count = count;
     }
 }
@@ -115,7 +130,7 @@ void dtkv_facts_write (const dtkv_facts_t *self, dt_buffer_t *out)
 bool dtkv_facts_read (dtkv_facts_t *self, const uint8_t *data, size_t count)
 {
     dt_assert (self->count == 0);
-    self->items = count ? dt_malloc (count * sizeof *self->items) : NULL;
+    self->items = count ? dt_malloc (s_bytes_for (count)) : NULL;
     for (uint64_t words[3]; self->count < count; self->count++) {
         data = dtkv_words_read (data, words, 3);
         if (self->count > 0 && words[0] <= self->items[self->count - 1].id) {
