@@ -3,6 +3,7 @@
 #include <czmq.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+#include <sys/syscall.h>
 
 #include "actors/actor_sockets.h"
 #include "actors/fiber/fiber_backend_real.h"
@@ -321,9 +322,33 @@ void actor_host_start (actor_host_t *self)
     }
 }
 
+static void *s_tell_thread_id (void *id)
+{
+    *(pid_t *) id = gettid ();
+    return NULL;
+}
+
+// zactor_new does not notice that its thread cannot start, and waits for it for ever. So try one first.
+static void s_require_thread (void)
+{
+    zsock_t *first = zsock_new (ZMQ_PAIR); // czmq's first socket starts threads too.
+    zsock_destroy (&first);
+    pthread_t thread;
+    pid_t id;
+    if (pthread_create (&thread, NULL, s_tell_thread_id, &id) != 0) {
+        dt_assert_fail ("cannot start a thread; raise the limit (ulimit -u, TasksMax=)", __FILE__,
+                        __LINE__, __func__);
+    }
+    pthread_join (thread, NULL);
+    while (syscall (SYS_tgkill, getpid (), id, 0) == 0) { // It counts a little longer.
+        sched_yield ();
+    }
+}
+
 void actor_host_make_thread (actor_host_t *self)
 {
     if (!self->borrowed && !self->thread) {
+        s_require_thread ();
         sem_init (&self->may_run, 0, 0);
         sem_init (&self->has_run, 0, 0);
         self->thread = zactor_new (s_host_thread, self);

@@ -1,5 +1,6 @@
 """A node on hosts whose limits are very high or very low."""
 
+import os
 import socket
 from pathlib import Path
 
@@ -53,6 +54,22 @@ def test_disks_get_extra_threads_only_under_an_ample_limit(workspace):
         counts.append(sum(name.read_text() == "disk\n" for name in names))
         node.stop()
     check(counts[0] <= 24 < counts[1] <= 48, f"disk threads: {counts}")
+
+
+def test_a_node_without_enough_threads_stops_instead_of_hanging(workspace):
+    if os.geteuid() != 0:
+        raise lib.Skipped("only root can be a user who has no other threads")
+    user = 70000 + os.getpid()
+    os.chmod(workspace.path, 0o777)
+    setpriv = "setpriv", f"--reuid={user}", f"--regid={user}", "--clear-groups"
+    logs = ""
+    for limit in range(8, 14):
+        workspace.node_prefix = ["prlimit", f"--nproc={limit}", "--core=0", *setpriv]
+        node = workspace.node(start=False).start(wait=False, placement="spread", disk="thread")
+        check(node.process.wait(lib.WAIT_S) != 0, node.log())
+        node.process = None
+        logs += node.log()
+    check("cannot start a thread; raise the limit" in logs, logs)
 
 
 if __name__ == "__main__":
