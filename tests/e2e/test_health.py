@@ -148,6 +148,7 @@ def test_a_full_disk_counts_as_a_failure_everywhere(workspace):
         expect(-1, 1, 1)
         said = first.ctl("cluster", code=6).err
         check("group 1 is degraded" in said and "group 2 is unavailable" in said, said)
+        check("revive" not in said, said)
     finally:
         small.kill()
         subprocess.run(["umount", "-l", small.data_dir], check=False)

@@ -185,6 +185,7 @@ static int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
+    others.is_explained |= full && others.view.nodes_silent == 0;
     others.is_explained |= admin_moved_tell (DTCTL_CALLER (self), &others.view.catalog).count > 0;
     admin_alarms_tell_insecure (DTCTL_CALLER (self), config, states, &others.view);
     s_note_level (config, programs, &others.view.catalog);
