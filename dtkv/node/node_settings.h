@@ -83,7 +83,7 @@
        "(io_uring if the kernel allows it).", .choices = CHOICES ("auto", "io_uring", "thread")) \
     X (uint64_t, segment_bytes, "segment-size", SIZE, "64MiB", \
        "Maximum size of one file of the Raft log. It must be a multiple of 4KiB. A new log starts with a " \
-       "file of 64KiB.", .low = 64 * KIB, .high = 1024 * MIB) \
+       "file of 64KiB. No write can be larger than one file.", .low = 64 * KIB, .high = 1024 * MIB) \
     X (uint64_t, snapshot_after, "snapshot-after", SIZE, "512MiB", \
        "Maximum amount of Raft log that a group writes between two snapshots. A group with little data " \
        "takes snapshots more often.", .low = 64 * KIB, .high = 1024 * 1024 * MIB) \
