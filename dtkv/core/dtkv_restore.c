@@ -581,7 +581,9 @@ int dtkv_restore_feed (dtkv_restore_t *self, const void *data, size_t bytes)
             bytes -= taken - before;
             dt_buffer_clear (&self->pending);
         } else {
-            memmove (self->pending.data, self->pending.data + taken, self->pending.bytes - taken);
+            if (taken > 0) {
+                memmove (self->pending.data, self->pending.data + taken, self->pending.bytes - taken);
+            }
             self->pending.bytes -= taken;
             place += more;
             bytes -= more;
