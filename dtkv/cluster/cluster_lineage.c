@@ -104,6 +104,17 @@ void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t or
     }
 }
 
+bool cluster_lineage_has_orphan (const cluster_catalog_t *catalog, cluster_orphan_t orphan)
+{
+    for (uint32_t i = 0; i < catalog->orphans.count; i++) {
+        const cluster_orphan_t *item = &catalog->orphans.items[i];
+        if (item->group == orphan.group && item->node == orphan.node) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan)
 {
     cluster_orphans_t *orphans = &catalog->orphans;

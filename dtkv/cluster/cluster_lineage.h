@@ -38,6 +38,8 @@ void cluster_lineage_drop_removed (cluster_catalog_t *catalog, uint32_t group_id
 // Remember an orphan. If the list is full, the replica is left to the operator.
 void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
 
+bool cluster_lineage_has_orphan (const cluster_catalog_t *catalog, cluster_orphan_t orphan);
+
 // Forget an orphan. Returns false if it was not listed.
 bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
 

@@ -182,6 +182,12 @@ static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catal
         return !stored && replica->leader != 0 && node && node->state == CLUSTER_NODE_NEW &&
                (!fold->is_guarded || cluster_lineage_is_mounted (catalog, replica->group));
     }
+    // An orphan that has missed its own removal must not bring its group back. A new group with the
+    // same id has a leader, or no entries yet.
+    if (!stored && replica->leader == 0 && replica->config->index > 0 &&
+        cluster_lineage_has_orphan (catalog, (cluster_orphan_t){replica->group, node_id})) {
+        return false;
+    }
     // A retired replica may be left from an earlier group with the same id.
     return replica->state != CLUSTER_REPLICA_RETIRED ||
            (stored && cluster_group_has (stored, node_id));
