@@ -63,9 +63,8 @@ def test_from_the_archive(workspace):
         shell(f"{ADMIN.replace('1m', '10s')} get k", 6)
         for name in hosts.NAMES:  # The hosts are set up again, without their volumes.
             shell(f"ssh {name} 'rm -r /etc/dongting; sh {name}/install'")
-        for (
-            name
-        ) in hosts.NAMES:  # Nor does it count where it has never been used, as after a restore.
+        # Nor does it count where it has never been used, as after a restore.
+        for name in hosts.NAMES:
             check("is ignored" in shell(f"ssh {name} sh {name}/install --create").err, "a warning")
         shell(f"{ADMIN.replace('1m', '10s')} get k", 6)
         for name in hosts.NAMES[:2]:
