@@ -652,7 +652,9 @@ class Runner:
         try:
             answer: Json = {"gives": await self._carry_out(call) or {}}
         except dongting.DongtingError as error:
-            answer = {"fails": error.name, "says": str(error)}
+            # A program catches a class. While a group's hosts are down, a Timeout has the code UNKNOWN_GROUP.
+            name = "TIMEOUT" if isinstance(error, dongting.Timeout) else error.name
+            answer = {"fails": name, "says": str(error)}
         except (TypeError, ValueError) as error:
             answer = {"fails": "INVALID", "says": str(error)}
         with OUTPUT:
