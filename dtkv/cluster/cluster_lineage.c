@@ -104,28 +104,32 @@ void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t or
     }
 }
 
+// Returns the orphan's position, or the count if it is not there.
+static uint32_t s_find_orphan (const cluster_orphans_t *orphans, cluster_orphan_t orphan)
+{
+    uint32_t i = 0;
+    while (i < orphans->count &&
+           (orphans->items[i].group != orphan.group || orphans->items[i].node != orphan.node)) {
+        i++;
+    }
+    return i;
+}
+
 bool cluster_lineage_has_orphan (const cluster_catalog_t *catalog, cluster_orphan_t orphan)
 {
-    for (uint32_t i = 0; i < catalog->orphans.count; i++) {
-        const cluster_orphan_t *item = &catalog->orphans.items[i];
-        if (item->group == orphan.group && item->node == orphan.node) {
-            return true;
-        }
-    }
-    return false;
+    return s_find_orphan (&catalog->orphans, orphan) < catalog->orphans.count;
 }
 
 bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan)
 {
     cluster_orphans_t *orphans = &catalog->orphans;
-    for (uint32_t i = 0; i < orphans->count; i++) {
-        cluster_orphan_t *item = &orphans->items[i];
-        if (item->group == orphan.group && item->node == orphan.node) {
-            memmove (item, item + 1, (--orphans->count - i) * sizeof *item);
-            return true;
-        }
+    const uint32_t i = s_find_orphan (orphans, orphan);
+    if (i == orphans->count) {
+        return false;
     }
-    return false;
+    cluster_orphan_t *item = &orphans->items[i];
+    memmove (item, item + 1, (--orphans->count - i) * sizeof *item);
+    return true;
 }
 
 bool cluster_lineage_has_remains (const cluster_catalog_t *catalog, uint32_t node_id)
