@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from textwrap import dedent
 
 BOILERPLATE = re.compile(
-    r"^#ifdef __cplusplus\n.*\n#endif.*\n|^#ifndef DT_PUBLIC\n.*\n#endif.*\n"
+    r"^#ifdef __cplusplus\n.*\n#endif.*\n|^#if.*\n#define DT_PUBLIC.*\n(?:#else\n.*\n)?#endif.*\n"
     r"|^#ifndef \w+_H\n#define \w+_H\n|^#endif.*\n\Z|^#include .*\n",
     re.M,
 )

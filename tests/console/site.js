@@ -31,6 +31,9 @@ try {
     .locator('.md-search-result a[href*="SETTINGS"][href*="catch-up-rate"]')
     .first()
     .waitFor();
+  await page.keyboard.press('Escape');
+  await page.locator('.md-header .md-logo').click();
+  await page.waitForURL(pathToFileURL(`${site}/index.html`).href);
   assert.deepEqual(faults, []);
 } finally {
   await browser.close();

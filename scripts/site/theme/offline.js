@@ -30,3 +30,8 @@ window.Worker = class extends Worker {
     else queueMicrotask(() => this.dispatchEvent(new MessageEvent('message', { data })));
   }
 };
+
+// The logo links to a folder, which a browser shows as a list of files.
+for (const logo of document.querySelectorAll('a.md-logo')) {
+  logo.href = new URL('index.html', logo.href).href;
+}
