@@ -152,7 +152,7 @@ typedef enum {
 // The tables of a group.
 #define PROTOCOL_GROUP_POOLS(X) \
     X (SESSIONS, "sessions", PRINCIPAL, GROUP, COUNT, 1, \
-       "Open sessions.", "`sessions-max`. No principal gets more than a tenth.", "TOO_MANY_SESSIONS.") \
+       "Open sessions.", "`sessions-max`. A share is at most a tenth of it.", "TOO_MANY_SESSIONS.") \
     X (LEASES, "leases", PRINCIPAL, GROUP, COUNT, 3, \
        "Shared sessions, such as etcd's leases. Principals that may write the same paths count as one.", \
        "A third more than `sessions-max`. Principals that may write nothing have a tenth of that " \
