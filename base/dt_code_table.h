@@ -220,6 +220,7 @@
     X (MOUNT_HAS_SETTINGS, 283, BUSY, "a mounted directory has to move back before it can go",     \
        SAME, "try again; if it does not move, dtctl move-subtree PATH --to parent says why")       \
     X (IN_DOUBT, 290, BUSY, "a transaction whose group does not answer holds the path", SAME,      \
-       "dtctl transactions shows which group must come back, and what to do if it is lost")
+       "dtctl transactions shows which group must come back, and what to do if it is lost")        \
+    X (NO_SESSION, 291, TIMEOUT, "a new C client reached a node, but got no session", SAME, NULL)
 
 #endif // DT_CODE_TABLE_H

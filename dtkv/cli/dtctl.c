@@ -100,9 +100,12 @@ static int s_connect (dtctl_t *self, bool may_wait)
         dtctl_complain ("%s; try again, or give a longer --timeout", error);
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    if (dtctl_is_telling (code)) {
+    if (dtctl_is_telling (code) || dt_client_open_reason () == DT_REASON_UNREACHABLE) {
         dtctl_complain ("%s; use --endpoint to choose another node", error);
         return DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (code == DT_TIMEOUT && dt_client_open_reason () == DT_REASON_NO_SESSION) {
+        return dtctl_fail ("open a session", dt_bytes (NULL, 0), code, NULL);
     }
     if (code == DT_TIMEOUT || code == DT_NOT_READY) {
         const char *key = dtctl_args_value (&self->args, "endpoint")

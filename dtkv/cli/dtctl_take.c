@@ -15,6 +15,8 @@
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
+#define VALUE_LIMIT "; dtctl group set can raise value-bytes-max"
+
 // Does `/` mean the root, as it does elsewhere? Not if there is a key of that name: other programs'
 // keys may have been imported as they are.
 static bool s_slash_is_root (dtctl_t *self)
@@ -176,14 +178,14 @@ int dtctl_take_value (dtctl_t *self, size_t argument, dt_buffer_t *buffer, dt_by
         return dtctl_usage (self, "the value is missing: give it as an argument ('' for an empty "
                                   "value), use --file FILE, or give - to read standard input");
     }
-    static const char allowed[] = "the node allows for a value";
+    static const char allowed[] = "the node allows for a value" VALUE_LIMIT;
     int rc = 0;
     if (text && strcmp (text, "-") == 0) {
         rc = dtctl_read_all (STDIN_FILENO, "standard input", limit, allowed, buffer);
     } else if (file) {
         rc = dtctl_read_file (file, limit, allowed, buffer);
     } else if (strlen (text) > limit) {
-        dtctl_complain ("the value has %zu bytes, but the node allows at most %" PRIu64,
+        dtctl_complain ("the value has %zu bytes, but the node allows at most %" PRIu64 VALUE_LIMIT,
                         strlen (text), limit);
         return DTCTL_EXIT_LIMIT;
     } else {

@@ -32,6 +32,7 @@ def test_a_write_names_the_quorum(workspace: Workspace) -> None:
         answer = pool.submit(api.http.put, "/v1/keys/k", b"1")
         check_dtctl(cluster.nodes[leader], "put k 1", UNAVAILABLE, UNKNOWN)
     check_hint(answer.result().json()["hint"])
+    check_dtctl(cluster.nodes[leader], "lock l -- true", UNAVAILABLE)
 
 
 def test_a_node_stops_without_waiting_for_a_quorum(workspace: Workspace) -> None:

@@ -138,6 +138,9 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
     if (down.count > 0 && dtctl_was_over_connections ()) {
         dtctl_complain ("could not ask %s; check again when the limit `connections` allows it",
                         service_ids_text (&down, "node"));
+    } else if (down.count > 0 && catalog->reconciler == 0) { // No plan can run.
+        dtctl_complain ("no answer from %s. Start a node that is down",
+                        service_ids_text (&down, "node"));
     } else if (down.count > 0) {
         dtctl_complain ("no answer from %s. Start a node that is down, or move its replicas with "
                         "dtctl node replace or dtctl node remove",

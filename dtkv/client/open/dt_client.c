@@ -212,9 +212,12 @@ static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
         s_wait (self, deadline_ms);
     }
     s_open_reason = code ? self->open_reason : 0;
+    if (code == DT_TIMEOUT && self->hello_seen && !s_open_reason) {
+        s_open_reason = DT_REASON_NO_SESSION;
+    }
     if (code && error && error_bytes) {
-        snprintf (error, error_bytes, "%s",
-                  self->open_text[0] ? self->open_text : "no node answered");
+        const char *silence = self->hello_seen ? "cannot open a session" : "no node answered";
+        snprintf (error, error_bytes, "%s", self->open_text[0] ? self->open_text : silence);
     }
     pthread_mutex_unlock (&self->lock);
     return code;

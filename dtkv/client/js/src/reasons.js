@@ -58,3 +58,5 @@ export const BEFORE_MOVE = 282;
 export const MOUNT_HAS_SETTINGS = 283;
 /** a transaction whose group does not answer holds the path */
 export const IN_DOUBT = 290;
+/** a new C client reached a node, but got no session */
+export const NO_SESSION = 291;

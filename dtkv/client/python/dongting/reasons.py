@@ -61,3 +61,5 @@ BEFORE_MOVE: Final = 282
 MOUNT_HAS_SETTINGS: Final = 283
 # a transaction whose group does not answer holds the path
 IN_DOUBT: Final = 290
+# a new C client reached a node, but got no session
+NO_SESSION: Final = 291
