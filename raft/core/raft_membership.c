@@ -212,11 +212,16 @@ static int s_judge_voters (raft_core_t *self, const raft_change_t *change, const
             return DT_ERR_NOT_CAUGHT_UP;
         }
     }
-    if (!change->force && !raft_membership_lives (self, &target->voters)) {
-        *why = "a majority of the new voters is not reachable";
-        return DT_ERR_NO_QUORUM;
+    if (change->force || raft_membership_lives (self, &target->voters)) {
+        return 0;
     }
-    return 0;
+    // A distant or busy voter may not have answered a new leader yet.
+    if (self->now_ns - self->lead.since_ns < raft_core_promise_ns (self)) {
+        *why = "the new leader has not heard from a majority of the new voters yet; try again";
+        return DT_ERR_NOT_READY;
+    }
+    *why = "a majority of the new voters is not reachable";
+    return DT_ERR_NO_QUORUM;
 }
 
 // The target says where its nodes are; the rest of what is known of them is known here only.

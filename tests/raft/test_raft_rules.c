@@ -698,6 +698,10 @@ START_TEST (voters_are_taken_only_where_they_live_and_have_the_log)
 {
     s_lead ();
     s_ack (2, (raft_append_reply_t){.match = LAST + 1});
+    s_tick_at (now_ms + TIMEOUT_MS - 1);
+    s_ack (2, (raft_append_reply_t){.match = LAST + 1});
+    ck_assert_int_eq (s_change (3, 0), DT_ERR_NOT_READY); // its first answer may be on its way
+    s_tick_at (now_ms + 1);
     ck_assert_int_eq (s_change (3, 0), DT_ERR_NO_QUORUM); // node 3 was never heard
     ck_assert_int_eq (s_change (2, 0), 0);
     one_core_end ();
